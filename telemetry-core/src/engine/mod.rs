@@ -135,7 +135,7 @@ impl Engine {
     }
 
     pub(crate) async fn save(&self) {
-        self.state.save(&self.threads).await;
+        self.state.save(self.next_due.waited(), &self.threads).await;
     }
 }
 

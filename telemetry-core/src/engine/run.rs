@@ -134,7 +134,7 @@ impl Engine {
 
     /// Saves what is left, and waits briefly for cancelled threads.
     async fn end(self) {
-        self.state.end(&self.consent, &self.threads).await;
+        self.state.end(&self.consent, self.next_due.waited(), &self.threads).await;
         self.threads.ended().await;
     }
 }

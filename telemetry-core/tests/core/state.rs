@@ -70,6 +70,20 @@ fn a_report_that_nobody_took_is_made_after_a_restart() {
     assert!(is_made(DeliverError::Unanswered("closed".into()), Consent::Granted), "the second attempt arrives");
 }
 
+/// Otherwise a machine that never runs for longer than its share would never report.
+#[test]
+fn a_report_waits_only_once_for_its_share_of_the_spread() {
+    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let schedule = Schedule::default().spread(24 * HOUR, b"node-1");
+    let host = || host(&transcript).schedule(schedule).state_dir(directory.path());
+    let whole = next_due(host());
+    assert!(whole > 2, "{whole}");
+    change(directory.path(), |state| state["waited"] = (24 * 3600).into());
+    assert_eq!(next_due(host()), 1);
+    one_report(host(), &transcript);
+    assert_eq!(state(directory.path())["waited"], json!(null), "the next report waits again");
+}
+
 #[test]
 fn a_report_that_a_stop_cuts_off_is_made_after_a_restart() {
     let last_report = |host: Builder, at_work: &Gate| {

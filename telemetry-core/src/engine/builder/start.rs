@@ -192,7 +192,7 @@ impl Builder {
         let counters = Counters::new(&registry.providers);
         let state = State::open(self.state_dir, Arc::clone(&installation), counters, &threads).await;
         let schedule = match frequency {
-            Frequency::Scheduled => self.schedule.or_resumed(state.since_last_report()),
+            Frequency::Scheduled => self.schedule.or_resumed(state.since_last_report()).having_waited(state.waited()),
             Frequency::Once => self.schedule,
         };
         let mut engine = Engine {

@@ -29,6 +29,8 @@ pub struct Schedule {
     /// How much earlier the first report is due.
     since_notice: Duration,
     since_last: Option<Duration>,
+    /// How much of its share the next report has waited in earlier runs.
+    waited: Duration,
 }
 
 impl Schedule {
@@ -57,8 +59,7 @@ impl Schedule {
     /// Delays all reports by a fixed part of `within`, which depends on `instance`.
     ///
     /// Hosts that start together then report at different times. `instance` can be anything that identifies the host,
-    /// such as its name and address. It is never reported. A host that always stops before its first report is due makes none, so
-    /// choose a short time.
+    /// such as its name and address. It is never reported.
     ///
     /// ```
     /// use std::time::Duration;
@@ -97,13 +98,20 @@ impl Schedule {
         Self { since_notice, ..self }
     }
 
+    /// Shortens the share of the spread by the time that the next report has been due in earlier runs. Otherwise a machine that
+    /// never runs for longer than its share would never report.
+    pub(crate) fn having_waited(self, waited: Duration) -> Self {
+        Self { waited, ..self }
+    }
+
     /// The time from the start to the first report, including its share of the spread.
     #[must_use]
     pub fn delay(&self) -> Duration {
-        let of_notice = self.first.saturating_add(self.share).saturating_sub(self.since_notice);
+        let share = self.share.saturating_sub(self.waited);
+        let of_notice = self.first.saturating_add(share).saturating_sub(self.since_notice);
         let of_last = self.since_last.map_or(Duration::ZERO, |since| self.interval.saturating_sub(since));
         let due = of_notice.max(of_last);
-        if due.is_zero() { self.share } else { due.min(Self::LONGEST_INTERVAL) }
+        if due.is_zero() { share } else { due.min(Self::LONGEST_INTERVAL) }
     }
 
     /// When the next report after `elapsed` is due. Both times count from the start of telemetry.
@@ -146,8 +154,11 @@ fn next_multiple(interval: Duration, elapsed: Duration) -> Duration {
 pub(crate) struct NextDue {
     due: Cell<Instant>,
     interval: Duration,
-    /// How long a server has to run before a report describes it.
+    /// How long a server has to run before a report describes it, without its share of the spread.
     minimum_uptime: Duration,
+    share: Duration,
+    /// Since when the next report waits for its share of the spread, and for how long it waited in earlier runs.
+    waiting: Cell<(Instant, Duration)>,
     /// Since when reports can't be sent because consent is temporarily unknown.
     postponed_at: Cell<Option<Instant>>,
 }
@@ -157,10 +168,13 @@ const POSTPONED_PAUSE: Duration = Duration::from_secs(10);
 
 impl NextDue {
     pub(crate) fn from_now(schedule: &Schedule) -> Self {
+        let (now, without_share) = (Instant::now(), Schedule { share: Duration::ZERO, ..*schedule });
         Self {
-            due: Cell::new(Instant::now() + schedule.delay()),
+            due: Cell::new(now + schedule.delay()),
             interval: schedule.interval,
             minimum_uptime: schedule.first,
+            share: schedule.share,
+            waiting: Cell::new((now + without_share.delay(), schedule.waited)),
             postponed_at: Cell::default(),
         }
     }
@@ -191,12 +205,20 @@ impl NextDue {
         let (due, now) = (self.due.get(), Instant::now());
         let next = now.checked_duration_since(due).map_or(due, |late| due + next_multiple(self.interval, late));
         self.due.set(next);
+        self.waiting.set((next, Duration::ZERO));
         self.postponed_at.set(is_postponed.then(|| self.postponed_at.get().unwrap_or(now)));
+    }
+
+    /// How much of its share of the spread the next report has waited while telemetry ran, also in earlier runs.
+    pub(crate) fn waited(&self) -> Duration {
+        let (since, earlier) = self.waiting.get();
+        (earlier + Instant::now().saturating_duration_since(since)).min(self.share)
     }
 
     /// Waits until the server has been running long enough, if this is its uptime. Returns whether that is necessary.
     pub(crate) fn wait_for_server(&self, uptime: Duration) -> bool {
-        let left = self.minimum_uptime.saturating_sub(uptime);
+        let share = self.share.saturating_sub(self.waited());
+        let left = self.minimum_uptime.saturating_add(share).saturating_sub(uptime);
         if !left.is_zero() {
             // Some servers say their uptime in whole seconds.
             self.due.set(Instant::now() + left + Duration::from_secs(1));
@@ -214,6 +236,7 @@ impl Default for Schedule {
             share: Duration::ZERO,
             since_notice: Duration::ZERO,
             since_last: None,
+            waited: Duration::ZERO,
         }
     }
 }

@@ -163,6 +163,22 @@ fn a_restart_waits_for_the_first_hour_and_continues_the_interval() {
     }
 }
 
+/// A machine that runs for two hours at a time, with a share of 130 minutes.
+#[tokio::test(start_paused = true)]
+async fn a_report_waits_for_its_share_over_several_runs() {
+    let minutes = |minutes: u64| Duration::from_secs(60 * minutes);
+    let schedule = Schedule { share: minutes(130), ..Schedule::default() }.resumed(minutes(60 * 48));
+    let mut waited = Duration::ZERO;
+    for expected in [190, 130, 70] {
+        let run = schedule.having_waited(waited);
+        assert_eq!(run.delay(), minutes(expected));
+        let next_due = NextDue::from_now(&run);
+        advance(minutes(120)).await;
+        waited = next_due.waited();
+    }
+    assert_eq!(waited, schedule.share, "it does not grow further");
+}
+
 #[test]
 fn invalid_schedules_are_rejected() {
     let times = |first, interval| Schedule::new(Duration::from_secs(first), Duration::from_secs(interval)).map(drop);

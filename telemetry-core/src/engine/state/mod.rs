@@ -42,6 +42,8 @@ struct Data {
     last_report: Option<SystemTime>,
     /// The last report before the one in progress.
     earlier_report: Option<SystemTime>,
+    /// How long the next report was due in earlier runs.
+    waited: Duration,
     seen: SeenFields,
     /// The text in the file, if this process wrote it.
     written: Option<String>,
@@ -83,10 +85,10 @@ impl State {
     }
 
     /// Moves the counts to the state directory, so that telemetry can start again in this process.
-    pub(crate) async fn end(&self, consent: &ConsentGate, threads: &WorkerThreads) {
+    pub(crate) async fn end(&self, consent: &ConsentGate, waited: Duration, threads: &WorkerThreads) {
         let end = async {
             self.forget_withdrawn(consent);
-            self.save(threads).await.iter().for_each(Counted::subtract);
+            self.save(waited, threads).await.iter().for_each(Counted::subtract);
         };
         let _ = timeout(LAST_SAVE_TIMEOUT, end).await;
     }
@@ -112,6 +114,11 @@ impl State {
         SystemTime::now().duration_since(self.with(|data| data.last_report)?).ok()
     }
 
+    /// How long the next report waited for its share of the spread in earlier runs.
+    pub(crate) fn waited(&self) -> Duration {
+        self.with(|data| data.waited)
+    }
+
     /// The fields that earlier reports did not have, and until when each is held back.
     pub(crate) fn held_back(&self, paths: &[String], interval: Duration) -> Vec<(String, SystemTime)> {
         let held_back = |data: &mut Data| data.seen.held_back(paths, SystemTime::now(), interval);
@@ -127,9 +134,9 @@ impl State {
         self.with(|data| data.failure.clone())
     }
 
-    /// Replaces the file, if its text changes and this process keeps it. Returns the counts that are in the file now: none if that
-    /// fails.
-    pub(crate) async fn save(&self, threads: &WorkerThreads) -> Vec<Counted> {
+    /// Replaces the file, if its text changes and this process keeps it. `waited` is how long the next report has waited for its
+    /// share of the spread. Returns the counts that are in the file now: none if that fails.
+    pub(crate) async fn save(&self, waited: Duration, threads: &WorkerThreads) -> Vec<Counted> {
         let is_keeping = self.with(|data| data.is_keeping);
         let Some(directory) = self.directory.as_ref().filter(|_| is_keeping) else { return Vec::new() };
         let path = directory.path.display();
@@ -145,7 +152,7 @@ impl State {
             )));
             return Vec::new();
         }
-        let saved = self.write(directory, threads).await;
+        let saved = self.write(directory, waited, threads).await;
         let warning = |error| {
             Line::new(format_args!(
                 "telemetry can't use the state directory {path}: {error}; a restart loses counts and the time of the last report"
@@ -155,12 +162,17 @@ impl State {
         saved.unwrap_or_default()
     }
 
-    async fn write(&self, directory: &Directory, threads: &WorkerThreads) -> Result<Vec<Counted>, Line> {
+    async fn write(
+        &self,
+        directory: &Directory,
+        waited: Duration,
+        threads: &WorkerThreads,
+    ) -> Result<Vec<Counted>, Line> {
         self.read(directory, threads).await?;
         // What an earlier run left counts, too.
         self.counters.restore(&self.with(|data| data.counts.replace(Map::new())).unwrap_or_default());
         let counted: Vec<_> = self.counters.reportable().collect();
-        let text = format!("{:#}\n", self.json(&counted));
+        let text = format!("{:#}\n", self.json(&counted, waited));
         if self.with(|data| data.written.as_ref() == Some(&text)) {
             return Ok(counted);
         }
@@ -199,11 +211,15 @@ impl State {
         }
     }
 
-    fn json(&self, counted: &[Counted]) -> Value {
+    fn json(&self, counted: &[Counted], waited: Duration) -> Value {
         let counts: Map<_, _> = counted.iter().filter_map(Counted::json).collect();
         let (fields, last_report) = self.with(|data| (data.seen.json(), data.last_report));
         let mut state = json!({ "counts": counts, "fields": fields, "lastReport": last_report.and_then(to_seconds) });
         self.installation.json().into_iter().for_each(|(name, value)| state[name] = value);
+        // Without a spread, the file stays the same.
+        if waited.as_secs() > 0 {
+            state["waited"] = json!(waited.as_secs());
+        }
         state
     }
 
@@ -230,6 +246,7 @@ impl Data {
         });
         // If the first attempt to read failed, this run may have made a report.
         self.last_report = self.last_report.max(kept.get("lastReport").and_then(from_seconds));
+        self.waited = Duration::from_secs(kept.get("waited").and_then(Value::as_u64).unwrap_or(0));
         self.seen = SeenFields::from_json(kept.get("fields").unwrap_or(&Value::Null));
     }
 }
@@ -287,7 +304,7 @@ mod tests {
         with_threads(async |threads| {
             let state = State::open(Some(Directory::new(path)), Arc::default(), Counters::new(&[]), &threads).await;
             state.with(|data| data.is_keeping = true);
-            let save = || state.save(&threads);
+            let save = || state.save(Duration::ZERO, &threads);
             save().await;
             state.begin_report();
             tokio::select! {
