@@ -89,8 +89,7 @@ impl Catalogue {
 
     /// The catalogue of these sections, without excluded fields.
     pub(crate) fn from_sections(sections: impl Iterator<Item = Declaration>, exclusions: &Exclusions) -> Self {
-        let is_listed = |part: &Declaration| exclusions.absences(part).len() < part.fields().len();
-        let mut parts: Vec<_> = sections.filter(is_listed).collect();
+        let mut parts: Vec<_> = sections.filter(|part| exclusions.section_cause(part).is_none()).collect();
         parts.sort_by_key(Declaration::order);
         let listed = |parts: &[Declaration]| {
             let fields = parts.iter().flat_map(|part| {

@@ -49,7 +49,7 @@ pub(crate) async fn collect(
                 }
                 collected.take(&part.declaration, exclusions, answer);
             }
-            Err(absences) => collected.absent.extend(absences),
+            Err(cause) => collected.absent.extend(part.declaration.absences(cause)),
         }
     }
     collected
@@ -62,10 +62,9 @@ fn ask(
     exclusions: &Exclusions,
     cx: &Context,
     threads: &WorkerThreads,
-) -> Result<impl Future<Output = Result<Answer, AbsenceCause>> + use<>, Vec<Absence>> {
-    let excluded = exclusions.absences(&part.declaration);
-    if excluded.len() == part.declaration.fields().len() {
-        return Err(excluded);
+) -> Result<impl Future<Output = Result<Answer, AbsenceCause>> + use<>, AbsenceCause> {
+    if let Some(cause) = exclusions.section_cause(&part.declaration) {
+        return Err(cause);
     }
     let deadline = if (part.is_supplied)(cx) { CALL_TIMEOUT } else { PROVIDER_TIMEOUT };
     Ok(part.source.call(part.declaration.name(), deadline, cx, threads))

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use strsim::osa_distance;
 
 use super::config_error::ConfigError;
-use crate::{Absence, AbsenceCause, Declaration, Field, Line, Placement};
+use crate::{AbsenceCause, Declaration, Field, Line, Placement};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Exclusions(Vec<Exclusion>);
@@ -50,24 +50,25 @@ impl Exclusions {
         unknown.map(error).collect()
     }
 
-    pub(crate) fn absences(&self, section: &Declaration) -> Vec<Absence> {
-        let absence = |field: &Field| Some(Absence::new(section.path(field), self.cause(section, field)?));
-        section.fields().iter().filter_map(absence).collect()
+    /// Why a whole section is excluded, if it is: it would have no field, or lack a required one.
+    pub(crate) fn section_cause(&self, section: &Declaration) -> Option<AbsenceCause> {
+        let fields = section.fields();
+        let excluded: Vec<_> = fields.iter().filter_map(|field| Some((field, self.find(section, field)?))).collect();
+        // The section returns with the last of its required fields, or else with its first field.
+        let required = excluded.iter().filter(|(field, _)| !field.optional()).max_by_key(|(_, own)| own.lasts());
+        if excluded.len() == fields.len() {
+            let first = excluded.iter().min_by_key(|(_, own)| own.lasts());
+            return required.or(first).map(|(_, own)| own.cause());
+        }
+        required.map(|(field, own)| match own.until {
+            None => AbsenceCause::RequiredFieldRefused { field: field.name() },
+            Some(until) => AbsenceCause::RequiredFieldHeldBack { field: field.name(), until },
+        })
     }
 
-    /// Why a field is excluded, if it is: by its path, by its section, or because the section needs another field.
+    /// Why a field is excluded, if it is: by its own path, or with its section.
     pub(crate) fn cause(&self, section: &Declaration, field: &Field) -> Option<AbsenceCause> {
-        if let Some(own) = self.find(section, field) {
-            return Some(own.until.map_or(AbsenceCause::RefusedByOperator, |until| AbsenceCause::HeldBack { until }));
-        }
-        let fields = section.fields();
-        let required = fields.iter().filter(|other| !other.optional());
-        let excluded = required.filter_map(|other| Some((other.name(), self.find(section, other)?)));
-        let (field, own) = excluded.max_by_key(|(_, own)| own.lasts())?;
-        Some(match own.until {
-            None => AbsenceCause::RequiredFieldRefused { field },
-            Some(until) => AbsenceCause::RequiredFieldHeldBack { field, until },
-        })
+        self.find(section, field).map(Exclusion::cause).or_else(|| self.section_cause(section))
     }
 
     /// The end of the hold-back of a path or its section.
@@ -92,6 +93,10 @@ impl Exclusion {
     fn lasts(&self) -> (bool, Option<SystemTime>) {
         (self.until.is_none(), self.until)
     }
+
+    fn cause(&self) -> AbsenceCause {
+        self.until.map_or(AbsenceCause::RefusedByOperator, |until| AbsenceCause::HeldBack { until })
+    }
 }
 
 fn paths(section: &Declaration) -> Vec<String> {
@@ -113,4 +118,21 @@ fn similar<'a>(mistyped: &str, paths: &'a [String]) -> Option<&'a String> {
 /// The path of the whole section. A top-level section has none, because its name is not in the report.
 fn whole_path(section: &Declaration) -> Option<&'static str> {
     (section.placement() == Placement::Object).then(|| section.name())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_notice_extends_the_hold_back() {
+        let (start, minute) = (SystemTime::UNIX_EPOCH, Duration::from_secs(60));
+        let mut exclusions = Exclusions::default();
+        exclusions.add("a.refused".to_owned());
+        exclusions.hold_back("b.new".to_owned(), start + 10 * minute);
+        // Minutes after the start, minutes until the notice, and how many paths are refused then.
+        for (now, late, expected) in [(0, 0, 2), (9, 0, 2), (10, 0, 1), (14, 5, 2), (15, 5, 1), (4000, 4000, 2)] {
+            assert_eq!(exclusions.at(start + now * minute, late * minute).0.len(), expected, "{now} {late}");
+        }
+    }
 }

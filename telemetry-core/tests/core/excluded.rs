@@ -7,7 +7,6 @@ use crate::common::*;
 
 const EXCLUDED: &str = "excluded by the operator";
 const HELD_BACK: &str = "it is new, and held back for another 23 h";
-const DAY: &str = "it is new, and held back for another 24 h";
 
 /// In 23 hours. Half a minute less, because the text rounds up to whole minutes.
 fn later() -> SystemTime {
@@ -59,25 +58,31 @@ fn check_all(paths: &[(&str, Option<SystemTime>)], absent: &str) {
 
 #[test]
 fn a_section_without_a_required_field_is_absent() {
-    let others = "gamma.flag (the operator excluded its required field count)";
-    check_all(&[("gamma.count", None)], &format!("gamma.count (excluded by the operator), {others}"));
-    let others = "gamma.flag (its required field count is new, and held back for another 23 h)";
-    check_all(&[("gamma.count", Some(later()))], &format!("gamma.count ({HELD_BACK}), {others}"));
+    check_all(&[("gamma.count", None)], "gamma (the operator excluded its required field count)");
+    let held_back = "gamma (its required field count is new, and held back for another 23 h)";
+    check_all(&[("gamma.count", Some(later()))], held_back);
     check_all(&[("beta.flag", None), ("beta.count", None)], "beta (excluded by the operator)");
 }
 
 #[test]
-fn the_longest_exclusion_of_a_field_counts() {
+fn an_exclusion_lasts_longer_than_a_hold_back() {
+    let until = Some(later());
+    check_all(&[("beta.flag", until), ("beta.flag", None)], "beta.flag (excluded by the operator)");
+    check_all(&[("beta.flag", until), ("beta.count", None)], &format!("beta ({HELD_BACK})"));
+    check_all(&[("beta.flag", until), ("gamma.flag", until)], &format!("beta.flag, gamma.flag ({HELD_BACK})"));
+}
+
+#[test]
+fn a_held_back_section_returns_when_complete() {
     let (first, last) = (Some(later()), Some(later() + HOUR));
-    check_all(&[("beta.flag", first), ("beta.flag", None)], "beta.flag (excluded by the operator)");
-    check_all(&[("beta", last), ("beta.flag", None)], &format!("beta.count ({DAY}), beta.flag ({EXCLUDED})"));
-    check_all(&[("beta.flag", first), ("gamma.flag", first)], &format!("beta.flag, gamma.flag ({HELD_BACK})"));
-    check_all(
-        &[("gamma.count", last), ("gamma.flag", first)],
-        &format!("gamma.count ({DAY}), gamma.flag ({HELD_BACK})"),
-    );
-    check_all(&[("members", last), ("members.*", first)], &format!("members ({DAY})"));
-    check_all(&[("members", first), ("members", last)], &format!("members ({DAY})"));
+    // A section without required fields returns with its first field.
+    check_all(&[("beta.count", last), ("beta.flag", first)], "beta (it is new, and held back for another 23 h)");
+    let required = "gamma (it is new, and held back for another 24 h)";
+    check_all(&[("gamma.count", last), ("gamma.flag", first)], required);
+    check_all(&[("gamma.count", first), ("gamma.flag", last)], &format!("gamma ({HELD_BACK})"));
+    let members = "members (it is new, and held back for another 24 h)";
+    check_all(&[("members", last), ("members.*", first)], members);
+    check_all(&[("members", first), ("members", last)], members);
 }
 
 #[test]
