@@ -1,6 +1,6 @@
 //! What providers and sinks get from their host: settings, sources and shared reads.
 
-use std::any::{Any, TypeId};
+use std::any::{Any, TypeId, type_name};
 use std::collections::HashMap;
 use std::fmt;
 use std::pin::Pin;
@@ -319,24 +319,35 @@ impl sealed::Sealed for Sinks {}
 
 /// All settings of a host. Clones share them. [`ReadableBy`] decides who can read which.
 #[derive(Clone, Default)]
-pub(crate) struct Settings(HashMap<TypeId, Given>);
+pub(crate) struct Settings(HashMap<TypeId, Arc<Given>>);
 
-#[derive(Clone)]
+/// A setting, and whether a provider or sink has read it.
 struct Given {
-    value: Arc<PanicSafe<Box<dyn Any + Send + Sync>>>,
+    name: &'static str,
+    value: PanicSafe<Box<dyn Any + Send + Sync>>,
+    is_for_sinks: bool,
     /// Whether another one replaces it.
     is_default: bool,
+    is_read: AtomicBool,
 }
 
 impl Given {
-    fn new<T: Setting>(setting: T, is_default: bool) -> Self {
-        Self { value: Arc::new(PanicSafe::new(Box::new(setting))), is_default }
+    fn new<T: Setting>(setting: T, is_default: bool) -> Arc<Self> {
+        Arc::new(Self {
+            name: type_name::<T>(),
+            value: PanicSafe::new(Box::new(setting)),
+            is_for_sinks: TypeId::of::<T::Reader>() == TypeId::of::<Sinks>(),
+            is_default,
+            is_read: AtomicBool::new(false),
+        })
     }
 }
 
 impl Settings {
     pub(crate) fn get<T: Setting>(&self) -> Option<&T> {
-        self.0.get(&TypeId::of::<T>())?.value.downcast_ref()
+        let given = self.0.get(&TypeId::of::<T>())?;
+        given.is_read.store(true, Ordering::Relaxed);
+        given.value.downcast_ref()
     }
 
     /// Adds a setting, except if the host gave another one of its type. Returns whether it did.
@@ -351,5 +362,11 @@ impl Settings {
     /// Adds a setting that any other one of its type replaces.
     pub(crate) fn insert_default<T: Setting>(&mut self, setting: T) {
         self.0.entry(TypeId::of::<T>()).or_insert_with(|| Given::new(setting, true));
+    }
+
+    /// Settings that nothing has read: the type of each, and whether it is for sinks.
+    pub(crate) fn unread(&self) -> impl Iterator<Item = (&'static str, bool)> {
+        let unread = self.0.values().filter(|given| !given.is_default && !given.is_read.load(Ordering::Relaxed));
+        unread.map(|given| (given.name, given.is_for_sinks))
     }
 }

@@ -36,6 +36,7 @@ use self::requests::Requests;
 use self::schedule::{NextDue, Schedule};
 use self::state::State;
 use self::worker::{Source, WorkerThreads};
+use crate::context::Settings;
 use crate::outcome::rfc3339;
 use crate::text::joined;
 use crate::{Absence, Catalogue, Context, Destination, Line, NotSent, SinkContext};
@@ -53,6 +54,7 @@ pub(crate) struct Engine {
     pub(crate) skips_waits: bool,
     pub(crate) requests: Arc<Requests>,
     pub(crate) consent: ConsentGate,
+    pub(crate) settings: Settings,
     /// For providers and sources. Each report renews it.
     pub(crate) cx: Context,
     pub(crate) sinks: SinkContext,

@@ -5,7 +5,7 @@ use super::consent::{Consent, Doubt};
 use super::log::Log;
 use super::{Engine, Frequency};
 use crate::text::{HumanDuration, joined};
-use crate::{CatalogueField, Destination, Line, LogEvent, NotSent, Notice};
+use crate::{CatalogueField, DeliveryStatus, Destination, Line, LogEvent, NotSent, Notice, Outcome};
 
 impl Engine {
     /// Logs the notice and the configuration warnings, if that has not happened yet. The notice follows again when reports can be
@@ -53,6 +53,18 @@ impl Engine {
         tokio::select! {
             () = logging => {}
             () = self.requests.stopped() => {}
+        }
+    }
+
+    /// Logs one warning for each setting that nothing has read. Settings for sinks wait for the first sent report, because sinks open
+    /// only then.
+    pub(crate) async fn warn_of_unread_settings(&self, outcome: &Outcome, log: &mut Log<'_>) {
+        let is_sent = matches!(outcome.status, DeliveryStatus::Sent(_));
+        for (setting, _) in self.settings.unread().filter(|(_, is_for_sinks)| is_sent || !is_for_sinks) {
+            let warning = Line::new(format_args!(
+                "no section or channel reads the telemetry setting {setting}: link the crate that does, or remove the setting"
+            ));
+            log.warn(setting, Some(warning)).await;
         }
     }
 }

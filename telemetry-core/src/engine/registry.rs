@@ -375,7 +375,9 @@ fn conflict(own: &RegisteredProvider, other: &RegisteredProvider) -> Option<Conf
             Some(ConfigError::ClaimedName { name: claimed.name(), claimant: own.origin, section: other.origin })
         }
         (Placement::Object, Placement::Object) if name != other_section.name() => None,
-        _ if common.is_some() && first == second => Some(ConfigError::GivenTwice { name, origin: first }),
+        _ if common.is_some() && first == second && name == other_section.name() => {
+            Some(ConfigError::GivenTwice { name, origin: first })
+        }
         (Placement::TopLevel, Placement::TopLevel) => common.map(|name| ConfigError::TakenName { name, first, second }),
         // A map has no fields to which others could be added.
         _ if is_map(section) || is_map(other_section) => Some(ConfigError::TwiceDeclared { name, first, second }),

@@ -187,6 +187,9 @@ impl Engine {
         let Some(mut log) = log else { return };
         let logging = async {
             log.notify(event.clone()).await;
+            if let LogEvent::Outcome(outcome) = event {
+                self.warn_of_unread_settings(outcome, &mut log).await;
+            }
             log.warn("state", self.state.failure()).await;
             log.warn_of_failures().await;
             log.end().await;

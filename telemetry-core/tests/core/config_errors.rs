@@ -1,5 +1,7 @@
 //! Configuration errors: `check` returns them, and `start` logs one warning for each.
 
+use std::sync::Mutex;
+
 use telemetry_core::__private::Values;
 
 use crate::common::*;
@@ -90,6 +92,31 @@ fn duplicates_are_errors_and_the_first_counts() {
     check_report(twice, report, "");
 }
 
+/// A setting that nothing reads.
+struct Unread<R>(PhantomData<fn() -> R>);
+
+impl<R: Reader + 'static> Setting for Unread<R> {
+    type Reader = R;
+}
+
+#[test]
+fn an_unused_setting_is_one_warning() {
+    let transcript = Transcript::to(nearby());
+    let written = reports(host(&transcript).setting(Unread::<Providers>(PhantomData)), &transcript, 2);
+    assert_eq!(order(&written), "NRDPOWRDPO");
+    let line = "no section or channel reads the telemetry setting core::config_errors::Unread<telemetry_core::context::\
+                Providers>: link the crate that does, or remove the setting";
+    assert_eq!(warnings(&written), [line]);
+    // Channels read their settings only when a report is sent.
+    let transcript = Transcript::to(nearby());
+    let unknown = Consent::unknown("for now");
+    // For the notice, and for the first report.
+    let answers = Mutex::new(vec![unknown, unknown]);
+    let consent = async move |_: &Context| answers.lock().unwrap().pop().unwrap_or(Consent::Granted);
+    let host = host(&transcript).setting(Unread::<Sinks>(PhantomData)).consent(consent);
+    assert_eq!(order(&reports(host, &transcript, 3)), "NRORDPOWRDPO");
+}
+
 #[test]
 fn sections_and_fields_with_the_same_name_are_errors() {
     let sections = "the telemetry field `gpu.count` is declared twice, by acme-one 1.0.0 and acme-two 2.0.0: leave one of them \
@@ -103,6 +130,8 @@ fn sections_and_fields_with_the_same_name_are_errors() {
     let fields = "`gpu`, declared by acme-top 2.0.0, is a top-level field of acme-top 1.0.0: rename it";
     check(nearby(), |host| host.provider(hand::<TopGpu>()).provider(hand::<OtherTopGpu>()), &[fields]);
     check(nearby(), |host| host.provider(hand::<OtherTopGpu>()).provider(hand::<TopGpu>()), &[fields]);
+    let of_one_crate = "`gpu`, declared by acme-top 1.0.0, is a top-level field of acme-top 1.0.0: rename it";
+    check(nearby(), |host| host.provider(hand::<TopGpu>()).provider(hand::<SecondTopGpu>()), &[of_one_crate]);
     // A section keeps its name.
     let both = bare().sink::<LocalTranscript>().provider(hand::<TopGpu>()).provider(hand::<Gpu>());
     let field =
@@ -141,5 +170,6 @@ by_hand! {
     OtherGpu: "gpu", Object, Shape::Fields(&[COUNT]), "acme-two" "2.0.0";
     GpuMap: "gpu", Object, Shape::Map { meaning: "", labels: &["Yes"] }, "acme-map" "1.0.0";
     TopGpu: "topLevel", TopLevel, Shape::Fields(&[GPU]), "acme-top" "1.0.0";
+    SecondTopGpu: "secondTopLevel", TopLevel, Shape::Fields(&[GPU]), "acme-top" "1.0.0";
     OtherTopGpu: "otherTopLevel", TopLevel, Shape::Fields(&[GPU]), "acme-top" "2.0.0";
 }
