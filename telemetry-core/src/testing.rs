@@ -33,10 +33,13 @@
 //! attempts with [`without_waits`].
 
 use std::collections::VecDeque;
+use std::panic::resume_unwind;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread;
 use std::time::{Duration, SystemTime};
 
-use crate::engine::run::with_threads;
+use tokio::runtime;
+
 use crate::engine::schedule;
 use crate::sink::{DynSink, Open, Opener};
 use crate::{
@@ -182,10 +185,12 @@ fn deliver_to<C: Channel>(cx: &SinkContext, open: Open<C>, delivery: Delivery<C>
     })
 }
 
-/// Runs a test on a new thread and runtime.
+/// Runs a test on a new thread and runtime, and passes on its panic.
 #[expect(clippy::expect_used, reason = "only a test calls it, which then fails")]
 fn on_a_thread<T: Send>(work: impl AsyncFnOnce() -> T + Send) -> T {
-    with_threads(async |_threads| work().await).expect("it panicked, or there is no thread")
+    let runtime = || runtime::Builder::new_current_thread().enable_all().build().expect("the test needs a runtime");
+    let result = thread::scope(|scope| scope.spawn(|| runtime().block_on(work())).join());
+    result.unwrap_or_else(|payload| resume_unwind(payload))
 }
 
 /// Everything that the channels of a host received, in order. Clones share it.

@@ -26,7 +26,10 @@ impl Line {
             ' '..='~' => character.to_string(),
             _ => character.escape_default().to_string(),
         };
-        let mut line: String = text.to_string().chars().take(Self::MAX_LENGTH).map(escaped).collect();
+        let mut written = String::new();
+        // `to_string` would panic on an error.
+        let _ = fmt::write(&mut written, format_args!("{text}"));
+        let mut line: String = written.chars().take(Self::MAX_LENGTH).map(escaped).collect();
         line.truncate(Self::MAX_LENGTH);
         Self(line)
     }
@@ -115,6 +118,17 @@ mod tests {
         assert_eq!(Line::new("é".repeat(4096)).as_str().len(), Line::MAX_LENGTH);
         let separators = "\r\n\u{85}\u{2028}\u{202e}\u{7f}\0";
         assert_eq!(Line::new(separators).as_str(), r"\r\n\u{85}\u{2028}\u{202e}\u{7f}\u{0}");
+    }
+
+    #[test]
+    fn a_text_that_fails_ends_there() {
+        struct Failing;
+        impl fmt::Display for Failing {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("so far").and(Err(fmt::Error))
+            }
+        }
+        assert_eq!(Line::new(Failing).as_str(), "so far");
     }
 
     #[test]

@@ -94,6 +94,12 @@ fn a_report_after_a_panic_has_new_values() {
 }
 
 #[test]
+#[should_panic(expected = "words of the provider")]
+fn a_test_of_a_provider_gets_its_panic() {
+    let _ = testing::collect(&by::<Alpha, _>(async |_| panic!("words of the provider")));
+}
+
+#[test]
 fn a_panic_in_drop_is_harmless() {
     let twice = "beta (the telemetry section `beta` is given twice by telemetry-core 0.1.0: leave out `provider`, `counters` or `discover`, \
                  or rename one of the two)";
