@@ -339,3 +339,25 @@ impl fmt::Display for NotSent {
         }
     }
 }
+
+#[cfg(all(test, feature = "engine"))]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn times_are_whole_seconds_in_utc() {
+        for (milliseconds, expected) in [
+            (0, "1970-01-01T00:00:00Z"),
+            (951_782_400_000, "2000-02-29T00:00:00Z"),
+            (1_796_064_664_999, "2026-11-30T18:51:04Z"),
+            (253_402_207_199_000, "9999-12-30T21:59:59Z"),
+        ] {
+            let time = SystemTime::UNIX_EPOCH + Duration::from_millis(milliseconds);
+            assert_eq!(rfc3339(time).as_deref(), Some(expected));
+        }
+        assert_eq!(rfc3339(SystemTime::UNIX_EPOCH - Duration::from_secs(1)), None);
+        assert_eq!(rfc3339(SystemTime::UNIX_EPOCH + Duration::from_secs(1 << 40)), None);
+    }
+}

@@ -1,13 +1,9 @@
-//! Only the core makes reports and deliveries.
+//! Only the core makes a delivery.
 
-use telemetry_core::{Channel, Delivery, Remote, Report};
+use telemetry_core::{Channel, Delivery, Remote};
 
 fn forge(payload: <Remote as Channel>::Payload) -> Delivery<Remote> {
     Delivery { payload }
-}
-
-fn forge_report() -> Report {
-    Report::seal(String::new(), None, Vec::new())
 }
 
 fn main() {}

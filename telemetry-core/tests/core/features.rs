@@ -77,6 +77,13 @@ fn the_facade_leaves_the_log_of_its_host_as_it_is() {
     assert!(!crates("usage-telemetry", ALL)["tracing"].contains("log"));
 }
 
+/// Sections that register with a second copy of the core would be lost. Cargo rejects a second crate with the same `links`.
+#[test]
+fn a_program_has_one_copy_of_the_core() {
+    let core = packages().into_iter().find(|package| package["name"] == "telemetry-core").unwrap();
+    assert_eq!(core["links"], "telemetry-core");
+}
+
 #[test]
 fn built_in_sections_and_channels_use_the_public_api_only() {
     let is_built_in = |name: &str| name.starts_with("telemetry-provider-") || name.ends_with("-sink");

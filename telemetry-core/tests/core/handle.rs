@@ -46,6 +46,14 @@ fn remote_receivers_get_at_most_one_report_an_hour() {
 }
 
 #[test]
+fn requested_reports_do_not_move_the_schedule() {
+    let telemetry = start(host(&Transcript::to(nearby())));
+    let due = telemetry.previewed().next_due();
+    telemetry.report();
+    assert_eq!(telemetry.previewed().next_due(), due);
+}
+
+#[test]
 fn requests_get_an_answer_at_the_stop_and_later() {
     let (stuck, started, release) = blocking();
     let telemetry = start(channels(&Transcript::to(nearby())).provider(stuck));
@@ -68,6 +76,32 @@ fn telemetry_stops_with_the_last_clone() {
     assert!(stopped.clone().wait(Duration::from_millis(30)).is_err() && clone.status().is_running());
     drop(clone);
     assert_eq!(stopped.wait(TIMEOUT), Ok(()));
+}
+
+#[test]
+fn two_instances_are_independent() {
+    let transcripts = [Transcript::to(nearby()), Transcript::to(nearby())];
+    let [sending, opted_out] = transcripts.each_ref().map(|transcript| start(host(transcript)));
+    opted_out.opt_out();
+    let reports = [sending.report_now(), opted_out.report_now()];
+    assert_eq!(reports.map(|report| report.wait(TIMEOUT).unwrap().is_delivered()), [true, false]);
+    drop(opted_out);
+    assert!(sending.report().is_delivered());
+    // The notice can come before the opt-out, whose line then follows.
+    let orders = transcripts.map(|transcript| order(&transcript.written()).replace('C', ""));
+    assert_eq!(orders, ["NRDPORDPO", "NRO"]);
+}
+
+#[test]
+fn a_panic_in_the_host_leaves_its_telemetry_running() {
+    let telemetry = start(host(&Transcript::to(nearby())));
+    let held = telemetry.clone();
+    let host = thread::Builder::new().spawn(move || {
+        let _held = held;
+        panic!("in the host");
+    });
+    assert_eq!(host.unwrap().join().unwrap_err().downcast_ref(), Some(&"in the host"));
+    assert!(telemetry.report().is_delivered());
 }
 
 /// Telemetry that can't end, and the gates that it waits for: for its thread, and for a sink.

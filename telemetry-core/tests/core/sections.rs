@@ -48,6 +48,30 @@ fn hand_written_sections_are_limited_to_declared_fields() {
     wrong.into_iter().for_each(|values| check_by_hand::<u64>(values, None));
 }
 
+/// Prefixes of a tag.
+#[derive(Clone, Copy, Label)]
+enum Prefix {
+    #[label("oss")]
+    Oss,
+}
+
+/// Prefixes of another product's tag.
+#[derive(Clone, Copy, Label)]
+enum OtherPrefix {
+    #[label("acme")]
+    Acme,
+}
+
+#[test]
+fn hand_written_sections_are_limited_to_declared_prefixes() {
+    fn tag<P: Label>(text: &str) -> Values {
+        Values::fields([text.parse::<Tag<P>>().unwrap().value()])
+    }
+    check_by_hand::<Tag<Prefix>>(|| tag::<Prefix>("oss-v1.0"), Some("\"oss-v1.0\""));
+    check_by_hand::<Tag<Prefix>>(|| tag::<OtherPrefix>("acme-v1.0"), None);
+    check_by_hand::<Tag<Prefix>>(|| tag::<OtherPrefix>("v1.0"), None);
+}
+
 /// A hand-written label with a name that is not in its list.
 #[derive(Clone, Copy)]
 struct Unlisted;
