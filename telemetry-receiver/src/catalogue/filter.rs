@@ -184,7 +184,7 @@ impl Values {
             Self::Exactly(value) if field == RELEASE && value.is_empty() => UNKNOWN.to_owned(),
             Self::Exactly(value) => value.clone(),
             Self::Range(range) => range.parameter(),
-            Self::Versions(Some(from), Some(to)) if from == to => from.clone(),
+            Self::Versions(Some(from), Some(to)) if field == RELEASE && from == to => from.clone(),
             Self::Versions(from, to) => [from, to].map(|end| end.as_deref().unwrap_or_default()).join(".."),
         }
     }
@@ -214,36 +214,30 @@ fn condition(name: &str, value: &str, catalogue: &Catalogue) -> Result<(String, 
     let unknown =
         || format!("There is no field {name:?} in the catalogue. Use the path of a field, such as environment.os.");
     let field = field.ok_or_else(unknown)?;
-    let values = match (field.kind, field.kind.scale()) {
-        (_, Some(scale)) => {
+    let values = match (field.kind, field.kind.scale(), value.split_once("..")) {
+        (_, Some(scale), _) => {
             let range =
                 Range::read(scale, value).ok_or_else(|| error("whole ranges, such as 0, 1..8 or 9..16".to_owned()))?;
             Values::Range(range)
         }
-        (Kind::Version, ..) => versions(value),
+        (Kind::Version, _, Some((from, to))) => {
+            let [from, to] = [from, to].map(|end| Some(end.to_owned()).filter(|end| !end.is_empty()));
+            Values::Versions(from, to)
+        }
         (Kind::Flag, ..) => one_of(&flags)?,
         _ => one_of(&field.labels)?,
     };
     Ok((field.path.clone(), values))
 }
 
-/// Conditions on the release are quicker than those on its field.
-fn version(value: &str, field: &str) -> (String, Values) {
-    let end = |version: Option<String>| version.map(|version| release(&version));
-    match versions(value) {
-        _ if value == UNKNOWN => (RELEASE.to_owned(), Values::Exactly(String::new())),
-        Values::Versions(from, to) => (RELEASE.to_owned(), Values::Versions(end(from), end(to))),
-        exactly => (field.to_owned(), exactly),
-    }
-}
-
 /// `26` and `26.1` mean releases, `26.1.0` that version.
-fn versions(value: &str) -> Values {
-    let end = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
+fn version(value: &str, field: &str) -> (String, Values) {
+    let end = |text: &str| (!text.is_empty()).then(|| release(text));
     match value.split_once("..") {
-        Some((from, to)) => Values::Versions(end(from), end(to)),
-        None if release(value) == value => Values::Versions(end(value), end(value)),
-        None => Values::Exactly(value.to_owned()),
+        Some((from, to)) => (RELEASE.to_owned(), Values::Versions(end(from), end(to))),
+        None if value == UNKNOWN => (RELEASE.to_owned(), Values::Exactly(String::new())),
+        None if release(value) == value => (RELEASE.to_owned(), Values::Versions(end(value), end(value))),
+        None => (field.to_owned(), Values::Exactly(value.to_owned())),
     }
 }
 
@@ -278,11 +272,12 @@ mod tests {
         let [condition] = both.conditions() else { panic!("{both:?}") };
         assert!(condition.accepts(RELEASE, "25.1") && condition.accepts(VERSION, "26.1.0") && !both.is_by_release());
         assert!(read(&[("version", "unknown")]).unwrap().accepts_release(""));
-        // Of other versions, a release has the patches, too.
+        // Of other versions, only a range has the patches. Rows link to single values, and `erase` must delete no others.
         for (value, expected) in [
             ("22.04..24.04", [false, true, true, false]),
-            ("24", [false, false, true, true]),
-            ("22.04", [false, true, false, false]),
+            ("24..24", [false, false, true, true]),
+            ("22.04", [false; 4]),
+            ("20.04", [true, false, false, false]),
         ] {
             let system = read(&[("environment.osVersion", value)]).unwrap();
             let versions = ["20.04", "22.04.1", "24.04.2", "24.10"];

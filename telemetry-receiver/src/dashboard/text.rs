@@ -153,7 +153,7 @@ fn name(field: Option<&Field>, values: &Values) -> String {
         (Values::Exactly(value), field) => field.and_then(|field| field.names.get(value)).unwrap_or(value).clone(),
         (Values::Range(range), Some(field)) => name_of_range(range, field),
         (Values::Range(range), None) => range.parameter(),
-        (Values::Versions(Some(from), Some(to)), _) if from == to => name(field, &Values::Exactly(from.clone())),
+        (Values::Versions(Some(from), Some(to)), _) if from == to => from.clone(),
         (Values::Versions(Some(from), Some(to)), _) => format!("{from} to {to}"),
         (Values::Versions(Some(from), None), _) => format!("{from} and newer"),
         (Values::Versions(None, Some(to)), _) => format!("{to} and older"),
