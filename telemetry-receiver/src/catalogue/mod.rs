@@ -143,16 +143,17 @@ impl Node {
     }
 
     fn insert(&mut self, field: &Field, index: usize) {
-        let mut node = self;
-        for name in parts(&field.path).split('.') {
-            let path = join(&node.path, name);
-            node = node.inner.entry(name.to_owned()).or_insert_with(|| Self { path, ..Self::default() });
-        }
+        let node = parts(&field.path).split('.').fold(self, Self::inner_or_new);
         node.field = Some(index);
         // A list of words has the path of the list.
         if matches!(field.kind, Kind::Labels) {
-            node.inner.entry("[]".to_owned()).or_default().field = Some(index);
+            node.inner_or_new("[]").field = Some(index);
         }
+    }
+
+    fn inner_or_new(&mut self, name: &str) -> &mut Self {
+        let path = join(&self.path, name);
+        self.inner.entry(name.to_owned()).or_insert_with(|| Self { path, ..Self::default() })
     }
 }
 
@@ -178,6 +179,14 @@ mod tests {
         assert_eq!(catalogue.add(&telemetry_core::Catalogue::of_linked().json()).unwrap(), [""; 0]);
         assert_eq!(catalogue.fields().len(), fields);
         assert_eq!(catalogue.add(include_str!("../../catalogues/kurrentdb-plugins.json")).unwrap(), [""; 0]);
+    }
+
+    #[test]
+    fn a_list_of_words_and_objects_has_a_path_for_its_new_fields() {
+        let mut catalogue = Catalogue::default();
+        let fields = json!([{ "path": "plugins", "type": "labels" }, { "path": "plugins[].slug", "type": "label" }]);
+        catalogue.add(&fields.to_string()).unwrap();
+        assert_eq!(catalogue.root.named("plugins").unwrap().item().unwrap().path, "plugins[]");
     }
 
     #[test]
