@@ -76,14 +76,17 @@ impl Store {
         next: &mut (dyn FnMut(Day, usize) + Send),
     ) -> sqlx::Result<()> {
         let mut calendar = self.snapshot().await?.calendar().await?;
+        let stored = calendar.days.clone();
         calendar.mark(today, first);
         let end = calendar.end(today);
         let mut left = calendar.marked(end);
         if left == 0 {
             return Ok(());
         }
+        // A new catalogue can mark other days meanwhile, without the lock.
+        let changed: Vec<_> = calendar.days.iter().filter(|(day, state)| stored.get(day) != Some(state)).collect();
         let mut transaction = self.begin().await?;
-        transaction.write_days(calendar.days.iter().map(|(day, state)| (*day, *state))).await?;
+        transaction.write_days(changed.into_iter().map(|(day, state)| (*day, *state))).await?;
         transaction.commit().await?;
 
         let mut reported = self.snapshot().await?.reported().await?;

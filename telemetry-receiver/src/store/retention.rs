@@ -112,6 +112,9 @@ impl Store {
                 let (field, active) = (field.to_owned(), Some(number.cast_signed()));
                 Count { day, field, active, ..Count::default() }
             });
+            // After an interruption, a day without counted reports is closed again.
+            let delete = "DELETE FROM telemetry_count WHERE day = $1 AND field IN ($2, $3, $4)";
+            transaction.execute(delete, [day.into(), NEW.into(), BACK.into(), GONE.into()]).await?;
             transaction.write_counts(&counts).await?;
         }
         transaction.execute("UPDATE telemetry_day SET kept = NULL WHERE day = $1", [day.into()]).await?;

@@ -123,6 +123,35 @@ async fn verify_finds_each_wrong_count_and_set() {
     }
 }
 
+/// A new catalogue marks days without the lock. A count that wrote back all days could remove these marks.
+#[tokio::test]
+async fn a_count_writes_only_the_days_that_change() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = open(directory.path(), (2..=20).map(|days| report(0, days))).await;
+    let trigger = "CREATE TRIGGER unchanged BEFORE UPDATE ON telemetry_day WHEN OLD.day < 20898
+        BEGIN SELECT RAISE(ABORT, 'an unchanged day was written'); END";
+    let mut transaction = store.begin().await.unwrap();
+    transaction.execute(trigger, []).await.unwrap();
+    transaction.commit().await.unwrap();
+    add(&store, [report(0, 1)]).await;
+    assert_eq!(counts(&store, 1).await, [Some(1), Some(0), Some(1)]);
+}
+
+/// If all reports of a day are erased and a stop interrupts their deletion, the day is open again.
+#[tokio::test]
+async fn a_day_can_be_closed_twice() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = open(directory.path(), (1..=10).map(|days| report(0, days))).await;
+    store.delete_before(Day(TODAY.0 - 5), TODAY).await.unwrap();
+    let mut transaction = store.begin().await.unwrap();
+    let reopen = "UPDATE telemetry_day SET kept = day WHERE day = 20894";
+    assert_eq!(transaction.execute(reopen, []).await.unwrap(), 1);
+    transaction.commit().await.unwrap();
+    store.delete_before(Day(TODAY.0 - 3), TODAY).await.unwrap();
+    let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
+    assert_eq!(calendar.reported.len(), 3);
+}
+
 /// After its hash is deleted, an installation is another one. All counts say so.
 #[tokio::test]
 async fn who_comes_back_after_the_retention_is_new() {
