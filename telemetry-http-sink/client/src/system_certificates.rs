@@ -90,7 +90,7 @@ fn files([file, directories]: &Places) -> Vec<PathBuf> {
             let found = openssl_probe::probe();
             (found.cert_file, found.cert_dir)
         }
-        _ => (file.as_ref().map(PathBuf::from), directories.iter().flat_map(env::split_paths).collect()),
+        _ => (file.as_ref().map(PathBuf::from), directories.iter().flat_map(env::split_paths).collect::<Vec<_>>()),
     };
     let entries = directories.iter().filter_map(|directory| fs::read_dir(directory).ok()).flatten().flatten();
     let entries = entries.map(|entry| entry.path()).filter(|path| !is_second_name(path));
