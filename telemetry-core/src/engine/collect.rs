@@ -66,7 +66,7 @@ fn ask(
     if let Some(cause) = exclusions.section_cause(&part.declaration) {
         return Err(cause);
     }
-    let deadline = if (part.is_supplied)(cx) { CALL_TIMEOUT } else { PROVIDER_TIMEOUT };
+    let deadline = if (part.has_long_deadline)(cx) { CALL_TIMEOUT } else { PROVIDER_TIMEOUT };
     Ok(part.source.call(part.declaration.name(), deadline, cx, threads))
 }
 
