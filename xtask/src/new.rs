@@ -65,7 +65,7 @@ pub(crate) fn write(kind: Kind, name: &str, outside: Option<&Path>) -> Result<()
         Kind::Sink => {
             let manifest = root.join("Cargo.toml");
             let text = fs::read_to_string(&manifest)?;
-            fs::write(manifest, text.replacen("members = [", &format!("members = [\"{package}\", "), 1))?;
+            fs::write(manifest, text.replacen("# Libraries\n", &format!("# Libraries\n    \"{package}\",\n"), 1))?;
             line(format_args!("Wrote {package}. Its test: cargo test --package {package}"));
             Ok(())
         }
