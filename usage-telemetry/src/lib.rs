@@ -1,22 +1,37 @@
 //! Usage telemetry for a Rust server, with one dependency.
 //!
+//! Your server logs one small JSON report a day, and sends it to your endpoint unless its operator has opted out. A
+//! *section* is a top-level object of the report, and a *provider* is the code that collects one. A *sink* is the code
+//! for one output, such as the log or the endpoint.
+//!
+//! # Print a report
+//!
+//! [`Setup`] takes what every server has to say about itself, and returns a [`Builder`] for everything else.
+//!
 //! ```
-//! use usage_telemetry::{Product, builder};
+//! use usage_telemetry::{Product, Setup};
 //!
 //! fn main() -> Result<(), Box<dyn std::error::Error>> {
 //!     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
-//!     let telemetry = builder(product, env!("CARGO_PKG_VERSION"), "data", None)?;
-//!     println!("{}", telemetry.preview()?.report().text()); // a server calls `telemetry.start()`
+//!     let telemetry = Setup::new(product, env!("CARGO_PKG_VERSION"))
+//!         .data_dir("data")
+//!         .endpoint("https://telemetry.example.com/v1/reports")
+//!         .builder();
+//!
+//!     // A preview sends nothing. A server calls `telemetry.start()` instead.
+//!     println!("{}", telemetry.preview()?.report().text());
 //!     Ok(())
 //! }
 //! ```
 //!
-//! # In a server
+//! # Start and stop
+//!
+//! [`Builder::start`] never fails or blocks. Keep the handle that it returns, because telemetry stops when you drop it.
 //!
 //! ```
 //! # use std::time::Duration;
 //! # fn run(telemetry: usage_telemetry::Builder) {
-//! let telemetry = telemetry.start(); // never fails or blocks
+//! let telemetry = telemetry.start();
 //! // … the server runs …
 //! let _ = telemetry.stop(Duration::from_secs(2));
 //! # }
@@ -24,7 +39,7 @@
 //!
 //! # Count use
 //!
-//! A section of counters is a static. Reports have what was counted since the last one that arrived.
+//! Use a [`Counter`] to count events. Each report has the count since the last delivered report.
 //!
 //! ```
 //! use usage_telemetry::{Builder, Counter, Section};
@@ -75,15 +90,40 @@
 //! }
 //! ```
 //!
-//! # The rest
+//! # Cargo features
 //!
-//! This crate has everything of [`telemetry_core`], which describes sections and channels of your own. The sections of this project are
-//! Cargo features, and so is the module `page` for users. The modules [`http`], [`log`] and [`record`] have the settings of the channels.
+//! Each feature of a section adds one crate, which is then a module of this one. The server's `version` is always in the
+//! report, and the three sinks [`log`], [`record`] and [`http`] are always there.
+//!
+//! | feature | default | what it adds |
+//! |---|---|---|
+//! | `environment` | on | the section with the cores, memory, disk and system of the machine |
+//! | `installation` | on | the section with a random identifier, by which a receiver counts each installation once |
+//! | `uptime` | off | the field with the time since the server started |
+//! | `cluster` | off | KurrentDB's section with the node's role in its cluster |
+//! | `configuration` | off | KurrentDB's section with the node's options |
+//! | `database` | off | KurrentDB's section with the age and size of the database |
+//! | `gossip` | off | KurrentDB's section with the states of all nodes |
+//! | `persistent-subscriptions` | off | KurrentDB's section with the number of subscription groups |
+//! | `projections` | off | KurrentDB's section with the numbers of projections |
+//! | `page` | off | the module `page`: a settings page on which your users see reports and switch them off |
+//! | `reqwest` | off | a way to send reports with your own `reqwest` client |
+//! | `ring` | off | cryptography for processors that the default does not support, such as that of a Raspberry Pi 4 |
+//!
+//! A server gives the values of KurrentDB's sections to [`Builder::values`].
+//!
+//! # Write a provider or a sink
+//!
+//! This crate exports everything of [`telemetry_core`], whose documentation shows how to write both. A crate that only
+//! contributes a provider or a sink depends on `telemetry-core` alone, and your server names it in [`link!`].
 
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
 
-use std::path::PathBuf;
+mod setup;
 
+pub use setup::Setup;
+#[expect(deprecated, reason = "released programs call it")]
+pub use setup::builder;
 pub use telemetry_core::*;
 pub use telemetry_core_derive::{FacadeLabel as Label, FacadeSection as Section};
 
@@ -91,7 +131,7 @@ pub use telemetry_core_derive::{FacadeLabel as Label, FacadeSection as Section};
 pub use telemetry_http_sink as http;
 /// Logs reports, by `tracing` or `log`.
 pub use telemetry_log_sink as log;
-/// The page on which users see reports and switch them off.
+/// The settings page on which users see reports and switch them off.
 #[cfg(feature = "page")]
 pub use telemetry_page as page;
 #[cfg(feature = "cluster")]
@@ -114,50 +154,6 @@ pub use telemetry_provider_projections as projections;
 pub use telemetry_provider_uptime as uptime;
 /// Keeps every report in files of this machine.
 pub use telemetry_record_sink as record;
-
-use telemetry_http_sink::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
-use telemetry_log_sink::ReportText;
-use telemetry_record_sink::RecordDirectory;
-
-/// The server's release.
-#[derive(telemetry_core::Section)]
-#[section(top_level, reason = "Shows which releases are in use")]
-struct Release {
-    /// The version.
-    version: Version,
-}
-
-/// Telemetry of a server with this version, with all sections and channels that are linked into it.
-///
-/// `directory` is where the server keeps its data. Telemetry adds the file `telemetry.json` and the directory `telemetry-reports`, in which it
-/// records the exact text of each report. Without an `endpoint`, reports are only recorded and logged.
-///
-/// [`Builder::setting`] replaces all settings that this function makes, such as [`ReportText`] for a log in JSON.
-///
-/// # Errors
-///
-/// None. An empty endpoint counts as none. With an invalid one nothing is sent, the log says why, and [`Builder::check`] returns
-/// the error.
-pub fn builder(
-    product: Product,
-    version: &str,
-    directory: impl Into<PathBuf>,
-    endpoint: Option<&str>,
-) -> Result<Builder, ParseEndpointError> {
-    let (version, directory) = (version.parse::<Version>(), directory.into());
-    let telemetry = Telemetry::builder(product)
-        .values(move || Ok(Release { version: version.clone()? }))
-        .default_setting(RecordDirectory::new(directory.join("telemetry-reports")))
-        .default_setting(ReportText::PlainText);
-    #[cfg(feature = "environment")]
-    let telemetry = telemetry.default_setting(environment::DataDirectory(directory.clone()));
-    let telemetry = telemetry.state_dir(directory).discover();
-    Ok(match endpoint.filter(|endpoint| !endpoint.trim().is_empty()).map(HttpEndpoint::parse) {
-        Some(Ok(endpoint)) => telemetry.default_setting(endpoint),
-        Some(Err(error)) => telemetry.default_setting(InvalidEndpoint(error)),
-        None => telemetry,
-    })
-}
 
 /// The examples of the README compile.
 #[cfg(doctest)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use log::{LevelFilter, Log, Metadata, Record};
 use telemetry_testkit::Collector;
-use usage_telemetry::{Builder, Counter, EnvVars, Product, Section, builder, register_counters};
+use usage_telemetry::{Builder, Counter, EnvVars, Product, Section, Setup, register_counters};
 
 /// How imports are used.
 #[derive(Section)]
@@ -40,9 +40,16 @@ impl Log for Logger {
     fn flush(&self) {}
 }
 
+fn product() -> Product {
+    Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry")
+}
+
 fn telemetry(directory: &std::path::Path, endpoint: Option<&str>) -> Builder {
-    let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
-    builder(product, "4.2.0", directory, endpoint).unwrap().env_vars(EnvVars::from([("HOME", "/")]))
+    let mut setup = Setup::new(product(), "4.2.0").data_dir(directory);
+    if let Some(endpoint) = endpoint {
+        setup = setup.endpoint(endpoint);
+    }
+    setup.builder().env_vars(EnvVars::from([("HOME", "/")]))
 }
 
 #[test]
@@ -97,4 +104,25 @@ fn a_record_that_can_not_be_written_is_an_error() {
     let record = format!("): the record in {}/telemetry-reports ", file.path().display());
     assert!(error.starts_with("a telemetry log can't be used, and what is not logged is not sent: RecordSink ("));
     assert!(error.contains(&record), "{error}");
+}
+
+#[test]
+fn a_server_without_a_data_directory_reports_its_version() {
+    let preview = Setup::new(product(), "4.2.0").builder().preview().unwrap();
+
+    let report = preview.report().text();
+    assert!(report.contains(r#""version": "4.2.0""#), "{report}");
+    assert!(!report.contains("installation"), "{report}");
+}
+
+#[test]
+#[expect(deprecated, reason = "released programs call it")]
+fn the_deprecated_constructor_takes_directory_and_endpoint() {
+    let builder = |directory, endpoint| usage_telemetry::builder(product(), "4.2.0", directory, endpoint).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+
+    assert_eq!(builder(directory.path(), None).check(), Ok(()));
+    assert!(builder(directory.path(), Some("htps://telemetry.example.com")).check().is_err());
+    assert!(builder(file.path(), None).check().is_err());
 }

@@ -27,7 +27,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let (directory, endpoint) = (Path::new(directory), endpoint.first().map(String::as_str));
 
     let routes = Router::new().route("/imports/{format}", post(imports::import));
-    let page = usage_reports::start(directory, endpoint)?;
+    let page = usage_reports::start(directory, endpoint);
     let routes = routes.merge(usage_reports::routes(&page));
 
     let listener = TcpListener::bind(address).await?;

@@ -1,7 +1,6 @@
 //! Usage reports, and the page on which users see them and switch them off.
 
 use std::collections::BTreeSet;
-use std::error::Error;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -11,7 +10,7 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::IntoResponse;
 use axum::routing::any;
 use usage_telemetry::page::{Page, StoredChoice};
-use usage_telemetry::{Builder, Label, Product, Section, builder};
+use usage_telemetry::{Builder, Label, Product, Section, Setup};
 
 use crate::imports::IMPORTS;
 
@@ -30,17 +29,19 @@ enum Plugin {
 }
 
 /// Telemetry with its data in `directory`. Without an endpoint, reports are only logged and recorded.
-fn telemetry(directory: &Path, endpoint: Option<&str>) -> Result<Builder, Box<dyn Error>> {
+fn telemetry(directory: &Path, endpoint: Option<&str>) -> Builder {
     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
-    let telemetry = builder(product, env!("CARGO_PKG_VERSION"), directory, endpoint)?;
+    let setup = Setup::new(product, env!("CARGO_PKG_VERSION")).data_dir(directory);
+    let telemetry = setup.endpoint(endpoint.unwrap_or_default()).builder();
+
     let plugins = || Ok(Plugins { enabled: BTreeSet::from([Plugin::Rss, Plugin::Search]) });
-    Ok(telemetry.counters(&IMPORTS).values(plugins))
+    telemetry.counters(&IMPORTS).values(plugins)
 }
 
 /// Starts telemetry, with the users' choice in the same directory.
-pub fn start(directory: &Path, endpoint: Option<&str>) -> Result<Arc<Page>, Box<dyn Error>> {
+pub fn start(directory: &Path, endpoint: Option<&str>) -> Arc<Page> {
     let choice = StoredChoice::new(directory.join("telemetry-choice"));
-    Ok(Arc::new(Page::start(telemetry(directory, endpoint)?, choice)))
+    Arc::new(Page::start(telemetry(directory, endpoint), choice))
 }
 
 /// The page, for `Router::merge`.
@@ -63,13 +64,13 @@ mod tests {
 
     #[test]
     fn telemetry_is_configured_without_errors() {
-        telemetry(Path::new("data"), Some("https://telemetry.example.com/v1/reports")).unwrap().check().unwrap();
+        telemetry(Path::new("data"), Some("https://telemetry.example.com/v1/reports")).check().unwrap();
     }
 
     /// `UPDATE_FIELDS=1 cargo test` writes the list.
     #[test]
     fn the_list_of_fields_is_current() {
-        let (catalogue, file) = (telemetry(Path::new("data"), None).unwrap().catalogue(), "telemetry-fields.json");
+        let (catalogue, file) = (telemetry(Path::new("data"), None).catalogue(), "telemetry-fields.json");
         if std::env::var_os("UPDATE_FIELDS").is_some() {
             std::fs::write(file, catalogue.json()).unwrap();
         }

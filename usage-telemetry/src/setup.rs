@@ -1,0 +1,110 @@
+//! The first step of a server: its product, version, data directory and endpoint.
+
+use std::path::PathBuf;
+
+use telemetry_core::{Builder, Product, Section, Telemetry, Version};
+use telemetry_http_sink::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
+use telemetry_log_sink::ReportText;
+use telemetry_record_sink::RecordDirectory;
+
+/// What a server says about itself: product, version, data directory and endpoint.
+///
+/// Nothing here can fail, so a mistake in the configuration of telemetry never keeps your server from starting. The log
+/// names such a mistake, and [`Builder::check`] returns it.
+///
+/// ```
+/// use usage_telemetry::{Product, Setup};
+///
+/// let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
+/// let telemetry = Setup::new(product, "4.2.0").endpoint("htps://telemetry.example.com").builder();
+///
+/// let mistake = telemetry.check().unwrap_err();
+/// assert!(mistake.to_string().contains("the endpoint is invalid"));
+/// ```
+#[derive(Clone, Debug)]
+#[must_use = "call `builder`"]
+pub struct Setup {
+    product: Product,
+    version: String,
+    data_dir: Option<PathBuf>,
+    /// Parsed at once, because the text can contain a secret that `Debug` must not show.
+    endpoint: Option<Result<HttpEndpoint, ParseEndpointError>>,
+}
+
+impl Setup {
+    /// Begins with the product, and the version that its reports name, such as `env!("CARGO_PKG_VERSION")`.
+    pub fn new(product: Product, version: &str) -> Self {
+        Self { product, version: version.to_owned(), data_dir: None, endpoint: None }
+    }
+
+    /// Names the directory in which the server keeps its data.
+    ///
+    /// Telemetry adds the file `telemetry.json` with its [state](Builder::state_dir), and the directory
+    /// `telemetry-reports` with the exact text of each report.
+    ///
+    /// Without a data directory, telemetry writes no files. Reports then have no `installation.id`, so a receiver
+    /// counts reports instead of installations.
+    pub fn data_dir(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.data_dir = Some(directory.into());
+        self
+    }
+
+    /// Sends reports to this URL: `https://…`, or `http://…` on the same machine.
+    ///
+    /// Without an endpoint, reports are logged, but not sent. An empty text counts as no endpoint, so you can pass an
+    /// option of your server as it is. For a token, a proxy or your own client, give an [`HttpEndpoint`] to
+    /// [`Builder::setting`] instead.
+    pub fn endpoint(mut self, url: &str) -> Self {
+        self.endpoint = if url.trim().is_empty() { None } else { Some(HttpEndpoint::parse(url)) };
+        self
+    }
+
+    /// Returns the builder, with all providers and sinks that are linked into the program.
+    ///
+    /// [`Builder::setting`] replaces any setting that is made here, such as [`ReportText`] for a log in JSON.
+    pub fn builder(self) -> Builder {
+        let version = self.version.parse::<Version>();
+        let mut builder = Telemetry::builder(self.product)
+            .values(move || Ok(Release { version: version.clone()? }))
+            .default_setting(ReportText::PlainText)
+            .discover();
+
+        if let Some(directory) = self.data_dir {
+            #[cfg(feature = "environment")]
+            {
+                builder = builder.default_setting(crate::environment::DataDirectory(directory.clone()));
+            }
+            let record = RecordDirectory::new(directory.join("telemetry-reports"));
+            builder = builder.default_setting(record).state_dir(directory);
+        }
+
+        match self.endpoint {
+            Some(Ok(endpoint)) => builder.default_setting(endpoint),
+            Some(Err(error)) => builder.default_setting(InvalidEndpoint(error)),
+            None => builder,
+        }
+    }
+}
+
+/// Does the same as [`Setup`], with the data directory and the endpoint as arguments.
+///
+/// # Errors
+///
+/// It never fails.
+#[deprecated(note = "use `Setup::new(product, version).data_dir(directory).endpoint(url).builder()`")]
+pub fn builder(
+    product: Product,
+    version: &str,
+    directory: impl Into<PathBuf>,
+    endpoint: Option<&str>,
+) -> Result<Builder, ParseEndpointError> {
+    Ok(Setup::new(product, version).data_dir(directory).endpoint(endpoint.unwrap_or_default()).builder())
+}
+
+/// The server's release.
+#[derive(Section)]
+#[section(top_level, reason = "Shows which releases are in use")]
+struct Release {
+    /// The version.
+    version: Version,
+}
