@@ -1,11 +1,15 @@
-//! Graphics processors of this machine, as a section of usage telemetry.
+//! A provider that reports the graphics processors of this machine.
+
+use std::fs;
+use std::io::ErrorKind;
+
 use telemetry_core::{CollectError, Reading, Section, Version, register_values};
 
 /// Graphics processors.
 #[derive(Section)]
 #[section(reason = "Tells which servers could compute on graphics processors")]
 pub struct AcmeGpu {
-    /// Device files of graphics processors.
+    /// Device files of graphics processors in `/dev/dri`.
     pub device_count: u64,
     /// The version of the Nvidia driver.
     pub driver: Reading<Version>,
@@ -14,10 +18,15 @@ pub struct AcmeGpu {
 register_values!(AcmeGpu, read);
 
 fn read() -> Result<AcmeGpu, CollectError> {
-    let device_count = std::fs::read_dir("/dev/dri").map_or(0, |cards| cards.count() as u64);
+    let device_count = match fs::read_dir("/dev/dri") {
+        Ok(files) => files.count() as u64,
+        // No directory means no devices. After any other error, the count is unknown.
+        Err(error) if error.kind() == ErrorKind::NotFound => 0,
+        Err(error) => return Err(error.into()),
+    };
     Ok(AcmeGpu { device_count, driver: driver().into() })
 }
 
 fn driver() -> Result<Version, CollectError> {
-    Ok(std::fs::read_to_string("/sys/module/nvidia/version")?.trim().parse()?)
+    Ok(fs::read_to_string("/sys/module/nvidia/version")?.trim().parse()?)
 }
