@@ -1,4 +1,4 @@
-//! The commands of the manual, run as they are printed.
+//! The commands of the manual, run as they are printed, and the output that it shows.
 //!
 //! They run in a separate network namespace: all ports are free, and the names in the manual lead to this machine. Commands that
 //! build or install packages run in `cargo xtask ci --packages`.
@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-use telemetry_testkit::{Authority, Flaw, Node, Page, Place};
+use telemetry_testkit::{Authority, CodeBlock, Flaw, Node, Page, Place};
 
 use crate::server::{Server, installed};
 use crate::support::PROGRAM;
@@ -31,8 +31,11 @@ const DIRECTORY: &str = "/var/lib/telemetry-receiver";
 /// A report of another product.
 const REPORT: &str = r#"{"version":"3.2.1","backup":{"target":"s3","made":4}}"#;
 
-/// `telemetry-page` compares code with an example that is compiled. Text is not run.
-const OTHER_LANGUAGES: [&str; 5] = ["nginx", "rust", "sql", "text", "toml"];
+/// The log in which the simulated node has its own report.
+const NODE_LOG: &str = include_str!("../../../telemetry-testkit/recorded/23.10/single-loaded/own-telemetry.log.jsonl");
+
+/// The tests of `usage-telemetry` compare Rust and its output with examples that are compiled. The others are not run.
+const OTHER_LANGUAGES: [&str; 6] = ["nginx", "output", "rust", "sql", "text", "toml"];
 
 #[test]
 fn commands_of_the_manual_succeed() {
@@ -73,23 +76,44 @@ fn run_all() {
         ("report.json", REPORT),
         ("reports.jsonl", REPORT),
         ("new-reports.jsonl", REPORT),
+        ("node.log", NODE_LOG),
     ];
+
+    let mut mistakes = Vec::new();
     for page in Page::manual().unwrap() {
+        // Each page begins in a new directory, and its blocks build on each other.
         let _ = fs::remove_dir_all(DIRECTORY);
         fs::create_dir(DIRECTORY).unwrap();
-        files.iter().for_each(|(name, text)| fs::write(Path::new(DIRECTORY).join(name), text).unwrap());
-        let blocks = page.code_blocks().into_iter().filter(|block| block.place() == Place::Anywhere);
-        for block in blocks.filter(|block| !OTHER_LANGUAGES.iter().any(|language| block.language.starts_with(language)))
-        {
-            let mut run = Command::new("timeout");
-            run.args(["30", "bash", SCRIPT, &block.language, &block.text]).current_dir(DIRECTORY);
-            run.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap());
-            run.env("PGHOST", &server.directory).env("PGUSER", "test").env("SSL_CERT_FILE", authority.file());
-            let output = run.output().unwrap();
-            let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-            // `curl` also succeeds if the receiver refuses a report.
-            let is_refused = [r#""error":"#, r#""dropped":[{"#].iter().any(|answer| text.contains(answer));
-            assert!(output.status.success() && !is_refused, "{}:\n{}\n{text}", page.path, block.text);
+        for (name, text) in files {
+            fs::write(Path::new(DIRECTORY).join(name), text).unwrap();
+        }
+
+        for block in page.code_blocks().iter().filter(|block| runs_here(block)) {
+            if let Err(mistake) = run(block, &server, &authority) {
+                mistakes.push(format!("{}:\n{}\n{mistake}", page.path, block.text));
+            }
         }
     }
+    assert!(mistakes.is_empty(), "{}", mistakes.join("\n\n"));
+}
+
+fn runs_here(block: &CodeBlock) -> bool {
+    let is_other_language = OTHER_LANGUAGES.iter().any(|language| block.language.starts_with(language));
+    block.place() == Place::Anywhere && !is_other_language
+}
+
+fn run(block: &CodeBlock, server: &Server, authority: &Authority) -> Result<(), String> {
+    let mut script = Command::new("timeout");
+    script.args(["60", "bash", SCRIPT, &block.language, &block.text]).current_dir(DIRECTORY);
+    script.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap());
+    script.env("PGHOST", &server.directory).env("PGUSER", "test").env("SSL_CERT_FILE", authority.file());
+    let output = script.output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+
+    // `curl` also succeeds if the receiver refuses a report. That is right only where the manual shows the response.
+    let is_refused = [r#""error":"#, r#""dropped":[{"#].iter().any(|response| printed.contains(response));
+    if !output.status.success() || (is_refused && !block.shows_output()) {
+        return Err(format!("{printed}{}", String::from_utf8_lossy(&output.stderr)));
+    }
+    block.check_output(&printed).map_err(|mistake| mistake.to_string())
 }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs a block of the manual: manual.sh LANGUAGE CODE. Unless the block starts a receiver, one runs already.
+# Runs a block of the manual: manual.sh LANGUAGE CODE. Standard output has only what the block prints.
 set -eu
 language=$1 code=$2
 export PATH=${PROGRAMS:?}:$PATH
@@ -11,25 +11,52 @@ if [[ $language = json && $code = "["* ]]; then
 fi
 [ ! -e catalogue.json ] || export TELEMETRY_RECEIVER_CATALOGUE=catalogue.json
 
-sudo() { "$@"; }
-
-# The receiver goes on until the block ends.
-telemetry-receiver() {
-    if [ "$1" != serve ]; then
-        command telemetry-receiver "$@"
-        return
-    fi
-    command telemetry-receiver "$@" 2> log &
-    trap 'cat log; kill $!; wait' EXIT
-    until curl --silent --fail --insecure "$(sed --quiet 's|.*Taking reports at \(.*\)/v1/reports.*|\1/readyz|p' log)"; do
-        kill -0 $!
+# start PROGRAM TEXT ARGUMENT…: runs a program until the block ends. Prints its log, as soon as that has the text.
+start() {
+    : > "$1.log"
+    "$PROGRAMS/$1" "${@:3}" >> "$1.log" 2>&1 &
+    trap 'kill $(jobs -p); wait' EXIT
+    until grep --quiet "$2" "$1.log"; do
+        kill -0 $! || { cat "$1.log"; return 1; }
         sleep 0.05
     done
+    cat "$1.log"
 }
-[[ $code = *"telemetry-receiver serve"* ]] || telemetry-receiver serve
+
+telemetry-receiver() {
+    case $1 in
+        serve) start telemetry-receiver "The dashboard is at" "$@" ;;
+        *) command telemetry-receiver "$@" ;;
+    esac
+}
+
+telemetry-agent() {
+    case $* in
+        run*"--first-report 0s"*) start telemetry-agent "next report at" "$@" ;;
+        run*"--metrics-file agent.prom") start telemetry-agent "reports are made" "$@"; await . agent.prom ;;
+        run*) start telemetry-agent "reports are made" "$@" ;;
+        *) command telemetry-agent "$@" ;;
+    esac
+}
+
+await() { until grep --quiet --no-messages "$@"; do sleep 0.05; done; }
+
+sudo() { "$@"; }
+
+# Unless the block starts or replaces a receiver, one runs already.
+[[ $code =~ telemetry-receiver\ (serve|restore) ]] || telemetry-receiver serve >&2
+
+# Commands with `sudo` are about installed services. So an agent runs, too, and has sent its first report.
+if [[ $code = "sudo telemetry-"* ]]; then
+    export TELEMETRY_AGENT_NODE=http://127.0.0.1:2113
+    export TELEMETRY_AGENT_ENDPOINT=http://127.0.0.1:8480/v1/reports
+    export TELEMETRY_AGENT_STATE_DIR=service-$$
+    telemetry-agent run --first-report 0s >&2
+    await --recursive --include status.json '"sent' "$TELEMETRY_AGENT_STATE_DIR"
+fi
 
 case $language in
-    sh) eval "$code" ;;
+    sh) eval "$code" 2>&1 ;;
     python) python3 -c "$code" ;;
     json) curl --silent --json "$code" http://127.0.0.1:8480/v1/reports ;;
     *) echo "Nothing runs $language" && exit 1 ;;

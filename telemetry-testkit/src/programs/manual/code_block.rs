@@ -1,0 +1,143 @@
+//! The blocks of code in the manual, and the output that they show.
+//!
+//! A block in the language `console` has commands, each after `$ `, and what they print. Tests run the commands, and
+//! compare the output. In the output, `…` stands for any text within a line, or alone on a line for any number of lines.
+//! Times, identifiers and hashes differ from run to run, so any of them matches any other.
+//!
+//! A block such as `json output` has only output. The test of the code above it compares that in the same way.
+
+use anyhow::{Result, ensure};
+use regex_lite::Regex;
+
+/// What the manual writes in place of output that it leaves out.
+const OMITTED: &str = "…";
+
+/// Text that differs from run to run.
+const CHANGING: [&str; 5] = [
+    r"\d{4}-\d\d-\d\d(T[\d:.]+Z)?",
+    r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b",
+    // The size of a report, before its hash in `history`.
+    r"\b\d+ [0-9a-f]{12}\b",
+    r"\b([0-9a-f]{64}|[0-9a-f]{32}|[0-9a-f]{16}|[0-9a-f]{12})\b",
+    r"\b(process|user) \d+",
+];
+
+/// A fenced block of code.
+#[derive(Debug)]
+pub struct CodeBlock {
+    /// Such as `sh`, which is also the language of a `console` block.
+    pub language: String,
+    /// The code, without prompts and output.
+    pub text: String,
+    /// The output that the block shows.
+    output: Option<String>,
+}
+
+/// Where the checks run commands of the manual.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Place {
+    /// In a small Debian system with systemd: they install and run packages.
+    Debian,
+    /// In this repository: they build with Cargo, which takes minutes.
+    Repository,
+    /// On any machine with the programs.
+    Anywhere,
+}
+
+impl CodeBlock {
+    /// Where the checks run it.
+    pub fn place(&self) -> Place {
+        let has = |words: &[&str]| words.iter().any(|word| self.text.contains(word));
+        match self.language.as_str() {
+            "sh" if has(&["dpkg", "sha256sum", "systemctl"]) => Place::Debian,
+            "sh" if has(&["cargo "]) => Place::Repository,
+            _ => Place::Anywhere,
+        }
+    }
+
+    /// Whether the block shows what its commands print.
+    pub fn shows_output(&self) -> bool {
+        self.output.is_some()
+    }
+
+    /// Fails if the block shows other output than its commands have printed.
+    pub fn check_output(&self, printed: &str) -> Result<()> {
+        let Some(shown) = &self.output else { return Ok(()) };
+
+        let mut pattern = String::new();
+        for line in comparable(shown)?.lines() {
+            if line == OMITTED {
+                pattern += "(.*\n)*";
+            } else {
+                pattern += &regex_lite::escape(line).replace(OMITTED, ".*");
+                pattern += "\n";
+            }
+        }
+
+        let is_same = Regex::new(&format!("^{pattern}$"))?.is_match(&comparable(printed)?);
+        ensure!(is_same, "the manual shows:\n{shown}\nbut the commands print:\n{printed}");
+        Ok(())
+    }
+
+    pub(super) fn new(language: &str, text: String) -> Self {
+        if language.ends_with(" output") {
+            return Self { language: "output".to_owned(), text: String::new(), output: Some(text) };
+        }
+        if language != "console" {
+            return Self { language: language.to_owned(), text, output: None };
+        }
+
+        let mut commands = String::new();
+        let mut output = String::new();
+        for line in text.split_inclusive('\n') {
+            if let Some(command) = line.strip_prefix("$ ") {
+                commands += command;
+            } else if commands.ends_with("\\\n") {
+                commands += line;
+            } else {
+                output += line;
+            }
+        }
+        Self { language: "sh".to_owned(), text: commands, output: Some(output) }
+    }
+}
+
+/// The output without empty lines and alignment, and without the text that differs from run to run.
+fn comparable(output: &str) -> Result<String> {
+    let lines = output.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
+    let mut text: String = lines.filter(|line| !line.is_empty()).map(|line| line + "\n").collect();
+
+    for changing in CHANGING {
+        text = Regex::new(changing)?.replace_all(&text, "CHANGING").into_owned();
+    }
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn console(text: &str) -> CodeBlock {
+        CodeBlock::new("console", text.to_owned())
+    }
+
+    #[test]
+    fn commands_are_separated_from_their_output() {
+        let block = console("$ echo \\\n    one\none\n$ true\n");
+
+        assert_eq!(block.text, "echo \\\n    one\ntrue\n");
+        assert_eq!(block.output.as_deref(), Some("one\n"));
+    }
+
+    #[test]
+    fn output_differs_only_where_the_manual_leaves_it_out() {
+        let block = console("$ status\nSent at 2026-12-01T08:00:00Z to …\n…\n3 reports (all)\n");
+        let matches = |printed| block.check_output(printed).is_ok();
+
+        assert!(matches("Sent at 2027-01-02T03:04:05Z to a receiver\n3 reports (all)"));
+        assert!(matches("Sent at 2026-12-01T08:00:00Z to a receiver\none\ntwo\n3 reports (all)\n"));
+        assert!(!matches("Sent at 2026-12-01T08:00:00Z to a receiver\n4 reports (all)\n"));
+        assert!(!matches("A warning\nSent at 2026-12-01T08:00:00Z to a receiver\n3 reports (all)\n"));
+        assert!(!matches("Sent at 2026-12-01T08:00:00Z to a receiver\n3 reports (all)\nA warning\n"));
+    }
+}

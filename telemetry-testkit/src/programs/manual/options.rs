@@ -1,0 +1,101 @@
+//! Compares the manual with the command line of a program.
+
+use std::collections::BTreeSet;
+use std::iter;
+
+use anyhow::{Context, Result, ensure};
+use clap::error::ErrorKind;
+use clap::{Arg, Command};
+
+use super::{Page, inline_code};
+
+/// The page with the options of all programs, under a heading for each.
+const OPTIONS: &str = "docs/configuration.md";
+
+/// Finds command lines that the program rejects, options that are missing in the manual or in the program, and unknown
+/// variables. `variables` has the program's variables that are not options.
+pub fn check_manual(program: &Command, variables: &[&str]) -> Result<()> {
+    let pages = Page::all()?;
+    let mistakes =
+        [wrong_commands(program, &pages), wrong_options(program)?, wrong_variables(program, variables, &pages)];
+    let mistakes = mistakes.concat();
+    ensure!(mistakes.is_empty(), "the manual is wrong:\n{}", mistakes.join("\n"));
+    Ok(())
+}
+
+fn wrong_commands(program: &Command, pages: &[Page]) -> Vec<String> {
+    let name = program.get_name();
+    let mut wrong = Vec::new();
+    for page in pages {
+        for command in page.commands(name) {
+            let words = iter::once(name).chain(command.iter().map(String::as_str));
+            match program.clone().try_get_matches_from(words) {
+                // Text names commands without their arguments.
+                Err(error) if error.kind() == ErrorKind::MissingRequiredArgument && command.len() == 1 => {}
+                Err(error) if error.use_stderr() => {
+                    wrong.push(format!("{}: {name} {}: {error}", page.path, command.join(" ")));
+                }
+                _ => {}
+            }
+        }
+    }
+    wrong
+}
+
+fn wrong_options(program: &Command) -> Result<Vec<String>> {
+    let (page, heading) = (Page::read(OPTIONS)?, format!("\n## {}\n", program.get_name()));
+    let section = page.text.split(&heading).nth(1).with_context(|| format!("{OPTIONS} lacks {heading:?}"))?;
+    let section = section.split("\n## ").next().unwrap_or_default();
+    let rows: Vec<_> = section.lines().filter(|line| line.starts_with('|')).map(inline_code).collect();
+
+    let options: BTreeSet<_> = options(program).filter_map(|option| Some((shown(option)?, default(option)))).collect();
+    let mut wrong = Vec::new();
+    for (option, default) in &options {
+        if !rows.iter().any(|row| row.contains(option) && default.as_ref().is_none_or(|default| row.contains(default)))
+        {
+            let default = default.as_ref().map(|default| format!(" with the default `{default}`")).unwrap_or_default();
+            wrong.push(format!("{OPTIONS}: add a row for `{option}`{default}"));
+        }
+    }
+
+    let documented = rows.concat().into_iter().filter(|code| code.starts_with("--"));
+    let unknown = documented.filter(|code| !options.iter().any(|(option, _)| is_named(option, code)));
+    wrong.extend(unknown.map(|code| format!("{OPTIONS}: {code} is unknown")));
+    Ok(wrong)
+}
+
+fn wrong_variables(program: &Command, others: &[&str], pages: &[Page]) -> Vec<String> {
+    let prefix = format!("{}_", program.get_name().to_uppercase().replace('-', "_"));
+    let known: BTreeSet<_> =
+        options(program).filter_map(|option| option.get_env()?.to_str()).chain(others.iter().copied()).collect();
+
+    let mut wrong = Vec::new();
+    for page in pages {
+        let names = page.text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+        let names = names.filter(|name| name.len() > prefix.len() && name.starts_with(&prefix));
+        let unknown = names.filter(|name| !known.contains(name));
+        wrong.extend(unknown.map(|name| format!("{}: {name} is unknown", page.path)));
+    }
+    wrong
+}
+
+fn options(program: &Command) -> impl Iterator<Item = &Arg> {
+    program.get_subcommands().flat_map(Command::get_arguments)
+}
+
+/// Such as `--node URL`.
+fn shown(option: &Arg) -> Option<String> {
+    let long = option.get_long().filter(|_| !option.is_hide_set())?;
+    let value = option.get_value_names().filter(|_| option.get_action().takes_values());
+    Some(value.into_iter().flatten().fold(format!("--{long}"), |shown, value| format!("{shown} {value}")))
+}
+
+/// Whether the text is the option, with or without its value.
+fn is_named(option: &str, text: &str) -> bool {
+    option.strip_prefix(text).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+}
+
+fn default(option: &Arg) -> Option<String> {
+    let value = option.get_default_values().first().filter(|_| option.get_action().takes_values())?;
+    Some(value.to_string_lossy().into_owned())
+}
