@@ -31,11 +31,11 @@ use crate::status::StatusOptions;
 #[derive(Debug, Parser)]
 #[command(name = "telemetry-agent", version)]
 pub(crate) enum Command {
-    /// Send reports on the schedule until SIGINT or SIGTERM.
+    /// Log and send reports on the schedule, until you stop it.
     Run(Options),
-    /// Print the text that would be sent now, and send nothing. Works opted out, too.
+    /// Print the report that would be sent now. Sends nothing, and also works after an opt-out.
     ///
-    /// The exit code is 0 if the node answered, 1 if it can't be read, and 2 for bad input.
+    /// The exit code is 0 if the node responded, 1 if it can't be read, and 2 for bad input.
     Preview(Options),
     /// Send one report now and show the result, to test the connection to a receiver.
     ///
@@ -45,17 +45,17 @@ pub(crate) enum Command {
     Send(Options),
     /// Show whether reports will be sent. If not, show why and how to fix that. Sends no report.
     ///
-    /// Takes the options of `run`. With consent, it connects to the endpoint, checks its certificate, and asks a
-    /// `telemetry-receiver` whether it accepts reports. The exit code is 0 if reports will be sent, you opted out or no endpoint is set, 2 for bad input, and
-    /// otherwise 1.
+    /// Takes the options of `run`. Unless you opted out, it connects to the endpoint, checks its certificate, and asks a
+    /// `telemetry-receiver` whether it accepts reports. The exit code is 0 if reports will be sent, if you opted out, or
+    /// if no endpoint is set. It is 2 for bad input, and otherwise 1.
     Check(CheckOptions),
     #[cfg(feature = "kurrentdb")]
-    /// Compare the node's own telemetry message with this agent's report, field by field.
+    /// Compare the node's own report with this agent's, field by field.
     ///
-    /// The node logs its message one hour after its start and then every 24 hours. The exit code is 0 if every
+    /// The node logs its report one hour after its start and then every 24 hours. The exit code is 0 if every
     /// difference is explained, 1 if one is not, and 2 if there is nothing to compare.
     Compare {
-        /// The node's log of a day on which it logged its message, such as log20261122.json. For a journal,
+        /// The node's log of a day on which it logged its report, such as log20261122.json. For a journal,
         /// the output of `journalctl --output=cat`.
         #[arg(long, value_name = "FILE", requires = "node")]
         node_log: PathBuf,
@@ -107,10 +107,13 @@ impl Command {
         let mut command = command.mut_subcommands(|command| command.mut_args(with_environment));
         // Errors show options by name only after this call.
         command.build();
+
         let read = command.try_get_matches_from_mut(env::args_os()).map_err(|error| Usage::new(error, &command));
         if let Err(help @ Usage::Help(_)) = read {
             return Err(help);
         }
+
+        // A wrong variable is reported before an error of the parser, because it is often the cause.
         let names =
             env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
         let names: Vec<_> = names.filter(|name| name.starts_with(PREFIX)).collect();
@@ -118,11 +121,13 @@ impl Command {
             return Err(Usage::Mistake(missing));
         }
         let unknown = variables::unknown(names, &known).map_err(Usage::Mistake)?;
+
         let matches = read?;
         if let Some((name, matches)) = matches.subcommand() {
             let run = command.find_subcommand("run").ok_or_else(|| Usage::Mistake("no command `run`".to_owned()))?;
             service::apply(name, matches, run).map_err(|error| Usage::Mistake(error.to_string()))?;
         }
+
         let read = Self::from_arg_matches(&matches).map_err(|error| Usage::new(error, &command))?;
         Ok((read, unknown.iter().map(|name| format!("ignoring unknown variable {name}")).collect()))
     }
@@ -159,6 +164,7 @@ fn known_variables(command: &clap::Command) -> Vec<String> {
 fn with_environment(arg: Arg) -> Arg {
     let is_empty = arg.get_env().and_then(env::var_os).is_some_and(|value| value.is_empty());
     let arg = if is_empty { arg.env(Resettable::Reset) } else { arg };
+
     let default = match arg.get_long() {
         Some("state-dir") => files::service_directory("STATE_DIRECTORY"),
         Some("log-dir") => files::service_directory("LOGS_DIRECTORY"),
@@ -198,10 +204,12 @@ mod tests {
             commented(name, default, &option.get_help().unwrap().to_string())
         });
         let options: Vec<_> = options.collect();
+
         let password = "The password, if it is not in a file. A file is safer";
         let password = commented(PASSWORD_VARIABLE, "", password);
         let opt_out = "Set this to true to send nothing. Reports are still logged";
         let opt_out = commented(PRODUCT.opt_out, "true", opt_out);
+
         let head = "# The options of `telemetry-agent run`. Remove the # to set one. An empty value counts as not set.\n\
                     # systemd reads this file, not a shell: omit `export`, and put values with blanks, quotes or backslashes between\n\
                     # single quotes.\n";

@@ -54,6 +54,7 @@ fn one_line(error: &clap::Error, command: &Command) -> String {
     if let Some(error) = unknown.and_then(explain_missing) {
         return error;
     }
+
     let option = text(error, ContextKind::InvalidArg).and_then(|shown| option(command, shown));
     match (error.kind(), option) {
         (ErrorKind::ValueValidation | ErrorKind::InvalidValue, Some(option)) => explain_value(error, option),
@@ -72,6 +73,7 @@ fn is_option(word: &OsStr) -> bool {
 fn explain_value(error: &clap::Error, option: &Arg) -> String {
     let value = text(error, ContextKind::InvalidValue).unwrap_or_default();
     let name = source(option);
+
     let reason = match (error.source(), error.get(ContextKind::ValidValue)) {
         // Docker and Kubernetes keep the quotes in a variable.
         _ if is_quoted(value) => "remove the quotes around it, which are part of the value".to_owned(),
@@ -83,6 +85,7 @@ fn explain_value(error: &clap::Error, option: &Arg) -> String {
         (None, Some(ContextValue::Strings(words))) => format!("it is one of {}", words.join(", ")),
         (None, _) => "it is invalid".to_owned(),
     };
+
     let suggestion = suggestion(error);
     match value {
         "" => format!("a value is required for {name}"),

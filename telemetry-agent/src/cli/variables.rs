@@ -23,6 +23,7 @@ const MISTYPED: usize = 2;
 pub(crate) fn unknown(mut names: Vec<String>, known: &[String]) -> Result<Vec<String>, String> {
     names.retain(|name| !known.contains(name) && !is_injected(name));
     names.sort();
+
     for name in &names {
         if let Some(meant) = is_opt_out(name).then_some(PRODUCT.opt_out).or_else(|| closest(name, known)) {
             return Err(format!("the variable {name} is unknown: did you mean {meant}?"));
@@ -62,22 +63,28 @@ fn is_injected(name: &str) -> bool {
         || (name.contains("_PORT_") && of_protocol)
 }
 
-/// Runs the command; `None` if this process has another one. The parser does not know it, because a wrong option is an
-/// error of the agent itself.
+/// Runs `check-environment FILE`, with which the service finds lines that systemd ignores. Returns `None` if this process
+/// has another command. The parser does not know this one, because it must also work while an option is wrong.
 pub(crate) fn run() -> Option<ExitCode> {
     let mut words = env::args_os().skip(1);
     let path = words.next().filter(|word| word == "check-environment").and_then(|_| words.next())?;
     let is_set = |name: &str| env::var_os(name).is_some();
-    ignored_options(path.as_ref()).iter().for_each(output::print_error);
-    let problem = ignored_opt_out(path.as_ref(), is_set);
-    problem.iter().for_each(output::print_error);
-    Some(ExitCode::from(if problem.is_some() { 2 } else { 0 }))
+
+    for warning in ignored_options(path.as_ref()) {
+        output::print_error(warning);
+    }
+
+    let Some(problem) = ignored_opt_out(path.as_ref(), is_set) else { return Some(ExitCode::SUCCESS) };
+    output::print_error(problem);
+    Some(ExitCode::from(2))
 }
 
 /// Why the service does not start with this file, if it has an opt-out that systemd ignores.
 pub(crate) fn ignored_opt_out(path: &Path, is_set: impl Fn(&str) -> bool) -> Option<Problem> {
     let line = *ignored_opt_outs(&fs::read(path).unwrap_or_default(), is_set).first()?;
-    let (path, name) = (path.display(), PRODUCT.opt_out);
+
+    let path = path.display();
+    let name = PRODUCT.opt_out;
     let reason = format!(
         "the service does not start, since line {line} of {path} looks like an opt-out, but systemd ignores it"
     );
@@ -124,6 +131,7 @@ fn lines_with(file: &[u8], is_meant: impl Fn(&str, &str) -> bool) -> Vec<usize> 
             name.trim_start_matches(['\u{feff}', char::REPLACEMENT_CHARACTER, ' ']).starts_with(['#', ';']);
         is_meant(name, value) && !is_comment
     };
+
     let text = String::from_utf8_lossy(&letters);
     (1..).zip(text.lines()).filter(|(_, line)| is_wanted(line)).map(|(number, _)| number).collect()
 }

@@ -16,7 +16,7 @@ telemetry_core::link!(telemetry_http_sink);
 #[derive(Args, Debug)]
 #[command(next_help_heading = "The endpoint")]
 pub(crate) struct EndpointOptions {
-    /// Where to send reports: an https address, or http on this machine. Without it, nothing is sent.
+    /// Where to send reports: an https URL, or http on this machine. Without it, nothing is sent.
     #[arg(long, value_name = "URL", env = "TELEMETRY_AGENT_ENDPOINT", hide_env_values = true)]
     #[arg(value_parser = HttpEndpoint::parse)]
     endpoint: Option<HttpEndpoint>,
@@ -31,17 +31,18 @@ pub(crate) struct EndpointOptions {
     #[arg(requires = "endpoint", value_parser = HttpProxy::parse)]
     endpoint_proxy: Option<HttpProxy>,
 
-    /// A file with headers for the endpoint, such as Authorization: Bearer TOKEN, or for the service the drop-in
-    /// headers.conf. The agent reads it for each report.
-    /// The default is the service's credential `headers`, if it has one.
+    /// A file with headers for the endpoint, such as Authorization: Bearer TOKEN; the service needs the drop-in
+    /// headers.conf instead. The agent reads the file for each report. The default is the service's credential
+    /// `headers`, if it has one.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_ENDPOINT_HEADER_FILE", requires = "endpoint")]
     endpoint_header_file: Option<PathBuf>,
 
-    /// The company that receives the reports. The notice names it, or without it the host of the endpoint.
+    /// The company that receives the reports. The startup notice names it, or else the endpoint's host.
     #[arg(long, value_name = "NAME", env = "TELEMETRY_AGENT_COMPANY", value_parser = company)]
     company: Option<String>,
 
-    /// The page on which the company explains its reports, for the notice. The default is Kurrent's page if Kurrent receives them.
+    /// The URL of the company's privacy page, for the startup notice. The default is Kurrent's page if Kurrent receives
+    /// the reports.
     #[arg(long, value_name = "URL", env = "TELEMETRY_AGENT_COMPANY_PAGE", value_parser = page)]
     company_page: Option<String>,
 }
@@ -60,18 +61,20 @@ impl EndpointOptions {
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let file = self.endpoint_header_file.as_deref().filter(|_| self.endpoint.is_some());
-        file.and_then(|file| files::exposure("header file", file)).into_iter().collect()
+        let (Some(_), Some(file)) = (&self.endpoint, &self.endpoint_header_file) else { return Vec::new() };
+        files::exposure("header file", file).into_iter().collect()
     }
 
     /// The product, with the company that gets the reports and its page, if they are known. Without a company, the notice names the
     /// endpoint's host.
     pub(crate) fn with_company(&self, product: Product) -> Product {
-        let is_kurrent = |endpoint: &HttpEndpoint| endpoint.destination().host().is_some_and(is_kurrent);
-        let default = self.endpoint.as_ref().filter(|own| is_kurrent(own)).map(|_| product.company);
-        let company = self.company.as_deref().or(default).unwrap_or_default();
-        let default = if company == product.company { product.page } else { "" };
-        let page = self.company_page.as_deref().unwrap_or(default);
+        let goes_to_kurrent = self.destination().is_some_and(|destination| destination.host().is_some_and(is_kurrent));
+        let default_company = if goes_to_kurrent { product.company } else { "" };
+        let company = self.company.as_deref().unwrap_or(default_company);
+
+        let default_page = if company == product.company { product.page } else { "" };
+        let page = self.company_page.as_deref().unwrap_or(default_page);
+
         // `Product` needs static strings. The notice is composed only a few times per process.
         let [company, page] = [company, page].map(|text| &*text.to_owned().leak());
         Product { company, page, ..product }
@@ -120,16 +123,12 @@ fn company(name: &str) -> Result<String, &'static str> {
     if is_printable && !name.is_empty() { Ok(name.to_owned()) } else { Err("write it in ASCII, such as Acme GmbH") }
 }
 
-fn page(address: &str) -> Result<String, &'static str> {
-    let address = address.trim();
-    let is_web =
-        ["https://", "http://"].iter().any(|scheme| address.len() > scheme.len() && address.starts_with(scheme));
-    let is_whole = address.bytes().all(|byte| byte.is_ascii_graphic());
-    if is_web && is_whole {
-        Ok(address.to_owned())
-    } else {
-        Err("not an address such as https://acme.example/telemetry")
-    }
+fn page(url: &str) -> Result<String, &'static str> {
+    let url = url.trim();
+    let is_web = ["https://", "http://"].iter().any(|scheme| url.len() > scheme.len() && url.starts_with(scheme));
+    let is_whole = url.bytes().all(|byte| byte.is_ascii_graphic());
+
+    if is_web && is_whole { Ok(url.to_owned()) } else { Err("not a URL such as https://acme.example/telemetry") }
 }
 
 #[cfg(test)]

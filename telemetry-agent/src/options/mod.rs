@@ -49,7 +49,7 @@ pub(crate) enum Reports {
 #[derive(Args, Debug)]
 #[command(next_help_heading = "The report")]
 pub(crate) struct ReportOptions {
-    /// Exclude a section or field, such as gossip or database.firstEpochId. `fields` lists all. You can repeat the
+    /// Leave out a section or a field, such as gossip or database.firstEpochId. `fields` lists them. You can repeat the
     /// option. The variable takes a comma-separated list.
     #[arg(long, value_name = "PATH", env = "TELEMETRY_AGENT_WITHOUT", value_delimiter = ',')]
     without: Vec<String>,
@@ -67,12 +67,12 @@ const LOOK_TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Args, Debug)]
 #[command(next_help_heading = "This machine")]
 pub(crate) struct MachineOptions {
-    /// The data directory. The report has the size of its file system.
+    /// A directory on the disk whose size is reported, such as the data directory.
     #[cfg_attr(feature = "environment", arg(long, value_name = "DIR", env = "TELEMETRY_AGENT_DATA_DIR"))]
     #[cfg_attr(not(feature = "environment"), arg(skip))]
     data_dir: Option<PathBuf>,
 
-    /// The number of cores that the server can use. In Kubernetes, the agent can't read it itself.
+    /// The number of cores that the node can use. Set it if the agent runs in another container than the node.
     #[cfg(feature = "environment")]
     #[arg(long, value_name = "NUMBER", env = "TELEMETRY_AGENT_CORE_COUNT", value_parser = core_count)]
     core_count: Option<NonZeroU32>,
@@ -83,6 +83,7 @@ impl MachineOptions {
     pub(crate) fn warnings(&self) -> Vec<String> {
         let Some(directory) = self.data_dir.clone() else { return Vec::new() };
         let shown = directory.display().to_string();
+
         // The file system may never answer.
         match threads::with_timeout(LOOK_TIMEOUT, move || directory.is_dir()) {
             Some(false) => {
@@ -93,17 +94,16 @@ impl MachineOptions {
     }
 
     #[cfg(feature = "environment")]
-    pub(crate) fn configure(&self, builder: Builder) -> Builder {
+    pub(crate) fn configure(&self, mut builder: Builder) -> Builder {
         use telemetry_providers::environment::{CoreCount, DataDirectory};
 
-        let builder = match self.data_dir.clone() {
-            Some(directory) => builder.setting(DataDirectory(directory)),
-            None => builder,
-        };
-        match self.core_count {
-            Some(cores) => builder.setting(CoreCount(cores)),
-            None => builder,
+        if let Some(directory) = self.data_dir.clone() {
+            builder = builder.setting(DataDirectory(directory));
         }
+        if let Some(cores) = self.core_count {
+            builder = builder.setting(CoreCount(cores));
+        }
+        builder
     }
 
     #[cfg(not(feature = "environment"))]
@@ -137,8 +137,8 @@ pub(crate) struct Times {
     #[arg(value_parser = duration)]
     pub(crate) spread: Duration,
 
-    /// The directory for the schedule, the status and the record of all reports. With it, restarts don't cause extra
-    /// reports. A report that can't be recorded is not sent. The default is the directory that systemd sets in
+    /// The directory for the schedule, the status and the report history. With it, restarts don't cause extra
+    /// reports. A report that can't be added to the history is not sent. The default is the directory that systemd sets in
     /// STATE_DIRECTORY.
     #[arg(long, value_name = "DIR", env = "TELEMETRY_AGENT_STATE_DIR")]
     pub(crate) state_dir: Option<PathBuf>,
@@ -150,7 +150,7 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
         "hourly" => Ok(Duration::from_secs(3600)),
         "daily" => Ok(Duration::from_secs(24 * 3600)),
         "weekly" => Ok(Duration::from_secs(7 * 24 * 3600)),
-        // `M` is a month, and `m` a minute.
+        // The text as it is comes first, because `M` is a month, and `m` a minute.
         _ => humantime::parse_duration(text.trim())
             .or_else(|_| humantime::parse_duration(&lower))
             .map_err(|_| "not a time such as 24h or 30min"),
@@ -171,8 +171,8 @@ pub(crate) struct LogOptions {
     #[arg(value_parser = PathBufValueParser::new().try_map(file))]
     pub(crate) metrics_file: Option<PathBuf>,
 
-    /// The log level. The notice, reports and outcomes are logged at every level except off, which also stops
-    /// sending.
+    /// The log level. The startup notice, reports and their results are logged at every level except off, which also
+    /// stops sending.
     #[arg(
         long = "log-level",
         value_enum,
@@ -239,8 +239,8 @@ impl From<LogLevel> for LevelFilter {
 
 #[derive(Args, Debug)]
 pub(crate) struct StateDirOption {
-    /// The agent's state directory, or the folder of one node in it. For a record, also the data directory of a server with
-    /// `usage-telemetry`. The default is the installed service's.
+    /// The agent's state directory, or the folder of one node in it. `history` and `export` also take the data
+    /// directory of a server that embeds `usage-telemetry`. The default is the installed service's.
     #[arg(long, value_name = "DIR", env = "TELEMETRY_AGENT_STATE_DIR")]
     state_dir: Option<PathBuf>,
 }

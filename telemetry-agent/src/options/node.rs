@@ -16,7 +16,7 @@ use crate::files::{self, CREDENTIALS};
 #[derive(Args, Debug)]
 #[command(next_help_heading = "The node")]
 pub(crate) struct NodeOptions {
-    /// The address of the node, such as https://127.0.0.1:2113. A node with `EnableUnixSocket: true` can also be read
+    /// The URL of the node, such as https://127.0.0.1:2113. A node with `EnableUnixSocket: true` can also be read
     /// without a user at unix:/var/lib/kurrentdb/kurrent.sock (up to 25.0: eventstore.sock).
     #[arg(long = "node", id = "node", value_name = "URL", env = "TELEMETRY_AGENT_NODE", hide_env_values = true)]
     #[arg(value_parser = node_address)]
@@ -43,8 +43,8 @@ pub(crate) struct NodeOptions {
     #[arg(long, hide = true, value_parser = no_password)]
     password: Option<Infallible>,
 
-    /// The file with the password, or for the service the drop-in password.conf. A line feed at its end is ignored. The default is the service's credential
-    /// `password`, if it has one.
+    /// The file with the password; the service needs the drop-in password.conf instead. A line feed at the end of the
+    /// file is ignored. The default is the service's credential `password`, if it has one.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_PASSWORD_FILE", requires = "user")]
     pub(crate) password_file: Option<PathBuf>,
 
@@ -61,7 +61,7 @@ pub(crate) struct NodeOptions {
 impl NodeOptions {
     pub(crate) fn warnings(&self) -> Vec<String> {
         let in_address = self.address.as_ref().and_then(NodeAddress::credentials).map(|_| {
-            "the node's address shows a user and a password to others: give --user and --password-file".to_owned()
+            "the node's URL shows a user and a password to others: give --user and --password-file".to_owned()
         });
         let file = self.password_file.as_deref().and_then(|file| files::exposure("password file", file));
         [in_address, file].into_iter().flatten().collect()
@@ -114,10 +114,10 @@ pub(crate) enum NodeOptout {
 /// Whether the node runs on this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum SameMachine {
-    /// Yes if its address is loopback or a socket.
+    /// Yes if its URL is a loopback address or a socket.
     #[default]
     Auto,
-    /// Yes, although its address is another one.
+    /// Yes, whatever its URL is.
     Yes,
     /// No, for example if it runs in another container with a published port.
     No,
@@ -154,8 +154,8 @@ mod operator {
         #[arg(long, value_name = "TEXT", env = "TELEMETRY_AGENT_TAG", requires = "node")]
         tag: Option<Tag<TagPrefix>>,
 
-        /// The edition to report, for servers from 24.2 on: local, oss, ce or ee.
-        #[arg(long, value_name = "WORD", env = "TELEMETRY_AGENT_EDITION", requires = "node", value_parser = edition)]
+        /// The edition to report, for nodes from 24.2 on: local, oss, ce or ee.
+        #[arg(long, value_name = "NAME", env = "TELEMETRY_AGENT_EDITION", requires = "node", value_parser = edition)]
         edition: Option<Edition>,
     }
 
