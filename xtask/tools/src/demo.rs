@@ -1,9 +1,11 @@
-//! `cargo xtask demo` sends a report from a node to the dashboard, and adds a fleet to look at. `cargo xtask node` starts only the node.
+//! `cargo xtask demo` sends a report from a node to the dashboard, and adds a fleet to look at. `cargo xtask node` starts
+//! only the node.
 
-use std::fs;
+use std::env::consts::EXE_SUFFIX;
 use std::io::{IsTerminal, stdout};
+use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread;
+use std::{env, fs, thread};
 
 use anyhow::{Context, Result, ensure};
 use telemetry_testkit::{Fleet, Node, User, logged_report};
@@ -14,64 +16,43 @@ use crate::workspace::{self, Receiver};
 const INSTALLATIONS: u32 = 200;
 const DAYS: u32 = 90;
 
+const OPT_OUT: &str = "KURRENTDB_TELEMETRY_OPTOUT";
+
+/// Runs the demo. In a terminal, the receiver keeps running until Ctrl-C.
 pub(crate) fn run() -> Result<()> {
-    let node = Node::recorded("23.10/single-loaded").option("TelemetryOptout", "False").in_this_process().start()?;
-    let (programs, directory) = (workspace::target()?.join("debug"), workspace::target()?.join("demo"));
+    let directory = workspace::target()?.join("demo");
     workspace::shell()?.remove_path(&directory)?;
     fs::create_dir_all(&directory)?;
-    let mut receiver = Receiver::start(&programs.join("telemetry-receiver"), &directory, &[])?;
-    let [reports, dashboard] = receiver.urls.clone();
-    line(format_args!("A simulated KurrentDB node answers at {}.", node.url()));
-    line(format_args!("The receiver takes reports at {reports}."));
-    let send = format!("telemetry-agent send --node {} --endpoint {reports}", node.url());
-    headline(&send);
-    send_report(&send)?;
-    headline(format_args!(
-        "Adding {INSTALLATIONS} simulated installations with {DAYS} days. This takes about 20 seconds."
-    ));
+
+    headline("1. A node and a receiver start");
+    let node = Node::recorded("23.10/single-loaded").option("TelemetryOptout", "False").in_this_process().start()?;
+    let mut receiver = Receiver::start(&program("telemetry-receiver")?, &directory, &[])?;
+    let [endpoint, dashboard] = receiver.urls.clone();
+    line(format_args!("A simulated KurrentDB node responds at {}", node.url()));
+    line(format_args!("The receiver takes reports at {endpoint}"));
+
+    let send = format!("send --node {} --endpoint {endpoint}", node.url());
+    headline("2. The agent logs its startup notice and a report, and then sends the report");
+    show_sent_report(&send)?;
+
+    headline("3. After an opt-out, the agent still logs the report, but sends nothing");
+    show_opted_out_report(&send)?;
+
+    headline(format_args!("4. The receiver imports {DAYS} days of {INSTALLATIONS} simulated installations"));
+    line("This takes about 20 seconds.");
     block(&receiver.import(&Fleet::until_yesterday(INSTALLATIONS, DAYS), &[])?);
+
     headline(format_args!("The dashboard is at {dashboard}"));
-    let (programs, database) = (programs.display(), directory.join("telemetry.sqlite"));
-    let database = database.display();
+    let database = directory.join("telemetry.sqlite");
     if !stdout().is_terminal() {
         line("The demo stops now, because its output is not a terminal. To see the dashboard again:");
-        block(&format!("{programs}/telemetry-receiver serve --database {database}"));
+        block(&format!("{} serve --database {}", program("telemetry-receiver")?.display(), database.display()));
         return receiver.process.stop();
     }
-    line("It runs until Ctrl-C. Try next, in another terminal:");
-    line("\nSend a report of your own:");
-    block(&format!("curl --json '{{\"version\":\"26.1.0\",\"environment\":{{\"coreCount\":8}}}}' {}", reports));
-    line("Opt out. The report is still logged, but not sent:");
-    block(&format!("KURRENTDB_TELEMETRY_OPTOUT=true {programs}/{send}"));
-    line("Count the totals again from the stored reports:");
-    block(&format!("{programs}/telemetry-receiver verify --database {database}"));
+
+    suggest_commands(&node.url(), &endpoint, &database)?;
     receiver.process.0.wait()?;
     Ok(())
-}
-
-/// Runs this command of the agent, and shows the report and what became of it.
-fn send_report(command: &str) -> Result<()> {
-    let mut words = command.split(' ');
-    let program = workspace::target()?.join("debug").join(words.next().unwrap_or_default());
-    // Without the variables of the caller: an opt-out would end the demo.
-    let output = Command::new(program).env_clear().args(words).output()?;
-    let log = String::from_utf8(output.stderr)?;
-    ensure!(output.status.success(), "the report was not sent:\n{log}");
-    block(&one_line_per_section(&logged_report(&log, "Sending telemetry data to")?));
-    let outcome = log.lines().find_map(|line| line.split_once("Telemetry report sent")).context("no outcome")?;
-    line(format_args!("The report was logged, then sent{}", outcome.1));
-    Ok(())
-}
-
-fn one_line_per_section(report: &str) -> String {
-    let mut text = String::new();
-    for line in report.lines() {
-        match line.strip_prefix("  ") {
-            Some(rest) if rest.starts_with([' ', '}']) => text.push_str(&format!(" {}", rest.trim_start())),
-            _ => text.push_str(&format!("\n{line}")),
-        }
-    }
-    text.trim_start().to_owned()
 }
 
 /// Starts a simulated node to try things with. It has these users. Without any, it needs no login.
@@ -81,11 +62,96 @@ pub(crate) fn run_node(users: &[User]) -> Result<()> {
         users => Node::recorded("specified").users(users.to_vec()),
     };
     let node = node.option("TelemetryOptout", "False").in_this_process().start()?;
-    line(format_args!("A simulated KurrentDB node answers at {} until Ctrl-C.", node.url()));
+
+    line(format_args!("A simulated KurrentDB node responds at {} until Ctrl-C.", node.url()));
     if !users.is_empty() {
         line("Its users are admin and ops, with the password changeit.");
     }
     loop {
         thread::park();
     }
+}
+
+fn show_sent_report(arguments: &str) -> Result<()> {
+    line(format_args!("$ telemetry-agent {arguments}"));
+    let output = agent(arguments)?.output()?;
+    let log = String::from_utf8(output.stderr)?;
+    ensure!(output.status.success(), "the report was not sent:\n{log}");
+
+    block(message(&log, "collects usage data")?);
+    block(message(&log, "You can opt out")?);
+    show_report(&log, "Sending telemetry data to")?;
+    block(message(&log, "Telemetry report sent")?);
+    Ok(())
+}
+
+fn show_opted_out_report(arguments: &str) -> Result<()> {
+    line(format_args!("$ {OPT_OUT}=true telemetry-agent {arguments}"));
+    let output = agent(arguments)?.env(OPT_OUT, "true").output()?;
+    let log = String::from_utf8(output.stderr)?;
+
+    block(message(&log, "You have opted out")?);
+    show_report(&log, "Telemetry not sent")?;
+    block(message(&log, "Telemetry report not sent")?);
+    Ok(())
+}
+
+/// Prints the report that follows a heading in the log, with one line for each section.
+fn show_report(log: &str, heading: &str) -> Result<()> {
+    let mut report = String::new();
+    for line in logged_report(log, heading)?.lines() {
+        let continues_section = line.starts_with("    ") || line.starts_with("  }");
+        if continues_section {
+            report += &format!(" {}", line.trim_start());
+        } else {
+            report += &format!("\n{line}");
+        }
+    }
+
+    block(message(log, heading)?);
+    block(report.trim_start());
+    Ok(())
+}
+
+fn suggest_commands(node: &str, endpoint: &str, database: &Path) -> Result<()> {
+    let agent = program("telemetry-agent")?;
+    let receiver = program("telemetry-receiver")?;
+
+    line("It runs until Ctrl-C. Try next, in another terminal:");
+    line("\nSee which requests the agent makes, and which settings decide whether it sends:");
+    block(&format!("{} check --node {node} --endpoint {endpoint}", agent.display()));
+    line("List every field that it can send:");
+    block(&format!("{} fields", agent.display()));
+    line("Count the dashboard's totals again from the stored reports:");
+    block(&format!("{} verify --database {}", receiver.display(), database.display()));
+
+    // The shells of Windows each quote JSON in their own way.
+    if !cfg!(windows) {
+        line("Send a report of your own:");
+        block(&format!(r#"curl --json '{{"version":"26.1.0","environment":{{"coreCount":8}}}}' {endpoint}"#));
+    }
+    Ok(())
+}
+
+/// The agent without the caller's variables, because an opt-out among them would end the demo.
+fn agent(arguments: &str) -> Result<Command> {
+    let mut agent = Command::new(program("telemetry-agent")?);
+    agent.args(arguments.split(' ')).env_clear();
+
+    // Windows needs this variable to open sockets.
+    if let Some(root) = env::var_os("SystemRoot") {
+        agent.env("SystemRoot", root);
+    }
+    Ok(agent)
+}
+
+fn program(name: &str) -> Result<PathBuf> {
+    Ok(workspace::target()?.join("debug").join(format!("{name}{EXE_SUFFIX}")))
+}
+
+/// The first message in the log that has this text, without its time and level.
+fn message<'a>(log: &'a str, text: &str) -> Result<&'a str> {
+    let line = log.lines().find(|line| line.contains(text));
+    let line = line.with_context(|| format!("the agent's log lacks {text:?}:\n{log}"))?;
+    Ok(line.split_once(" INFO ").map_or(line, |(_, message)| message))
 }
