@@ -1,4 +1,5 @@
-//! A local channel that writes everything about reports to a file.
+//! A local sink that appends the startup notice, each report and its result to a file.
+
 use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -7,7 +8,7 @@ use telemetry_core::{
     DeliverError, Delivery, Local, LocalSink, OpenError, Receipt, Setting, Sink, SinkContext, Sinks, register_sink,
 };
 
-/// The file, for `Builder::setting`. Without it, the channel is off.
+/// The file, for `Builder::setting`. Without it, the sink is off.
 #[derive(Clone, Debug)]
 pub struct JournalFile(pub PathBuf);
 
@@ -15,7 +16,7 @@ impl Setting for JournalFile {
     type Reader = Sinks;
 }
 
-/// The channel. The engine opens it for each report.
+/// The sink. The core opens it for each report.
 #[derive(Debug)]
 pub struct Journal(File);
 
@@ -24,31 +25,39 @@ impl Sink for Journal {
 
     fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
         let Some(JournalFile(path)) = cx.setting() else { return Ok(None) };
+
         let file = OpenOptions::new().create(true).append(true).open(path);
-        file.map(|file| Some(Self(file))).map_err(|error| unusable(path, &error))
+        Ok(Some(Self(file.map_err(|error| unusable(path, &error))?)))
     }
 }
 
 impl LocalSink for Journal {
+    async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
+        writeln!(self.0, "{}\n", delivery.event())?;
+        Ok(Receipt::new("written"))
+    }
+
     /// Creates no file: after a check with `sudo`, the server could not write it.
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
         let Some(JournalFile(path)) = cx.setting() else { return Ok(()) };
+
         let checked = match OpenOptions::new().append(true).open(path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => std::path::absolute(path)
-                .and_then(|path| path.parent().map_or(Ok(()), |directory| directory.read_dir().map(drop))),
+            Err(error) if error.kind() == ErrorKind::NotFound => check_directory_of(path),
             opened => opened.map(drop),
         };
         checked.map_err(|error| unusable(path, &error))
     }
-
-    async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
-        // The notice comes first. No report is sent before a channel has taken it.
-        writeln!(self.0, "{}\n", delivery.event())?;
-        Ok(Receipt::new("written"))
-    }
 }
 
 register_sink!(Journal);
+
+/// Checks that the directory for a new file exists.
+fn check_directory_of(file: &Path) -> io::Result<()> {
+    match std::path::absolute(file)?.parent() {
+        Some(directory) => directory.read_dir().map(drop),
+        None => Ok(()),
+    }
+}
 
 /// The error with the file's name.
 fn unusable(path: &Path, error: &io::Error) -> OpenError {
