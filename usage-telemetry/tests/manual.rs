@@ -1,11 +1,13 @@
-//! The manual's code is that of the example server and of this crate's documentation, which are compiled.
+//! The manual's Rust is a copy of code that is compiled, and its reports are those of that code.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::fs;
 use std::path::Path;
 
-use telemetry_testkit::Page;
+use telemetry_testkit::{CodeBlock, Page};
+use usage_telemetry::{Builder, Counter, Product, Section, Setup};
 
+/// The files from which the manual may copy.
 const SOURCES: [&str; 5] = [
     "src/lib.rs",
     "../examples/server/src/imports.rs",
@@ -14,16 +16,53 @@ const SOURCES: [&str; 5] = [
     "../xtask/fixtures/own-agent/src/main.rs",
 ];
 
+/// How imports are used.
+#[derive(Section)]
+#[section(reason = "Shows whether to improve imports first")]
+struct Imports {
+    /// Files imported.
+    files: Counter,
+}
+
 #[test]
 fn the_manual_has_compiled_code() {
     let read = |name| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).unwrap();
     let compiled = without_indentation(&SOURCES.map(read).concat());
+
     let blocks = Page::manual().unwrap().into_iter().flat_map(|page| page.code_blocks());
     let blocks: Vec<_> = blocks.filter(|block| block.language == "rust").map(|block| block.text).collect();
     assert!(blocks.len() >= 4, "{blocks:?}");
     for block in blocks {
-        assert!(compiled.contains(&without_indentation(&block)), "{block}");
+        assert!(compiled.contains(&without_indentation(&block)), "no compiled file has this code:\n{block}");
     }
+}
+
+#[test]
+fn the_first_program_prints_the_report_of_the_manual() {
+    let preview = orbit().preview().unwrap();
+
+    outputs("docs/embedding.md")[0].check_output(preview.report().text()).unwrap();
+}
+
+#[test]
+fn a_counter_makes_the_section_of_the_manual() {
+    static IMPORTS: Imports = Imports::new();
+    IMPORTS.files.add(1);
+
+    let preview = orbit().counters(&IMPORTS).preview().unwrap();
+
+    outputs("docs/embedding.md")[1].check_output(preview.report().text()).unwrap();
+}
+
+/// The manual's server.
+fn orbit() -> Builder {
+    let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
+    Setup::new(product, "0.1.0").builder()
+}
+
+fn outputs(page: &str) -> Vec<CodeBlock> {
+    let blocks = Page::read(page).unwrap().code_blocks();
+    blocks.into_iter().filter(|block| block.language == "output").collect()
 }
 
 /// A part of a function has no indentation in the manual.
