@@ -46,8 +46,8 @@ sudo() { "$@"; }
 # Unless the block starts or replaces a receiver, one runs already.
 [[ $code =~ telemetry-receiver\ (serve|restore) ]] || telemetry-receiver serve >&2
 
-# Commands with `sudo` are about installed services. So an agent runs, too, and has sent its first report.
-if [[ $code = "sudo telemetry-"* ]]; then
+# Most commands with `sudo` show what installed services have done. So an agent runs, too, and has sent its first report.
+if [[ $code = "sudo telemetry-"* && ! $code =~ receiver\ (backup|restore|copy) ]]; then
     export TELEMETRY_AGENT_NODE=http://127.0.0.1:2113
     export TELEMETRY_AGENT_ENDPOINT=http://127.0.0.1:8480/v1/reports
     export TELEMETRY_AGENT_STATE_DIR=service-$$
