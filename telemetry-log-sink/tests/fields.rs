@@ -38,12 +38,15 @@ static LEVEL: Mutex<LevelFilter> = Mutex::new(LevelFilter::TRACE);
 fn logged(write: impl FnOnce()) -> Vec<Value> {
     static TURN: Mutex<()> = Mutex::new(());
     static SUBSCRIBER: Once = Once::new();
+
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     SUBSCRIBER.call_once(|| {
         let filter = dynamic_filter_fn(|event, _| *event.level() <= *LEVEL.lock().unwrap());
         tracing_subscriber::registry().with(filter).with(fmt::layer().json().with_writer(|| Writer)).init();
     });
+
     write();
+
     let log = std::mem::take(&mut *LOG.lock().unwrap());
     let events = log.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).map(|line| {
         let mut event: Value = serde_json::from_slice(line).unwrap();
@@ -141,19 +144,31 @@ fn an_attempt_an_outcome_a_delay_and_a_change_of_consent_have_their_fields() {
 
 #[test]
 fn the_text_of_a_report_can_be_written_once() {
-    for (text, expected) in [(ReportText::Message, [1, 0]), (ReportText::Field, [0, 1])] {
-        let host = Telemetry::builder(PRODUCT).setting(text);
-        let event = logged(|| drop(deliver_event::<LogSink>(host, events().remove(2)).unwrap())).remove(0);
-        let found = ["message", "report"].map(|field| event[field].to_string().matches("sample").count());
-        assert_eq!(found, expected, "{event}");
-    }
+    let logged_report = |form: ReportText| {
+        let host = Telemetry::builder(PRODUCT).setting(form);
+        let report = events().remove(2);
+        logged(|| drop(deliver_event::<LogSink>(host, report).unwrap())).remove(0)
+    };
+    let copies_in = |field: &Value| field.to_string().matches("sample").count();
+
+    let event = logged_report(ReportText::Message);
+    assert_eq!(copies_in(&event["message"]), 1, "{event}");
+    assert_eq!(copies_in(&event["report"]), 0, "{event}");
+
+    let event = logged_report(ReportText::Field);
+    assert_eq!(copies_in(&event["message"]), 0, "{event}");
+    assert_eq!(copies_in(&event["report"]), 1, "{event}");
 }
 
 #[test]
 fn plain_text_has_no_fields() {
-    let host = || Telemetry::builder(PRODUCT).setting(ReportText::PlainText);
-    let logged =
-        logged(|| events().into_iter().for_each(|event| drop(deliver_event::<LogSink>(host(), event).unwrap())));
+    let logged = logged(|| {
+        for event in events() {
+            let host = Telemetry::builder(PRODUCT).setting(ReportText::PlainText);
+            deliver_event::<LogSink>(host, event).unwrap();
+        }
+    });
+
     assert!(logged.iter().all(|event| event.as_object().unwrap().keys().eq(["level", "message"])), "{logged:?}");
     assert!(logged.iter().any(|event| event["message"].to_string().contains("sample")));
 }
@@ -174,7 +189,7 @@ struct Purchases {
     licence_count: u64,
 }
 
-/// A second local channel, which returns a hash for each report.
+/// A second local sink, which returns a hash for each report.
 #[derive(Debug)]
 struct Hashing;
 
@@ -210,12 +225,16 @@ fn check_outcome(answer: Result<Receipt, DeliverError>, mut expected: Value) {
         let telemetry = without_waits(host).start();
         telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
     });
+
     let of_kind = |kind| events.iter().find(|event| event["kind"] == kind).unwrap();
-    let (report, outcome) = (of_kind("report"), of_kind("outcome"));
+    let report = of_kind("report");
     let absent = r#"{"purchases": "the \"store\" is shut"}"#;
-    assert_eq!((&report["status"], &report["absent"]), (&json!("sending"), &json!(absent)));
+    assert_eq!(report["status"], "sending");
+    assert_eq!(report["absent"], absent);
     assert_eq!(report["destination"], "http://localhost:8080");
-    let same = json!({
+
+    let outcome = of_kind("outcome");
+    let in_every_outcome = json!({
         "kind": "outcome",
         "destination": "http://localhost:8080",
         "absent": absent,
@@ -224,7 +243,7 @@ fn check_outcome(answer: Result<Receipt, DeliverError>, mut expected: Value) {
         "next_due": outcome["next_due"].as_u64().unwrap(),
         "message": outcome["message"],
     });
-    expected.as_object_mut().unwrap().extend(same.as_object().unwrap().clone());
+    expected.as_object_mut().unwrap().extend(in_every_outcome.as_object().unwrap().clone());
     assert_eq!(*outcome, expected);
 }
 
@@ -233,12 +252,13 @@ fn an_outcome_has_the_answer_of_the_receiver() {
     let sent = |attempts| json!({ "level": "INFO", "status": "sent", "attempts": attempts, "receipt": "taken" });
     check_outcome(Ok(Receipt::new("taken")), sent(1));
     check_outcome(Err(DeliverError::Unreachable("no connection".into())), sent(2));
+
     let refused = json!({ "level": "WARN", "status": "not_delivered", "attempts": 1, "reason": "HTTP 400" });
     check_outcome(Err(DeliverError::Refused("HTTP 400".into())), refused);
 }
 
 #[test]
-fn each_disposition_has_a_word() {
+fn each_disposition_has_a_name() {
     use Disposition::{ConsentUnknown, Gone, NoEndpoint, NoIdempotencyKey, OptedOut, Sending, Unusable};
     let all = [Sending(Vec::new()), NoEndpoint, Gone, Unusable, OptedOut, ConsentUnknown, NoIdempotencyKey];
     let words = "sending no_endpoint gone unusable opted_out consent_unknown no_idempotency_key";
@@ -246,7 +266,7 @@ fn each_disposition_has_a_word() {
 }
 
 #[test]
-fn each_reason_for_not_sending_has_a_word() {
+fn each_reason_for_not_sending_has_a_name() {
     let why = || Line::from("words");
     let all = [
         NotSent::NoEndpoint,

@@ -46,6 +46,7 @@ impl io::Write for Writer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut log = LOG.lock().unwrap();
         let Some(log) = log.as_mut() else { return Ok(bytes.len()) };
+
         log.text.push_str(std::str::from_utf8(bytes).unwrap());
         if log.full_from.is_some_and(|full_from| log.text.contains(full_from)) {
             let error = io::Error::from(io::ErrorKind::StorageFull);
@@ -70,61 +71,82 @@ fn host(transcript: &Transcript) -> Builder {
         .sink::<RemoteTranscript>()
 }
 
-/// Makes a report, with a log that becomes full at this text. Returns the text of the log and the sent text, or why the
-/// report was not sent.
-fn report(full_from: Option<&'static str>) -> (String, Result<String, String>) {
+/// What became of a report.
+struct Reported {
+    /// The text of the log.
+    log: String,
+    /// The text that was sent, or else the outcome that says why none was.
+    sent: Result<String, String>,
+}
+
+/// Makes a report, with a log that becomes full at this text.
+fn report(full_from: Option<&'static str>) -> Reported {
     let log = Log { full_from, ..Log::default() };
     *LOG.lock().unwrap() = Some(log.clone());
+
     let transcript = Transcript::to(Destination::new("http", "localhost", 8080));
     let telemetry = host(&transcript).setting(log.errors).start();
     let outcome = telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
+
     let sent = transcript.written().into_iter().find_map(|written| match written {
         Written::Delivery { body, .. } => Some(body),
         _ => None,
     });
-    (LOG.lock().unwrap().take().unwrap().text, sent.ok_or_else(|| outcome.to_string()))
+    let log = LOG.lock().unwrap().take().unwrap();
+    Reported { log: log.text, sent: sent.ok_or_else(|| outcome.to_string()) }
 }
 
 #[test]
 fn a_report_is_only_sent_if_the_log_has_it_whole() {
+    // A process sets its subscriber once, so these steps are one test.
     assert_eq!(host(&Transcript::new()).check(), Ok(()), "a host can check before it sets up its log");
-    let why = report(None).1.unwrap_err();
+    let why = report(None).sent.unwrap_err();
     assert!(why.contains("this program has no "), "{why}");
 
     fmt().json().log_internal_errors(false).with_writer(|| Writer).init();
     assert_eq!(host(&Transcript::new()).check(), Ok(()));
-    let (log, sent) = report(None);
-    let (lines, sent) = (log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()), sent.unwrap());
-    let [report_line] = lines.filter(|line| line["fields"]["kind"] == "report").collect::<Vec<_>>().try_into().unwrap();
-    assert_eq!((&report_line["target"], &report_line["level"]), (&"telemetry".into(), &"INFO".into()));
-    let message = format!("Sending telemetry data to http://localhost:8080:\n{sent}");
-    assert_eq!(report_line["fields"]["message"], message);
-    assert_eq!(report_line["fields"]["report"], sent);
-    assert!(sent.len() > 32 * 1024);
 
+    let Reported { log, sent } = report(None);
+    let sent = sent.unwrap();
+    let events = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    let reports: Vec<_> = events.filter(|event| event["fields"]["kind"] == "report").collect();
+    assert_eq!(reports.len(), 1);
+    assert_eq!(reports[0]["target"], "telemetry");
+    assert_eq!(reports[0]["level"], "INFO");
+    assert_eq!(reports[0]["fields"]["message"], format!("Sending telemetry data to http://localhost:8080:\n{sent}"));
+    assert_eq!(reports[0]["fields"]["report"], sent);
+    assert!(sent.len() > 32 * 1024, "even a long report is logged whole");
+
+    // The disk fills up in the notice, and then in the report.
     for full_from in ["Telemetry", "things"] {
-        let why = report(Some(full_from)).1.unwrap_err();
+        let why = report(Some(full_from)).sent.unwrap_err();
         assert!(why.ends_with("the log can't be written: no storage space"), "{full_from}: {why}");
     }
-    assert!(report(Some("Telemetry report sent")).1.is_ok());
+
+    // If it fills up in the outcome, the report has already left.
+    assert!(report(Some("Telemetry report sent")).sent.is_ok());
 }
 
 /// Runs itself in another process, whose standard error it reads.
 #[test]
 fn a_log_that_hides_reports_is_one_line_on_standard_error() {
     const CHILD: &str = "TELEMETRY_TEST_CHILD";
+
     if std::env::var_os(CHILD).is_some() {
         let hidden = Targets::new().with_default(LevelFilter::INFO).with_target("telemetry", LevelFilter::OFF);
         tracing_subscriber::registry().with(hidden).with(fmt::layer().with_writer(io::sink)).init();
+
         let hidden = "no telemetry log takes reports, and what is not logged is not sent: no subscriber has the target \
                       `telemetry` enabled at that level: enable INFO for it";
         assert_eq!(host(&Transcript::new()).check().unwrap_err().to_string(), hidden);
         let _ = report(None);
         return;
     }
+
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--exact", "a_log_that_hides_reports_is_one_line_on_standard_error"]).env(CHILD, "");
     let output = child.output().unwrap();
+
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{output:?}");
     assert_eq!(error.matches("Telemetry sends nothing until a log takes its notice: ").count(), 1, "{error}");

@@ -1,0 +1,187 @@
+//! Turns the events of telemetry into `tracing` events. The crate's documentation lists their fields.
+
+use std::fmt;
+use std::time::SystemTime;
+
+use telemetry_core::{Absence, Attempt, DeliveryResult, Disposition, Line, LogEvent, Notice, Outcome, ReportEvent};
+use tracing::subscriber::NoSubscriber;
+use tracing::{Level, dispatcher, event, event_enabled};
+
+use crate::{ReportText, logger};
+
+/// Writes one `tracing` event, and returns whether a log took it.
+///
+/// This is a macro because `tracing` needs the level and the names of the fields at compile time. Subscribers may filter
+/// by these names, so the question whether the event is enabled includes them.
+///
+/// An event that no subscriber takes must not be made: with its feature `log`, `tracing` would log it once more.
+macro_rules! emit {
+    ($form:expr, $level:ident, $kind:literal, $text:expr $(, $field:ident = $value:expr)*) => {{
+        let has_fields = $form != Some(ReportText::PlainText);
+
+        if has_fields && event_enabled!(target: "telemetry", Level::$level, message, kind $(, $field)*) {
+            event!(target: "telemetry", Level::$level, { kind = $kind $(, $field = $value)* }, "{}", $text);
+            true
+        } else if !has_fields && event_enabled!(target: "telemetry", Level::$level, message) {
+            event!(target: "telemetry", Level::$level, "{}", $text);
+            true
+        } else {
+            !has_subscriber() && logger::write(Level::$level, &$text)
+        }
+    }};
+}
+
+/// Writes an event, and returns whether a log took it.
+pub(crate) fn write(event: &LogEvent, form: Option<ReportText>) -> bool {
+    // The crate `log` has no fields.
+    let form = if has_subscriber() { form } else { Some(ReportText::PlainText) };
+
+    match event {
+        LogEvent::Notice(notice) => write_notice(notice, form),
+        LogEvent::Warning(line) => emit!(form, WARN, "warning", line),
+        LogEvent::Report(report) => write_report(report, form),
+        LogEvent::Attempt(attempt) => write_attempt(attempt, form),
+        LogEvent::Outcome(outcome) => write_outcome(outcome, form),
+        LogEvent::Delay(delay) => emit!(form, INFO, "delay", delay, next_due = delay.next_due().and_then(unix_seconds)),
+        LogEvent::Consent(line) => emit!(form, INFO, "consent", line),
+        _ => false,
+    }
+}
+
+/// Whether the program has a log that would not take a report.
+///
+/// A program without any log hides nothing: it may set one up after it has checked its telemetry.
+pub(crate) fn are_reports_hidden() -> bool {
+    if has_subscriber() {
+        !event_enabled!(target: "telemetry", Level::INFO, message, kind)
+    } else {
+        logger::is_installed() && !logger::takes(Level::INFO)
+    }
+}
+
+/// Why no log takes an event, and how to change that.
+pub(crate) fn why_hidden() -> &'static str {
+    if has_subscriber() {
+        "no subscriber has the target `telemetry` enabled at that level: enable INFO for it"
+    } else if logger::is_installed() {
+        "this program's logger hides the target `telemetry` at that level: enable INFO for it, such as with RUST_LOG=info"
+    } else {
+        logger::HOW_TO_LOG
+    }
+}
+
+fn has_subscriber() -> bool {
+    dispatcher::get_default(|dispatch| !dispatch.is::<NoSubscriber>())
+}
+
+fn write_notice(notice: &Notice, form: Option<ReportText>) -> bool {
+    let lines: Vec<_> = notice.lines().map(Line::as_str).collect();
+    let whole_notice = lines.join("\n");
+
+    // A log that hides INFO still has to show the notice, because another local sink may take the reports.
+    let is_taken = lines.iter().all(|line| emit!(form, INFO, "notice", line))
+        || emit!(form, WARN, "notice", whole_notice)
+        || emit!(form, ERROR, "notice", whole_notice);
+
+    // The list of sections and sinks is for debugging. The notice counts as taken without it.
+    for part in notice.parts() {
+        emit!(form, DEBUG, "notice", part);
+    }
+
+    is_taken
+}
+
+fn write_report(event: &ReportEvent, form: Option<ReportText>) -> bool {
+    let report = event.report();
+    let disposition = event.disposition();
+
+    // The disposition prints only the heading. The event prints the heading and the report.
+    let message: &dyn fmt::Display = if form == Some(ReportText::Field) { disposition } else { event };
+    let text = if form == Some(ReportText::Message) { None } else { Some(report.text()) };
+    let destinations = match disposition {
+        Disposition::Sending(destinations) => destinations.as_slice(),
+        _ => &[],
+    };
+
+    emit!(
+        form,
+        INFO,
+        "report",
+        message,
+        status = disposition.name(),
+        destination = comma_separated(destinations),
+        idempotency_key = report.idempotency_key().map(|key| key.to_string()),
+        report = text,
+        absent = absences_as_json(report.absent())
+    )
+}
+
+fn write_attempt(attempt: &Attempt, form: Option<ReportText>) -> bool {
+    emit!(
+        form,
+        DEBUG,
+        "attempt",
+        attempt,
+        destination = attempt.destination().to_string(),
+        attempts = attempt.number(),
+        wait_ms = u64::try_from(attempt.wait().as_millis()).unwrap_or(u64::MAX),
+        reason = attempt.error().to_string(),
+        idempotency_key = attempt.idempotency_key().to_string()
+    )
+}
+
+fn write_outcome(outcome: &Outcome, form: Option<ReportText>) -> bool {
+    let status = outcome.status();
+    let deliveries = status.results();
+    let reason = match status.not_sent() {
+        Some(why) => Some(why.to_string()),
+        None => comma_separated(deliveries.iter().filter_map(|delivery| delivery.result().err())),
+    };
+
+    // The level is part of an event's static metadata, so each level needs its own call.
+    macro_rules! emit_at {
+        ($level:ident) => {
+            emit!(
+                form,
+                $level,
+                "outcome",
+                outcome.summary(),
+                status = status.name(),
+                destination = comma_separated(deliveries.iter().map(DeliveryResult::destination)),
+                attempts = deliveries.iter().map(DeliveryResult::attempts).reduce(u32::saturating_add),
+                receipt = comma_separated(deliveries.iter().filter_map(|delivery| delivery.result().ok())),
+                reason = reason,
+                idempotency_key = outcome.idempotency_key().map(|key| key.to_string()),
+                next_due = outcome.next_due().and_then(unix_seconds),
+                record = comma_separated(outcome.receipts().iter().filter_map(|local| local.receipt().sha256_hex())),
+                absent = absences_as_json(outcome.absent())
+            )
+        };
+    }
+    let is_taken = if outcome.is_worth_a_warning() { emit_at!(WARN) } else { emit_at!(INFO) };
+
+    for line in outcome.details() {
+        emit!(form, INFO, "detail", line);
+    }
+
+    is_taken
+}
+
+/// Seconds since 1970, or `None` for earlier times.
+fn unix_seconds(time: SystemTime) -> Option<u64> {
+    time.duration_since(SystemTime::UNIX_EPOCH).ok().map(|since| since.as_secs())
+}
+
+/// Returns `None` without items, so that the field is omitted.
+fn comma_separated<T: fmt::Display>(items: impl IntoIterator<Item = T>) -> Option<String> {
+    let items = items.into_iter().map(|item| item.to_string());
+    items.reduce(|list, item| format!("{list}, {item}"))
+}
+
+/// A JSON object from paths to causes, or `None` if nothing is absent.
+///
+/// Paths and causes are printable ASCII, for which Rust's escapes equal those of JSON. So this needs no JSON library.
+fn absences_as_json(absences: &[Absence]) -> Option<String> {
+    let members = absences.iter().map(|absence| format!("{:?}: {:?}", absence.path(), absence.cause().to_string()));
+    comma_separated(members).map(|members| format!("{{{members}}}"))
+}

@@ -1,0 +1,65 @@
+//! The crate `log`, for programs without a `tracing` subscriber. It is used only with the feature `log`.
+
+pub(crate) use backend::{HOW_TO_LOG, is_installed, takes, write};
+
+#[cfg(feature = "log")]
+mod backend {
+    use std::fmt;
+
+    use log::LevelFilter;
+    use tracing::Level;
+
+    pub(crate) const HOW_TO_LOG: &str =
+        "this program has no log: set up a `tracing` subscriber, or a logger of the crate `log`";
+
+    /// The target of all events.
+    const TARGET: &str = "telemetry";
+
+    /// Whether the program has a logger that logs anything.
+    pub(crate) fn is_installed() -> bool {
+        log::max_level() != LevelFilter::Off
+    }
+
+    /// Whether the logger takes events of this level.
+    pub(crate) fn takes(level: Level) -> bool {
+        log::log_enabled!(target: TARGET, converted(level))
+    }
+
+    /// Writes a line and returns whether the logger took it.
+    pub(crate) fn write(level: Level, text: &dyn fmt::Display) -> bool {
+        log::log!(target: TARGET, converted(level), "{text}");
+        takes(level)
+    }
+
+    fn converted(level: Level) -> log::Level {
+        match level {
+            Level::ERROR => log::Level::Error,
+            Level::WARN => log::Level::Warn,
+            Level::INFO => log::Level::Info,
+            Level::DEBUG => log::Level::Debug,
+            Level::TRACE => log::Level::Trace,
+        }
+    }
+}
+
+/// Without the feature `log`, only `tracing` subscribers log.
+#[cfg(not(feature = "log"))]
+mod backend {
+    use std::fmt;
+
+    use tracing::Level;
+
+    pub(crate) const HOW_TO_LOG: &str = "this program has no `tracing` subscriber: set one up, or turn on the feature `log` of telemetry-log-sink if it logs with `log`";
+
+    pub(crate) fn is_installed() -> bool {
+        false
+    }
+
+    pub(crate) fn takes(_level: Level) -> bool {
+        false
+    }
+
+    pub(crate) fn write(_level: Level, _text: &dyn fmt::Display) -> bool {
+        false
+    }
+}
