@@ -1,16 +1,15 @@
 //! The HTML of the page.
 
-use std::collections::VecDeque;
-use std::sync::Arc;
 use std::time::SystemTime;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use telemetry_core::{
-    Absence, AbsenceCause, Catalogue, CatalogueField, Consent, DeliveryResult, DeliveryStatus, Identifier, Kind,
-    NotSent, Outcome, Preview, PreviewError, Report, Status,
+    AbsenceCause, Catalogue, CatalogueField, Consent, DeliveryResult, DeliveryStatus, Identifier, Kind, NotSent,
+    Outcome, Preview, PreviewError, Report, Status,
 };
 
 use crate::choice::{OFF, UNDECIDED, UNREADABLE};
+use crate::history::PastReport;
 use crate::texts::{Deletion, Texts};
 
 /// Why there are reports but none is sent. Like all reasons, it is in English.
@@ -19,9 +18,6 @@ const NOT_RUNNING: &str = "Telemetry does not run in this server, so there are n
 
 /// The result of a report that arrived.
 const SENT: &str = "sent";
-
-/// The outcomes of recent reports with their times, the newest first.
-pub(crate) type Outcomes = VecDeque<(SystemTime, Arc<Outcome>)>;
 
 /// Everything that the page shows.
 pub(crate) struct View<'a> {
@@ -32,9 +28,28 @@ pub(crate) struct View<'a> {
     pub(crate) catalogue: &'a Catalogue,
     pub(crate) status: Status,
     pub(crate) preview: Result<Preview, PreviewError>,
-    pub(crate) history: Outcomes,
+    pub(crate) history: Vec<PastReport>,
     /// Identifiers in reports that were sent before an opt-out.
-    pub(crate) former: Vec<Identifier>,
+    pub(crate) former_identifiers: Vec<Identifier>,
+}
+
+/// What the switch says, and what a user can do with it.
+struct Switch<'a> {
+    headline: &'a str,
+    details: String,
+    buttons: &'static [Button],
+}
+
+#[derive(Clone, Copy)]
+enum Button {
+    On,
+    Off,
+}
+
+/// A field that an upgrade added, which is not sent yet.
+struct HeldBack<'a> {
+    path: &'a str,
+    until: SystemTime,
 }
 
 impl View<'_> {
@@ -73,44 +88,62 @@ impl View<'_> {
 
     /// What holds now, and the buttons that change it.
     fn switch(&self) -> Markup {
-        let texts = self.texts;
-        let (state, details, buttons) = match self.consent() {
-            _ if !self.status.is_running() => (&texts.off, NOT_RUNNING.to_owned(), [None; 2]),
-            Consent::Granted if self.is_only_logged() => {
-                (&texts.on, format!("{ONLY_LOGGED} {}", self.next()), [None, Some("off")])
-            }
-            Consent::Granted => (&texts.on, self.times(), [None, Some("off")]),
-            OFF => (&texts.off, texts.off_details.to_string(), [Some("on"), None]),
-            UNDECIDED => (&texts.undecided, String::new(), [Some("on"), Some("off")]),
-            UNREADABLE => (&texts.off, texts.unreadable.to_string(), [Some("on"), Some("off")]),
-            other => (&texts.off, format!("{} {}", sentence(&other.to_string()), texts.fixed), [None; 2]),
-        };
+        let switch = self.state_of_switch();
         html! {
             form.state method="post" {
                 input type="hidden" name="token" value=(self.token);
-                p #state { strong { (state) } " " (details) }
-                @if buttons != [None; 2] {
-                    div {
-                        @for choice in buttons.into_iter().flatten() {
-                            button name="reports" value=(choice) aria-describedby="state" {
-                                @if choice == "on" { (texts.switch_on) } @else { (texts.switch_off) }
-                            }
-                            " "
-                        }
-                    }
+                p #state { strong { (switch.headline) } " " (switch.details) }
+                @if !switch.buttons.is_empty() {
+                    div { @for button in switch.buttons { (self.button(*button)) " " } }
                 }
             }
         }
     }
 
+    fn state_of_switch(&self) -> Switch<'_> {
+        use Button::{Off, On};
+        let texts = self.texts;
+
+        if !self.status.is_running() {
+            return Switch { headline: &texts.off, details: NOT_RUNNING.to_owned(), buttons: &[] };
+        }
+
+        match self.consent() {
+            Consent::Granted if self.is_only_logged() => {
+                let details = format!("{ONLY_LOGGED} {}", self.next_report());
+                Switch { headline: &texts.on, details, buttons: &[Off] }
+            }
+            Consent::Granted => {
+                let details = self.last_report() + &self.next_report();
+                Switch { headline: &texts.on, details, buttons: &[Off] }
+            }
+            OFF => Switch { headline: &texts.off, details: texts.off_details.to_string(), buttons: &[On] },
+            UNDECIDED => Switch { headline: &texts.undecided, details: String::new(), buttons: &[On, Off] },
+            UNREADABLE => Switch { headline: &texts.off, details: texts.unreadable.to_string(), buttons: &[On, Off] },
+            // A variable or the host has decided, which the page can't overrule.
+            other => {
+                let details = format!("{} {}", sentence(&other.to_string()), texts.fixed);
+                Switch { headline: &texts.off, details, buttons: &[] }
+            }
+        }
+    }
+
+    fn button(&self, button: Button) -> Markup {
+        let (value, text) = match button {
+            Button::On => ("on", &self.texts.switch_on),
+            Button::Off => ("off", &self.texts.switch_off),
+        };
+        html! { button name="reports" value=(value) aria-describedby="state" { (text) } }
+    }
+
     /// How to have reports deleted that were sent before an opt-out.
     fn earlier_reports(&self) -> Markup {
         html! {
-            @if !self.former.is_empty() {
+            @if !self.former_identifiers.is_empty() {
                 form.state method="post" {
                     input type="hidden" name="token" value=(self.token);
                     p #earlier {
-                        strong { @for id in &self.former { code { (id) } " " } }
+                        strong { @for id in &self.former_identifiers { code { (id) } " " } }
                         (self.deletion.explanation)
                     }
                     button name="identifiers" value="remove" aria-describedby="earlier" { (self.deletion.button) }
@@ -128,16 +161,19 @@ impl View<'_> {
         self.preview.as_ref().is_ok_and(|preview| preview.destinations().is_empty())
     }
 
-    fn times(&self) -> String {
-        let Texts { last, time, .. } = self.texts;
-        let last = self.history.front().map(|(at, outcome)| match result(outcome) {
-            result if result.starts_with(SENT) => format!("{last} {}. ", time(*at)),
-            problem => format!("{last} {}, {problem}. ", time(*at)),
-        });
-        last.unwrap_or_default() + &self.next()
+    /// A sentence about the last report with a space after it, or nothing before the first report.
+    fn last_report(&self) -> String {
+        let Some(report) = self.history.first() else { return String::new() };
+        let last = &self.texts.last;
+        let time = (self.texts.time)(report.time);
+
+        match result(&report.outcome) {
+            result if result.starts_with(SENT) => format!("{last} {time}. "),
+            problem => format!("{last} {time}, {problem}. "),
+        }
     }
 
-    fn next(&self) -> String {
+    fn next_report(&self) -> String {
         let Texts { next, time, .. } = self.texts;
         self.status.next_due_at().map(|at| format!("{next} {}.", time(at))).unwrap_or_default()
     }
@@ -167,15 +203,17 @@ impl View<'_> {
 
     /// The fields that an upgrade added, which are not sent yet.
     fn held_back(&self, report: &Report) -> Markup {
-        let until = |absence: &Absence| match absence.cause() {
-            AbsenceCause::HeldBack { until } => Some(*until),
-            _ => None,
-        };
-        let held_back: Vec<_> = report.absent().iter().filter_map(|own| Some((own.path(), until(own)?))).collect();
+        let mut fields = Vec::new();
+        for absence in report.absent() {
+            if let AbsenceCause::HeldBack { until } = absence.cause() {
+                fields.push(HeldBack { path: absence.path(), until: *until });
+            }
+        }
+
         html! {
-            @if let Some((_, until)) = held_back.first() {
-                p { "New, and not sent before " ((self.texts.time)(*until)) ":" }
-                ul { @for (path, _) in &held_back { li { code { (path) } } } }
+            @if let Some(first) = fields.first() {
+                p { "New, and not sent before " ((self.texts.time)(first.until)) ":" }
+                ul { @for field in &fields { li { code { (field.path) } } } }
             }
         }
     }
@@ -200,8 +238,8 @@ impl View<'_> {
         html! {
             dt { (field.meaning.trim_end_matches('.')) " " code { (field.path) } }
             dd {
-                @if let Kind::Label(words) | Kind::Labels(words) | Kind::Counts(words) = field.kind {
-                    (self.texts.one_of) " " (words.join(", ")) ". "
+                @if let Kind::Label(labels) | Kind::Labels(labels) | Kind::Counts(labels) = field.kind {
+                    (self.texts.one_of) " " (labels.join(", ")) ". "
                 }
                 @if field.accumulates { (self.texts.accumulates) " " }
                 (own_reason.map(sentence).unwrap_or_default())
@@ -215,8 +253,8 @@ impl View<'_> {
         }
         html! {
             table {
-                @for (at, outcome) in &self.history {
-                    tr { td { ((self.texts.time)(*at)) } td { (result(outcome)) } }
+                @for report in &self.history {
+                    tr { td { ((self.texts.time)(report.time)) } td { (result(&report.outcome)) } }
                 }
             }
         }
@@ -225,10 +263,12 @@ impl View<'_> {
 
 /// The reason that most fields of a section have.
 fn usual_reason(section: &[CatalogueField]) -> Option<&'static str> {
-    let reasons = section.iter().filter_map(|field| field.reason);
-    reasons.rev().max_by_key(|reason| section.iter().filter(|field| field.reason == Some(*reason)).count())
+    let uses = |reason: &&str| section.iter().filter(|field| field.reason == Some(*reason)).count();
+    // Among equals, `max_by_key` takes the last. Reversing makes that the reason of the first field.
+    section.iter().filter_map(|field| field.reason).rev().max_by_key(uses)
 }
 
+/// What became of a report, in a few words.
 fn result(outcome: &Outcome) -> String {
     match outcome.status() {
         DeliveryStatus::Sent(results) => {

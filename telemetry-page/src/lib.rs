@@ -29,20 +29,24 @@
 //! Put the path behind the login of your administrators: all who can open it can use the switch.
 
 mod choice;
+mod form;
+mod history;
 mod html;
+mod response;
 mod texts;
 
 pub use choice::StoredChoice;
+pub use response::{HEADERS, Response};
 pub use texts::Texts;
 
 use std::borrow::Cow;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use choice::{Choice, Token};
-use html::{Outcomes, View};
-use telemetry_core::{Builder, Catalogue, LogEvent, Preview, PreviewError, Telemetry};
+use form::{Choice, Token};
+use history::History;
+use html::View;
+use telemetry_core::{Builder, Catalogue, Preview, PreviewError, Telemetry};
 use texts::Deletion;
 
 /// Running telemetry with a page for the users of the server.
@@ -58,47 +62,8 @@ pub struct Page {
     token: Token,
 }
 
-/// The response to a request for the page.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Response {
-    /// The HTTP status.
-    pub status: u16,
-    /// The names and values of headers. Your framework may set some by itself, such as `content-type`: replace them.
-    pub headers: [(&'static str, &'static str); 4],
-    /// The page, or an error as text.
-    pub body: String,
-}
-
 /// The style of the page, for a host that adds to it with [`Page::style`].
 pub const STYLE: &str = include_str!("style.css");
-
-/// The headers of a response with the page: its type, and what browsers may do with it. No other site can put the page into a frame.
-pub const HEADERS: [(&str, &str); 3] = [
-    ("content-type", "text/html; charset=utf-8"),
-    ("cache-control", "no-store"),
-    (
-        "content-security-policy",
-        "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
-    ),
-];
-
-type Header = (&'static str, &'static str);
-
-const TEXT: Header = ("content-type", "text/plain; charset=utf-8");
-/// The page says the same.
-const REFERRER: Header = ("referrer-policy", "same-origin");
-
-impl Response {
-    fn new(status: u16, content_type: Header, other: Header, body: String) -> Self {
-        let [_, cache, policy] = HEADERS;
-        Self { status, headers: [content_type, cache, policy, other], body }
-    }
-}
-
-fn shown(html: String) -> Response {
-    Response::new(200, HEADERS[0], REFERRER, html)
-}
 
 /// Why a choice was not stored.
 #[derive(Debug, thiserror::Error)]
@@ -133,18 +98,15 @@ impl Page {
     /// Starts telemetry with the stored choice.
     #[must_use]
     pub fn start(builder: Builder, choice: StoredChoice) -> Self {
+        let texts = Texts::english(builder.product());
+        let deletion = Deletion::english(builder.product());
+        let catalogue = builder.catalogue();
+
         let history = History::default();
         let observer = history.clone();
-        Self {
-            texts: Texts::english(builder.product()),
-            deletion: Deletion::english(builder.product()),
-            token: Token::random(),
-            style: STYLE.into(),
-            catalogue: builder.catalogue(),
-            telemetry: builder.initial_consent(choice.consent()).observe(move |event| observer.observe(event)).start(),
-            choice,
-            history,
-        }
+        let telemetry = builder.initial_consent(choice.consent()).observe(move |event| observer.observe(event)).start();
+
+        Self { telemetry, choice, catalogue, history, texts, deletion, style: STYLE.into(), token: Token::random() }
     }
 
     /// Replaces texts.
@@ -181,9 +143,10 @@ impl Page {
         header: impl Fn(&str) -> Option<&'a str>,
         body: impl AsRef<[u8]>,
     ) -> Response {
-        match self.answer(method, header, body.as_ref()) {
-            Some(response) => response,
-            None => shown(self.html().await),
+        match method {
+            "GET" | "HEAD" => Response::page(self.html().await),
+            "POST" => self.respond_to_form(body.as_ref(), header),
+            _ => Response::method_not_allowed(),
         }
     }
 
@@ -194,23 +157,14 @@ impl Page {
         header: impl Fn(&str) -> Option<&'a str>,
         body: impl AsRef<[u8]>,
     ) -> Response {
-        self.answer(method, header, body.as_ref()).unwrap_or_else(|| {
-            // Telemetry always answers.
-            let preview = self.telemetry.preview().wait(Duration::MAX);
-            shown(self.html_with(preview.unwrap_or(Err(PreviewError::Stopped))))
-        })
-    }
-
-    /// The response to a request for anything but the page itself.
-    fn answer<'a>(&self, method: &str, header: impl Fn(&str) -> Option<&'a str>, body: &[u8]) -> Option<Response> {
         match method {
-            "GET" | "HEAD" => None,
-            "POST" => Some(match self.choose(&String::from_utf8_lossy(body), header) {
-                // The same path, also if a proxy adds a part to it.
-                Ok(()) => Response::new(303, TEXT, ("location", "?"), String::new()),
-                Err(error) => Response::new(error.status(), TEXT, REFERRER, error.to_string()),
-            }),
-            _ => Some(Response::new(405, TEXT, ("allow", "GET, HEAD, POST"), String::new())),
+            "GET" | "HEAD" => {
+                // The wait ends, because each provider has a deadline.
+                let preview = self.telemetry.preview().wait(Duration::MAX).unwrap_or(Err(PreviewError::Stopped));
+                Response::page(self.html_with(preview))
+            }
+            "POST" => self.respond_to_form(body.as_ref(), header),
+            _ => Response::method_not_allowed(),
         }
     }
 
@@ -219,6 +173,41 @@ impl Page {
     /// It collects the values of the next report, which can take up to 10 s if a source is slow.
     pub async fn html(&self) -> String {
         self.html_with(self.telemetry.preview().await)
+    }
+
+    /// Stores the choice in a form, for `POST`. Then redirect to the page with status 303 and a relative URL.
+    ///
+    /// `header` returns a header of the request by its name in lower case. It shows whether another site sent the form.
+    /// The choice holds at once, and after a restart. A report that is being sent is cut off.
+    ///
+    /// # Errors
+    ///
+    /// If the request comes from another site or has no choice, or the file can't be written.
+    pub fn choose<'a>(&self, form: &str, header: impl Fn(&str) -> Option<&'a str>) -> Result<(), ChooseError> {
+        if self.token.is_cross_site(form, header) {
+            return Err(ChooseError::CrossSite);
+        }
+
+        match Choice::read(form).ok_or(ChooseError::NoChoice)? {
+            Choice::RemoveIdentifiers => self.telemetry.remove_former_identifiers(),
+            // The order differs on purpose: if the choice can't be stored, reports go off all the same, but never on.
+            Choice::Reports(consent) if consent.is_granted() => {
+                self.choice.store(consent)?;
+                self.telemetry.set_consent(consent);
+            }
+            Choice::Reports(consent) => {
+                self.telemetry.set_consent(consent);
+                self.choice.store(consent)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn respond_to_form<'a>(&self, body: &[u8], header: impl Fn(&str) -> Option<&'a str>) -> Response {
+        match self.choose(&String::from_utf8_lossy(body), header) {
+            Ok(()) => Response::back_to_page(),
+            Err(error) => Response::refusal(&error),
+        }
     }
 
     fn html_with(&self, preview: Result<Preview, PreviewError>) -> String {
@@ -230,59 +219,10 @@ impl Page {
             catalogue: &self.catalogue,
             status: self.telemetry.status(),
             preview,
-            history: self.history.entries().clone(),
-            former: self.telemetry.former_identifiers(),
+            history: self.history.newest_first(),
+            former_identifiers: self.telemetry.former_identifiers(),
         };
         view.html().into_string()
-    }
-
-    /// Stores the choice in a form, for `POST`. Then redirect to the page with status 303 and a relative address.
-    ///
-    /// `header` returns a header of the request by its name in lower case. It shows whether another site sent the form.
-    /// The choice holds at once, and after a restart. A report that is being sent is cut off.
-    ///
-    /// # Errors
-    ///
-    /// If the request comes from another site or has no choice, or the file can't be written.
-    pub fn choose<'a>(&self, form: &str, header: impl Fn(&str) -> Option<&'a str>) -> Result<(), ChooseError> {
-        if self.token.is_from_elsewhere(form, header) {
-            return Err(ChooseError::CrossSite);
-        }
-        let consent = match Choice::read(form).ok_or(ChooseError::NoChoice)? {
-            Choice::Reports(consent) => consent,
-            Choice::RemoveIdentifiers => {
-                self.telemetry.remove_former_identifiers();
-                return Ok(());
-            }
-        };
-        if !consent.is_granted() {
-            // Even if the file can't be written.
-            self.telemetry.set_consent(consent);
-        }
-        self.choice.store(consent)?;
-        self.telemetry.set_consent(consent);
-        Ok(())
-    }
-}
-
-/// So many outcomes are shown.
-const LENGTH: usize = 10;
-
-/// The last outcomes since the start, the newest first. Clones share them.
-#[derive(Clone, Debug, Default)]
-struct History(Arc<Mutex<Outcomes>>);
-
-impl History {
-    fn observe(&self, event: &LogEvent) {
-        if let LogEvent::Outcome(outcome) = event {
-            let mut entries = self.entries();
-            entries.push_front((SystemTime::now(), Arc::clone(outcome)));
-            entries.truncate(LENGTH);
-        }
-    }
-
-    fn entries(&self) -> MutexGuard<'_, Outcomes> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

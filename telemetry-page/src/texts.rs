@@ -43,11 +43,11 @@ pub struct Texts {
     pub switch_on: Text,
     pub switch_off: Text,
     pub report: Text,
-    /// Before the address of the receiver.
+    /// Before the URL of the receiver.
     pub report_sent_to: Text,
     pub report_not_sent: Text,
     pub fields: Text,
-    /// Before the words that a field can have.
+    /// Before the labels that a field can have.
     pub one_of: Text,
     /// For a field that counts what happened since the last report.
     pub accumulates: Text,
@@ -61,7 +61,9 @@ impl Texts {
     /// The default texts, with times in UTC.
     #[must_use]
     pub fn english(product: &Product) -> Self {
-        let (name, company) = (product.name, company(product));
+        let name = product.name;
+        let company = company(product);
+
         Self {
             language: "en".into(),
             title: "Usage reports".into(),
@@ -125,7 +127,9 @@ fn in_utc(time: SystemTime) -> String {
 }
 
 fn relative(time: Timestamp, now: Timestamp) -> String {
-    let [time, now] = [time, now].map(|time| time.to_zoned(TimeZone::UTC));
+    let time = time.to_zoned(TimeZone::UTC);
+    let now = now.to_zoned(TimeZone::UTC);
+
     let day = match time.date().duration_since(now.date()).as_hours() / 24 {
         -1 => "yesterday at",
         0 => "today at",
@@ -141,12 +145,13 @@ mod tests {
 
     #[test]
     fn near_days_have_names() {
-        let hour = |hour: i64| Timestamp::from_second(hour * 3600).unwrap();
-        let written = [-30, -2, 23, 25, 50].map(|time| relative(hour(time), hour(0)));
-        let expected = [
-            "30 December, 18:00 UTC", "yesterday at 22:00 UTC", "today at 23:00 UTC", "tomorrow at 01:00 UTC",
-            "3 January, 02:00 UTC",
-        ];
-        assert_eq!(written, expected);
+        let now = Timestamp::UNIX_EPOCH;
+        let in_hours = |hours: i64| relative(Timestamp::from_second(hours * 3600).unwrap(), now);
+
+        assert_eq!(in_hours(-30), "30 December, 18:00 UTC");
+        assert_eq!(in_hours(-2), "yesterday at 22:00 UTC");
+        assert_eq!(in_hours(23), "today at 23:00 UTC");
+        assert_eq!(in_hours(25), "tomorrow at 01:00 UTC");
+        assert_eq!(in_hours(50), "3 January, 02:00 UTC");
     }
 }

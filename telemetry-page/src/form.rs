@@ -1,0 +1,135 @@
+//! The forms of the page: what a user asks for, and whether the form really comes from the page.
+
+use telemetry_core::Consent;
+
+use crate::choice::OFF;
+
+/// What a user asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Choice {
+    /// To switch reports on or off.
+    Reports(Consent),
+    /// Not to show the identifiers of earlier reports any longer.
+    RemoveIdentifiers,
+}
+
+impl Choice {
+    pub(crate) fn read(form: &str) -> Option<Self> {
+        form.split('&').find_map(|pair| match pair.trim() {
+            "reports=on" => Some(Self::Reports(Consent::Granted)),
+            "reports=off" => Some(Self::Reports(OFF)),
+            "identifiers=remove" => Some(Self::RemoveIdentifiers),
+            _ => None,
+        })
+    }
+}
+
+/// A random text in each form of the page. Another site can't read it, so a form with it comes from the page.
+#[derive(Clone, Debug)]
+pub(crate) struct Token(Option<String>);
+
+impl Token {
+    /// Without random numbers there is no token, and the headers decide.
+    pub(crate) fn random() -> Self {
+        let mut bytes = [0; 16];
+        if getrandom::fill(&mut bytes).is_err() {
+            return Self(None);
+        }
+        Self(Some(bytes.iter().map(|byte| format!("{byte:02x}")).collect()))
+    }
+
+    pub(crate) fn text(&self) -> &str {
+        self.0.as_deref().unwrap_or_default()
+    }
+
+    /// Whether another site made the browser send the form.
+    ///
+    /// Browsers set the headers that this reads, and pages can't change them.
+    pub(crate) fn is_cross_site<'a>(&self, form: &str, header: impl Fn(&str) -> Option<&'a str>) -> bool {
+        // This header settles the question, but browsers send it only over HTTPS and to this machine.
+        if let Some(site) = header("sec-fetch-site") {
+            return !matches!(site, "same-origin" | "none");
+        }
+
+        // The token comes before `Origin`, because `Host` can be that of a proxy, and some referrer policies make `Origin`
+        // `null`.
+        if self.is_in(form) {
+            return false;
+        }
+
+        // A request without `Origin` comes from a program. Unlike a browser, that can't add a user's cookies.
+        let Some(origin) = header("origin") else { return false };
+
+        // What remains is a form that the host has written itself, without our token.
+        match origin.split_once("://") {
+            Some((_scheme, host)) => Some(host) != header("host"),
+            None => true,
+        }
+    }
+
+    fn is_in(&self, form: &str) -> bool {
+        let sent = form.split('&').find_map(|pair| pair.trim().strip_prefix("token="));
+        self.0.is_some() && sent == self.0.as_deref()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOST: (&str, &str) = ("host", "orbit.example:8080");
+    const OWN_ORIGIN: (&str, &str) = ("origin", "http://orbit.example:8080");
+    const HIDDEN_ORIGIN: (&str, &str) = ("origin", "null");
+
+    fn is_cross_site(form: &str, headers: &[(&str, &'static str)]) -> bool {
+        let header = |name: &str| headers.iter().find(|(known, _)| *known == name).map(|(_, value)| *value);
+        Token(Some("c0ffee".to_owned())).is_cross_site(form, header)
+    }
+
+    #[test]
+    fn sec_fetch_site_decides_if_the_browser_sends_it() {
+        assert!(!is_cross_site("reports=off", &[HOST, ("sec-fetch-site", "same-origin")]));
+        assert!(!is_cross_site("reports=off", &[HOST, ("sec-fetch-site", "none")]));
+
+        assert!(is_cross_site("reports=off", &[HOST, ("sec-fetch-site", "same-site"), OWN_ORIGIN]));
+        assert!(is_cross_site("reports=off", &[HOST, ("sec-fetch-site", "cross-site")]));
+        assert!(is_cross_site("token=c0ffee&reports=off", &[("sec-fetch-site", "cross-site")]));
+    }
+
+    #[test]
+    fn without_a_token_the_origin_has_to_be_the_host() {
+        assert!(!is_cross_site("reports=off", &[HOST, OWN_ORIGIN]));
+
+        assert!(is_cross_site("reports=off", &[HOST, ("origin", "http://orbit.example")]));
+        assert!(is_cross_site("reports=off", &[HOST, ("origin", "https://evil.example")]));
+        assert!(is_cross_site("reports=off", &[HOST, HIDDEN_ORIGIN]));
+        assert!(is_cross_site("reports=off", &[HIDDEN_ORIGIN]));
+    }
+
+    #[test]
+    fn a_program_needs_neither_token_nor_origin() {
+        assert!(!is_cross_site("reports=off", &[HOST]));
+    }
+
+    #[test]
+    fn a_form_with_the_token_comes_from_the_page() {
+        let behind_a_proxy = [("host", "backend"), ("origin", "http://orbit.example")];
+
+        for headers in [&behind_a_proxy[..], &[HIDDEN_ORIGIN]] {
+            assert!(!is_cross_site("token=c0ffee&reports=off", headers), "{headers:?}");
+            assert!(is_cross_site("reports=off&token=", headers), "{headers:?}");
+            assert!(is_cross_site("token=c0ffe", headers), "{headers:?}");
+        }
+    }
+
+    #[test]
+    fn without_random_numbers_no_token_is_valid() {
+        let header = |name: &str| (name == "origin").then_some("null");
+        assert!(Token(None).is_cross_site("token=", header));
+    }
+
+    #[test]
+    fn each_page_has_its_own_token() {
+        assert_ne!(Token::random().text(), Token::random().text());
+    }
+}

@@ -1,0 +1,39 @@
+//! The outcomes of recent reports, which the page lists.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::SystemTime;
+
+use telemetry_core::{LogEvent, Outcome};
+
+/// How many outcomes are kept.
+const LENGTH: usize = 10;
+
+/// The last outcomes since the start. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct History(Arc<Mutex<VecDeque<PastReport>>>);
+
+/// What became of a report, and when.
+#[derive(Clone, Debug)]
+pub(crate) struct PastReport {
+    pub(crate) time: SystemTime,
+    pub(crate) outcome: Arc<Outcome>,
+}
+
+impl History {
+    pub(crate) fn observe(&self, event: &LogEvent) {
+        let LogEvent::Outcome(outcome) = event else { return };
+
+        let mut reports = self.lock();
+        reports.push_front(PastReport { time: SystemTime::now(), outcome: Arc::clone(outcome) });
+        reports.truncate(LENGTH);
+    }
+
+    pub(crate) fn newest_first(&self) -> Vec<PastReport> {
+        self.lock().iter().cloned().collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, VecDeque<PastReport>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,55 @@
+//! HTTP responses, independent of any web framework.
+
+/// The response to a request for the page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Response {
+    /// The HTTP status.
+    pub status: u16,
+    /// The names and values of headers. Your framework may set some by itself, such as `content-type`: replace them.
+    pub headers: [(&'static str, &'static str); 4],
+    /// The page, or an error as text.
+    pub body: String,
+}
+
+/// The headers of a response with the page: its type, and what browsers may do with it. No other site can put the page into a frame.
+pub const HEADERS: [(&str, &str); 3] = [
+    ("content-type", "text/html; charset=utf-8"),
+    ("cache-control", "no-store"),
+    (
+        "content-security-policy",
+        "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
+    ),
+];
+
+type Header = (&'static str, &'static str);
+
+const HTML: Header = HEADERS[0];
+const PLAIN_TEXT: Header = ("content-type", "text/plain; charset=utf-8");
+
+/// Without this policy, a browser may hide from which site a form comes. The page repeats it in a `meta` element.
+const REFERRER_POLICY: Header = ("referrer-policy", "same-origin");
+
+impl Response {
+    pub(crate) fn page(html: String) -> Self {
+        Self::new(200, HTML, REFERRER_POLICY, html)
+    }
+
+    /// Leads back to the page after a choice. The URL is relative, because a proxy may have added a part to the path.
+    pub(crate) fn back_to_page() -> Self {
+        Self::new(303, PLAIN_TEXT, ("location", "?"), String::new())
+    }
+
+    pub(crate) fn refusal(error: &crate::ChooseError) -> Self {
+        Self::new(error.status(), PLAIN_TEXT, REFERRER_POLICY, error.to_string())
+    }
+
+    pub(crate) fn method_not_allowed() -> Self {
+        Self::new(405, PLAIN_TEXT, ("allow", "GET, HEAD, POST"), String::new())
+    }
+
+    fn new(status: u16, content_type: Header, extra: Header, body: String) -> Self {
+        let [_, cache_control, security_policy] = HEADERS;
+        Self { status, headers: [content_type, cache_control, security_policy, extra], body }
+    }
+}
