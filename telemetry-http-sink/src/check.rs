@@ -17,13 +17,14 @@ use tokio::runtime::Builder;
 use tokio::time::{Instant, timeout, timeout_at};
 use url::Position;
 
-use crate::answer::{DASHBOARD, Failure, Step};
+use crate::answer::DASHBOARD;
 use crate::client::Client;
 use crate::endpoint::HttpEndpoint;
+use crate::failure::{Failure, Step};
 use crate::headers::{SOURCE, encoded, source};
 use crate::proxy::HttpProxy;
 
-/// In bytes. `RUST_MIN_STACK` would change the default.
+/// The stack of the checking thread, in bytes. The default would depend on the host's `RUST_MIN_STACK`.
 const STACK_SIZE: usize = 2 << 20;
 
 /// How the endpoint was reached.
@@ -80,7 +81,7 @@ impl ReachError {
 }
 
 impl Failure {
-    /// Translates it into the result of a check.
+    /// Translates the failure into the result of a check.
     fn into_reach_error(self, endpoint: &HttpEndpoint) -> ReachError {
         let error = match self.step {
             Step::Lookup => ReachError::Unresolved(self.text),
@@ -88,6 +89,7 @@ impl Failure {
             Step::Handshake => ReachError::Unencrypted(self.text),
             Step::Certificate => ReachError::Untrusted(self.text),
         };
+
         match endpoint.proxy_in_use() {
             Some(proxy) => ReachError::NoProxy { proxy: proxy.clone(), reason: Box::new(error) },
             None => error,
@@ -109,23 +111,27 @@ impl HttpEndpoint {
         if self.host_client.is_some() {
             return Ok(Reached::HostClient);
         }
-        let reached = on_thread(move || async move { client.reach().await });
-        let reached = reached.unwrap_or_else(|error| Err(Failure::new(Step::Connect, &error, None)));
-        reached.map_err(|failure| failure.into_reach_error(self))
+
+        let result = match on_own_thread(move || async move { client.reach().await }) {
+            Ok(result) => result,
+            Err(no_thread) => Err(Failure::new(Step::Connect, &no_thread, None)),
+        };
+        result.map_err(|failure| failure.into_reach_error(self))
     }
 }
 
 /// Runs a future on a thread with a runtime. The caller's thread can belong to another runtime, in which this one would panic.
-fn on_thread<T: Send + 'static, F: Future<Output = T>>(work: impl FnOnce() -> F + Send + 'static) -> io::Result<T> {
-    let thread = thread::Builder::new().name("telemetry reach".to_owned()).stack_size(STACK_SIZE);
-    let working = thread.spawn(move || {
+fn on_own_thread<T: Send + 'static, F: Future<Output = T>>(work: impl FnOnce() -> F + Send + 'static) -> io::Result<T> {
+    let builder = thread::Builder::new().name("telemetry reach".to_owned()).stack_size(STACK_SIZE);
+    let thread = builder.spawn(move || {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let result = runtime.block_on(work());
-        // The system's resolver may still be busy.
+        // Dropping the runtime would wait for the system's resolver, which may still be busy.
         runtime.shutdown_background();
         Ok(result)
     })?;
-    working.join().unwrap_or_else(|_| Err(io::Error::other("no thread")))
+
+    thread.join().unwrap_or_else(|_| Err(io::Error::other("no thread")))
 }
 
 impl Client {
@@ -134,9 +140,11 @@ impl Client {
         if self.endpoint.proxy_in_use().is_some() {
             return self.tcp(deadline).await.map(|_| Reached::Proxy);
         }
+
         let mut stream = self.stream(deadline).await?;
         // An error while closing the connection changes nothing.
         let _ = timeout_at(deadline, poll_fn(|cx| Pin::new(&mut stream).poll_shutdown(cx))).await;
+
         Ok(match &self.tls {
             Some(tls) if tls.wants_client_certificate() => Reached::WantsCertificate,
             Some(_) => Reached::Encrypted,
@@ -148,7 +156,8 @@ impl Client {
 /// A `telemetry-receiver` has this header in every response.
 const RECEIVER: &str = "telemetry-receiver";
 
-const TIMEOUT: Duration = Duration::from_secs(5);
+/// How long [`HttpEndpoint::ask`] waits for each response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How a receiver would answer a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -160,7 +169,7 @@ pub enum ReceiverAnswer {
     Refuses(u16),
     /// It is the dashboard of a `telemetry-receiver`, which takes no reports.
     Dashboard,
-    /// It speaks TLS, but the address begins with `http`.
+    /// It speaks TLS, but the URL begins with `http`.
     Encrypted,
     /// It is another server, or does not answer in time.
     Unknown,
@@ -195,20 +204,25 @@ impl HttpEndpoint {
         if self.host_client.is_some() {
             return Ok(ReceiverAnswer::Unknown);
         }
-        let answer = on_thread(move || async move { client.ask().await }).unwrap_or(Ok(ReceiverAnswer::Unknown));
-        answer.map_err(|failure| failure.into_reach_error(self))
+
+        match on_own_thread(move || async move { client.ask().await }) {
+            Ok(result) => result.map_err(|failure| failure.into_reach_error(self)),
+            Err(_no_thread) => Ok(ReceiverAnswer::Unknown),
+        }
     }
 }
 
 impl Client {
     async fn ask(&self) -> Result<ReceiverAnswer, Failure> {
-        match self.ask_at(&self.endpoint.url[Position::BeforePath..Position::AfterQuery]).await? {
-            // It takes reports at any path, but answers this question at one.
-            ReceiverAnswer::Refuses(404) => match self.ask_at("/v1/reports").await? {
-                // A proxy sends only some paths to the receiver.
-                ReceiverAnswer::Dashboard => Ok(ReceiverAnswer::Unknown),
-                answer => Ok(answer),
-            },
+        let answer = self.ask_at(&self.endpoint.url[Position::BeforePath..Position::AfterQuery]).await?;
+        if answer != ReceiverAnswer::Refuses(404) {
+            return Ok(answer);
+        }
+
+        // A receiver takes reports at any path, but answers this question only at its own.
+        match self.ask_at("/v1/reports").await? {
+            // A proxy in front of it sends this path to the dashboard, which says nothing about the endpoint's path.
+            ReceiverAnswer::Dashboard => Ok(ReceiverAnswer::Unknown),
             answer => Ok(answer),
         }
     }
@@ -217,20 +231,27 @@ impl Client {
         let mut connection = self.connect().await?;
         let Ok(mut request) = Request::get(path).body(Full::default()) else { return Ok(ReceiverAnswer::Unknown) };
         *request.headers_mut() = self.headers.clone();
-        let answer = match timeout(TIMEOUT, connection.send(request)).await {
-            Ok(Ok(response)) => read(&response),
+
+        let answer = match timeout(RESPONSE_TIMEOUT, connection.send(request)).await {
+            Ok(Ok(response)) => receiver_answer(&response),
             _ => ReceiverAnswer::Unknown,
         };
-        let is_encrypted = answer == ReceiverAnswer::Unknown && self.speaks_tls().await;
-        Ok(if is_encrypted { ReceiverAnswer::Encrypted } else { answer })
+
+        if answer == ReceiverAnswer::Unknown && self.speaks_tls().await {
+            return Ok(ReceiverAnswer::Encrypted);
+        }
+        Ok(answer)
     }
 }
 
-fn read(response: &Response<Incoming>) -> ReceiverAnswer {
-    match response.status().as_u16() {
-        _ if response.headers().contains_key(DASHBOARD) => ReceiverAnswer::Dashboard,
-        _ if !response.headers().contains_key(RECEIVER) => ReceiverAnswer::Unknown,
-        200..=299 => ReceiverAnswer::Ready,
-        status => ReceiverAnswer::Refuses(status),
+fn receiver_answer(response: &Response<Incoming>) -> ReceiverAnswer {
+    if response.headers().contains_key(DASHBOARD) {
+        ReceiverAnswer::Dashboard
+    } else if !response.headers().contains_key(RECEIVER) {
+        ReceiverAnswer::Unknown
+    } else if response.status().is_success() {
+        ReceiverAnswer::Ready
+    } else {
+        ReceiverAnswer::Refuses(response.status().as_u16())
     }
 }

@@ -17,13 +17,15 @@ use telemetry_http_client::{Connection, RootsError, Stream, Tls, roots_of_file, 
 use tokio::time::{Instant, timeout_at};
 use url::Position;
 
-use crate::answer::{Answer, Failure, Step};
+use crate::answer::Answer;
 use crate::endpoint::{CONNECT_TIMEOUT, HttpEndpoint};
-use crate::headers::{CloudEvent, common_headers, read_file};
+use crate::failure::{Failure, Step};
+use crate::headers::{CloudEvent, common_headers};
 use crate::proxy::open_tunnel;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
+/// The addresses that a lookup finds.
 pub(crate) type Found = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
 
 /// Connects to one endpoint, for one report or one check.
@@ -33,7 +35,7 @@ pub(crate) struct Client {
     pub(crate) tls: Option<Tls>,
     pub(crate) headers: HeaderMap,
     pub(crate) connect_timeout: Duration,
-    /// Resolves a name.
+    /// Resolves a name. Tests replace it.
     pub(crate) lookup: fn(String) -> Found,
 }
 
@@ -47,7 +49,8 @@ impl HttpEndpoint {
         if let Some(path) = &self.ca_file {
             roots(path)?;
         }
-        self.header_file.as_deref().map_or(Ok(()), |file| read_file(file).map(drop))
+        self.headers_from_file()?;
+        Ok(())
     }
 }
 
@@ -59,9 +62,10 @@ impl Client {
                 return Err(OpenError::new("the host's HTTP client has its own CA file and proxy: set them there"));
             }
         }
-        let needs_tls = endpoint.is_encrypted() && endpoint.host_client.is_none();
+
+        let tls = if endpoint.needs_own_tls() { Some(tls(endpoint)?) } else { None };
         Ok(Self {
-            tls: needs_tls.then(|| tls(endpoint)).transpose()?,
+            tls,
             headers: common_headers(endpoint)?,
             endpoint: endpoint.clone(),
             connect_timeout: CONNECT_TIMEOUT,
@@ -72,11 +76,13 @@ impl Client {
     pub(crate) async fn post(&self, event: &CloudEvent<'_>) -> Result<Answer, Failure> {
         let started = Instant::now();
         let request = self.request(event).map_err(|error| self.failure(Step::Request, &error))?;
+
         if let Some(host_client) = &self.endpoint.host_client {
             let headers = request.headers().clone();
             let response = host_client.send(&self.endpoint.url, headers, event.data.to_owned()).await?;
             return Ok(Answer::read(response, started).await);
         }
+
         let mut connection = self.connect().await?;
         let response = connection.send(request).await.map_err(|error| self.failure(Step::Request, &error))?;
         Ok(Answer::read(response, started).await)
@@ -90,12 +96,15 @@ impl Client {
     /// Connects, through the proxy if there is one, and does the TLS handshake.
     pub(crate) async fn stream(&self, deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
         let mut stream = self.tcp(deadline).await?;
+
         if let Some(proxy) = self.endpoint.proxy_in_use() {
             let tunnel = open_tunnel(stream, proxy, &self.endpoint.url);
             stream = self.step(Step::Tunnel, deadline, tunnel).await?;
         }
+
         match &self.tls {
             Some(tls) => self.step(Step::Handshake, deadline, tls.over(stream)).await,
+            // Nothing meant for `https` may ever leave without encryption.
             None if self.endpoint.is_encrypted() => {
                 Err(self.failure(Step::Handshake, &io::Error::other("only the host's client has TLS")))
             }
@@ -106,8 +115,10 @@ impl Client {
     /// Connects to the endpoint, or to its proxy.
     pub(crate) async fn tcp(&self, deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
         let url = self.endpoint.proxy_in_use().map_or(&self.endpoint.url, |proxy| proxy.url());
+
         let addresses = self.step(Step::Lookup, deadline, tcp::resolve(url, self.lookup)).await?;
-        Ok(Box::new(self.step(Step::Connect, deadline, tcp::connect(&addresses, deadline)).await?))
+        let stream = self.step(Step::Connect, deadline, tcp::connect(&addresses, deadline)).await?;
+        Ok(Box::new(stream))
     }
 
     /// Whether the server speaks TLS although the endpoint begins with `http`.
@@ -115,6 +126,7 @@ impl Client {
         if self.endpoint.is_encrypted() {
             return false;
         }
+
         let deadline = Instant::now() + self.connect_timeout;
         match self.tcp(deadline).await {
             Ok(stream) => speaks_tls(&self.endpoint.url, stream, deadline).await,
@@ -122,19 +134,24 @@ impl Client {
         }
     }
 
+    /// Whether the server has asked for a client certificate.
     pub(crate) fn wants_certificate(&self) -> bool {
         self.tls.as_ref().is_some_and(Tls::wants_client_certificate)
     }
 
     fn request(&self, event: &CloudEvent<'_>) -> hyper::http::Result<telemetry_http_client::Request> {
         let path = &self.endpoint.url[Position::BeforePath..Position::AfterQuery];
-        let request = Request::post(path).header(IDEMPOTENCY_KEY, event.id.to_string());
-        let request = event.attributes().fold(request, |request, (name, value)| request.header(name, value));
-        let mut request = request.body(Full::from(event.data.to_owned()))?;
+        let mut builder = Request::post(path).header(IDEMPOTENCY_KEY, event.id.to_string());
+        for (name, value) in event.attributes() {
+            builder = builder.header(name, value);
+        }
+
+        let mut request = builder.body(Full::from(event.data.to_owned()))?;
         request.headers_mut().extend(self.headers.clone());
         Ok(request)
     }
 
+    /// Runs one step of connecting. All steps share one deadline.
     async fn step<T>(
         &self,
         step: Step,

@@ -1,4 +1,4 @@
-//! The address of the endpoint, and how to connect to it.
+//! The URL of the endpoint, and how to connect to it.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -8,8 +8,8 @@ use telemetry_core::{Destination, Setting, Sinks};
 use telemetry_http_client::text;
 use url::{ParseError, Url};
 
-use self::host_client::HostClient;
-use crate::proxy::{HttpProxy, UrlError};
+use crate::host_client::HostClient;
+use crate::proxy::{HttpProxy, UrlError, has_credentials};
 
 /// The endpoint that receives reports: `https`, or `http` on this machine.
 ///
@@ -69,29 +69,34 @@ impl Setting for InvalidEndpoint {
 }
 
 impl HttpEndpoint {
-    /// Parses an address.
+    /// Parses a URL.
     ///
     /// # Errors
     ///
-    /// If it can't receive reports. The error says how to fix it, and shows nothing of the address.
+    /// If it can't receive reports. The error says how to fix it, and shows nothing of the URL.
     pub fn parse(text: &str) -> Result<Self, ParseEndpointError> {
         let text = text::trim(text);
+        // The parser would silently remove line ends and tabs, and so turn a broken URL into another one.
         if text.chars().any(|character| character.is_ascii_control() || character == ' ') {
             return Err(ParseEndpointError::Blank);
         }
+
         let url = Url::parse(text).map_err(|error| match error {
             ParseError::RelativeUrlWithoutBase => ParseEndpointError::Scheme,
             error => ParseEndpointError::Unreadable(UrlError(error)),
         })?;
+        if !matches!(url.scheme(), "https" | "http") {
+            return Err(ParseEndpointError::Scheme);
+        }
+        if has_credentials(&url) {
+            return Err(ParseEndpointError::Credentials);
+        }
+
         let endpoint = Self { url, ca_file: None, proxy: None, header_file: None, host_client: None };
-        match endpoint.url.scheme() {
-            "https" | "http" if !endpoint.url.username().is_empty() || endpoint.url.password().is_some() => {
-                Err(ParseEndpointError::Credentials)
-            }
-            "https" => Ok(endpoint),
-            "http" if endpoint.destination().is_loopback() => Ok(endpoint),
-            "http" => Err(ParseEndpointError::Unencrypted),
-            _ => Err(ParseEndpointError::Scheme),
+        if endpoint.is_encrypted() || endpoint.destination().is_loopback() {
+            Ok(endpoint)
+        } else {
+            Err(ParseEndpointError::Unencrypted)
         }
     }
 
@@ -130,7 +135,8 @@ impl HttpEndpoint {
     #[must_use]
     pub fn client(mut self, builder: reqwest::ClientBuilder) -> Self {
         use telemetry_http_client::LOOPBACK;
-        // Reports without encryption stay on this machine.
+
+        // A report without encryption has to stay on this machine, whatever proxy and resolver the host has set.
         let builder =
             if self.is_encrypted() { builder } else { builder.no_proxy().resolve_to_addrs("localhost", &LOOPBACK) };
         self.host_client = Some(HostClient::new(builder));
@@ -156,8 +162,13 @@ impl HttpEndpoint {
         self.url.scheme() == "https"
     }
 
+    /// Whether the sink does TLS itself, and not a client of the host.
+    pub(crate) fn needs_own_tls(&self) -> bool {
+        self.is_encrypted() && self.host_client.is_none()
+    }
+
     pub(crate) fn proxy_in_use(&self) -> Option<&HttpProxy> {
-        self.proxy.as_ref().filter(|_| self.is_encrypted())
+        if self.is_encrypted() { self.proxy.as_ref() } else { None }
     }
 }
 
@@ -167,7 +178,7 @@ impl fmt::Debug for HttpEndpoint {
     }
 }
 
-/// Why an address can't receive reports.
+/// Why a URL can't receive reports.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ParseEndpointError {
@@ -199,101 +210,6 @@ impl fmt::Debug for ParseEndpointError {
 
 /// How long a connection may take, also without a client of the host: lookup, proxy and TLS handshake together.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// An HTTP client of the host, with its proxy, certificates and tracing.
-#[cfg(feature = "reqwest")]
-mod host_client {
-    use std::sync::Arc;
-
-    use hyper::Response;
-    use hyper::header::{HOST, HeaderMap};
-    use reqwest::{Body, ClientBuilder, redirect, retry};
-    use telemetry_core::OpenError;
-    use telemetry_http_client::cause;
-    use url::Url;
-
-    use super::CONNECT_TIMEOUT;
-    use crate::answer::{Failure, Step};
-
-    /// A client, or why it can't be built.
-    #[derive(Clone)]
-    pub(crate) struct HostClient(Arc<Result<reqwest::Client, OpenError>>);
-
-    impl PartialEq for HostClient {
-        fn eq(&self, other: &Self) -> bool {
-            Arc::ptr_eq(&self.0, &other.0)
-        }
-    }
-
-    impl Eq for HostClient {}
-
-    impl HostClient {
-        pub(crate) fn new(builder: ClientBuilder) -> Self {
-            let builder = builder.redirect(redirect::Policy::none()).referer(false).retry(retry::never());
-            let client = builder.connect_timeout(CONNECT_TIMEOUT).pool_max_idle_per_host(0).build();
-            Self(Arc::new(client.map_err(|error| {
-                let cause = cause::chain(&error).last().map(ToString::to_string);
-                OpenError::new(format_args!("the host's HTTP client can't be built: {}", cause.unwrap_or_default()))
-            })))
-        }
-
-        fn get(&self) -> Result<&reqwest::Client, &OpenError> {
-            self.0.as_ref().as_ref()
-        }
-
-        pub(crate) fn check(&self) -> Result<(), OpenError> {
-            self.get().map(drop).map_err(Clone::clone)
-        }
-
-        /// Posts a report, and returns the response after its head.
-        pub(crate) async fn send(
-            &self,
-            url: &Url,
-            mut headers: HeaderMap,
-            body: String,
-        ) -> Result<Response<Body>, Failure> {
-            let client = self.get().map_err(|error| Failure::new(Step::Connect, error, None))?;
-            // The client sets it, and HTTP/2 has none.
-            headers.remove(HOST);
-            let response = client.post(url.clone()).headers(headers).body(body).send().await;
-            response.map(Response::from).map_err(|error| {
-                // `reqwest` has no function for this.
-                let is_lookup = cause::chain(&error).any(|cause| cause.to_string() == "dns error");
-                let step = match () {
-                    () if is_lookup => Step::Lookup,
-                    () if error.is_connect() => Step::Connect,
-                    () => Step::Request,
-                };
-                Failure::new(step, &error, None)
-            })
-        }
-    }
-}
-
-/// Without the feature `reqwest`, no host has one.
-#[cfg(not(feature = "reqwest"))]
-mod host_client {
-    use hyper::Response;
-    use hyper::body::Incoming;
-    use hyper::header::HeaderMap;
-    use telemetry_core::OpenError;
-    use url::Url;
-
-    use crate::answer::Failure;
-
-    #[derive(Clone, PartialEq, Eq)]
-    pub(crate) enum HostClient {}
-
-    impl HostClient {
-        pub(crate) fn check(&self) -> Result<(), OpenError> {
-            match *self {}
-        }
-
-        pub(crate) async fn send(&self, _: &Url, _: HeaderMap, _: String) -> Result<Response<Incoming>, Failure> {
-            match *self {}
-        }
-    }
-}
 
 #[cfg(test)]
 mod tests {

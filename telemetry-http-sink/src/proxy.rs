@@ -14,7 +14,7 @@ use url::{ParseError, Url};
 
 /// An HTTP proxy through which reports leave, such as `http://proxy.example.com:3128`.
 ///
-/// The address can contain a user name and a password. Messages show only its host and port.
+/// The URL can contain a user name and a password. Messages show only its host and port.
 ///
 /// The connection through the proxy is encrypted up to the endpoint. The proxy sees the endpoint's host and port, a `User-Agent`
 /// with the name and version of this crate, and its own user name and password. It sees neither the report nor the endpoint's
@@ -31,24 +31,26 @@ use url::{ParseError, Url};
 pub struct HttpProxy(Url);
 
 impl HttpProxy {
-    /// Parses an address.
+    /// Parses a URL. `HOST:PORT` means `http://HOST:PORT`.
     ///
     /// # Errors
     ///
-    /// If it is not the address of a proxy. The error says how to fix it, and shows nothing of the address.
+    /// If it is not the URL of a proxy. The error says how to fix it, and shows nothing of the URL.
     pub fn parse(text: &str) -> Result<Self, ParseProxyError> {
         let text = text::http_address(text);
         if text.chars().any(|character| character.is_ascii_control() || character == ' ') {
             return Err(ParseProxyError::Blank);
         }
+
         let url = Url::parse(&text).map_err(|error| ParseProxyError::Unreadable(UrlError(error)))?;
-        match url.scheme() {
-            "http" if url.path() != "/" || url.query().is_some() || url.fragment().is_some() => {
-                Err(ParseProxyError::Path)
-            }
-            "http" => Ok(Self(url)),
-            _ => Err(ParseProxyError::Scheme),
+        if url.scheme() != "http" {
+            return Err(ParseProxyError::Scheme);
         }
+        if url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
+            return Err(ParseProxyError::Path);
+        }
+
+        Ok(Self(url))
     }
 
     pub(crate) fn url(&self) -> &Url {
@@ -69,7 +71,7 @@ impl fmt::Debug for HttpProxy {
     }
 }
 
-/// The address of a proxy is invalid.
+/// The URL of a proxy is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ParseProxyError {
@@ -100,16 +102,20 @@ pub(crate) async fn open_tunnel(
     let request = request(proxy, target).map_err(io::Error::other)?;
     let mut connection = Connection::over(stream).await.map_err(io::Error::other)?;
     let response = connection.send(request).await.map_err(io::Error::other)?;
+
     if !response.status().is_success() {
         return Err(refusal(response.status(), proxy, target));
     }
+
     let tunnel = hyper::upgrade::on(response).await.map_err(io::Error::other)?;
     Ok(Box::new(TokioIo::new(tunnel)))
 }
 
 /// Says why a proxy opens no tunnel. A retry can help only if the proxy can't reach the endpoint, which it answers with 5xx.
 fn refusal(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
-    let (target, can_retry) = (address(target), status.is_server_error() || matches!(status.as_u16(), 408 | 429));
+    let target = host_and_port(target);
+    let can_retry = status.is_server_error() || matches!(status.as_u16(), 408 | 429);
+
     let (reason, fix) = match status.as_u16() {
         // Tinyproxy answers 401.
         401 | 407 if has_credentials(proxy.url()) => {
@@ -120,12 +126,14 @@ fn refusal(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
         _ if can_retry => (format!("can't reach {target}"), "look at the proxy's log"),
         _ => (format!("opens no connection to {target}"), "correct its address, because it may not be a proxy"),
     };
+
+    // `Failure::new` takes `InvalidData` to mean that another attempt is useless.
     let kind = if can_retry { io::ErrorKind::Other } else { io::ErrorKind::InvalidData };
     io::Error::new(kind, format!("it {reason} (HTTP {}): {fix}", status.as_u16()))
 }
 
 fn request(proxy: &HttpProxy, target: &Url) -> hyper::http::Result<telemetry_http_client::Request> {
-    let address = address(target);
+    let address = host_and_port(target);
     let mut request = Request::connect(&address).header(HOST, &address).header(USER_AGENT, AGENT);
     if has_credentials(proxy.url()) {
         request = request.header(PROXY_AUTHORIZATION, credentials(proxy.url())?);
@@ -133,18 +141,19 @@ fn request(proxy: &HttpProxy, target: &Url) -> hyper::http::Result<telemetry_htt
     request.body(Full::default())
 }
 
-fn address(target: &Url) -> String {
+fn host_and_port(target: &Url) -> String {
     format!("{}:{}", target.host_str().unwrap_or_default(), target.port_or_known_default().unwrap_or_default())
 }
 
-fn has_credentials(proxy: &Url) -> bool {
-    !proxy.username().is_empty() || proxy.password().is_some()
+pub(crate) fn has_credentials(url: &Url) -> bool {
+    !url.username().is_empty() || url.password().is_some()
 }
 
 fn credentials(proxy: &Url) -> hyper::http::Result<HeaderValue> {
     let user = percent_decode_str(proxy.username());
     let password = percent_decode_str(proxy.password().unwrap_or_default());
     let credentials: Vec<u8> = user.chain([b':']).chain(password).collect();
+
     let mut header = HeaderValue::from_str(&format!("Basic {}", STANDARD.encode(credentials)))?;
     header.set_sensitive(true);
     Ok(header)

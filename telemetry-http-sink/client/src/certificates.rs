@@ -53,7 +53,7 @@ pub enum RootsError {
         number: usize,
     },
     /// The file has certificates in another format.
-    #[error("{}, not PEM", .0.conversion().0)]
+    #[error("{}, not PEM", .0.conversion().format)]
     OtherFormat(CertificateFormat),
     /// The file has something else in PEM form, such as a private key.
     #[error("{0} instead of a certificate")]
@@ -68,8 +68,8 @@ impl RootsError {
             Self::Unreadable(cause) => format!("can't be read: {cause}"),
             Self::Damaged { number } => format!("has a damaged certificate, number {number}: copy it again"),
             Self::OtherFormat(format) => {
-                let (name, command) = format.conversion();
-                format!("is {name}, not PEM: run `{}`", command.replace("FILE", &path.display().to_string()))
+                let Conversion { format, command } = format.conversion();
+                format!("is {format}, not PEM: run `{}`", command.replace("FILE", &path.display().to_string()))
             }
             Self::OtherContent(content) => format!("has {content}, but no certificate of an authority"),
             Self::Invalid => "has no certificates in PEM form".to_owned(),
@@ -85,18 +85,18 @@ impl RootsError {
 /// If the file is unreadable, has no certificates, or has a damaged one. [`RootsError::problem`] says how to fix it.
 pub fn roots_of_file(path: &Path) -> Result<Arc<RootCertStore>, RootsError> {
     let bytes = read_bytes(path)?;
+
     // Certificates in another format must not get lost beside others.
     if let Some(format) = CertificateFormat::find_in_pem(&bytes) {
         return Err(RootsError::OtherFormat(format));
     }
+
     let mut roots = RootCertStore::empty();
     for (number, certificate) in (1..).zip(certificates(&bytes)) {
-        let damaged = RootsError::Damaged { number };
-        match certificate.map(|certificate| roots.add(certificate)) {
-            Some(Ok(())) => {}
-            Some(Err(_)) | None => return Err(damaged),
-        }
+        let certificate = certificate.ok_or(RootsError::Damaged { number })?;
+        roots.add(certificate).map_err(|_| RootsError::Damaged { number })?;
     }
+
     if roots.is_empty() { Err(without_certificates(&bytes)) } else { Ok(Arc::new(roots)) }
 }
 
@@ -106,11 +106,14 @@ pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, RootsError> {
 
 /// Says what a file has instead of certificates in PEM form.
 pub(crate) fn without_certificates(file: &[u8]) -> RootsError {
-    match (CertificateFormat::find(file), other_content(file), text::lines(file)) {
-        (Some(format), ..) => RootsError::OtherFormat(format),
-        (_, Some(content), _) => RootsError::OtherContent(content),
-        (.., Err(error @ TextError::Utf16)) => RootsError::Unreadable(io::Error::other(error)),
-        _ => RootsError::Invalid,
+    if let Some(format) = CertificateFormat::find(file) {
+        RootsError::OtherFormat(format)
+    } else if let Some(content) = other_content(file) {
+        RootsError::OtherContent(content)
+    } else if text::lines(file) == Err(TextError::Utf16) {
+        RootsError::Unreadable(io::Error::other(TextError::Utf16))
+    } else {
+        RootsError::Invalid
     }
 }
 
@@ -152,12 +155,14 @@ const OTHER_CONTENTS: [(&str, &str); 4] = [
 pub(crate) fn certificates(file: &[u8]) -> Vec<Option<CertificateDer<'static>>> {
     let text = String::from_utf8_lossy(file);
     let is_certificate = |block: &&str| block.strip_prefix("X509 ").unwrap_or(block).starts_with("CERTIFICATE-----");
-    let blocks = text.split(BEGIN).skip(1).filter(is_certificate).map(|block| format!("{BEGIN}{block}"));
-    let certificate = |block: String| {
-        let as_it_is = CertificateDer::from_pem_slice(block.as_bytes());
-        as_it_is.or_else(|_| CertificateDer::from_pem_slice(repaired(&block).as_bytes())).ok()
-    };
-    blocks.map(certificate).collect()
+    let blocks = text.split(BEGIN).skip(1).filter(is_certificate);
+
+    blocks.map(|block| parse_certificate(&format!("{BEGIN}{block}"))).collect()
+}
+
+fn parse_certificate(block: &str) -> Option<CertificateDer<'static>> {
+    let as_written = CertificateDer::from_pem_slice(block.as_bytes());
+    as_written.or_else(|_| CertificateDer::from_pem_slice(repaired(block).as_bytes())).ok()
 }
 
 /// Some tools write line ends as `\n`, or none at all.
@@ -170,20 +175,27 @@ fn repaired(block: &str) -> String {
 /// Names the content of a PEM file without certificates, if it is known.
 fn other_content(file: &[u8]) -> Option<&'static str> {
     let text = String::from_utf8_lossy(file);
-    let begins = |block: &str| {
-        OTHER_CONTENTS.iter().find(|(end, _)| block.lines().next().is_some_and(|line| line.contains(end)))
-    };
-    text.split(BEGIN).skip(1).find_map(begins).map(|(_, name)| *name)
+
+    for block in text.split(BEGIN).skip(1) {
+        let first_line = block.lines().next().unwrap_or_default();
+        if let Some((_, name)) = OTHER_CONTENTS.iter().find(|(ending, _)| first_line.contains(ending)) {
+            return Some(name);
+        }
+    }
+    None
 }
 
 impl CertificateFormat {
     /// Finds certificates in another format in a PEM file.
     fn find_in_pem(file: &[u8]) -> Option<Self> {
         let has = |label: &str| String::from_utf8_lossy(file).contains(&format!("{BEGIN}{label}-----"));
-        match () {
-            () if has("PKCS7") || has("CMS") => Some(Self::Pkcs7Text),
-            () if has("TRUSTED CERTIFICATE") => Some(Self::Trusted),
-            () => None,
+
+        if has("PKCS7") || has("CMS") {
+            Some(Self::Pkcs7Text)
+        } else if has("TRUSTED CERTIFICATE") {
+            Some(Self::Trusted)
+        } else {
+            None
         }
     }
 
@@ -191,10 +203,11 @@ impl CertificateFormat {
     fn find(file: &[u8]) -> Option<Self> {
         match file {
             [0xfe, 0xed, 0xfe, 0xed, ..] => Some(Self::Java),
-            // DER: the first element of the sequence tells the format.
+            // Binary formats are a DER sequence (0x30), whose first element tells them apart. A length above 0x80 says how many
+            // further bytes the length has.
             [0x30, length, rest @ ..] => {
-                let more = if *length > 0x80 { usize::from(length & 0x7f) } else { 0 };
-                match rest.get(more..)? {
+                let length_bytes = if *length > 0x80 { usize::from(length & 0x7f) } else { 0 };
+                match rest.get(length_bytes..)? {
                     [0x30, ..] => Some(Self::Der),
                     [0x06, ..] => Some(Self::Pkcs7),
                     [0x02, 0x01, 0x03, ..] => Some(Self::Pkcs12),
@@ -208,9 +221,9 @@ impl CertificateFormat {
         }
     }
 
-    /// Returns the name of the format, and the command that converts a file.
-    fn conversion(self) -> (&'static str, &'static str) {
-        match self {
+    /// The name of the format, and the command that converts a file to PEM.
+    fn conversion(self) -> Conversion {
+        let (format, command) = match self {
             Self::Der => ("a certificate in DER form", "openssl x509 -inform der -in FILE -out ca.pem"),
             Self::Pkcs7 => ("PKCS#7", "openssl pkcs7 -inform der -in FILE -print_certs -out ca.pem"),
             Self::Pkcs7Text => ("PKCS#7", "openssl pkcs7 -in FILE -print_certs -out ca.pem"),
@@ -219,8 +232,15 @@ impl CertificateFormat {
             Self::Java => ("a Java keystore", "keytool -list -rfc -keystore FILE > ca.pem"),
             Self::EncodedPem => ("base64", "base64 --decode FILE > ca.pem"),
             Self::EncodedDer => ("base64", "base64 --decode FILE | openssl x509 -inform der -out ca.pem"),
-        }
+        };
+        Conversion { format, command }
     }
+}
+
+struct Conversion {
+    format: &'static str,
+    /// `FILE` stands for the path.
+    command: &'static str,
 }
 
 #[cfg(test)]
@@ -255,6 +275,7 @@ mod tests {
             all.replace('\n', ""),
             format!("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n{all}"),
         ];
+
         for file in files {
             assert_eq!(found(file.as_bytes()), Ok(2), "{file:.80}");
         }
@@ -286,11 +307,14 @@ mod tests {
             (lines.as_bytes(), "base64", "base64 --decode FILE | openssl x509 -inform der -out ca.pem"),
             (b"LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0t", "base64", "base64 --decode FILE > ca.pem"),
         ];
+
         for (file, format, command) in files {
             assert_eq!(found(file), Err(format!("is {format}, not PEM: run `{command}`")));
         }
+
         let utf16: Vec<u8> = one.encode_utf16().flat_map(u16::to_le_bytes).collect();
         assert_eq!(found(&utf16), Err("can't be read: it is UTF-16: save it as UTF-8".to_owned()));
+
         for (text, problem) in [
             ("-----BEGIN EC PRIVATE KEY-----\nAAAA\n", "has a private key, but no certificate of an authority"),
             ("-----BEGIN PGP MESSAGE-----\nAAAA\n", "has no certificates in PEM form"),

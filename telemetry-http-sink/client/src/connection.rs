@@ -32,7 +32,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 #[derive(Debug)]
 pub struct Connection {
     sender: SendRequest<Full<Bytes>>,
-    interim: Arc<AtomicUsize>,
+    interim_responses: Arc<AtomicUsize>,
 }
 
 impl Connection {
@@ -42,12 +42,13 @@ impl Connection {
     ///
     /// If the stream fails at once.
     pub async fn over(stream: Box<dyn Stream>) -> hyper::Result<Self> {
-        let interim = Arc::new(AtomicUsize::new(0));
-        let stream = TokioIo::new(LimitedStream { stream, interim: interim.clone() });
+        let interim_responses = Arc::new(AtomicUsize::new(0));
+        let stream = TokioIo::new(LimitedStream { stream, interim_responses: interim_responses.clone() });
         let (sender, connection) = http1::Builder::new().max_headers(MOST_HEADERS).handshake(stream).await?;
-        // Its errors also reach the call that waits for a response.
+
+        // Nobody needs the result of this task: its errors also reach the call that waits for a response.
         tokio::spawn(connection.with_upgrades());
-        Ok(Self { sender, interim })
+        Ok(Self { sender, interim_responses })
     }
 
     /// Whether the connection takes another request, which it does once the response before was read to its end.
@@ -61,11 +62,12 @@ impl Connection {
     ///
     /// If the connection breaks, or the server answers with something else than HTTP.
     pub async fn send(&mut self, mut request: Request) -> hyper::Result<Response<Incoming>> {
-        let interim = self.interim.clone();
-        interim.store(0, Ordering::Relaxed);
+        let interim_responses = self.interim_responses.clone();
+        interim_responses.store(0, Ordering::Relaxed);
         on_informational(&mut request, move |_| {
-            interim.fetch_add(1, Ordering::Relaxed);
+            interim_responses.fetch_add(1, Ordering::Relaxed);
         });
+
         self.sender.send_request(request).await
     }
 }
@@ -76,12 +78,12 @@ const MOST_INTERIM: usize = 50;
 /// Fails after too many interim responses. `hyper` ignores them, and would read them without end.
 struct LimitedStream {
     stream: Box<dyn Stream>,
-    interim: Arc<AtomicUsize>,
+    interim_responses: Arc<AtomicUsize>,
 }
 
 impl AsyncRead for LimitedStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        if self.interim.load(Ordering::Relaxed) > MOST_INTERIM {
+        if self.interim_responses.load(Ordering::Relaxed) > MOST_INTERIM {
             let endless = "the server sends interim responses (HTTP 1xx) without end";
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, endless)));
         }

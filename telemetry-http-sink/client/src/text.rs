@@ -29,7 +29,7 @@ pub enum TextError {
 ///
 /// If it is not UTF-8, or has control characters besides tabs and line ends.
 pub fn lines(bytes: &[u8]) -> Result<&str, TextError> {
-    check(decode(bytes)?, |character| matches!(character, '\t' | '\r' | '\n'))
+    without_control_characters(decode(bytes)?, |character| matches!(character, '\t' | '\r' | '\n'))
 }
 
 /// Returns one value, such as a password, without a byte order mark and without line ends after it.
@@ -39,21 +39,25 @@ pub fn lines(bytes: &[u8]) -> Result<&str, TextError> {
 /// If it is not UTF-8, or has control characters, which include tabs and line ends.
 pub fn value(bytes: &[u8]) -> Result<&str, TextError> {
     let value = decode(bytes)?;
-    if value.contains('\n') { Err(TextError::SeveralLines) } else { check(value, |_| false) }
+    if value.contains('\n') {
+        return Err(TextError::SeveralLines);
+    }
+    without_control_characters(value, |_| false)
 }
 
-/// Reads an address as people write it. `HOST:PORT` means `http://HOST:PORT`; blanks and line ends around it don't count.
+/// Reads a URL as people write it. `HOST:PORT` means `http://HOST:PORT`; blanks and line ends around it don't count.
 #[must_use]
 pub fn http_address(text: &str) -> Cow<'_, str> {
     let text = trim(text);
     let is_port = |port: &str| !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit());
+
     match text.trim_end_matches('/').rsplit_once(':') {
         Some((host, port)) if is_port(port) && !host.contains('/') => format!("http://{text}").into(),
         _ => text.into(),
     }
 }
 
-/// Removes a byte order mark, blanks and line ends around an address.
+/// Removes a byte order mark, blanks and line ends around a URL.
 #[must_use]
 pub fn trim(text: &str) -> &str {
     text.trim_matches(|character: char| character.is_whitespace() || character == '\u{feff}')
@@ -64,11 +68,12 @@ fn decode(bytes: &[u8]) -> Result<&str, TextError> {
     if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] | [_, 0, ..]) {
         return Err(TextError::Utf16);
     }
+
     let text = std::str::from_utf8(bytes).map_err(|_| TextError::NotUtf8)?;
     Ok(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']))
 }
 
-fn check(text: &str, is_allowed: fn(char) -> bool) -> Result<&str, TextError> {
+fn without_control_characters(text: &str, is_allowed: fn(char) -> bool) -> Result<&str, TextError> {
     match text.find(|character: char| character.is_control() && !is_allowed(character)) {
         Some(index) => Err(TextError::ControlCharacter { line: 1 + text[..index].matches('\n').count() }),
         None => Ok(text),
@@ -82,12 +87,10 @@ mod tests {
     #[test]
     fn byte_order_marks_and_line_ends_are_not_part_of_the_text() {
         for saved in ["changeit", "changeit\n", "changeit\r\n\n", "\u{feff}changeit\r\n"] {
-            assert_eq!(
-                (value(saved.as_bytes()), lines(saved.as_bytes())),
-                (Ok("changeit"), Ok("changeit")),
-                "{saved:?}"
-            );
+            assert_eq!(value(saved.as_bytes()), Ok("changeit"), "{saved:?}");
+            assert_eq!(lines(saved.as_bytes()), Ok("changeit"), "{saved:?}");
         }
+
         assert_eq!(value(b" change it \n"), Ok(" change it "));
         assert_eq!(lines(b"a:\tb\r\nc: d\n"), Ok("a:\tb\r\nc: d"));
     }
@@ -114,6 +117,7 @@ mod tests {
             assert_eq!(value(&utf16(u16::to_le_bytes, text)), Err(TextError::Utf16));
             assert_eq!(lines(&utf16(u16::to_be_bytes, text)), Err(TextError::Utf16));
         }
+
         assert_eq!(value(b"caf\xe9"), Err(TextError::NotUtf8));
         assert_eq!(value(b"pass\nword"), Err(TextError::SeveralLines));
         assert_eq!(value(b"pass\tword"), Err(TextError::ControlCharacter { line: 1 }));

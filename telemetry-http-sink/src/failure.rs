@@ -1,0 +1,127 @@
+//! Why a request got no response, and how to fix that.
+
+use std::error::Error;
+use std::io;
+
+use telemetry_core::{DeliverError, Line};
+use telemetry_http_client::{CLIENT_CERTIFICATE, Tls, cause, explain};
+
+use crate::endpoint::HttpEndpoint;
+
+/// An attempt without a response.
+#[derive(Debug)]
+pub(crate) struct Failure {
+    pub(crate) step: Step,
+    /// Why the step failed, and how to fix it.
+    pub(crate) text: Line,
+    pub(crate) can_retry: bool,
+}
+
+/// The steps of an attempt, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Finds the addresses of a name.
+    Lookup,
+    /// Connects to the endpoint, or to its proxy.
+    Connect,
+    /// Lets the proxy connect to the endpoint.
+    Tunnel,
+    /// Agrees on TLS.
+    Handshake,
+    /// Checks the endpoint's certificate.
+    Certificate,
+    /// Sends the request, and waits for the status.
+    Request,
+}
+
+impl Failure {
+    /// Finds the reason in an error and its causes, because a host's own client returns nothing else.
+    ///
+    /// `tls` is that of the sink's own client, which knows more about its handshake.
+    pub(crate) fn new(step: Step, error: &(dyn Error + 'static), tls: Option<&Tls>) -> Self {
+        if let Some(tls_error) = cause::find::<rustls::Error>(error) {
+            return Self::of_tls(step, tls_error, tls);
+        }
+
+        // With TLS 1.3, a server rejects a missing client certificate only after the handshake, by closing the connection.
+        let lacks_certificate = step == Step::Request && tls.is_some_and(Tls::wants_client_certificate);
+        let text = if lacks_certificate { CLIENT_CERTIFICATE.to_owned() } else { with_fix(step, &describe(error)) };
+
+        Self { step, text: Line::from(text), can_retry: !is_permanent(error) }
+    }
+
+    /// Translates the failure into the result of a delivery.
+    pub(crate) fn into_deliver_error(self, endpoint: &HttpEndpoint) -> DeliverError {
+        let text = match endpoint.proxy_in_use() {
+            Some(proxy) => Line::new(format_args!("through the proxy {proxy}: {}", self.text)),
+            None => self.text,
+        };
+
+        if !self.can_retry {
+            DeliverError::Refused(text)
+        } else if self.step == Step::Request {
+            // The receiver may have got the report.
+            DeliverError::Unanswered(text)
+        } else {
+            DeliverError::Unreachable(text)
+        }
+    }
+
+    fn of_tls(step: Step, error: &rustls::Error, tls: Option<&Tls>) -> Self {
+        let step = if matches!(error, rustls::Error::InvalidCertificate(_)) { Step::Certificate } else { step };
+        let text = match tls {
+            Some(tls) => tls.explain(error),
+            None => explain(error),
+        };
+
+        // An invalid certificate or another protocol won't change within a minute.
+        Self { step, text: Line::from(text), can_retry: false }
+    }
+}
+
+/// Adds a colon and how to fix it.
+fn with_fix(step: Step, cause: &str) -> String {
+    match step {
+        Step::Lookup => {
+            format!("its name can't be resolved ({cause}): correct the name, the DNS of this machine, or the proxy")
+        }
+        Step::Connect => format!("{cause}: start the server, open the firewall, or correct the address"),
+        // The refusal of a proxy has its fix already.
+        Step::Tunnel if cause.contains(": ") => cause.to_owned(),
+        Step::Tunnel => format!("{cause}: look at the proxy's log"),
+        Step::Handshake | Step::Certificate | Step::Request => format!("{cause}: look at the server's log"),
+    }
+}
+
+/// Describes an error other than one of TLS.
+fn describe(error: &(dyn Error + 'static)) -> String {
+    const CLOSED: &str = "the server closed the connection";
+
+    if is_io(error, io::ErrorKind::TimedOut) {
+        return "no answer in time".to_owned();
+    }
+    if is_io(error, io::ErrorKind::UnexpectedEof) {
+        return CLOSED.to_owned();
+    }
+
+    if let Some(error) = cause::find::<hyper::Error>(error) {
+        if error.is_parse() {
+            return "the response is not HTTP/1.1, or its head is too large".to_owned();
+        }
+        if error.is_incomplete_message() || error.is_canceled() || error.is_closed() {
+            return CLOSED.to_owned();
+        }
+    }
+
+    // The innermost cause is the most specific one. Outer ones can quote the URL, whose query may be a secret.
+    cause::chain(error).last().map(ToString::to_string).unwrap_or_default()
+}
+
+/// Whether the server breaks the protocol, or a proxy refuses a tunnel.
+fn is_permanent(error: &(dyn Error + 'static)) -> bool {
+    cause::find::<hyper::Error>(error).is_some_and(hyper::Error::is_parse) || is_io(error, io::ErrorKind::InvalidData)
+}
+
+fn is_io(error: &(dyn Error + 'static), kind: io::ErrorKind) -> bool {
+    cause::find::<io::Error>(error).is_some_and(|error| error.kind() == kind)
+}

@@ -1,0 +1,122 @@
+//! The file with further headers for each report, such as a token.
+
+use std::path::Path;
+
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use telemetry_core::OpenError;
+use telemetry_http_client::file;
+
+use crate::headers::EVENT_HEADERS;
+
+/// The largest file, in bytes. Servers accept fewer headers.
+const LARGEST_FILE: u64 = 1024 * 1024;
+
+/// Headers that the sink or HTTP itself sets. CloudEvents adds others.
+const RESERVED: [&str; 17] = [
+    "accept", "accept-encoding", "connection", "content-encoding", "content-length", "content-type", "expect", "host",
+    "idempotency-key", "keep-alive", "proxy-authorization", "proxy-connection", "te", "trailer", "transfer-encoding",
+    "upgrade", "user-agent",
+];
+
+/// Reads a file of `Name: value` lines. Empty lines and lines that begin with `#` are ignored.
+///
+/// # Errors
+///
+/// If the file is unreadable or invalid. The error shows no values.
+pub(crate) fn read(path: &Path) -> Result<HeaderMap, OpenError> {
+    let name = path.display();
+    let text = file::read(path, LARGEST_FILE)
+        .map_err(|cause| OpenError::new(format_args!("the header file {name} can't be read: {cause}")))?;
+    parse(&text).map_err(|error| OpenError::new(format_args!("the header file {name} {error}")))
+}
+
+/// Why a header file is invalid.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum HeaderFileError {
+    #[error("has no line such as Authorization: Bearer TOKEN")]
+    Empty,
+    #[error("has an invalid line {0}: write it like Authorization: Bearer TOKEN")]
+    NoHeader(usize),
+    #[error("has {name} in line {line}, which telemetry sets itself: remove the line")]
+    Reserved { line: usize, name: &'static str },
+}
+
+fn parse(text: &str) -> Result<HeaderMap, HeaderFileError> {
+    let mut headers = HeaderMap::new();
+
+    for (number, line) in (1..).zip(text.lines()) {
+        if is_ignored(line) {
+            continue;
+        }
+
+        let (name, value) = parse_line(line).ok_or(HeaderFileError::NoHeader(number))?;
+        if let Some(name) = RESERVED.into_iter().chain(EVENT_HEADERS).find(|reserved| name == *reserved) {
+            return Err(HeaderFileError::Reserved { line: number, name });
+        }
+        headers.append(name, value);
+    }
+
+    if headers.is_empty() { Err(HeaderFileError::Empty) } else { Ok(headers) }
+}
+
+fn is_ignored(line: &str) -> bool {
+    let line = line.trim_start();
+    line.is_empty() || line.starts_with('#')
+}
+
+fn parse_line(line: &str) -> Option<(HeaderName, HeaderValue)> {
+    let (name, value) = line.split_once(':')?;
+    let value = value.trim();
+    if !line.is_ascii() || value.is_empty() {
+        return None;
+    }
+
+    let name = name.trim_end().parse().ok()?;
+    let mut value = HeaderValue::from_str(value).ok()?;
+    // `Debug` then hides the value.
+    value.set_sensitive(true);
+    Some((name, value))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check_file(text: &str, expected: Result<&str, HeaderFileError>) {
+        let headers = parse(text);
+        let shown = format!("{headers:?}");
+        let lines = headers.map(|headers| {
+            let lines = headers.iter().map(|(name, value)| format!("{name}: {}\n", value.to_str().unwrap()));
+            lines.collect::<String>()
+        });
+
+        assert_eq!(lines, expected.map(str::to_owned), "{text:?}");
+        assert!(!shown.contains("s3cret"), "{shown}");
+    }
+
+    #[test]
+    fn a_line_is_a_name_and_a_value() {
+        check_file("Authorization: Bearer s3cret", Ok("authorization: Bearer s3cret\n"));
+        check_file("X-Key:s3cret\r\n\r\nX-Other: a:b \r\n", Ok("x-key: s3cret\nx-other: a:b\n"));
+        check_file("X-Key: a\nx-key: b\n", Ok("x-key: a\nx-key: b\n"));
+        check_file("# Of 2026\n\n  # Mine: s3cret\nX-Key: a#b\n", Ok("x-key: a#b\n"));
+    }
+
+    #[test]
+    fn other_lines_are_errors_that_hide_the_value() {
+        check_file("", Err(HeaderFileError::Empty));
+        check_file(" \n\n", Err(HeaderFileError::Empty));
+        check_file("# X-Key: s3cret\n", Err(HeaderFileError::Empty));
+        for line in ["s3cret", "X-Key:", "X Key: s3cret", ": s3cret", "X-Key: s3cret\u{1}", "X-Key: s3cr\u{e9}t"] {
+            check_file(&format!("\nX-Fine: 1\n{line}\n"), Err(HeaderFileError::NoHeader(3)));
+        }
+    }
+
+    #[test]
+    fn headers_of_the_sink_are_errors() {
+        for name in ["content-length", "content-type", "host", "idempotency-key", "user-agent", "ce-id", "ce-source"] {
+            check_file(&format!("{}: s3cret", name.to_uppercase()), Err(HeaderFileError::Reserved { line: 1, name }));
+        }
+    }
+}

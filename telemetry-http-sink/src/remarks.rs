@@ -1,0 +1,148 @@
+//! What a receiver says about a report in the body of its response.
+
+use std::error::Error;
+use std::fmt;
+
+use http_body_util::{BodyExt, Limited};
+use hyper::Response;
+use hyper::body::Body;
+use hyper::header::{CONTENT_TYPE, HeaderMap};
+use serde_json::Value;
+use telemetry_core::Line;
+use tokio::time::{Instant, timeout_at};
+
+/// The largest body that is read, in bytes.
+const LARGEST_BODY: usize = 64 * 1024;
+
+/// The number of dropped fields that a message names.
+const MOST_NAMED: usize = 5;
+
+/// The longest error of a receiver, in characters, so that a message keeps its end.
+const LONGEST_ERROR: usize = 200;
+
+/// The longest name and the longest reason of a dropped field.
+const LONGEST_NAME: usize = 80;
+
+/// The body of a response, such as `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`.
+#[derive(Debug, Default)]
+pub(crate) struct Remarks {
+    error: Option<String>,
+    /// The first dropped fields, each with the reason.
+    dropped: Vec<String>,
+    dropped_count: u64,
+}
+
+impl Remarks {
+    /// Reads a JSON body. There are no remarks in any other body, nor in one that is too large or too slow.
+    pub(crate) async fn read<B>(response: Response<B>, deadline: Instant) -> Self
+    where
+        B: Body<Error: Into<Box<dyn Error + Send + Sync>>>,
+    {
+        if !is_json(response.headers()) {
+            return Self::default();
+        }
+
+        let body = Limited::new(response.into_body(), LARGEST_BODY);
+        match timeout_at(deadline, body.collect()).await {
+            Ok(Ok(body)) => Self::parse(&body.to_bytes()),
+            _ => Self::default(),
+        }
+    }
+
+    /// Whether the receiver has given a reason of its own.
+    pub(crate) fn has_error(&self) -> bool {
+        self.error.is_some()
+    }
+
+    fn parse(body: &[u8]) -> Self {
+        let body: Value = serde_json::from_slice(body).unwrap_or_default();
+        let dropped = body["dropped"].as_array().map(Vec::as_slice).unwrap_or_default();
+
+        Self {
+            error: printable(&body["error"], LONGEST_ERROR),
+            dropped: dropped.iter().filter_map(dropped_field).take(MOST_NAMED).collect(),
+            dropped_count: body["droppedCount"].as_u64().unwrap_or(dropped.len() as u64),
+        }
+    }
+}
+
+/// What follows the status in a message, such as `: no valid field (it dropped 1 field: users: not a count)`.
+impl fmt::Display for Remarks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(error) = &self.error {
+            write!(f, ": {error}")?;
+        }
+
+        match self.dropped_count {
+            0 => return Ok(()),
+            1 => write!(f, " (it dropped 1 field")?,
+            count => write!(f, " (it dropped {count} fields")?,
+        }
+
+        if !self.dropped.is_empty() {
+            write!(f, ": {}", self.dropped.join("; "))?;
+
+            let unnamed = self.dropped_count.saturating_sub(self.dropped.len() as u64);
+            if unnamed > 0 {
+                write!(f, "; and {unnamed} more")?;
+            }
+        }
+        write!(f, ")")
+    }
+}
+
+fn dropped_field(entry: &Value) -> Option<String> {
+    let name = printable(&entry["field"], LONGEST_NAME)?;
+    match printable(&entry["reason"], LONGEST_NAME) {
+        Some(reason) => Some(format!("{name}: {reason}")),
+        None => Some(name),
+    }
+}
+
+/// A text from outside, as printable ASCII on one line.
+fn printable(value: &Value, longest: usize) -> Option<String> {
+    let text = Line::new(value.as_str()?);
+    Some(text.as_str().chars().take(longest).collect())
+}
+
+fn is_json(headers: &HeaderMap) -> bool {
+    let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let media_type = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    media_type == "application/json" || media_type.ends_with("+json")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(body: &str) -> String {
+        Remarks::parse(body.as_bytes()).to_string()
+    }
+
+    #[test]
+    fn the_first_dropped_fields_are_named() {
+        assert_eq!(shown(r#"{"dropped": [], "droppedCount": 0}"#), "");
+
+        let one = r#"{"dropped": [{"field": "acme.users", "reason": "not in the catalogue"}], "droppedCount": 1}"#;
+        assert_eq!(shown(one), " (it dropped 1 field: acme.users: not in the catalogue)");
+
+        let nine = format!(r#"{{"dropped": [{}]}}"#, [r#"{"field": "a"}"#; 9].join(","));
+        assert_eq!(shown(&nine), " (it dropped 9 fields: a; a; a; a; a; and 4 more)");
+    }
+
+    #[test]
+    fn an_error_is_short_and_on_one_line() {
+        let with_controls = r#"{"error": "too\nbad\u001b", "droppedCount": 7}"#;
+        assert_eq!(shown(with_controls), r": too\nbad\u{1b} (it dropped 7 fields)");
+
+        let long = format!(r#"{{"error": "{}"}}"#, "x".repeat(1000));
+        assert_eq!(shown(&long), format!(": {}", "x".repeat(LONGEST_ERROR)));
+    }
+
+    #[test]
+    fn other_bodies_have_no_remarks() {
+        for body in ["", "<html>", "7", "[]", r#"{"error": {"code": 7}}"#, r#"{"dropped": 7}"#, r#"{"dropped": [7]"#] {
+            assert_eq!(shown(body), "", "{body}");
+        }
+    }
+}
