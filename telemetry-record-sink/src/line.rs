@@ -1,4 +1,11 @@
-//! One line: a JSON object that ends with the hash of the previous line and its own hash.
+//! One line of the record: a JSON object that ends with the hash of the previous line and its own hash, the seal.
+//!
+//! ```text
+//! {"time":"2026-11-28T12:00:00Z","kind":"notice","text":"…","previous":"9f86…","seal":"2c26…"}
+//! └────────────────────────── the seal is the hash of this ─────────────────┘
+//! ```
+//!
+//! Hashes cover exact bytes, so lines are written and checked as text, and never serialized again.
 
 use std::fmt;
 use std::str::FromStr;
@@ -31,9 +38,11 @@ pub enum LineKind {
 #[derive(Clone, Debug)]
 pub(crate) struct Draft(String);
 
-/// The text before the previous line's hash, and before the line's own.
+/// The text before the previous line's hash.
 const PREVIOUS: &str = ",\"previous\":\"";
+/// The text before the line's own hash.
 const SEAL: &str = ",\"seal\":\"";
+/// The text after it.
 const END: &str = "\"}";
 
 impl Draft {
@@ -55,7 +64,9 @@ impl Draft {
 
     /// The length of the complete line, with its line feed.
     pub(crate) fn length(&self) -> u64 {
-        (self.0.len() + PREVIOUS.len() + SEAL.len() + END.len() + 2 * Sha256::DIGITS + 2) as u64
+        let previous = PREVIOUS.len() + Sha256::DIGITS + "\"".len();
+        let seal = SEAL.len() + Sha256::DIGITS + END.len();
+        (self.0.len() + previous + seal + "\n".len()) as u64
     }
 }
 
@@ -85,9 +96,10 @@ pub(crate) fn previous(line: &[u8]) -> Option<Sha256> {
     let (sealed, seal) = split_hash(line.strip_suffix(END.as_bytes())?)?;
     let sealed = sealed.strip_suffix(SEAL.as_bytes())?;
     let (before, previous) = split_hash(sealed.strip_suffix(b"\"")?)?;
-    // Compares the text, because a changed seal can have the same value in capital letters.
+
+    // This compares texts, because a changed seal can have the same value in capital letters.
     let is_unchanged = before.ends_with(PREVIOUS.as_bytes()) && Sha256::of(sealed).to_string() == seal;
-    previous.parse().ok().filter(|_| is_unchanged)
+    if is_unchanged { previous.parse().ok() } else { None }
 }
 
 /// The time as text. Times out of range become the first or last valid second.
@@ -160,11 +172,14 @@ mod tests {
 
     #[test]
     fn a_line_ends_with_the_previous_hash_and_its_seal() {
-        let (before, noon) = (Sha256::of(b"before"), Duration::from_secs(1_795_867_200));
+        let before = Sha256::of(b"before");
+        let noon = Duration::from_secs(1_795_867_200);
         let draft = Draft::new(LineKind::Notice, SystemTime::UNIX_EPOCH + noon).with("text", "a\n\"b\"");
         let sealed =
             format!(r#"{{"time":"2026-11-28T12:00:00Z","kind":"notice","text":"a\n\"b\"","previous":"{before}""#);
         let line = format!(r#"{sealed},"seal":"{}"}}"#, Sha256::of(sealed.as_bytes()));
-        assert_eq!((draft.length(), draft.seal(before)), (line.len() as u64 + 1, line));
+
+        assert_eq!(draft.seal(before), line);
+        assert_eq!(draft.length(), line.len() as u64 + 1);
     }
 }

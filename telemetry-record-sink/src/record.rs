@@ -46,19 +46,23 @@ impl Record {
     ///
     /// If one of them is missing or can't be read.
     pub fn open_all(directories: &[PathBuf]) -> Result<Self, RecordError> {
-        let mut lines = Vec::new();
+        let mut timed_lines = Vec::new();
+
         for (record, directory) in directories.iter().enumerate() {
-            let mut time = String::new();
+            // Lines are sorted by the latest time so far, and not by their own. So those of one record stay in their order,
+            // also if one is damaged or the clock was set back.
+            let mut latest = String::new();
             for line in read_record(directory)? {
-                // The clock may have been set back. Lines of one record stay in their order.
-                time =
-                    RecordedEvent::new(&line).map(|event| event.time().to_owned()).max(Some(time)).unwrap_or_default();
+                if let Some(event) = RecordedEvent::new(&line) {
+                    latest = latest.max(event.time().to_owned());
+                }
                 let file = directory.join(&line.file).display().to_string();
-                lines.push((time.clone(), RecordedLine { record, file, ..line }));
+                timed_lines.push((latest.clone(), RecordedLine { record, file, ..line }));
             }
         }
-        lines.sort_by(|(one, _), (other, _)| one.cmp(other));
-        Ok(Self { lines: lines.into_iter().map(|(_, line)| line).collect() })
+
+        timed_lines.sort_by(|(one, _), (other, _)| one.cmp(other));
+        Ok(Self { lines: timed_lines.into_iter().map(|(_, line)| line).collect() })
     }
 
     /// All events, oldest first. Skips damaged lines; [`Record::verify`] lists them.
@@ -124,7 +128,11 @@ impl<'a> RecordedEvent<'a> {
     /// The recorded SHA-256 of a report's text.
     #[must_use]
     pub fn text_sha256(&self) -> Option<Sha256> {
-        self.field("sha256").filter(|_| self.kind == LineKind::Report)?.parse().ok()
+        // A `torn` line has this field, too, for the bytes that were removed.
+        if self.kind != LineKind::Report {
+            return None;
+        }
+        self.field("sha256")?.parse().ok()
     }
 
     /// The idempotency key of a report or outcome.
@@ -136,9 +144,13 @@ impl<'a> RecordedEvent<'a> {
     /// Whether there was consent to send a report. `None` if an older version recorded the line and sent no report.
     #[must_use]
     pub fn has_consent(&self) -> Option<bool> {
-        let recorded = self.fields.get("consent").and_then(Value::as_bool);
-        let is_sent = || self.fields.get("destinations")?.as_array().filter(|to| !to.is_empty()).map(|_| true);
-        recorded.or_else(is_sent)
+        if let Some(consent) = self.fields.get("consent").and_then(Value::as_bool) {
+            return Some(consent);
+        }
+
+        // Older lines lack the field. A report with a destination must have had consent; for others there is no telling.
+        let destinations = self.fields.get("destinations")?.as_array()?;
+        if destinations.is_empty() { None } else { Some(true) }
     }
 
     /// One line about what happened: what will happen to a report, or its outcome.
@@ -225,22 +237,29 @@ pub enum RecordError {
 pub(crate) const FORMAT: u32 = 1;
 
 /// More bytes than the first line of a file needs.
-const LONGEST: u64 = 4096;
+const LONGEST_FIRST_LINE: u64 = 4096;
 
 /// Fails if a newer release wrote a file that this release can't read.
 pub(crate) fn check_format(directory: &Directory, path: &Path) -> Result<(), RecordError> {
     for name in directory.names().unwrap_or_default() {
         // Another process can delete the file in the meantime.
         let Ok(file) = directory.read(&name) else { continue };
-        let mut line = Vec::new();
-        let _ = BufReader::new(file.take(LONGEST)).read_until(b'\n', &mut line);
-        let line: Value = serde_json::from_slice(&line).unwrap_or_default();
-        let found = line["format"].as_u64().unwrap_or(1);
+
+        let found = format_of(file);
         if found > u64::from(FORMAT) {
             return Err(RecordError::NewerFormat { file: path.join(name.to_string()), found, known: FORMAT.into() });
         }
     }
     Ok(())
+}
+
+/// The format that the first line of a file names. A damaged line names none: that is for verification to report.
+fn format_of(file: File) -> u64 {
+    let mut first_line = Vec::new();
+    let _ = BufReader::new(file.take(LONGEST_FIRST_LINE)).read_until(b'\n', &mut first_line);
+
+    let fields: Value = serde_json::from_slice(&first_line).unwrap_or_default();
+    fields["format"].as_u64().unwrap_or(1)
 }
 
 /// The lines of the record in a directory.
@@ -251,6 +270,7 @@ fn read_record(directory: &Path) -> Result<Vec<RecordedLine>, RecordError> {
         _ => unreadable(cause),
     })?;
     check_format(&opened, directory)?;
+
     let names = opened.names().map_err(unreadable)?;
     read_lines(&opened, &names).map_err(unreadable)
 }
@@ -279,11 +299,11 @@ pub(crate) fn read(mut file: &File) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.rewind()?;
     file.take(MAX_SIZE + 1).read_to_end(&mut bytes)?;
+
     if bytes.len() as u64 > MAX_SIZE {
-        Err(io::Error::other("a file there is larger than any record: remove it"))
-    } else {
-        Ok(bytes)
+        return Err(io::Error::other("a file there is larger than any record: remove it"));
     }
+    Ok(bytes)
 }
 
 impl RecordedLine {
@@ -316,6 +336,7 @@ mod tests {
         std::fs::write(temp.path().join("2026-02.jsonl"), "{}\n").unwrap();
         let directory = Directory::open(temp.path()).unwrap();
         let names = ["2026-01.jsonl", "2026-02.jsonl"].map(|name| name.parse().unwrap());
+
         let files: Vec<_> = read_lines(&directory, &names).unwrap().into_iter().map(|line| line.file).collect();
         assert_eq!(files, ["2026-02.jsonl"]);
     }

@@ -22,6 +22,8 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// Midnight of 2026-01-01.
 const START: Duration = Duration::from_secs(1_767_225_600);
 
+const NO_DAMAGE: [&str; 0] = [];
+
 /// A directory with the writer of its record.
 struct Fixture {
     temp: TempDir,
@@ -74,9 +76,11 @@ impl Fixture {
 
     /// The files with their content, oldest first.
     fn files(&self) -> Vec<(PathBuf, Vec<u8>)> {
-        let found = fs::read_dir(self.directory()).unwrap().map(|entry| entry.unwrap().path());
-        let mut files: Vec<_> = found.filter(|path| path.extension().is_some()).collect();
+        let entries = fs::read_dir(self.directory()).unwrap().map(|entry| entry.unwrap().path());
+        // The lock file has no extension.
+        let mut files: Vec<_> = entries.filter(|path| path.extension().is_some()).collect();
         files.sort();
+
         files.into_iter().map(|path| (path.clone(), fs::read(path).unwrap())).collect()
     }
 }
@@ -98,10 +102,12 @@ fn nothing_is_written_while_an_earlier_write_waits() {
     let temp = tempfile::tempdir().unwrap();
     let directory = RecordDirectory::new(temp.path().join("record"));
     let record = || deliver::<RecordSink>(Telemetry::builder(PRODUCT).setting(directory.clone()));
+
     let under_way = directory.0.lock().unwrap();
     let message = record().unwrap_err().to_string();
     assert!(message.ends_with(" still waits for the disk: check that disk"), "{message}");
     assert!(!temp.path().join("record").exists());
+
     drop(under_way);
     record().unwrap();
 }

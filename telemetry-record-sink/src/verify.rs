@@ -48,13 +48,16 @@ impl Record {
     #[must_use]
     pub fn verify(&self) -> Vec<Damage> {
         let hashes: HashSet<_> = self.lines.iter().map(|line| line.hash).collect();
-        let mut ends = HashMap::new();
+        // Each of several records has its own chain.
+        let mut before_by_record = HashMap::new();
         let mut damages = Vec::new();
+
         for line in &self.lines {
-            let before = ends.entry(line.record).or_insert(Before::Nothing);
-            let damage = before.damage(line, &hashes);
+            let before = before_by_record.entry(line.record).or_insert(Before::Nothing);
+            if let Some(kind) = before.damage(line, &hashes) {
+                damages.push(Damage { file: line.file.clone(), line: line.number, kind });
+            }
             *before = if is_sealed(line) { Before::Line(line.hash) } else { Before::Damaged };
-            damages.extend(damage.map(|kind| Damage { file: line.file.clone(), line: line.number, kind }));
         }
         damages
     }
@@ -68,7 +71,9 @@ impl Record {
         if let Some(damage) = self.verify().into_iter().next() {
             return Err(HeadError::Damaged(damage));
         }
-        self.lines.iter().any(|line| line.hash == hash).then_some(()).ok_or(HeadError::NotFound(hash))
+
+        let is_found = self.lines.iter().any(|line| line.hash == hash);
+        if is_found { Ok(()) } else { Err(HeadError::NotFound(hash)) }
     }
 }
 
@@ -81,10 +86,15 @@ enum Before {
 }
 
 impl Before {
+    /// What is wrong with the line that follows. `hashes` are those of all lines.
     fn damage(&self, line: &RecordedLine, hashes: &HashSet<Sha256>) -> Option<DamageKind> {
-        let Some(previous) = line::previous(&line.bytes).filter(|_| line.is_whole) else {
-            return Some(if line.is_whole { DamageKind::Changed } else { DamageKind::Torn });
+        if !line.is_whole {
+            return Some(DamageKind::Torn);
+        }
+        let Some(previous) = line::previous(&line.bytes) else {
+            return Some(DamageKind::Changed);
         };
+
         match self {
             Self::Nothing if !begins_file(line) => Some(DamageKind::Missing),
             Self::Line(hash) if previous != *hash && hashes.contains(&previous) => Some(DamageKind::Reordered),

@@ -14,6 +14,7 @@ pub(crate) struct Writer {
     path: PathBuf,
 }
 
+/// The file that a process locks while it writes.
 const LOCK: &str = "lock";
 
 impl Writer {
@@ -28,7 +29,11 @@ impl Writer {
 
     /// Checks whether this release can continue the record. Changes nothing.
     pub(crate) fn check(&self) -> Result<(), RecordError> {
-        Directory::open(&self.path).map_or(Ok(()), |directory| check_format(&directory, &self.path))
+        match Directory::open(&self.path) {
+            Ok(directory) => check_format(&directory, &self.path),
+            // Without a record there is no format to refuse. Other causes show when a line is written.
+            Err(_) => Ok(()),
+        }
     }
 
     /// Checks whether a line could be appended now. Changes nothing.
@@ -40,8 +45,10 @@ impl Writer {
     /// Appends a line, syncs it to disk and returns its hash.
     pub(crate) fn append(&self, draft: &Draft, now: SystemTime) -> Result<Sha256, RecordError> {
         let directory = self.open()?;
+
         // Waits while another process writes. Closing the file unlocks it.
         let _lock = directory.lock(LOCK).map_err(|cause| self.failed(cause))?;
+
         check_format(&directory, &self.path)?;
         append(&directory, draft, now).map_err(|cause| self.failed(cause))
     }
@@ -55,8 +62,9 @@ impl Writer {
 fn append(directory: &Directory, draft: &Draft, now: SystemTime) -> io::Result<Sha256> {
     let end = RecordEnd::find(directory)?;
     let target = end.target(now, draft.length());
+
     let mut lines = Lines { head: end.head, text: String::new() };
-    if target.is_new {
+    if target.is_empty() {
         let kind = if end.head.is_some() { LineKind::Continue } else { LineKind::Begin };
         lines.add(&Draft::new(kind, now).with("format", FORMAT));
     }
@@ -65,8 +73,11 @@ fn append(directory: &Directory, draft: &Draft, now: SystemTime) -> io::Result<S
         lines.add(&removed.with("sha256", Sha256::of(&end.truncated).to_string()));
     }
     let hash = lines.add(draft);
+
+    // Pruning comes first, so that the record never exceeds its limit, not even for a moment.
     prune(directory, &target.name, target.length + lines.text.len() as u64)?;
-    write(directory, &target, &lines.text).map(|()| hash)
+    write(directory, &target, &lines.text)?;
+    Ok(hash)
 }
 
 /// The end of a record.
@@ -74,18 +85,24 @@ fn append(directory: &Directory, draft: &Draft, now: SystemTime) -> io::Result<S
 struct RecordEnd {
     /// The hash of the last line; `None` if there is no record.
     head: Option<Sha256>,
-    /// The newest file and its length.
-    newest: Option<(FileName, u64)>,
+    /// The newest file; `None` if there is no record.
+    newest: Option<Target>,
     /// A truncated line, which is removed from the file.
     truncated: Vec<u8>,
 }
 
-/// The file for the next line.
+/// A file that can take the next line.
+#[derive(Clone)]
 struct Target {
     name: FileName,
+    /// The bytes of its complete lines.
     length: u64,
-    /// Whether it has no line yet.
-    is_new: bool,
+}
+
+impl Target {
+    fn is_empty(&self) -> bool {
+        self.length == 0
+    }
 }
 
 /// The lines to write at once.
@@ -95,9 +112,11 @@ struct Lines {
 }
 
 impl RecordEnd {
+    /// Finds the end of the record, and cuts a truncated line off its newest file.
     fn find(directory: &Directory) -> io::Result<Self> {
         let names = directory.names()?;
         let Some((newest, older)) = names.split_last() else { return Ok(Self::default()) };
+
         let file = directory.append(&newest.to_string())?;
         let bytes = read(&file)?;
         let (whole, truncated) = split_truncated(&bytes);
@@ -105,24 +124,27 @@ impl RecordEnd {
         if !truncated.is_empty() {
             file.set_len(length)?;
         }
+
         let head = match last_hash(whole) {
             Some(hash) => Some(hash),
             None => last_hash_of(directory, older)?,
         };
-        Ok(Self { head, newest: Some((newest.clone(), length)), truncated: truncated.to_owned() })
+        let newest = Target { name: newest.clone(), length };
+        Ok(Self { head, newest: Some(newest), truncated: truncated.to_owned() })
     }
 
-    /// The newest file, or a new one if its month is over or it is full. Also works after the clock was set back.
-    fn target(&self, now: SystemTime, length: u64) -> Target {
-        let first = FileName::first_at(now);
-        match &self.newest {
-            Some((newest, end)) if !newest.is_of_month_before(&first) => {
-                let is_full = *end > 0 && end + length > FILE_LIMIT;
-                let (name, length) = if is_full { (newest.next(), 0) } else { (newest.clone(), *end) };
-                Target { name, length, is_new: length == 0 }
-            }
-            _ => Target { name: first, length: 0, is_new: true },
-        }
+    /// Chooses the file for a line of this length: the newest one, or a new one if its month is over or it is full.
+    fn target(&self, now: SystemTime, line_length: u64) -> Target {
+        let first_of_month = FileName::first_at(now);
+
+        // After the clock was set back, the newest file is of a later month. It stays in use, so that names keep their order.
+        let Some(newest) = self.newest.as_ref().filter(|newest| !newest.name.is_of_month_before(&first_of_month))
+        else {
+            return Target { name: first_of_month, length: 0 };
+        };
+
+        let is_full = !newest.is_empty() && newest.length + line_length > FILE_LIMIT;
+        if is_full { Target { name: newest.name.next(), length: 0 } } else { newest.clone() }
     }
 }
 
@@ -130,7 +152,8 @@ impl RecordEnd {
 fn last_hash_of(directory: &Directory, names: &[FileName]) -> io::Result<Option<Sha256>> {
     for name in names.iter().rev() {
         let bytes = read(&directory.read(name)?)?;
-        if let Some(hash) = last_hash(split_truncated(&bytes).0) {
+        let (whole, _truncated) = split_truncated(&bytes);
+        if let Some(hash) = last_hash(whole) {
             return Ok(Some(hash));
         }
     }
@@ -154,6 +177,7 @@ impl Lines {
     fn add(&mut self, draft: &Draft) -> Sha256 {
         let line = draft.seal(self.head.unwrap_or(Sha256::NONE));
         let hash = Sha256::of(line.as_bytes());
+
         self.text.push_str(&line);
         self.text.push('\n');
         self.head = Some(hash);
@@ -164,10 +188,18 @@ impl Lines {
 /// Appends to a file. Removes a partial write.
 fn write(directory: &Directory, target: &Target, text: &str) -> io::Result<()> {
     let mut file = directory.append(&target.name.to_string())?;
-    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_data());
-    // If the removal fails, too, the next write removes the truncated line.
-    written.inspect_err(|_| drop(file.set_len(target.length)))?;
-    if target.is_new { directory.sync() } else { Ok(()) }
+
+    if let Err(error) = file.write_all(text.as_bytes()).and_then(|()| file.sync_data()) {
+        // If this fails, too, the next write removes the truncated line.
+        let _ = file.set_len(target.length);
+        return Err(error);
+    }
+
+    // The name of a new file survives a crash only after its directory is synced.
+    if target.is_empty() {
+        directory.sync()?;
+    }
+    Ok(())
 }
 
 /// The number of months with reports to keep, including the current one. This does not depend on the clock, so a start
@@ -177,16 +209,23 @@ const MAX_MONTHS: usize = 13;
 /// A month continues in a new file after this size, so that pruning does not delete a whole month.
 pub(crate) const FILE_LIMIT: u64 = TOTAL_LIMIT / 4;
 
-/// Deletes the oldest files, except `target`, to make room for `size` more bytes. Both sums only grow, so no older file is left.
-fn prune(directory: &Directory, target: &FileName, size: u64) -> io::Result<()> {
-    let (mut kept, mut month, mut months) = (size, target, 1);
-    let mut names = directory.names()?;
-    names.retain(|name| name != target);
-    for name in names.iter().rev() {
-        kept = kept.saturating_add(directory.size(name)?);
-        months += usize::from(!name.is_same_month(month));
-        month = name;
-        if kept > TOTAL_LIMIT || months > MAX_MONTHS {
+/// Deletes the oldest files, so that the record keeps its limits when `target` has grown to `target_size` bytes.
+fn prune(directory: &Directory, target: &FileName, target_size: u64) -> io::Result<()> {
+    let mut others = directory.names()?;
+    others.retain(|name| name != target);
+
+    // Both sums only grow on the way from the newest file to the oldest. So once a file is deleted, all older ones are.
+    let mut bytes = target_size;
+    let mut months = 1;
+    let mut newer = target;
+    for name in others.iter().rev() {
+        bytes = bytes.saturating_add(directory.size(name)?);
+        if !name.is_same_month(newer) {
+            months += 1;
+        }
+        newer = name;
+
+        if bytes > TOTAL_LIMIT || months > MAX_MONTHS {
             directory.remove(name)?;
         }
     }

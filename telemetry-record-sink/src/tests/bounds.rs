@@ -5,16 +5,17 @@ use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
 
-use super::{DAY, Fixture, START, damages, kinds};
+use super::{DAY, Fixture, NO_DAMAGE, START, damages, kinds};
 use crate::record::TOTAL_LIMIT;
 use crate::writer::FILE_LIMIT;
 
-/// Records one report of this size per day. Compares the limits and the minimum number of kept reports.
+/// Records one report of this size per day. The record has to keep its limits, and at least `kept` reports.
 #[track_caller]
 fn check(days: u32, size: usize, kept: usize) {
     let mut fixture = Fixture::new();
     for day in 0..days {
         fixture.report(day, size).unwrap();
+        // Five times a year, and at the end.
         if day % 73 == 72 || day + 1 == days {
             check_bounds(&fixture, day, kept);
         }
@@ -24,17 +25,18 @@ fn check(days: u32, size: usize, kept: usize) {
 #[track_caller]
 fn check_bounds(fixture: &Fixture, day: u32, kept: usize) {
     let sizes: Vec<_> = fixture.files().iter().map(|(_, bytes)| bytes.len() as u64).collect();
-    assert!(
-        sizes.iter().sum::<u64>() <= TOTAL_LIMIT && sizes.iter().all(|size| *size <= FILE_LIMIT),
-        "{day}: {sizes:?}"
-    );
+    assert!(sizes.iter().sum::<u64>() <= TOTAL_LIMIT, "day {day}: {sizes:?}");
+    assert!(sizes.iter().all(|size| *size <= FILE_LIMIT), "day {day}: {sizes:?}");
+
     let record = fixture.record();
-    assert_eq!(damages(&record), [""; 0], "{day}");
+    assert_eq!(damages(&record), NO_DAMAGE, "day {day}");
+
     let oldest = SystemTime::from(record.events().next().unwrap().time().parse::<Timestamp>().unwrap());
     let age = (SystemTime::UNIX_EPOCH + START + DAY * day).duration_since(oldest).unwrap();
-    assert!(age <= DAY * 400, "{day}: {age:?}");
-    let count = kinds(&record).iter().filter(|kind| **kind == "report").count();
-    assert!(count >= kept.min(usize::try_from(day).unwrap()), "{day}: {count}");
+    assert!(age <= DAY * 400, "day {day}: the oldest line is {age:?} old");
+
+    let reports = kinds(&record).iter().filter(|kind| **kind == "report").count();
+    assert!(reports >= kept.min(usize::try_from(day).unwrap()), "day {day}: only {reports} reports");
 }
 
 #[test]
@@ -54,9 +56,11 @@ fn many_reports_in_one_month_stay_within_the_limits() {
     // The next files are 9, 10, 11 and 12, whose names must not be sorted as text.
     fs::create_dir(fixture.directory()).unwrap();
     fs::write(fixture.directory().join("2026-01.8.jsonl"), "").unwrap();
+
     for second in 0..150 {
         fixture.report_at(SystemTime::UNIX_EPOCH + START + Duration::from_secs(second), 30_000).unwrap();
     }
+
     check_bounds(&fixture, 1, 100);
     assert!(fixture.directory().join("2026-01.12.jsonl").exists());
     assert!(fixture.record().events().next().unwrap().json().contains(r#""kind":"continue""#));
@@ -66,11 +70,13 @@ fn many_reports_in_one_month_stay_within_the_limits() {
 fn a_clock_that_is_years_ahead_deletes_nothing() {
     let mut fixture = Fixture::with_days(300, 20);
     let before = fixture.kinds();
+
     fixture.report(5_000, 20).unwrap();
     // The clock is right again.
     fixture.report(300, 20).unwrap();
+
     assert_eq!(fixture.kinds(), [&before[..], &["continue", "report", "report"]].concat());
-    assert_eq!(fixture.damages(), [""; 0]);
+    assert_eq!(fixture.damages(), NO_DAMAGE);
 }
 
 #[test]
@@ -80,19 +86,24 @@ fn a_clock_that_was_set_back_does_not_change_the_order() {
         fixture.report(day, 20).unwrap();
     }
     assert_eq!(fixture.files().len(), 1, "the record continues in the newest file");
+
     fixture.report(100, 20).unwrap();
-    assert_eq!((fixture.files().len(), fixture.damages()), (2, vec![]));
+    assert_eq!(fixture.files().len(), 2);
+    assert_eq!(fixture.damages(), NO_DAMAGE);
 }
 
 #[test]
 fn reports_are_recorded_before_1970_and_after_9999() {
-    for (now, name) in
-        [(SystemTime::UNIX_EPOCH - START, "1970-01.jsonl"), (SystemTime::UNIX_EPOCH + DAY * 4_000_000, "9999-12.jsonl")]
-    {
+    let before_1970 = SystemTime::UNIX_EPOCH - START;
+    let after_9999 = SystemTime::UNIX_EPOCH + DAY * 4_000_000;
+
+    for (now, name) in [(before_1970, "1970-01.jsonl"), (after_9999, "9999-12.jsonl")] {
         let mut fixture = Fixture::new();
         fixture.report_at(now, 20).unwrap();
         fixture.report_at(now, 20).unwrap();
-        assert_eq!((fixture.kinds(), fixture.damages()), (vec!["begin", "report", "report"], vec![]));
+
+        assert_eq!(fixture.kinds(), ["begin", "report", "report"]);
+        assert_eq!(fixture.damages(), NO_DAMAGE);
         assert!(fixture.directory().join(name).exists());
     }
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use super::{Fixture, damages, file_name};
+use super::{Fixture, NO_DAMAGE, damages, file_name};
 use crate::record::RecordedLine;
 use crate::{HeadError, Record, Sha256};
 
@@ -13,8 +13,10 @@ fn check(change: impl FnOnce(&mut Vec<Vec<u8>>), expected: &[&str]) {
     let fixture = Fixture::with_days(40, 20);
     let (path, bytes) = fixture.files().remove(0);
     let mut lines: Vec<_> = bytes.split_inclusive(|byte| *byte == b'\n').map(<[u8]>::to_vec).collect();
+
     change(&mut lines);
     fs::write(path, lines.concat()).unwrap();
+
     assert_eq!(fixture.damages(), expected);
 }
 
@@ -26,6 +28,7 @@ fn missing_and_moved_lines_are_found() {
     check(|lines| drop(lines.pop()), &["2026-02.jsonl line 1: lines before it are missing"]);
     check(|lines| drop(lines.drain(3..9)), &["2026-01.jsonl line 4: lines before it are missing"]);
     check(Vec::clear, &[]);
+
     let moved = |number: u32| format!("2026-01.jsonl line {number}: moved from another place");
     check(|lines| lines.swap(5, 6), &[&moved(6), &moved(7), &moved(8)]);
     check(|lines| lines.insert(7, lines[6].clone()), &[&moved(8)]);
@@ -33,17 +36,23 @@ fn missing_and_moved_lines_are_found() {
 
 #[test]
 fn several_records_are_read_as_one() {
-    let (mut one, mut other) = (Fixture::new(), Fixture::new());
-    let texts = |record: &Record| record.events().filter_map(|event| event.text().map(str::len)).collect::<Vec<_>>();
+    // The length of each report tells where it is from. Both clocks are set back before the last one.
+    let mut one = Fixture::new();
+    let mut other = Fixture::new();
     for day in [0, 2, 4, 3] {
         one.report(day, day as usize).unwrap();
         other.report(day + 1, 10 + day as usize).unwrap();
     }
     let directories = [one.directory(), other.directory()];
+
     let both = Record::open_all(&directories).unwrap();
-    assert_eq!((texts(&both), damages(&both)), (vec![0, 10, 2, 12, 4, 3, 14, 13], vec![]));
+    let lengths: Vec<_> = both.events().filter_map(|event| event.text().map(str::len)).collect();
+    assert_eq!(lengths, [0, 10, 2, 12, 4, 3, 14, 13]);
+    assert_eq!(damages(&both), NO_DAMAGE);
+
     let (path, bytes) = other.files().remove(0);
-    fs::write(&path, &bytes[bytes.iter().position(|byte| *byte == b'\n').unwrap() + 1..]).unwrap();
+    let second_line = bytes.iter().position(|byte| *byte == b'\n').unwrap() + 1;
+    fs::write(&path, &bytes[second_line..]).unwrap();
     let missing = format!("{} line 1: lines before it are missing", path.display());
     assert_eq!(damages(&Record::open_all(&directories).unwrap()), [missing]);
 }
@@ -57,15 +66,23 @@ fn a_missing_file_is_found() {
 
 /// Changes one byte of the record. The first damaged line must be the changed one.
 #[track_caller]
-fn check_byte(files: &mut [(PathBuf, Vec<u8>)], file: usize, index: usize, change: u8) {
-    files[file].1[index] ^= change;
-    let lines = files.iter().flat_map(|(path, bytes)| RecordedLine::split(file_name(path), bytes)).collect();
-    files[file].1[index] ^= change;
-    let first = Record { lines }.verify().into_iter().next();
-    let first = first.map(|damage| (damage.file().to_owned(), damage.line()));
+fn check_byte(files: &[(PathBuf, Vec<u8>)], file: usize, index: usize, flipped_bits: u8) {
+    let mut changed = files.to_vec();
+    let (_, bytes) = &mut changed[file];
+    bytes[index] ^= flipped_bits;
+
+    let lines = changed.iter().flat_map(|(path, bytes)| RecordedLine::split(file_name(path), bytes)).collect();
+    let damages = Record { lines }.verify();
+
     let (path, bytes) = &files[file];
     let line = bytes[..index].iter().filter(|byte| **byte == b'\n').count() + 1;
-    assert_eq!(first, Some((file_name(path).to_owned(), line)), "byte {index} of {path:?}");
+    let first = damages.first().map(|damage| (damage.file(), damage.line()));
+    assert_eq!(first, Some((file_name(path), line)), "byte {index} of {path:?}");
+}
+
+/// Where the last line of a file begins.
+fn start_of_last_line(bytes: &[u8]) -> usize {
+    bytes[..bytes.len() - 1].iter().rposition(|byte| *byte == b'\n').unwrap() + 1
 }
 
 #[test]
@@ -74,12 +91,13 @@ fn every_changed_byte_is_found() {
     for day in [29, 30, 31, 32] {
         fixture.report(day, 20).unwrap();
     }
-    let mut files = fixture.files();
-    for file in 0..files.len() {
-        for index in 0..files[file].1.len() {
+
+    let files = fixture.files();
+    for (file, (_, bytes)) in files.iter().enumerate() {
+        for index in 0..bytes.len() {
             // These turn a digit into a digit, a letter into a letter, and anything into an invalid byte.
-            for change in [1, 0x20, 0xff] {
-                check_byte(&mut files, file, index, change);
+            for flipped_bits in [1, 0x20, 0xff] {
+                check_byte(&files, file, index, flipped_bits);
             }
         }
     }
@@ -87,17 +105,22 @@ fn every_changed_byte_is_found() {
 
 #[test]
 fn a_noted_hash_shows_a_rewritten_record() {
-    let (mut fixture, mut other) = (Fixture::new(), Fixture::new());
-    let noted = fixture.report(0, 20).unwrap();
-    let cut = fixture.report(1, 20).unwrap();
-    assert_eq!((fixture.record().head(), fixture.record().verify_head(noted)), (Some(cut), Ok(())));
+    let mut fixture = Fixture::new();
+    let first = fixture.report(0, 20).unwrap();
+    let last = fixture.report(1, 20).unwrap();
+    assert_eq!(fixture.record().head(), Some(last));
+    assert_eq!(fixture.record().verify_head(first), Ok(()));
+
     let (path, bytes) = fixture.files().remove(0);
-    let end = bytes[..bytes.len() - 1].iter().rposition(|byte| *byte == b'\n').unwrap() + 1;
+    let end = start_of_last_line(&bytes);
     fs::write(&path, &bytes[..end]).unwrap();
-    assert_eq!(fixture.damages(), [""; 0], "without a noted hash, a removed end is not visible");
-    assert_eq!(fixture.record().verify_head(cut), Err(HeadError::NotFound(cut)));
-    other.report(0, 21).unwrap();
-    assert_eq!(other.record().verify_head(noted), Err(HeadError::NotFound(noted)));
+    assert_eq!(fixture.damages(), NO_DAMAGE, "without a noted hash, a removed end is not visible");
+    assert_eq!(fixture.record().verify_head(last), Err(HeadError::NotFound(last)));
+
+    let mut rewritten = Fixture::new();
+    rewritten.report(0, 21).unwrap();
+    assert_eq!(rewritten.record().verify_head(first), Err(HeadError::NotFound(first)));
+
     fs::write(&path, &bytes[..end - 2]).unwrap();
     assert!(matches!(fixture.record().verify_head(Sha256::of(b"")), Err(HeadError::Damaged(_))));
 }
@@ -106,16 +129,24 @@ fn a_noted_hash_shows_a_rewritten_record() {
 fn a_line_truncated_at_any_byte_is_removed() {
     let mut fixture = Fixture::with_days(2, 20);
     let (path, whole) = fixture.files().remove(0);
+
     for length in 0..whole.len() {
         let left = &whole[..length];
         fs::write(&path, left).unwrap();
         let is_torn = left.last().is_some_and(|byte| *byte != b'\n');
         assert_eq!(fixture.damages().is_empty(), !is_torn, "{length}");
+
         fixture.report(3, 20).unwrap();
-        let lines = left.iter().filter(|byte| **byte == b'\n').count();
-        let kinds = [&["begin", "report", "report"][..lines.max(1)], &["torn"][..usize::from(is_torn)], &["report"]];
-        let record = fixture.record();
-        assert_eq!((damages(&record), super::kinds(&record)), (vec![], kinds.concat()), "{length}");
+
+        // The complete lines stay. If none is left, the record begins again.
+        let complete_lines = left.iter().filter(|byte| **byte == b'\n').count();
+        let mut expected = ["begin", "report", "report"][..complete_lines.max(1)].to_vec();
+        if is_torn {
+            expected.push("torn");
+        }
+        expected.push("report");
+        assert_eq!(fixture.kinds(), expected, "{length}");
+        assert_eq!(fixture.damages(), NO_DAMAGE, "{length}");
     }
 }
 
@@ -125,22 +156,25 @@ fn a_truncated_line_is_reported_and_its_removal_recorded() {
     let (path, whole) = fixture.files().remove(0);
     fs::write(&path, &whole[..whole.len() - 10]).unwrap();
     assert_eq!(fixture.damages(), ["2026-01.jsonl line 3: incomplete; the next write removes it"]);
+
     fixture.report(3, 20).unwrap();
-    let start = whole[..whole.len() - 1].iter().rposition(|byte| *byte == b'\n').unwrap() + 1;
-    let rest = &whole[start..whole.len() - 10];
+
+    let rest = &whole[start_of_last_line(&whole)..whole.len() - 10];
     let expected = format!(r#""kind":"torn","bytes":{},"sha256":"{}""#, rest.len(), Sha256::of(rest));
     let note = fixture.record().events().nth(2).unwrap().json().to_owned();
-    assert!(note.contains(&expected) && fixture.damages().is_empty(), "{note}");
+    assert!(note.contains(&expected), "{note}");
+    assert_eq!(fixture.damages(), NO_DAMAGE);
 }
 
 #[test]
 fn zeros_after_a_power_failure_are_removed() {
     let mut fixture = Fixture::with_days(2, 20);
     let (path, whole) = fixture.files().remove(0);
+
     for rest in [&b"\0\0\0\0"[..], b"{\"time\":\"2026\0\0\0\0\"}\n", b"\0\n\0\n"] {
         fs::write(&path, [&whole, rest].concat()).unwrap();
         fixture.report(3, 20).unwrap();
-        assert_eq!(fixture.damages(), [""; 0], "{rest:?}");
+        assert_eq!(fixture.damages(), NO_DAMAGE, "{rest:?}");
         assert_eq!(fixture.kinds(), ["begin", "report", "report", "torn", "report"]);
     }
 }
@@ -149,10 +183,12 @@ fn zeros_after_a_power_failure_are_removed() {
 fn an_empty_newest_file_is_continued() {
     let mut fixture = Fixture::with_days(2, 20);
     fs::write(fixture.directory().join("2026-02.jsonl"), "").unwrap();
-    assert_eq!(fixture.damages(), [""; 0]);
-    for (day, kinds) in [(40, 5), (70, 7)] {
+    assert_eq!(fixture.damages(), NO_DAMAGE);
+
+    for (day, lines) in [(40, 5), (70, 7)] {
         fixture.report(day, 20).unwrap();
-        assert_eq!((fixture.damages(), fixture.kinds().len()), (vec![], kinds));
+        assert_eq!(fixture.damages(), NO_DAMAGE);
+        assert_eq!(fixture.kinds().len(), lines);
     }
     assert_eq!(fixture.kinds(), ["begin", "report", "report", "continue", "report", "continue", "report"]);
 }

@@ -31,6 +31,7 @@ fn report(directory: &Path, variables: EnvVars, answers: &[Result<Receipt, Deliv
         .sink::<RemoteTranscript>()
         .start();
     let outcome = telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
+
     let sent = transcript.written().into_iter().filter_map(|written| match written {
         Written::Delivery { body, .. } => Some(body),
         _ => None,
@@ -43,9 +44,12 @@ fn report(directory: &Path, variables: EnvVars, answers: &[Result<Receipt, Deliv
 fn check(variables: EnvVars, answers: &[Result<Receipt, DeliverError>], parts: &[(LineKind, &str)]) {
     let temp = tempfile::tempdir().unwrap();
     report(temp.path(), variables, answers);
+
     let record = Record::open(temp.path()).unwrap();
     let kinds: Vec<_> = record.events().map(|event| event.kind().word()).collect();
-    assert_eq!((kinds, record.verify()), (vec!["begin", "notice", "report", "outcome"], vec![]));
+    assert_eq!(kinds, ["begin", "notice", "report", "outcome"]);
+    assert_eq!(record.verify(), []);
+
     for (kind, part) in parts {
         let line = record.events().find(|event| event.kind() == *kind).unwrap().json().to_owned();
         assert!(line.contains(part), "{part} is not in {line}");
@@ -60,16 +64,25 @@ fn granted() -> EnvVars {
 fn body_record_and_export_have_the_same_hash() {
     let temp = tempfile::tempdir().unwrap();
     let (outcome, sent) = report(temp.path(), granted(), &[]);
-    let (record, body) = (Record::open(temp.path()).unwrap(), Sha256::of(sent[0].as_bytes()));
+    let body = Sha256::of(sent[0].as_bytes());
+
+    let record = Record::open(temp.path()).unwrap();
     let recorded = record.events().find(|event| event.kind() == LineKind::Report).unwrap();
-    assert_eq!((recorded.text(), recorded.text_sha256()), (Some(&*sent[0]), Some(body)));
-    let expected = format!("Telemetry report sent to http://localhost:8080: taken; record {}", recorded.hash());
-    assert_eq!((outcome.to_string(), record.verify_head(recorded.hash())), (expected, Ok(())));
-    let (key, export) = (outcome.idempotency_key().unwrap(), record.export(SystemTime::UNIX_EPOCH));
-    let hashes = format!(r#""record":"{}","sha256":"{body}""#, recorded.hash());
-    let start = format!(r#"{{"consent":true,"idempotencyKey":"{key}",{hashes},"text":""#);
+    assert_eq!(recorded.text(), Some(&*sent[0]));
+    assert_eq!(recorded.text_sha256(), Some(body));
+
+    // The log has the hash of the report's line, with which the record can be verified later.
+    let line = recorded.hash();
+    assert_eq!(outcome.to_string(), format!("Telemetry report sent to http://localhost:8080: taken; record {line}"));
+    assert_eq!(record.verify_head(line), Ok(()));
+
+    let export = record.export(SystemTime::UNIX_EPOCH);
+    let key = outcome.idempotency_key().unwrap();
+    let start = format!(r#"{{"consent":true,"idempotencyKey":"{key}","record":"{line}","sha256":"{body}","text":""#);
     let end = format!("}}\n{{\"head\":\"{}\"}}\n", record.head().unwrap());
-    assert!(export.starts_with(&start) && export.ends_with(&end), "{export}");
+    assert!(export.starts_with(&start), "{export}");
+    assert!(export.ends_with(&end), "{export}");
+
     assert_eq!(record.export(SystemTime::now() + Duration::from_secs(60)).lines().count(), 1);
 }
 
@@ -85,8 +98,10 @@ fn an_outcome_has_all_attempts_with_their_results() {
         ),
     ];
     check(granted(), &[Err(busy)], &parts);
+
     let failed = r#""results":[{"attempts":[{"error":"HTTP 400","number":1}],"destination":"http://localhost:8080","error":"HTTP 400"}]"#;
     check(granted(), &[Err(DeliverError::Refused("HTTP 400".into()))], &[(LineKind::Outcome, failed)]);
+
     let differs = format!(
         r#""answer":"HTTP 202, receipt differs (the receiver got a text with the SHA-256 {}: "#,
         "3f".repeat(32)
@@ -109,10 +124,15 @@ fn a_report_that_can_not_be_recorded_is_not_sent() {
     // No directory can be created below a file.
     let file = tempfile::NamedTempFile::new().unwrap();
     let directory = file.path().join("record");
+
     let (outcome, sent) = report(&directory, granted(), &[]);
     let expected = format!(": the record in {} can't be written: ", directory.display());
     assert!(outcome.to_string().contains(&expected), "{outcome}");
     assert_eq!(sent, [""; 0]);
+}
+
+#[test]
+fn without_a_directory_nothing_is_recorded() {
     let unset = deliver::<RecordSink>(Telemetry::builder(PRODUCT));
     assert_eq!(unset, Err(DeliverError::Refused("it is not configured".into())));
 }
