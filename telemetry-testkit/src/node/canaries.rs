@@ -1,11 +1,13 @@
-//! Secret words in place of all text that reports don't need. No output may have one.
+//! Replaces all text in a node's responses that reports don't need by recognizable words, the canaries.
+//!
+//! A canary in a report, a log or a message shows that a name or an address of the node has leaked.
 
 use anyhow::Result;
 use serde_json::{Map, Value};
 
 use crate::peers::answer::{Answers, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, STATISTICS, SUBSCRIPTIONS};
 
-/// The replacements.
+/// The words that no output may contain.
 pub const CANARIES: [&str; 6] =
     ["canary-stream::canary-group", "canary-host.example", ADDRESS, MOUNT, "canary-user", "canary@mail.example"];
 
@@ -35,7 +37,7 @@ const NEEDED_OPTIONS: [&str; 10] = [
 pub(crate) fn apply(answers: &mut Answers) -> Result<()> {
     for (path, needed) in NEEDED {
         if answers.has_body(path) {
-            answers.edit(path, |json| Substitution { needed, next: 0 }.value(json))?;
+            answers.edit(path, |json| Substitution { needed, used: 0 }.replace_in(json))?;
         }
     }
     Ok(())
@@ -44,47 +46,53 @@ pub(crate) fn apply(answers: &mut Answers) -> Result<()> {
 /// Replaces the text of one response.
 struct Substitution {
     needed: &'static [&'static str],
-    next: usize,
+    /// How many canaries were handed out. They take turns.
+    used: usize,
 }
 
 impl Substitution {
-    fn value(&mut self, value: &mut Value) {
+    fn replace_in(&mut self, value: &mut Value) {
         match value {
             Value::String(text) => *text = self.instead_of(text),
-            Value::Array(items) => items.iter_mut().for_each(|item| self.value(item)),
-            Value::Object(fields) => self.object(fields),
+            Value::Array(items) => {
+                for item in items {
+                    self.replace_in(item);
+                }
+            }
+            Value::Object(fields) => self.replace_in_object(fields),
             _ => {}
         }
     }
 
-    fn object(&mut self, fields: &mut Map<String, Value>) {
+    fn replace_in_object(&mut self, fields: &mut Map<String, Value>) {
         let is_needed_option = NEEDED_OPTIONS.iter().any(|name| fields.get("name").is_some_and(|known| known == name));
-        let before = std::mem::take(fields);
-        for (name, mut value) in before {
+
+        for (name, mut value) in std::mem::take(fields) {
             match name.as_str() {
                 "value" if is_needed_option => {}
                 "httpEndPointIp" | "serverIp" => value = ADDRESS.into(),
                 name if self.needed.contains(&name) => {}
-                _ => self.value(&mut value),
+                _ => self.replace_in(&mut value),
             }
-            fields.insert(elsewhere(&name), value);
+            fields.insert(with_canary_mount(&name), value);
         }
-        fields.insert(FIELD.to_owned(), self.word().into());
+
+        fields.insert(FIELD.to_owned(), self.next_canary().into());
     }
 
     /// Keeps a leading `$`, which marks standard projections.
     fn instead_of(&mut self, text: &str) -> String {
         let sign = if text.starts_with('$') { "$" } else { "" };
-        format!("{sign}{}", self.word())
+        format!("{sign}{}", self.next_canary())
     }
 
-    fn word(&mut self) -> &'static str {
-        self.next += 1;
-        CANARIES[self.next % CANARIES.len()]
+    fn next_canary(&mut self) -> &'static str {
+        self.used += 1;
+        CANARIES[self.used % CANARIES.len()]
     }
 }
 
 /// Keys of the statistics contain the mount point of the database.
-fn elsewhere(key: &str) -> String {
+fn with_canary_mount(key: &str) -> String {
     key.replace("sys-drive-/-", &format!("sys-drive-{MOUNT}-"))
 }

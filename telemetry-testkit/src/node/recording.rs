@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 
 use crate::peers::answer::{
     Answer, Answers, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, STATISTICS, SUBSCRIPTIONS,
@@ -65,7 +65,9 @@ impl Recording {
 
     fn answer(&self, row: &str) -> Result<(String, Answer)> {
         let cells: Vec<_> = row.split('\t').collect();
-        let [path, status, content_type, _size] = cells[..] else { anyhow::bail!("four cells in the row: {row}") };
+        let [path, status, content_type, _size] = cells[..] else { bail!("this row needs four cells: {row}") };
+
+        // A question mark says that the node never responded.
         let answer = if status == "?" { Answer::never() } else { Answer::status(status.parse().context("status")?) };
         Ok((path.to_owned(), self.with_body(answer, path, content_type)?))
     }
@@ -74,9 +76,11 @@ impl Recording {
         if content_type.is_empty() {
             return Ok(answer);
         }
-        let body = BODIES.iter().find(|(known, _)| *known == path).map(|(_, file)| self.text(file));
-        let body = body.with_context(|| format!("{path} has no recorded body"))??;
-        Ok(answer.with_header("content-type", content_type).with_body(body))
+
+        let Some((_, file)) = BODIES.iter().find(|(known, _)| *known == path) else {
+            bail!("{path} has no recorded body");
+        };
+        Ok(answer.with_header("content-type", content_type).with_body(self.text(file)?))
     }
 }
 
@@ -90,8 +94,10 @@ fn read(path: &Path) -> Result<String> {
 
 fn gather(folder: &Path, names: &mut Vec<String>) -> Result<()> {
     if folder.join("answers.tsv").is_file() {
-        names.push(folder.strip_prefix(root())?.to_string_lossy().into_owned());
+        // Names are the same on all systems.
+        names.push(folder.strip_prefix(root())?.to_string_lossy().replace('\\', "/"));
     }
+
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         if path.is_dir() {
@@ -111,22 +117,32 @@ const TOP_LEVEL: [&str; 11] = [
 const ADDED_FIELDS: &[&str] = &[];
 
 /// Returns a report without the sections and fields that KurrentDB's own messages lack.
+///
+/// This works on the lines of the report, because tests compare its exact text, which parsing would lose.
 pub fn without_added_fields(report: &str) -> String {
-    let (mut kept, mut section, mut is_added) = (Vec::new(), "", false);
+    let mut kept = Vec::new();
+    let mut section = "";
+    let mut is_in_added_section = false;
+
     for line in report.lines() {
         let indent = line.len() - line.trim_start().len();
-        let name = line.trim_start().strip_prefix('"').and_then(|rest| rest.split('"').next());
-        match (indent, name) {
-            (0, _) => is_added = false,
-            (2, Some(name)) => (section, is_added) = (name, !TOP_LEVEL.contains(&name)),
+        let key = line.trim_start().strip_prefix('"').and_then(|rest| rest.split('"').next());
+        match (indent, key) {
+            (0, _) => is_in_added_section = false,
+            (2, Some(key)) => {
+                section = key;
+                is_in_added_section = !TOP_LEVEL.contains(&key);
+            }
             _ => {}
         }
-        let is_added_field = name.is_some_and(|name| ADDED_FIELDS.contains(&&*format!("{section}.{name}")));
-        if !is_added && !is_added_field {
+
+        let is_added_field = key.is_some_and(|key| ADDED_FIELDS.contains(&&*format!("{section}.{key}")));
+        if !is_in_added_section && !is_added_field {
             kept.push(line);
         }
     }
-    // The last entry may have been removed.
+
+    // If the last entry was removed, the one before it has a comma too many.
     kept.join("\n").replace(",\n}", "\n}").replace(",\n  }", "\n  }")
 }
 

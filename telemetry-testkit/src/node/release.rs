@@ -42,23 +42,29 @@ impl Release {
 
     pub(crate) fn apply(self, answers: &mut Answers) -> Result<()> {
         answers.edit(INFO, |info| self.change_info(info))?;
-        answers.edit(GOSSIP, |gossip| {
-            let members = gossip["members"].as_array_mut().into_iter().flatten();
-            members.for_each(|member| member["esVersion"] = self.version().into());
-        })?;
-        answers.edit(OPTIONS, |options| options.as_array_mut().into_iter().for_each(|list| self.change_options(list)))
+        answers.edit(GOSSIP, |gossip| self.change_gossip(gossip))?;
+        answers.edit(OPTIONS, |options| self.change_options(options))
     }
 
     fn change_info(self, info: &mut Value) {
         info["esVersion"] = self.version().into();
         if self >= Self::V25_0 {
             info["dbVersion"] = self.version().into();
-        } else {
-            info.as_object_mut().and_then(|info| info.remove("dbVersion"));
+        } else if let Some(info) = info.as_object_mut() {
+            info.remove("dbVersion");
         }
     }
 
-    fn change_options(self, options: &mut Vec<Value>) {
+    fn change_gossip(self, gossip: &mut Value) {
+        let Some(members) = gossip["members"].as_array_mut() else { return };
+        for member in members {
+            member["esVersion"] = self.version().into();
+        }
+    }
+
+    fn change_options(self, options: &mut Value) {
+        let Some(options) = options.as_array_mut() else { return };
+
         if self < Self::V23_10 {
             options.retain(|option| option["name"] != "TelemetryOptout");
         }
@@ -80,6 +86,7 @@ fn disable_tls() -> Value {
     })
 }
 
+/// The identifier of a member or an epoch that the node does not know.
 const NOBODY: &str = "00000000-0000-0000-0000-000000000000";
 
 /// The state of a node. The first three were recorded. The others are derived from them, as observed on nodes that started,
@@ -130,10 +137,11 @@ impl ClusterState {
     }
 
     pub(crate) fn apply(self, answers: &mut Answers) -> Result<()> {
-        if let Some((own, others)) = self.members() {
-            answers.edit(INFO, |info| info["state"] = own.0.to_lowercase().into())?;
-            answers.edit(GOSSIP, |gossip| change_members(gossip, *own, others))?;
+        if let members @ [(own_state, _), ..] = self.members() {
+            answers.edit(INFO, |info| info["state"] = own_state.to_lowercase().into())?;
+            answers.edit(GOSSIP, |gossip| change_members(gossip, members))?;
         }
+
         // Only a leader can answer these requests.
         let (projections, subscriptions) = match self {
             Self::Single | Self::Leader | Self::Follower | Self::ReadOnlyReplica => return Ok(()),
@@ -145,10 +153,11 @@ impl ClusterState {
         Ok(())
     }
 
-    /// The node itself, and the others. `None` if the recording stays as it is.
-    fn members(self) -> Option<(&'static Member, &'static [Member])> {
+    /// The node itself, and then the others. There are none if the recording stays as it is.
+    fn members(self) -> &'static [Member] {
         use Contact::{Alive, Dead, Never, New};
-        let members: &[Member] = match self {
+
+        match self {
             Self::Single | Self::Leader | Self::Follower => &[],
             Self::ReadOnlyReplica => &[("ReadOnlyReplica", Alive), ("Leader", Alive), ("Follower", Alive)],
             Self::NoQuorum => &[("Unknown", Alive), ("Follower", Dead), ("Unknown", Dead)],
@@ -156,17 +165,17 @@ impl ClusterState {
             Self::DiscoverLeader => &[("DiscoverLeader", New), ("DiscoverLeader", New), ("Manager", Never)],
             Self::PreLeader => &[("PreLeader", Alive), ("Unknown", Alive), ("Unknown", Alive)],
             Self::LeaderDied => &[("Follower", Alive), ("Leader", Dead), ("Follower", Alive)],
-        };
-        members.split_first()
+        }
     }
 }
 
-/// Changes the members in the gossip. The node itself is the one with the server's port.
-fn change_members(gossip: &mut Value, own: Member, others: &[Member]) {
-    let port = gossip["serverPort"].clone();
+fn change_members(gossip: &mut Value, states: &[Member]) {
+    let own_port = gossip["serverPort"].clone();
     let Some(members) = gossip["members"].as_array_mut() else { return };
-    members.sort_by_key(|member| member["httpEndPointPort"] != port);
-    for (member, state) in members.iter_mut().zip([own].iter().chain(others)) {
+
+    // The node itself comes first, as in `states`.
+    members.sort_by_key(|member| member["httpEndPointPort"] != own_port);
+    for (member, state) in members.iter_mut().zip(states) {
         change_member(member, *state);
     }
 }
@@ -175,11 +184,13 @@ fn change_member(member: &mut Value, (state, contact): Member) {
     member["state"] = state.into();
     member["isReadOnlyReplica"] = state.starts_with("ReadOnly").into();
     member["isAlive"] = matches!(contact, Contact::Alive | Contact::New).into();
+
     if matches!(contact, Contact::New | Contact::Never) {
         member["epochPosition"] = json!(-1);
         member["epochNumber"] = json!(-1);
         member["epochId"] = json!(NOBODY);
     }
+
     if matches!(contact, Contact::Never) {
         member["instanceId"] = json!(NOBODY);
         member["esVersion"] = json!("unknown_version");

@@ -7,8 +7,9 @@ use crate::peers::serving::{BindAddress, Request};
 
 /// The response status for each path and user, recorded from release 23.10.
 const TABLE: &str = include_str!("../../recorded/23.10/access.tsv");
-/// The columns of requests without credentials, and with wrong ones.
+/// Its column for requests without credentials.
 const NOBODY: &str = "none";
+/// Its column for requests with wrong credentials.
 const UNKNOWN: &str = "wrong";
 
 /// The rights of a user.
@@ -62,16 +63,17 @@ impl User {
 pub(crate) struct Access {
     users: Vec<User>,
     /// The column of requests without credentials.
-    unnamed: &'static str,
+    anonymous: &'static str,
 }
 
 impl Access {
     pub(crate) fn new(users: Vec<User>, bind_address: &BindAddress) -> Self {
-        let unnamed = match bind_address {
+        // A node trusts whoever can open its Unix socket.
+        let anonymous = match bind_address {
             BindAddress::Socket(_) => Rights::Admins.column(),
             BindAddress::Port(_) => NOBODY,
         };
-        Self { users, unnamed }
+        Self { users, anonymous }
     }
 
     /// Returns an error response if the request is not allowed.
@@ -87,7 +89,7 @@ impl Access {
     }
 
     fn column(&self, request: &Request) -> &'static str {
-        let Some(header) = request.header("authorization") else { return self.unnamed };
+        let Some(header) = request.header("authorization") else { return self.anonymous };
         let user = self.users.iter().find(|user| user.authorization() == header);
         user.map_or(UNKNOWN, |user| user.rights.column())
     }
@@ -95,6 +97,6 @@ impl Access {
 
 fn recorded_status(path: &str, column: &str) -> Option<&'static str> {
     let mut rows = TABLE.lines().map(|row| row.split('\t'));
-    let place = rows.next()?.position(|name| name == column)?;
-    rows.find(|row| row.clone().next() == Some(path))?.nth(place)
+    let index = rows.next()?.position(|name| name == column)?;
+    rows.find(|row| row.clone().next() == Some(path))?.nth(index)
 }

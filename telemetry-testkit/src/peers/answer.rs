@@ -74,8 +74,11 @@ impl Answer {
     pub(crate) async fn give(self) -> Result<Response<Full<Bytes>>> {
         tokio::time::sleep(self.delay).await;
         let Some(status) = self.status else { return pending().await };
-        let response = Response::builder().status(status);
-        let response = self.headers.iter().fold(response, |response, (name, value)| response.header(name, value));
+
+        let mut response = Response::builder().status(status);
+        for (name, value) in &self.headers {
+            response = response.header(name, value);
+        }
         Ok(response.body(Full::new(self.body))?)
     }
 }
@@ -109,6 +112,7 @@ impl Answers {
     pub(crate) fn edit(&mut self, path: &str, change: impl FnOnce(&mut Value)) -> Result<()> {
         let answer = self.0.get_mut(path).with_context(|| format!("{path} was not recorded"))?;
         let mut json = serde_json::from_slice(&answer.body).with_context(|| format!("the recorded body of {path}"))?;
+
         change(&mut json);
         answer.body = serde_json::to_vec_pretty(&json)?.into();
         Ok(())
@@ -134,9 +138,17 @@ pub(crate) struct Pace {
 impl Pace {
     /// The delay of the next response.
     pub(crate) fn next(&self) -> Duration {
-        let (before, now) = (self.requests.fetch_add(1, Ordering::Relaxed), Instant::now());
-        let rest = |time| self.stall_end.get_or_init(|| now + time).saturating_duration_since(now);
-        self.delay + self.stall.filter(|(after, _)| before >= *after).map_or(Duration::ZERO, |(_, time)| rest(time))
+        let earlier_requests = self.requests.fetch_add(1, Ordering::Relaxed);
+
+        match self.stall {
+            Some((after_requests, length)) if earlier_requests >= after_requests => {
+                // The pause begins with the first request that meets it, and ends for all at the same moment.
+                let now = Instant::now();
+                let end = self.stall_end.get_or_init(|| now + length);
+                self.delay + end.saturating_duration_since(now)
+            }
+            _ => self.delay,
+        }
     }
 }
 

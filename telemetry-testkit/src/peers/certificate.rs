@@ -52,24 +52,29 @@ impl Authority {
 
     /// Creates a certificate for a server.
     pub fn certificate(&self, flaw: Flaw) -> Result<Certificate> {
-        let (key, params) = (KeyPair::generate()?, flaw.params()?);
-        let between = self.authorities(match flaw {
+        let key = KeyPair::generate()?;
+        let params = flaw.params()?;
+        let intermediates = self.intermediates(match flaw {
             Flaw::TooLongChain => TOO_MANY,
             Flaw::MissingIntermediate => 1,
             _ => 0,
         })?;
+
         let leaf = match flaw {
             Flaw::SelfSigned => params.self_signed(&key)?,
-            _ => params.signed_by(&key, between.last().unwrap_or(&self.issuer))?,
+            _ => params.signed_by(&key, intermediates.last().unwrap_or(&self.issuer))?,
         };
-        let sent: &[_] = if flaw == Flaw::MissingIntermediate { &[] } else { &between };
-        let authorities = sent.iter().rev().map(|issuer| issuer.der().clone());
-        let chain = [leaf.der().clone()].into_iter().chain(authorities).collect();
+
+        // A server sends its own certificate first, and then each issuer towards the root.
+        let mut chain = vec![leaf.der().clone()];
+        if flaw != Flaw::MissingIntermediate {
+            chain.extend(intermediates.iter().rev().map(|issuer| issuer.der().clone()));
+        }
         Certificate::new(chain, &key, leaf.pem() + &key.serialize_pem())
     }
 
-    /// A chain of intermediate authorities.
-    fn authorities(&self, count: usize) -> Result<Vec<Issuer>> {
+    /// A chain of intermediate authorities. This authority signs the first, and each one signs the next.
+    fn intermediates(&self, count: usize) -> Result<Vec<Issuer>> {
         let mut made: Vec<Issuer> = Vec::new();
         for _ in 0..count {
             let key = KeyPair::generate()?;
@@ -141,6 +146,7 @@ impl Certificate {
         roots.add(authority.issuer.der().clone())?;
         let provider = Arc::new(ring::default_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build()?;
+
         let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
         let config = config.with_client_cert_verifier(verifier).with_cert_resolver(self.config.cert_resolver.clone());
         self.config = Arc::new(config);

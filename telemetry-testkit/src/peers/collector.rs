@@ -37,8 +37,9 @@ impl Collector {
 
     fn open(certificate: Option<Certificate>) -> Result<Self> {
         let script = Arc::new(Script::default());
-        let own = Arc::clone(&script);
-        let answer = move |_: &Request| own.next().unwrap_or_else(|| Answer::status(200));
+        let answers = Arc::clone(&script);
+        let answer = move |_: &Request| answers.next().unwrap_or_else(|| Answer::status(200));
+
         Ok(Self { script, server: HttpServer::start(&BindAddress::Port(0), certificate, answer)? })
     }
 
@@ -89,9 +90,12 @@ impl HttpServer {
         answer: impl Fn(&Request) -> Answer + Send + Sync + 'static,
     ) -> Result<Self> {
         let state = Arc::new(State { certificate: Watched::new(certificate), seen: Watched::default() });
-        let shared = (Arc::clone(&state), Arc::new(answer));
+        let answer = Arc::new(answer);
+
+        let server_state = Arc::clone(&state);
         let serving = Serving::start(address, move |stream, connection| {
-            let (state, answer) = shared.clone();
+            let state = Arc::clone(&server_state);
+            let answer = Arc::clone(&answer);
             async move { state.serve(stream, connection, answer.as_ref()).await }
         })?;
         Ok(Self { state, serving })
@@ -105,7 +109,7 @@ impl HttpServer {
 
     /// Changes the certificate for new connections.
     pub fn use_certificate(&self, certificate: Certificate) {
-        self.state.certificate.change(|own| *own = Some(certificate));
+        self.state.certificate.change(|current| *current = Some(certificate));
     }
 
     /// All requests until now, with or without a response.
@@ -139,6 +143,7 @@ impl State {
             seen.connections += 1;
             seen.open_connections += 1;
         });
+
         match self.certificate.read(Clone::clone) {
             None => self.converse(stream, connection, answer).await,
             Some(certificate) => {
@@ -147,6 +152,7 @@ impl State {
                 }
             }
         }
+
         self.seen.change(|seen| seen.open_connections -= 1);
     }
 
@@ -182,7 +188,9 @@ impl Listener {
 
     /// Runs these [`Step`]s on each connection. With several lists, each connection gets the next one. The last list repeats.
     pub fn scripted(script: impl Into<Script<Vec<Step>>>) -> Result<Self> {
-        let (first_bytes, script) = (Arc::new(FirstBytes::default()), script.into());
+        let script = script.into();
+        let first_bytes = Arc::new(FirstBytes::default());
+
         let shared = Arc::clone(&first_bytes);
         let serving = Serving::start(&BindAddress::Port(0), move |stream, number| {
             shared.change(|first_bytes| first_bytes.push(Vec::new()));

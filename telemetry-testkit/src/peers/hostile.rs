@@ -30,9 +30,10 @@ pub fn broken() -> Vec<HostilePeer> {
 /// Servers that never finish a response.
 pub fn endless() -> Vec<HostilePeer> {
     let too_large = Invalid("message head is too large");
-    let (header, part) =
-        ("X-Flood: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa");
+    let header = "X-Flood: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n";
+    let part = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
     let interim = "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n";
+
     vec![
         HostilePeer::new("silence", Unanswered, vec![Step::Read, Step::Wait]),
         HostilePeer::new("half-closed silence", Closed, vec![Step::Read, Step::HalfClose, Step::Wait]),
@@ -70,14 +71,17 @@ fn with_length(length: u64) -> String {
     format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n")
 }
 
+/// Reads the request, sends the start of a response, and then takes this step.
 fn answered(start: &str, rest: Step) -> Vec<Step> {
     [answer(start), vec![rest]].concat()
 }
 
+/// Sends the text slowly, without end.
 fn drip(text: &str) -> Step {
     Step::Repeat(ENDLESS, vec![Step::Send(text.as_bytes().to_vec()), Step::Pause(Duration::from_millis(20))])
 }
 
+/// Sends the text as fast as the client reads, without end.
 fn flood(text: &str) -> Step {
     Step::Repeat(ENDLESS, vec![Step::Send(text.repeat(64).into_bytes())])
 }

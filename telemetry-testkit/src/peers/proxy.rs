@@ -46,14 +46,16 @@ impl Proxy {
 }
 
 async fn forward(mut stream: Box<dyn Stream>, asked: &Requests) -> io::Result<()> {
-    // Reading byte by byte leaves the rest of the stream.
+    // Reading byte by byte leaves what follows the head in the stream, for the server.
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         head.push(stream.read_u8().await?);
     }
+
     let line = String::from_utf8_lossy(&head).lines().next().unwrap_or_default().to_owned();
     let target = target(&line);
     asked.change(|asked| asked.push(line));
+
     let Some(target) = target else {
         return stream.write_all(b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n").await;
     };
@@ -70,7 +72,6 @@ fn target(line: &str) -> Option<SocketAddr> {
 
 #[cfg(test)]
 mod tests {
-
     #[test]
     fn the_proxy_connects_to_loopback_only() {
         assert!(super::target("CONNECT 127.0.0.1:443 HTTP/1.1").is_some());

@@ -43,19 +43,23 @@ impl Browser {
     /// Starts Chromium with an empty page.
     pub fn start() -> Result<Self> {
         let profile = tempfile::tempdir()?;
+
         let mut command = Command::new("sh");
         command.args(["-c", START, "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars"]);
         command.args(["--disable-background-networking", "--disable-component-update", "--disable-sync"]);
         command.args(["--disable-quic", "--no-first-run", "--remote-debugging-pipe"]);
         command.arg(format!("--user-data-dir={}", profile.path().display()));
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let (commands, answers) = child.stdin.take().zip(child.stdout.take()).context("no pipes")?;
-        let answers = BufReader::new(answers);
+
+        let commands = child.stdin.take().context("no pipe for commands")?;
+        let answers = BufReader::new(child.stdout.take().context("no pipe for answers")?);
         let mut browser =
             Self { child, commands, answers, session: None, last_command: 0, events: Vec::new(), _profile: profile };
+
         let target = browser.run("Target.createTarget", &json!({ "url": "about:blank" }))?["targetId"].take();
         let attach = json!({ "targetId": target, "flatten": true });
         browser.session = browser.run("Target.attachToTarget", &attach)?["sessionId"].as_str().map(str::to_owned);
+
         for domain in ["Page", "Log", "Runtime"] {
             browser.run(&format!("{domain}.enable"), &json!({}))?;
         }
@@ -117,6 +121,7 @@ impl Browser {
     pub fn check(&mut self) -> Result<()> {
         let flaws = self.evaluate(FLAWS)?;
         ensure!(flaws == json!([]), "{flaws:#}");
+
         let messages: Vec<_> =
             self.events.iter().filter(|event| MESSAGES.iter().any(|name| event["method"] == *name)).collect();
         ensure!(messages.is_empty(), "{messages:?}");
@@ -137,6 +142,8 @@ impl Browser {
             command["sessionId"] = session.as_str().into();
         }
         write!(self.commands, "{command}\0")?;
+
+        // Events arrive between a command and its answer. They are kept for `check` and `wait_for_page`.
         loop {
             let mut answer = self.read()?;
             if answer["id"] == self.last_command {
@@ -150,6 +157,7 @@ impl Browser {
     fn read(&mut self) -> Result<Value> {
         let mut answer = Vec::new();
         self.answers.read_until(0, &mut answer)?;
+        // Each message ends with a zero byte.
         answer.pop().context("Chromium ended: install it with `apt-get install chromium`")?;
         Ok(serde_json::from_slice(&answer)?)
     }

@@ -10,14 +10,17 @@ use anyhow::{Context, Result, ensure};
 /// Compiles a library into this directory. A program that has it in `LD_PRELOAD` always sees the time in the file `clock` of
 /// its own directory, in seconds since 1970.
 pub fn stopped_clock(directory: &Path) -> Result<PathBuf> {
-    let (library, new) = (directory.join("clock.so"), directory.join(format!("clock.{}", process::id())));
+    let library = directory.join("clock.so");
+    let temporary = directory.join(format!("clock.{}", process::id()));
+
     let mut compiler = Command::new("cc");
-    compiler.args(["-shared", "-fPIC", "-x", "c", "-", "-o"]).arg(&new);
+    compiler.args(["-shared", "-fPIC", "-x", "c", "-", "-o"]).arg(&temporary);
     let mut compiling = compiler.stdin(Stdio::piped()).spawn().context("no C compiler")?;
     compiling.stdin.take().context("no input")?.write_all(SOURCE.as_bytes())?;
     ensure!(compiling.wait()?.success(), "the clock can't be compiled");
-    // Another test program may be using the old one.
-    fs::rename(new, &library)?;
+
+    // Another test program may have loaded the old library, so that must be replaced and not overwritten.
+    fs::rename(temporary, &library)?;
     Ok(library)
 }
 
