@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, Result, ensure};
 use telemetry_testkit::Fleet;
 
-use super::receiver::Connection;
+use super::connection::Connection;
 use super::{Budgets, build, median, milliseconds, show};
 use crate::terminal::headline;
 use crate::workspace::Receiver;

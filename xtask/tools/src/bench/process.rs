@@ -1,0 +1,64 @@
+//! What Linux says about a process in `/proc`. See proc(5).
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+
+/// `/proc/PID/stat` counts CPU time in these.
+const TICK: Duration = Duration::from_millis(10);
+
+/// The index of `utime` among the fields after the program's name. `stime` follows it.
+const OWN_TIMES: usize = 11;
+
+/// The index of `cutime`. `cstime` follows it.
+const TIMES_OF_CHILDREN: usize = 13;
+
+/// A number in the file `status` of a process or thread, which has lines such as `Threads:  2`.
+pub(super) fn status(directory: &Path, name: &str) -> Result<f64> {
+    let file = directory.join("status");
+    let text = fs::read_to_string(&file)?;
+
+    let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
+    let number = value.and_then(|value| value.split_whitespace().next()?.parse().ok());
+    number.with_context(|| format!("{} has no {name}", file.display()))
+}
+
+/// A size in that file, such as `VmRSS`, in MiB.
+pub(super) fn mebibytes(directory: &Path, name: &str) -> Result<f64> {
+    Ok(status(directory, name)? / 1024.0)
+}
+
+/// The most memory that the process has had, in MiB.
+pub(super) fn peak_memory(directory: &Path) -> Result<f64> {
+    mebibytes(directory, "VmHWM")
+}
+
+/// How often the threads of the process went to sleep.
+pub(super) fn sleeps(directory: &Path) -> Result<f64> {
+    let mut total = 0.0;
+    for thread in fs::read_dir(directory.join("task"))? {
+        total += status(&thread?.path(), "voluntary_ctxt_switches")?;
+    }
+    Ok(total)
+}
+
+/// The CPU time of a process, in the program and in the kernel.
+pub(super) fn cpu_time(directory: &Path) -> Result<Duration> {
+    user_and_system_time(directory, OWN_TIMES)
+}
+
+/// The CPU time of the ended children of this process, and of their children.
+pub(super) fn cpu_time_of_children() -> Result<Duration> {
+    user_and_system_time(Path::new("/proc/self"), TIMES_OF_CHILDREN)
+}
+
+fn user_and_system_time(directory: &Path, first_field: usize) -> Result<Duration> {
+    let text = fs::read_to_string(directory.join("stat"))?;
+
+    // The program's name stands in parentheses, and may contain spaces.
+    let (_, fields) = text.rsplit_once(") ").context("no fields")?;
+    let ticks = fields.split(' ').skip(first_field).take(2).map(str::parse::<u32>).sum::<Result<u32, _>>()?;
+    Ok(TICK * ticks)
+}
