@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use telemetry_core::{DeliverError, Identifier, OpenError};
 use telemetry_testkit::hostile::{Expected, HostilePeer};
-use telemetry_testkit::{Answer, CANARIES, Collector, ENDLESS, Listener, ReservedPort, Step, hostile};
+use telemetry_testkit::{Answer, CANARIES, Collector, ENDLESS, Listener, ReservedPort, Step, hostile, system_errors};
 use tokio::net::TcpSocket;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
@@ -115,7 +115,7 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
             Expected::Answered => "sent: HTTP 200".to_owned(),
             Expected::Invalid(_) => format!("refused: {NOT_HTTP}"),
             Expected::Closed => "unanswered: the server closed the connection".to_owned(),
-            Expected::Reset => "unanswered: Connection reset by peer (os error 104)".to_owned(),
+            Expected::Reset => format!("unanswered: {}", system_errors::connection_reset()),
             // The system can notice a reset before it reports the connection, which is then unreachable.
             Expected::Lost => "un".to_owned(),
             Expected::Unanswered => CUT_OFF.to_owned(),
@@ -194,7 +194,7 @@ fn a_failed_lookup_can_be_retried() {
         ("https://telemetry.example.com:1", silent, SHORT_TIMEOUT, unresolved("no answer in time")),
         ("https://telemetry.example.com:1", unknown, LONG_TIMEOUT, unresolved("no such name")),
         // No resolver is asked for this name.
-        (&localhost, silent, LONG_TIMEOUT, format!("Connection refused (os error 111){START}")),
+        (&localhost, silent, LONG_TIMEOUT, format!("{}{START}", system_errors::connection_refused())),
     ] {
         let authority = telemetry_testkit::Authority::new().unwrap();
         let client = Client::new(&endpoint(url).ca_file(authority.file()));

@@ -47,6 +47,10 @@ impl NodeAddress {
     }
 
     fn from_socket(path: &Path) -> Result<Self, NodeAddressError> {
+        if !cfg!(unix) {
+            return Err(NodeAddressError::SocketUnsupported);
+        }
+
         let transport = Transport::Socket(path.to_owned());
         if path.is_absolute() { Ok(Self { transport, credentials: None }) } else { Err(NodeAddressError::Relative) }
     }
@@ -168,6 +172,9 @@ pub enum NodeAddressError {
     /// The host is a cloud's metadata service, which gives credentials to its clients.
     #[error("this is the address of a cloud's metadata service, and not of a node")]
     MetadataService,
+    /// The address names a Unix socket, and this system is not Unix.
+    #[error("a node has no Unix socket on Windows: give its URL, such as http://127.0.0.1:2113")]
+    SocketUnsupported,
 }
 
 /// The text, because `main` and `unwrap` show errors with `Debug`.
@@ -238,21 +245,37 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_a_url_or_a_socket() {
+    fn an_address_is_the_url_of_a_node() {
         check("http://127.0.0.1:2113", Ok("http://127.0.0.1:2113"));
         check("https://node.example.com:2113/ \r\n", Ok("https://node.example.com:2113"));
         check("localhost:2113", Ok("http://localhost:2113"));
-        check("unix:/var/lib/kurrentdb/kurrent.sock", Ok("unix:/var/lib/kurrentdb/kurrent.sock"));
-        check("unix:///var/lib/kurrentdb/kurrent.sock", Ok("unix:///var/lib/kurrentdb/kurrent.sock"));
-        check("/var/lib/kurrentdb/kurrent.sock", Ok("unix:/var/lib/kurrentdb/kurrent.sock"));
         for (error, texts) in [
             (NodeAddressError::Unreadable, ["localhost", "http://exa\nmple.com", "https://１６９.254.169.254"]),
             (NodeAddressError::Path, ["http://127.0.0.1/web", "http://127.0.0.1/?a", "http://127.0.0.1/#a"]),
             (NodeAddressError::Scheme, ["esdb://127.0.0.1:2113", "file:///etc/passwd", "data:,x"]),
-            (NodeAddressError::Relative, ["unix:kurrent.sock", "unix:./kurrent.sock", "unix:"]),
         ] {
             texts.into_iter().for_each(|text| check(text, Err(error)));
         }
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_socket_has_an_absolute_path_on_this_machine() {
+        check("unix:/var/lib/kurrentdb/kurrent.sock", Ok("unix:/var/lib/kurrentdb/kurrent.sock"));
+        check("unix:///var/lib/kurrentdb/kurrent.sock", Ok("unix:///var/lib/kurrentdb/kurrent.sock"));
+        check("/var/lib/kurrentdb/kurrent.sock", Ok("unix:/var/lib/kurrentdb/kurrent.sock"));
+        for text in ["unix:kurrent.sock", "unix:./kurrent.sock", "unix:"] {
+            check(text, Err(NodeAddressError::Relative));
+        }
+
+        assert!(NodeAddress::parse("unix:/a.sock").unwrap().is_on_this_machine());
+    }
+
+    #[test]
+    #[cfg(windows)]
+    fn a_socket_is_refused_on_windows() {
+        check("unix:/var/lib/kurrentdb/kurrent.sock", Err(NodeAddressError::SocketUnsupported));
+        check(r"unix:C:\kurrent.sock", Err(NodeAddressError::SocketUnsupported));
     }
 
     #[test]
@@ -287,12 +310,10 @@ mod tests {
     }
 
     #[test]
-    fn loopback_and_sockets_are_this_machine() {
+    fn loopback_is_this_machine() {
         let check =
             |text, expected| assert_eq!(NodeAddress::parse(text).unwrap().is_on_this_machine(), expected, "{text}");
-        for text in
-            ["http://127.0.0.1", "http://0x7f.1", "http://LOCALHOST", "http://[::ffff:127.0.0.1]", "unix:/a.sock"]
-        {
+        for text in ["http://127.0.0.1", "http://0x7f.1", "http://LOCALHOST", "http://[::ffff:127.0.0.1]"] {
             check(text, true);
         }
         ["http://10.0.0.1", "http://node.example.com"].iter().for_each(|text| check(text, false));

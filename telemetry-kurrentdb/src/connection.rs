@@ -14,7 +14,6 @@ use telemetry_http_client::{
     Connection, Request, RootsError, Stream, Tls, cause, certificate_names, explain, is_other_authority,
     roots_of_system, speaks_tls, tcp,
 };
-use tokio::net::UnixStream;
 use tokio::time::Instant;
 use url::Url;
 
@@ -73,7 +72,7 @@ impl Route {
     /// Connects to the first address that accepts.
     pub(crate) async fn connect(&self, deadline: Instant) -> Result<Connection, ConnectError> {
         let stream = match &self.transport {
-            Transport::Socket(path) => Box::new(socket(path).await?),
+            Transport::Socket(path) => socket(path).await?,
             Transport::Url(url) => match (tcp(url, deadline).await?, &self.tls) {
                 (stream, None) => stream,
                 (stream, Some(tls)) => tls.over(stream).await?,
@@ -131,18 +130,26 @@ fn system_error(error: &RootsError) -> ConnectError {
     }
 }
 
-async fn socket(path: &Path) -> Result<UnixStream, ConnectError> {
+#[cfg(unix)]
+async fn socket(path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
     use std::io::ErrorKind::{ConnectionRefused, NotFound, PermissionDenied};
     use std::os::unix::fs::FileTypeExt;
 
     let is_socket = || std::fs::metadata(path).is_ok_and(|metadata| metadata.file_type().is_socket());
-    UnixStream::connect(path).await.map_err(|error| match error.kind() {
+    let stream = tokio::net::UnixStream::connect(path).await.map_err(|error| match error.kind() {
         NotFound => ConnectError::NoSocket,
         PermissionDenied => ConnectError::SocketDenied,
         ConnectionRefused if !is_socket() => ConnectError::NotASocket,
         ConnectionRefused => ConnectError::Refused,
         _ => ConnectError::Unreachable(shown(&error)),
-    })
+    })?;
+    Ok(Box::new(stream))
+}
+
+/// [`NodeAddress::parse`] refuses sockets on these systems.
+#[cfg(not(unix))]
+async fn socket(_path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
+    Err(ConnectError::NoSocket)
 }
 
 /// Why there is no connection to a node. Its text is one line that names details, such as files and names.

@@ -158,7 +158,6 @@ pub enum AuthorityError {
 mod tests {
     use super::*;
     use std::fs;
-    use std::os::unix::fs::PermissionsExt;
 
     #[track_caller]
     fn check(content: &[u8], expected: Result<&str, &str>) {
@@ -181,7 +180,10 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)]
     fn a_file_that_every_user_can_read_is_exposed() {
+        use std::os::unix::fs::PermissionsExt;
+
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), "changeit").unwrap();
         let credentials = Credentials::of_file("ops", file.path()).unwrap();

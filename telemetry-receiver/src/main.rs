@@ -9,6 +9,7 @@ mod files;
 mod intake;
 mod serve;
 mod store;
+mod system;
 mod values;
 
 use std::io::{self, IsTerminal, Write};

@@ -274,7 +274,7 @@ mod tests {
         }
     }
 
-    /// The directory as on systems other than Unix, which these tests don't run on.
+    /// Tests the directory of Windows on every system.
     #[test]
     fn files_are_written_at_their_end_and_listed_by_age() {
         let temp = tempfile::tempdir().unwrap();

@@ -34,7 +34,7 @@
 //!   compare with a hash that you noted elsewhere: each outcome in the log ends with the hash of its report.
 //! - The operator can delete the record at any time. The next line starts a new chain.
 //!
-//! On systems other than Unix, the record relies on the access rights of its parent directory. It is built there, but not tested.
+//! On systems other than Unix, the record relies on the access rights of its parent directory.
 
 mod directory;
 mod line;

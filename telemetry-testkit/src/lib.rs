@@ -27,6 +27,7 @@ mod fleet;
 mod node;
 mod peers;
 mod programs;
+pub mod system_errors;
 
 pub use fleet::Fleet;
 pub use node::canaries::CANARIES;
@@ -40,7 +41,7 @@ pub use peers::collector::{Collector, HttpServer, Listener, ReservedPort};
 pub use peers::hostile;
 pub use peers::proxy::Proxy;
 pub use peers::serving::{ENDLESS, Request, Script, Step};
-pub use programs::agent::{AGENT_TIMEOUT, Agent, RunningAgent, logged_report};
+pub use programs::agent::{AGENT_TIMEOUT, Agent, RunningAgent, logged_report, required_variables};
 pub use programs::browser::{Browser, Key};
 pub use programs::clock::stopped_clock;
 pub use programs::manual::{CodeBlock, Page, Place, check_manual};

@@ -52,6 +52,13 @@ pub fn is_exposed(path: &Path) -> bool {
     is_readable && !statvfs(path).is_ok_and(|mount| mount.f_flag.contains(StatVfsMountFlags::RDONLY))
 }
 
+/// Always false on this system, where files have no mode.
+#[cfg(not(unix))]
+#[must_use]
+pub fn is_exposed(_path: &Path) -> bool {
+    false
+}
+
 /// Opens a file of at most `largest` bytes. It can grow later.
 ///
 /// # Errors
@@ -91,23 +98,38 @@ mod tests {
     #[test]
     fn only_small_text_files_are_read() {
         let temp = tempfile::tempdir().unwrap();
-        let [text, bytes, large, pipe] = ["text", "bytes", "large", "pipe"].map(|name| temp.path().join(name));
+        let [text, bytes, gone] = ["text", "bytes", "gone"].map(|name| temp.path().join(name));
         fs::write(&text, "a: b\n").unwrap();
         fs::write(&bytes, b"\xff\xfe").unwrap();
-        // Far more than memory.
-        File::create(&large).unwrap().set_len(1 << 42).unwrap();
-        assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+
         check(&text, 5, Ok("a: b"));
         check(&text, 4, Err("it is larger than 4 bytes"));
         check(&bytes, 4096, Err("it is UTF-16: save it as UTF-8"));
-        check(&large, 4096, Err("it is larger than 4 KiB"));
-        check(&large, 1 << 20, Err("it is larger than 1 MiB"));
-        check(&large, 4 << 30, Err("it is larger than 4 GiB"));
-        check(&pipe, 4096, Err("it is not a regular file"));
-        for device in ["/dev/zero", "/dev/null"] {
-            check(Path::new(device), 4096, Err("it is not a regular file"));
-        }
         check(temp.path(), 4096, Err("it is not a regular file"));
-        check(&temp.path().join("gone"), 4096, Err("No such file or directory (os error 2)"));
+        assert_eq!(read(&gone, 4096).unwrap_err().kind(), io::ErrorKind::NotFound);
+    }
+
+    /// Windows would fill the disk with this file.
+    #[cfg(unix)]
+    #[test]
+    fn a_file_that_is_larger_than_memory_is_not_read() {
+        let large = tempfile::NamedTempFile::new().unwrap();
+        large.as_file().set_len(1 << 42).unwrap();
+
+        check(large.path(), 4096, Err("it is larger than 4 KiB"));
+        check(large.path(), 1 << 20, Err("it is larger than 1 MiB"));
+        check(large.path(), 4 << 30, Err("it is larger than 4 GiB"));
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn pipes_and_devices_are_not_read() {
+        let temp = tempfile::tempdir().unwrap();
+        let pipe = temp.path().join("pipe");
+        assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+
+        for path in [&pipe, Path::new("/dev/zero"), Path::new("/dev/null")] {
+            check(path, 4096, Err("it is not a regular file"));
+        }
     }
 }

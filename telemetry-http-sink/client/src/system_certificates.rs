@@ -155,11 +155,13 @@ mod tests {
     }
 
     /// Writes a new authority to a file.
+    #[cfg(unix)]
     fn write_authority(path: &Path) {
         fs::copy(telemetry_testkit::Authority::new().unwrap().file(), path).unwrap();
     }
 
     #[test]
+    #[cfg(unix)] // Windows can't open a directory to change its time.
     fn certificates_count_as_soon_as_their_files_change() {
         let (mut last, temp) = (None, tempfile::tempdir().unwrap());
         let [one, other] = ["one.pem", "other.pem"].map(|name| temp.path().join(name));
@@ -195,6 +197,7 @@ mod tests {
     }
 
     /// Compares the error for a variable that names this path.
+    #[cfg(unix)]
     #[track_caller]
     fn check(variable: &str, path: &Path, expected: &str) {
         let error = load(&VARIABLES.map(|name| (name == variable).then(|| path.as_os_str().to_owned()))).unwrap_err();
@@ -203,6 +206,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)]
     fn variables_name_small_regular_files() {
         let temp = tempfile::tempdir().unwrap();
         let [sparse, pipe] = ["sparse", "pipe"].map(|name| temp.path().join(name));

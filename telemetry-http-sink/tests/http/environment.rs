@@ -26,7 +26,7 @@ impl Reporter {
     fn with<'a>(variables: impl IntoIterator<Item = (&'a str, OsString)>) -> Self {
         let mut command = Command::new(env::current_exe().unwrap());
         command.args(["--exact", "environment::child_process", "--ignored", "--nocapture"]);
-        command.env_clear().env(CHILD, "1").envs(variables);
+        command.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, "1").envs(variables);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let (stdin, answers) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
         Self { child, stdin, answers: BufReader::new(answers).lines() }
@@ -69,10 +69,10 @@ fn each_report_reads_ssl_cert_file() {
     let file = temp.path().join("roots.pem");
     let mut reporter = Reporter::with([("SSL_CERT_FILE", file.clone().into_os_string())]);
     let missing = format!(
-        "Telemetry report not delivered to {}: SSL_CERT_FILE names {}, which can't be read: No such file or directory \
-         (os error 2)",
+        "Telemetry report not delivered to {}: SSL_CERT_FILE names {}, which can't be read: {}",
         collector.url(),
-        file.display()
+        file.display(),
+        telemetry_testkit::system_errors::file_not_found()
     );
     assert_eq!(reporter.report(&collector.url()), missing);
     assert!(reporter.report(&Collector::start().unwrap().url()).ends_with("HTTP 200"), "http needs no certificates");

@@ -63,5 +63,6 @@ fn a_proxy_gets_no_request() {
     assert_eq!(proxy.first_bytes(), [b""]);
     let (error, shown) = (through(closed.url()).unwrap_err().to_string(), closed.url());
     let fix = "start the server, open the firewall, or correct the address";
-    assert_eq!(error, format!("through the proxy {shown}: Connection refused (os error 111): {fix}"));
+    let refused = telemetry_testkit::system_errors::connection_refused();
+    assert_eq!(error, format!("through the proxy {shown}: {refused}: {fix}"));
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use telemetry_testkit::system_errors::file_not_found;
 use telemetry_testkit::{Authority, Certificate, Flaw, Listener, ReservedPort, Step};
 
 use super::*;
@@ -68,7 +69,7 @@ fn each_report_reads_the_ca_file() {
     check(&report_again(&node), &[("version", "absent: the CA file of the node has no usable certificates")]);
     let error = |path| crate::Authority::of_file(path).unwrap_err().to_string();
     assert!(error(first.file()).ends_with("has no certificates in PEM form"), "{}", error(first.file()));
-    assert!(error("/none".as_ref()).starts_with("the CA file /none can't be read: No such file"));
+    assert_eq!(error("/none".as_ref()), format!("the CA file /none can't be read: {}", file_not_found()));
 }
 
 #[test]
@@ -87,9 +88,8 @@ fn the_wrong_scheme_has_a_fix() {
 }
 
 #[test]
-fn missing_nodes_and_sockets_have_precise_causes() {
-    let refused = "nothing listens at the node's address";
-    check_version(at(&ReservedPort::new().unwrap().url()), refused, refused);
+#[cfg(unix)]
+fn missing_sockets_have_precise_causes() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("eventstore.sock");
     let socket = || at(&format!("unix:{}", path.display()));
@@ -99,6 +99,13 @@ fn missing_nodes_and_sockets_have_precise_causes() {
     fs::write(&path, "").unwrap();
     let no_socket = "the path of the node's socket is not a socket";
     check_version(socket(), no_socket, no_socket);
+}
+
+#[test]
+fn missing_nodes_have_precise_causes() {
+    let refused = "nothing listens at the node's address";
+    check_version(at(&ReservedPort::new().unwrap().url()), refused, refused);
+
     // No resolver is asked for a name whose first label is longer than 63 letters.
     let unknown = report(at(&format!("http://{}.invalid:1", "a".repeat(64))));
     check(&unknown, &[("version", "absent: the node's name can't be resolved")]);
@@ -120,7 +127,7 @@ fn wrong_credentials_are_sent_once_for_each_report() {
     check(&report_again(&own), &[("version", "absent: the password file can't be read")]);
     assert_eq!(node.requests().len(), asked + 1);
     let error = own.read_error().unwrap().to_string();
-    assert!(error.contains(path.to_str().unwrap()) && error.contains("No such file"), "{error}");
+    assert!(error.contains(path.to_str().unwrap()) && error.contains(&file_not_found().to_string()), "{error}");
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Read};
-use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
 use super::unwritable;
@@ -17,6 +16,7 @@ use crate::store::database::error::{Problem, StoreError};
 use crate::store::database::lock::Lock;
 use crate::store::database::log::{self, HEADER, Header, INDEX, LOGS, MAGIC};
 use crate::store::database::{Location, Store};
+use crate::system;
 use crate::values::identifier::Key;
 
 pub(crate) async fn backup(options: BackupOptions) -> Result<(), Failure> {
@@ -91,9 +91,7 @@ async fn prepare(backup: &Path, new: &Path, key: &Key) -> Result<(), Failure> {
         store => store?.close().await,
     }
     let finish = || {
-        // The command may run as root, and the service as another user.
-        let owner = fs::metadata(directory(new))?;
-        chown(new, Some(owner.uid()), Some(owner.gid()))?;
+        system::give_to_directory_owner(new)?;
         if LOGS.iter().any(|ending| with_ending(new, ending).exists()) {
             return Err(io::ErrorKind::StorageFull.into());
         }
@@ -145,7 +143,11 @@ async fn replace(path: &Path, new: &Path) -> io::Result<String> {
     }
     if path.exists() {
         // Not all file systems have links.
-        fs::hard_link(path, &kept).or_else(|_| fs::copy(path, &kept).and_then(|_| File::open(&kept)?.sync_all()))?;
+        if fs::hard_link(path, &kept).is_err() {
+            fs::copy(path, &kept)?;
+            // Windows syncs only files that are open for writing.
+            File::options().write(true).open(&kept)?.sync_all()?;
+        }
         sync_directory(path)?;
     }
     for ending in logs {

@@ -15,6 +15,7 @@ use crate::files::terminal::{Failure, Passing, Progress};
 use crate::store::database::backup::keep_earlier;
 use crate::store::database::lock::Lock;
 use crate::store::database::{Location, Store, log};
+use crate::system::{HOW_TO_STOP, WITH_ALL_RIGHTS};
 use crate::values::day::Day;
 use crate::values::identifier::Key;
 
@@ -65,7 +66,7 @@ pub(crate) fn existing(location: Location) -> Result<Location, Failure> {
             Err(format!("there is no database {}: {text}", path.display()).into())
         }
         Err(cause) => {
-            let text = "Run this command with sudo, or give another --database";
+            let text = format!("Run this command {WITH_ALL_RIGHTS}, or give another --database");
             Err(format!("can't read the database {}: {cause}. {text}", path.display()).into())
         }
     }
@@ -82,12 +83,9 @@ pub(crate) async fn count(store: &Store, first: Day) -> sqlx::Result<()> {
     store.count_days_since(Day::today(), first, &mut next).await
 }
 
-const RUNNING: &str =
-    "the receiver is running: stop it first, with `systemctl stop telemetry-receiver` if it is the service";
-
 /// Fails if a receiver uses the database of this key file. None can start as long as the result lives.
 fn stop_others(key_file: &Path) -> Result<File, Failure> {
-    lock(key_file, File::try_lock)?.ok_or_else(|| RUNNING.into())
+    lock(key_file, File::try_lock)?.ok_or_else(|| format!("the receiver is running: {HOW_TO_STOP}").into())
 }
 
 /// Lets `restore` know that a receiver uses the database of this key file, as long as the result lives. Fails while it restores.
@@ -110,6 +108,6 @@ fn lock(path: &Path, lock: impl Fn(&File) -> Result<(), TryLockError>) -> Result
 }
 
 fn unwritable(path: &Path, cause: &io::Error) -> Failure {
-    let text = "Run this command with sudo if the database is the service's";
+    let text = format!("Run this command {WITH_ALL_RIGHTS} if the database is the service's");
     format!("can't write {}: {cause}. {text}", path.display()).into()
 }

@@ -1,15 +1,14 @@
 //! Reads files again when they change: certificates, secrets and catalogues.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-use tokio::signal::unix::Signal;
 use tokio::{task, time};
 
 use super::terminal::Failure;
+use crate::system::{FileVersion, ReloadSignal};
 
 /// How often the receiver looks whether files have changed.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -38,8 +37,8 @@ struct Source {
     has_changed: bool,
 }
 
-/// Device, inode, size and time of each file; `None` for missing ones.
-type State = Vec<Option<(u64, u64, u64, i64, i64)>>;
+/// The version of each file; `None` for missing ones.
+type State = Vec<Option<FileVersion>>;
 
 impl LiveFiles {
     /// Reads a value from these files, now and whenever they change.
@@ -72,10 +71,10 @@ impl LiveFiles {
     }
 
     /// Reads changed files, and all files after SIGHUP.
-    pub(crate) async fn watch(mut self, mut hangup: Signal) {
+    pub(crate) async fn watch(mut self, mut reload: ReloadSignal) {
         loop {
             tokio::select! {
-                _ = hangup.recv() => task::block_in_place(|| self.0.iter_mut().for_each(Source::read_again)),
+                () = reload.received() => task::block_in_place(|| self.0.iter_mut().for_each(Source::read_again)),
                 () = time::sleep(INTERVAL), if !self.0.is_empty() => task::block_in_place(|| self.0.iter_mut().for_each(Source::look)),
             }
         }
@@ -104,9 +103,5 @@ impl Source {
 }
 
 fn state(files: &[PathBuf]) -> State {
-    let state = |file| {
-        let file = fs::metadata(file).ok()?;
-        Some((file.dev(), file.ino(), file.size(), file.ctime(), file.ctime_nsec()))
-    };
-    files.iter().map(state).collect()
+    files.iter().map(|file| fs::metadata(file).ok().as_ref().map(FileVersion::of)).collect()
 }

@@ -7,16 +7,15 @@ pub(crate) mod terminal;
 use std::borrow::Cow;
 use std::ffi::OsString;
 use std::fmt::Display;
-use std::fs::{self, File, OpenOptions};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::{env, io};
+use std::{fs, io};
 
 use encoding_rs::UTF_8;
-use rustix::io::Errno;
 use tempfile::NamedTempFile;
 
 use self::terminal::Failure;
+use crate::system::TEMPORARY_VARIABLE;
+pub(crate) use crate::system::{sync_directory, temporary_directory};
 
 /// Reads a text file: UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it.
 pub(crate) fn read_text(path: &Path) -> Result<String, Failure> {
@@ -62,11 +61,13 @@ impl NewFile {
     /// Fails if the path exists.
     pub(crate) fn create(path: &Path) -> io::Result<Self> {
         if path.symlink_metadata().is_ok() {
-            return Err(Errno::EXIST.into());
+            return Err(io::Error::new(io::ErrorKind::AlreadyExists, "File exists"));
         }
-        let open = |path: &Path| OpenOptions::new().read(true).write(true).create_new(true).mode(0o600).open(path);
         let prefix = with_ending(Path::new(path.file_name().unwrap_or_default()), ".");
-        let name = tempfile::Builder::new().prefix(&prefix).suffix(".part").make_in(directory(path), open)?;
+        let name = tempfile::Builder::new()
+            .prefix(&prefix)
+            .suffix(".part")
+            .make_in(directory(path), telemetry_files::create_private)?;
         Ok(Self { file: name, path: path.to_owned() })
     }
 
@@ -83,11 +84,6 @@ pub(crate) fn directory(path: &Path) -> &Path {
     path.parent().filter(|path| !path.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// Otherwise, a power cut could undo that a file was created or renamed.
-pub(crate) fn sync_directory(path: &Path) -> io::Result<()> {
-    File::open(directory(path))?.sync_all()
-}
-
 /// Such as `telemetry.sqlite-wal`.
 pub(crate) fn with_ending(path: &Path, ending: &str) -> PathBuf {
     let mut name = OsString::from(path);
@@ -100,16 +96,11 @@ pub(crate) fn is_standard(path: &Path) -> bool {
     path == Path::new("-")
 }
 
-/// Where they are. `/tmp` is often in memory.
-pub(crate) fn temporary_directory() -> PathBuf {
-    let large = Path::new("/var/tmp");
-    if env::var_os("TMPDIR").is_none() && large.is_dir() { large.to_owned() } else { env::temp_dir() }
-}
-
 pub(crate) fn temporary_failure(cause: &io::Error) -> String {
     let directory = temporary_directory();
     let directory = directory.display();
-    format!("can't write a temporary file in {directory}: {cause}. Name another directory in the variable TMPDIR")
+    let fix = format!("Name another directory in the variable {TEMPORARY_VARIABLE}");
+    format!("can't write a temporary file in {directory}: {cause}. {fix}")
 }
 
 #[cfg(test)]

@@ -3,9 +3,6 @@
 pub(crate) mod server;
 
 use std::fs::File;
-use std::os::linux::net::SocketAddrExt;
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{self, Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -17,7 +14,6 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Router, middleware};
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time;
@@ -41,9 +37,10 @@ use crate::store::database::{Location, Store};
 use crate::store::fields::NotedFields;
 use crate::store::retention::Clock;
 use crate::store::unknown::Discovery;
+use crate::system::ReloadSignal;
 use crate::values::day::Day;
 use crate::values::identifier::Key;
-use crate::{commands, dashboard};
+use crate::{commands, dashboard, system};
 
 /// How often the log says what happened.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -52,7 +49,8 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(options: ServeOptions) -> Result<(), Failure> {
-    let (mut stopped, hangup) = catch_signals()?;
+    let (mut stopped, reload) =
+        catch_signals().map_err(|cause| io::Error::other(format!("can't catch signals: {cause}")))?;
     if let Err(problem) = Day::check_clock() {
         tracing::error!("Reports are refused, because {problem}");
     }
@@ -96,7 +94,7 @@ pub(crate) async fn run(options: ServeOptions) -> Result<(), Failure> {
     let mut background = JoinSet::new();
     background.spawn(count_days(store.clone(), NotedFields::new(Arc::clone(&catalogue)), options.retention));
     background.spawn(log_counts(Arc::clone(&statistics)));
-    background.spawn(files.watch(hangup));
+    background.spawn(files.watch(reload));
     let intake = Intake {
         catalogue,
         key,
@@ -112,7 +110,7 @@ pub(crate) async fn run(options: ServeOptions) -> Result<(), Failure> {
 
     tracing::info!("Taking reports at {}/v1/reports", for_reports.url());
     tracing::info!("The dashboard is at {}", for_dashboard.url());
-    notify_ready();
+    system::notify_ready();
     tokio::join!(for_reports.serve(reports, stopped.clone()), for_dashboard.serve(dashboard, stopped));
     background.abort_all();
     let stop = async {
@@ -150,31 +148,16 @@ async fn log_counts(statistics: Arc<Statistics>) {
     }
 }
 
-/// Kubernetes sends SIGTERM first, and then tells its machines to send no more reports here.
-const KUBERNETES_DELAY: Duration = Duration::from_secs(5);
-
 /// Returns a value that becomes true when the receiver is to stop, and the signal to read all files again.
-fn catch_signals() -> io::Result<(watch::Receiver<bool>, Signal)> {
-    let catch = |kind| signal(kind).map_err(|cause| io::Error::other(format!("can't catch signals: {cause}")));
+fn catch_signals() -> io::Result<(watch::Receiver<bool>, ReloadSignal)> {
+    let stop_signal = system::catch_stop_signals()?;
     let (stop, stopped) = watch::channel(false);
-    let (mut interrupt, mut terminate) = (catch(SignalKind::interrupt())?, catch(SignalKind::terminate())?);
-    // Otherwise they would end the process.
-    for ignored in [SignalKind::user_defined1(), SignalKind::user_defined2()] {
-        drop(catch(ignored)?);
-    }
     tokio::spawn(async move {
-        tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {
-                if env::var_os("KUBERNETES_SERVICE_HOST").is_some() {
-                    tracing::info!("Stopping in 5 seconds, after Kubernetes has found out");
-                    let _ = time::timeout(KUBERNETES_DELAY, interrupt.recv()).await;
-                }
-            }
-        }
+        stop_signal.await;
         stop.send_replace(true);
     });
-    Ok((stopped, catch(SignalKind::hangup())?))
+
+    Ok((stopped, ReloadSignal::catch()?))
 }
 
 /// `/livez` answers while the process works, `/readyz` while reports can be stored.
@@ -246,19 +229,6 @@ fn credentials_of_tls() -> Option<(PathBuf, PathBuf)> {
 fn credential(name: &str) -> Option<PathBuf> {
     let directory = env::var_os("CREDENTIALS_DIRECTORY").filter(|directory| !directory.is_empty())?;
     Some(Path::new(&directory).join(name)).filter(|file| file.exists())
-}
-
-/// Says that the service has started: `systemctl start` waits for it. Does nothing without systemd.
-fn notify_ready() {
-    let Some(address) = env::var_os("NOTIFY_SOCKET") else { return };
-    let address = match address.as_bytes() {
-        [b'@', name @ ..] => SocketAddr::from_abstract_name(name),
-        _ => SocketAddr::from_pathname(&address),
-    };
-    let sent = address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(b"READY=1", &address));
-    if let Err(cause) = sent {
-        tracing::error!("Can't tell systemd that the receiver has started: {cause}");
-    }
 }
 
 /// Between two looks at the days.

@@ -1,4 +1,6 @@
-//! The tests of the receiver once more, with PostgreSQL, and what only several receivers can do.
+//! The tests of the receiver once more, with PostgreSQL, and what only several receivers can do. Like those, they need
+//! Linux.
+#![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 #[path = "../receiver/answers.rs"]

@@ -1,4 +1,8 @@
 //! The real program, over real sockets, with a real database.
+//!
+//! These tests need Linux, because they stop the program's clock with `LD_PRELOAD`. `../every_system.rs` runs the
+//! program on the other systems, too.
+#![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod answers;

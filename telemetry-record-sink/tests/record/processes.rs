@@ -2,12 +2,11 @@
 
 use std::collections::HashSet;
 use std::io::{BufRead, BufReader};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread::{self, sleep};
 use std::time::Duration;
-use std::{env, fs, iter};
+use std::{env, fs};
 
 use telemetry_core::testing::{PRODUCT, deliver};
 use telemetry_core::{DeliverError, Receipt, Telemetry};
@@ -16,16 +15,23 @@ use telemetry_record_sink::{Record, RecordDirectory, RecordSink, Sha256};
 /// The variable with the record's directory. It marks a child process.
 const CHILD: &str = "TELEMETRY_RECORD_TEST_DIRECTORY";
 
-/// The command that runs this test in a child process, after a shell command. In the child, returns the record's directory.
+/// The command that runs this test in a child process, after a shell command if `setup` is not empty. In the child, returns
+/// the record's directory.
 fn child(setup: &str, directory: &Path) -> Result<Command, PathBuf> {
     if let Some(directory) = env::var_os(CHILD) {
         return Err(directory.into());
     }
     // A test runs in a thread with its name.
     let test = thread::current().name().unwrap().to_owned();
-    let mut command = Command::new("sh");
-    let script = format!("{setup} exec \"$0\" --exact {test} --test-threads=1 --nocapture");
-    command.arg("-c").arg(script).arg(env::current_exe().unwrap()).env(CHILD, directory).stdout(Stdio::piped());
+    let program = env::current_exe().unwrap();
+    let mut command = if setup.is_empty() {
+        Command::new(program)
+    } else {
+        let mut shell = Command::new("sh");
+        shell.arg("-c").arg(format!("{setup} exec \"$0\" \"$@\"")).arg(program);
+        shell
+    };
+    command.args(["--exact", &test, "--test-threads=1", "--nocapture"]).env(CHILD, directory).stdout(Stdio::piped());
     Ok(command)
 }
 
@@ -43,7 +49,10 @@ fn check(directory: &Path) -> usize {
 }
 
 #[test]
+#[cfg(unix)]
 fn only_this_user_can_read_the_files_whatever_the_umask() {
+    use std::os::unix::fs::PermissionsExt;
+
     let temp = tempfile::tempdir().unwrap();
     let directory = temp.path().join("telemetry/record");
     match child("umask 000;", &directory) {
@@ -74,12 +83,13 @@ fn parallel_processes_write_one_chain() {
 }
 
 #[test]
+#[cfg(unix)]
 fn a_line_without_disk_space_leaves_nothing() {
     let temp = tempfile::tempdir().unwrap();
     // A file can have 4 KiB. Further writes fail in the middle of a line, as on a full disk.
     match child("trap '' XFSZ; ulimit -f 8;", temp.path()) {
         Err(directory) => {
-            let taken = iter::from_fn(|| record(&directory).ok()).take(100).count();
+            let taken = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
             assert!((1..100).contains(&taken), "{taken}");
             assert!(matches!(record(&directory), Err(DeliverError::Unreachable(_))));
             return;

@@ -8,7 +8,6 @@ pub(crate) mod users;
 use std::collections::HashMap;
 use std::fs;
 use std::ops::Deref;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -88,7 +87,8 @@ impl NodeBuilder {
     }
 
     /// Listens on a Unix socket only. Requests without credentials have all rights there.
-    pub fn at_socket(mut self, path: impl Into<PathBuf>) -> Self {
+    #[cfg(unix)]
+    pub fn at_socket(mut self, path: impl Into<std::path::PathBuf>) -> Self {
         self.bind_address = Some(BindAddress::Socket(path.into()));
         self
     }
@@ -111,8 +111,13 @@ impl NodeBuilder {
         })
     }
 
-    /// Lets the node name this process as its own, so that an agent finds its processor cores.
+    /// Lets the node name this process as its own, so that an agent finds its processor cores. Agents look for the
+    /// process on Linux only, so this changes nothing on other systems.
     pub fn in_this_process(self) -> Self {
+        if !cfg!(target_os = "linux") {
+            return self;
+        }
+
         self.changed(|answers| {
             let read = |name| fs::read_to_string(name).with_context(|| format!("can't read {name}"));
             // See proc(5): the seconds since the system's start, and when the process started, in hundredths of a second.

@@ -2,19 +2,17 @@
 
 use std::collections::VecDeque;
 use std::future::pending;
-use std::net::{Ipv4Addr, Shutdown};
-use std::os::fd::OwnedFd;
-use std::path::PathBuf;
+use std::io;
+use std::net::Ipv4Addr;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
-use std::{fs, io};
 
 use anyhow::{Context, Error, Result};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
@@ -27,7 +25,8 @@ pub(crate) enum BindAddress {
     /// A loopback port, or 0 for a free one.
     Port(u16),
     /// A Unix socket.
-    Socket(PathBuf),
+    #[cfg(unix)]
+    Socket(std::path::PathBuf),
 }
 
 /// A connection.
@@ -38,7 +37,8 @@ pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
     }
 }
 
-impl Stream for UnixStream {}
+#[cfg(unix)]
+impl Stream for tokio::net::UnixStream {}
 
 impl Stream for TcpStream {
     fn reset_at_end(&self) -> io::Result<()> {
@@ -88,7 +88,8 @@ impl Drop for Serving {
 
 enum Socket {
     Port(TcpListener),
-    Socket(UnixListener),
+    #[cfg(unix)]
+    Socket(tokio::net::UnixListener),
 }
 
 fn bind(runtime: &Runtime, address: &BindAddress) -> io::Result<(Socket, String)> {
@@ -101,10 +102,11 @@ fn bind(runtime: &Runtime, address: &BindAddress) -> io::Result<(Socket, String)
             let host = listener.local_addr()?.to_string();
             Ok((Socket::Port(TcpListener::from_std(listener)?), host))
         }
+        #[cfg(unix)]
         BindAddress::Socket(path) => {
             // An earlier server may have left it.
-            let _ = fs::remove_file(path);
-            Ok((Socket::Socket(UnixListener::bind(path)?), "localhost".to_owned()))
+            let _ = std::fs::remove_file(path);
+            Ok((Socket::Socket(tokio::net::UnixListener::bind(path)?), "localhost".to_owned()))
         }
     }
 }
@@ -112,10 +114,11 @@ fn bind(runtime: &Runtime, address: &BindAddress) -> io::Result<(Socket, String)
 impl Socket {
     /// Frees the port at once. A process that another thread is starting has a copy of the socket for some milliseconds.
     fn close(self) {
+        #[cfg(unix)]
         if let Self::Port(listener) = self
             && let Ok(listener) = listener.into_std()
         {
-            let _ = std::net::TcpStream::from(OwnedFd::from(listener)).shutdown(Shutdown::Read);
+            let _ = std::net::TcpStream::from(std::os::fd::OwnedFd::from(listener)).shutdown(std::net::Shutdown::Read);
         }
     }
 
@@ -143,6 +146,7 @@ impl Socket {
                 stream.set_nodelay(true)?;
                 Ok(Box::new(stream))
             }
+            #[cfg(unix)]
             Self::Socket(listener) => Ok(Box::new(listener.accept().await?.0)),
         }
     }

@@ -1,12 +1,13 @@
 //! The real agent, as a child process.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fmt::Display;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
+use std::{env, fs};
 
 use anyhow::{Context, Result, bail, ensure};
 use tempfile::NamedTempFile;
@@ -52,11 +53,10 @@ impl Agent {
         Ok(RunningAgent { child, log })
     }
 
-    /// The agent gets `PATH`, but no other variable of the test.
+    /// The agent gets only those variables of the test that every program needs.
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
-        let path = std::env::var_os("PATH").unwrap_or_default();
-        command.env_clear().env("PATH", path).envs(&self.variables).args(arguments);
+        command.env_clear().envs(required_variables()).envs(&self.variables).args(arguments);
         command.args(self.options.iter().flat_map(|(name, value)| [name, value]));
         command
     }
@@ -95,6 +95,12 @@ impl Drop for RunningAgent {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+/// The variables that a child process with a cleared environment still needs. Without `SystemRoot`, a program can't open
+/// sockets on Windows.
+pub fn required_variables() -> impl Iterator<Item = (&'static str, OsString)> {
+    ["PATH", "SystemRoot", "TMP"].into_iter().filter_map(|name| Some((name, env::var_os(name)?)))
 }
 
 /// Returns the report that follows this heading in the agent's log.

@@ -6,7 +6,6 @@ mod table;
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
-use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 
 use encoding_rs::{UTF_8, WINDOWS_1252};
@@ -18,6 +17,7 @@ pub(crate) use self::entry::{Entry, Format};
 use crate::catalogue::Catalogue;
 use crate::files::terminal::{Failure, quantity};
 use crate::files::{GZIP, is_standard, packing_problem};
+use crate::system;
 
 pub(crate) type Object = Map<String, Value>;
 
@@ -93,7 +93,7 @@ fn unreadable(path: &Path, cause: &io::Error) -> Failure {
 }
 
 fn open(path: &Path) -> io::Result<File> {
-    if is_standard(path) { Ok(io::stdin().as_fd().try_clone_to_owned()?.into()) } else { File::open(path) }
+    if is_standard(path) { system::standard_input() } else { File::open(path) }
 }
 
 const BUFFER: usize = 1 << 16;

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use rustix::fs::statvfs;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection, SqliteConnection};
 
@@ -73,8 +72,8 @@ pub(crate) async fn keep_earlier(location: &Location) {
         let is_old = "SELECT name FROM sqlite_master WHERE name = 'receipt' AND NOT EXISTS (
             SELECT 1 FROM sqlite_master WHERE name = 'telemetry_report')";
         if sqlx::query(is_old).fetch_optional(&mut connection).await?.is_some() {
-            let (size, disk) = (fs::metadata(path)?.len(), statvfs(directory(path)).map_err(io::Error::from)?);
-            if disk.f_bavail * disk.f_frsize < 2 * size + LOG {
+            let size = fs::metadata(path)?.len();
+            if fs4::available_space(directory(path))? < 2 * size + LOG {
                 return Err(io::Error::other("the disk has too little room for it and the new tables").into());
             }
             tracing::info!("Updating the tables of an earlier release, after a copy to {}", earlier(path).display());

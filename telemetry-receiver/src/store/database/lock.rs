@@ -8,7 +8,6 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use rustix::fs::CWD;
 use sqlx::{Postgres, Transaction};
 use telemetry_files::Access;
 use tokio::time;
@@ -121,7 +120,7 @@ fn open(database: &Path) -> Result<File, StoreError> {
     let database = fs::canonicalize(database).unwrap_or_else(|_| database.to_owned());
     let path = with_ending(&database, ".lock");
     let open = || {
-        let (file, directory) = (telemetry_files::open(CWD, &path, Access::Append)?, fs::metadata(directory(&path))?);
+        let (file, directory) = (telemetry_files::open_path(&path, Access::Append)?, fs::metadata(directory(&path))?);
         // The command may run as root, and the service as another user.
         telemetry_files::give_to_owner(&file, &directory);
         telemetry_files::check_owner(&file, &directory)?;

@@ -4,8 +4,7 @@
 //! first checks whether log and database belong together. <https://sqlite.org/fileformat2.html> describes both files.
 
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read};
-use std::os::unix::fs::FileExt;
+use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use super::error::StoreError;
@@ -101,8 +100,9 @@ impl Header {
 /// Gives a copy its own number, so that it is never used with the log of another one. Nobody may have opened it.
 pub(crate) fn set_number(path: &Path) -> io::Result<()> {
     let number = getrandom::u32().map_err(|cause| io::Error::other(cause.to_string()))?;
-    let file = File::options().write(true).open(path)?;
-    file.write_all_at(&number.to_be_bytes(), NUMBER as u64)?;
+    let mut file = File::options().write(true).open(path)?;
+    file.seek(SeekFrom::Start(NUMBER as u64))?;
+    file.write_all(&number.to_be_bytes())?;
     file.sync_all()
 }
 

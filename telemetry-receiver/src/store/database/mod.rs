@@ -244,12 +244,20 @@ const SQLITE_ONLY: [i64; 1] = [3];
 
 fn migrator(connections: &Connections) -> Migrator {
     let migration = |(version, name, sql): (i64, &'static str, &'static str)| {
+        // A database stores the checksum of each migration, which must not depend on the line ends of a checkout.
+        let sql = sql.replace("\r\n", "\n");
         let sql = match connections {
-            Connections::Sqlite(_) => sql.into_sql_str(),
+            Connections::Sqlite(_) => sql,
             Connections::Postgres(_) if SQLITE_ONLY.contains(&version) => return None,
-            Connections::Postgres(_) => sqlx::AssertSqlSafe(postgres::statement(sql)).into_sql_str(),
+            Connections::Postgres(_) => postgres::statement(&sql),
         };
-        Some(Migration::new(version, name.into(), MigrationType::Simple, sql, false))
+        Some(Migration::new(
+            version,
+            name.into(),
+            MigrationType::Simple,
+            sqlx::AssertSqlSafe(sql).into_sql_str(),
+            false,
+        ))
     };
     let mut migrator = Migrator::with_migrations(MIGRATIONS.into_iter().filter_map(migration).collect());
     // The transaction has a lock. That of sqlx belongs to a session, which PgBouncer can give to another program.

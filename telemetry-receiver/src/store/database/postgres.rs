@@ -1,8 +1,6 @@
 //! What only PostgreSQL needs: the URL of its servers, the connections to them, and its form of statements.
 
 use std::fs::File;
-use std::os::unix::process::CommandExt;
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -18,6 +16,7 @@ use tokio::time;
 use super::error::Problem;
 use super::statement::{Value, limited};
 use crate::files::terminal::Failure;
+use crate::system;
 
 /// Time for a new connection. Senders get an answer within 5 seconds.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -200,7 +199,7 @@ impl Servers {
         files.iter().try_for_each(|(name, path)| check_file(name, path.as_deref()))?;
         let [.., (_, authority)] = files;
         if authority.as_ref().is_some_and(|path| path != SYSTEM) {
-            trust_only_given_authority()?;
+            system::trust_only_given_authority()?;
         }
         let read = |url: String| {
             let options: PgConnectOptions = url.parse().ok()?;
@@ -272,20 +271,6 @@ fn with_authority(options: PgConnectOptions, authority: Option<&str>) -> PgConne
         Some(_) if matches!(options.get_ssl_mode(), PgSslMode::Require) => options.ssl_mode(PgSslMode::VerifyCa),
         _ => options,
     }
-}
-
-/// psql trusts only the file in `sslrootcert`. The driver adds it to the system's authorities, which it reads from the file in this
-/// variable. A running program can't change its variables safely, so it starts itself again.
-fn trust_only_given_authority() -> Result<(), Failure> {
-    const NO_AUTHORITIES: &str = "/dev/null";
-    if env::var_os("SSL_CERT_FILE").is_some_and(|file| file == NO_AUTHORITIES) {
-        return Ok(());
-    }
-    let mut command = Command::new(env::current_exe()?);
-    command.args(env::args_os().skip(1)).env("SSL_CERT_FILE", NO_AUTHORITIES).env_remove("SSL_CERT_DIR");
-    let cause = command.exec();
-    let text = "can't start again with the authority of the database's URL";
-    Err(format!("{text}: {cause}. Leave out sslrootcert, and set SSL_CERT_FILE").into())
 }
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
 //! What only SQLite needs.
 
-use std::fs::OpenOptions;
 use std::io;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -85,7 +83,7 @@ pub(super) fn next_rows<'v, const COLUMNS: usize>(
 
 /// Creates the file if it is missing. Only this user can read it.
 pub(super) fn create_if_missing(path: &Path) -> Result<(), StoreError> {
-    match OpenOptions::new().write(true).create_new(true).mode(0o600).open(path) {
+    match telemetry_files::create_private(path) {
         Err(cause) if cause.kind() != io::ErrorKind::AlreadyExists => {
             Err(StoreError::Create { path: path.to_owned(), cause })
         }

@@ -1,0 +1,152 @@
+//! Linux and macOS.
+
+use std::fs::{self, File, Metadata};
+use std::os::fd::AsFd;
+use std::os::unix::fs::{MetadataExt, chown};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+use std::{env, io};
+
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::time;
+
+use crate::files::directory;
+use crate::files::terminal::Failure;
+
+/// Completes "Run this command …" for a user who lacks rights.
+pub(crate) const WITH_ALL_RIGHTS: &str = "with sudo";
+
+/// How to stop a receiver.
+pub(crate) const HOW_TO_STOP: &str = if cfg!(target_os = "linux") {
+    "stop it first, with `systemctl stop telemetry-receiver` if it is the service"
+} else {
+    "stop it first"
+};
+
+/// The variable that names the directory for temporary files.
+pub(crate) const TEMPORARY_VARIABLE: &str = "TMPDIR";
+
+/// The directory for large temporary files. `/tmp` is often in memory, so `/var/tmp` comes first.
+pub(crate) fn temporary_directory() -> PathBuf {
+    let on_disk = Path::new("/var/tmp");
+    if env::var_os(TEMPORARY_VARIABLE).is_none() && on_disk.is_dir() { on_disk.to_owned() } else { env::temp_dir() }
+}
+
+/// Standard input, as a file.
+pub(crate) fn standard_input() -> io::Result<File> {
+    Ok(io::stdin().as_fd().try_clone_to_owned()?.into())
+}
+
+/// Syncs the directory of a file. Otherwise, a power cut could undo that the file was created or renamed.
+pub(crate) fn sync_directory(file: &Path) -> io::Result<()> {
+    File::open(directory(file))?.sync_all()
+}
+
+/// Gives a file to the owner of its directory: a command may run as root, and the service as another user.
+pub(crate) fn give_to_directory_owner(file: &Path) -> io::Result<()> {
+    let directory = fs::metadata(directory(file))?;
+    chown(file, Some(directory.uid()), Some(directory.gid()))
+}
+
+/// Differs after each change of a file, also after one of its mode, or one that restores its modification time.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct FileVersion {
+    device: u64,
+    inode: u64,
+    length: u64,
+    changed_seconds: i64,
+    changed_nanoseconds: i64,
+}
+
+impl FileVersion {
+    pub(crate) fn of(file: &Metadata) -> Self {
+        Self {
+            device: file.dev(),
+            inode: file.ino(),
+            length: file.len(),
+            changed_seconds: file.ctime(),
+            changed_nanoseconds: file.ctime_nsec(),
+        }
+    }
+}
+
+/// Kubernetes sends SIGTERM first, and then tells its machines to send no more reports here.
+const KUBERNETES_DELAY: Duration = Duration::from_secs(5);
+
+/// Catches the requests to stop from now on. The future completes when the receiver is to stop.
+pub(crate) fn catch_stop_signals() -> io::Result<impl Future<Output = ()>> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+
+    // Unless they are caught, these end the process.
+    for ignored in [SignalKind::user_defined1(), SignalKind::user_defined2()] {
+        drop(signal(ignored)?);
+    }
+
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => return,
+            _ = terminate.recv() => {}
+        }
+        if env::var_os("KUBERNETES_SERVICE_HOST").is_some() {
+            tracing::info!("Stopping in 5 seconds, after Kubernetes has found out");
+            let _ = time::timeout(KUBERNETES_DELAY, interrupt.recv()).await;
+        }
+    })
+}
+
+/// The request to read all files again: SIGHUP.
+pub(crate) struct ReloadSignal(Signal);
+
+impl ReloadSignal {
+    pub(crate) fn catch() -> io::Result<Self> {
+        signal(SignalKind::hangup()).map(Self)
+    }
+
+    pub(crate) async fn received(&mut self) {
+        self.0.recv().await;
+    }
+}
+
+/// Tells systemd that the service has started: `systemctl start` waits for it. Does nothing without systemd.
+#[cfg(target_os = "linux")]
+pub(crate) fn notify_ready() {
+    use std::os::linux::net::SocketAddrExt;
+    use std::os::unix::ffi::OsStrExt;
+    use std::os::unix::net::{SocketAddr, UnixDatagram};
+
+    let Some(address) = env::var_os("NOTIFY_SOCKET") else { return };
+    let address = match address.as_bytes() {
+        [b'@', name @ ..] => SocketAddr::from_abstract_name(name),
+        _ => SocketAddr::from_pathname(&address),
+    };
+
+    let sent = address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(b"READY=1", &address));
+    if let Err(cause) = sent {
+        tracing::error!("Can't tell systemd that the receiver has started: {cause}");
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn notify_ready() {}
+
+/// Makes the driver of PostgreSQL trust only the file in `sslrootcert`, as psql does.
+///
+/// The driver adds that file to the system's authorities, which it reads from the file in `SSL_CERT_FILE`. A running
+/// program can't change its variables safely, so it replaces itself with one in which that file is empty.
+pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
+    const NO_AUTHORITIES: &str = "/dev/null";
+
+    if env::var_os("SSL_CERT_FILE").is_some_and(|file| file == NO_AUTHORITIES) {
+        return Ok(());
+    }
+
+    let mut command = Command::new(env::current_exe()?);
+    command.args(env::args_os().skip(1)).env("SSL_CERT_FILE", NO_AUTHORITIES).env_remove("SSL_CERT_DIR");
+    let cause = command.exec();
+
+    let problem = "can't start again with the authority of the database's URL";
+    Err(format!("{problem}: {cause}. Leave out sslrootcert, and set SSL_CERT_FILE").into())
+}

@@ -1,0 +1,130 @@
+//! Files on Linux and macOS, where they have an owner and a mode.
+
+use std::fs::{File, Metadata, OpenOptions};
+use std::io;
+use std::os::fd::AsFd;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::path::Path;
+
+use rustix::fs::{CWD, Mode, OFlags};
+use rustix::io::Errno;
+use rustix::process::geteuid;
+
+use crate::{Access, NOT_REGULAR};
+
+/// Like [`open_path`](crate::open_path), but in an open directory, which nobody can replace meanwhile. Unix only.
+///
+/// # Errors
+///
+/// If the file can't be opened, or is not a regular file.
+pub fn open(directory: impl AsFd, name: &Path, access: Access) -> io::Result<File> {
+    let flags = match access {
+        Access::Read => OFlags::RDONLY,
+        Access::Append => OFlags::RDWR | OFlags::APPEND | OFlags::CREATE,
+    };
+    let flags = flags | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
+
+    let file = match rustix::fs::openat(directory, name, flags, Mode::RUSR | Mode::WUSR) {
+        Ok(file) => File::from(file),
+        // A link, a socket or a directory.
+        Err(Errno::LOOP | Errno::NXIO | Errno::ISDIR) => return Err(io::Error::other(NOT_REGULAR)),
+        Err(cause) => return Err(cause.into()),
+    };
+
+    if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other(NOT_REGULAR)) }
+}
+
+pub(crate) fn open_path(path: &Path, access: Access) -> io::Result<File> {
+    open(CWD, path, access)
+}
+
+pub(crate) fn private_options() -> OpenOptions {
+    let mut options = File::options();
+    options.mode(0o600);
+    options
+}
+
+pub(crate) fn check_owner(file: &File, directory: &Metadata) -> io::Result<()> {
+    check_trusted(&file.metadata()?, &[geteuid().as_raw(), directory.uid()])
+}
+
+fn check_trusted(file: &Metadata, trusted_users: &[u32]) -> io::Result<()> {
+    if !trusted_users.contains(&file.uid()) {
+        return Err(io::Error::other("it belongs to another user: remove it"));
+    }
+    if file.nlink() > 1 {
+        return Err(io::Error::other("it has a hard link: remove it"));
+    }
+    Ok(())
+}
+
+pub(crate) fn give_to_owner(created: &File, directory: &Metadata) {
+    const ROOT: u32 = 0;
+
+    if directory.uid() == ROOT || !geteuid().is_root() {
+        return;
+    }
+    if created.metadata().is_ok_and(|created| created.uid() == ROOT) {
+        let _ = fchown(created, Some(directory.uid()), Some(directory.gid()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+    use std::process::Command;
+
+    use super::*;
+
+    /// Lets `put` create something at a path, and compares the result of opening that.
+    #[track_caller]
+    fn check_opened(put: impl FnOnce(&Path), expected: Result<(), &str>) {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("file");
+        put(&path);
+
+        for access in [Access::Read, Access::Append] {
+            let opened = open_path(&path, access).and_then(|file| check_owner(&file, &directory.path().metadata()?));
+            assert_eq!(opened.map_err(|error| error.to_string()), expected.map_err(str::to_owned), "{access:?}");
+        }
+    }
+
+    #[test]
+    fn only_regular_files_are_opened() {
+        check_opened(|path| fs::write(path, "").unwrap(), Ok(()));
+        check_opened(|path| symlink("/etc/hosts", path).unwrap(), Err(NOT_REGULAR));
+        check_opened(|path| symlink(path, path).unwrap(), Err(NOT_REGULAR));
+        check_opened(|path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()), Err(NOT_REGULAR));
+    }
+
+    #[test]
+    fn a_file_with_a_hard_link_is_refused() {
+        let linked = |path: &Path| {
+            fs::write(path, "").unwrap();
+            fs::hard_link(path, path.with_extension("second")).unwrap();
+        };
+
+        check_opened(linked, Err("it has a hard link: remove it"));
+    }
+
+    #[test]
+    fn a_file_of_another_user_is_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap().as_file().metadata().unwrap();
+        let owner = file.uid();
+
+        let refused = check_trusted(&file, &[owner + 2, owner + 1]).unwrap_err();
+        assert_eq!(refused.to_string(), "it belongs to another user: remove it");
+        assert!(check_trusted(&file, &[owner + 2, owner]).is_ok());
+    }
+
+    #[test]
+    fn only_this_user_can_read_new_files() {
+        let directory = tempfile::tempdir().unwrap();
+        let appended = open_path(&directory.path().join("appended"), Access::Append).unwrap();
+        let created = crate::create_private(&directory.path().join("created")).unwrap();
+
+        assert_eq!(appended.metadata().unwrap().mode() & 0o077, 0);
+        assert_eq!(created.metadata().unwrap().mode() & 0o077, 0);
+    }
+}
