@@ -12,14 +12,19 @@ pub(crate) fn thread() -> Builder {
     Builder::new().stack_size(STACK_SIZE)
 }
 
-/// The result of a call that may never return; `None` after the timeout. Without a free thread, the caller's own runs it.
+/// Runs a call that may never return, such as a write to a disk that hangs. Returns `None` after the timeout.
+///
+/// If no thread can be started, the caller's own thread runs the call, without a timeout.
 pub(crate) fn with_timeout<T: Send + 'static>(
     timeout: Duration,
     call: impl FnOnce() -> T + Clone + Send + 'static,
 ) -> Option<T> {
-    let ((answer, answered), call_here) = (mpsc::channel(), call.clone());
-    match thread().spawn(move || answer.send(call())) {
-        Ok(_) => answered.recv_timeout(timeout).ok(),
+    let (sender, receiver) = mpsc::channel();
+    // A failed `spawn` does not give the call back.
+    let call_here = call.clone();
+
+    match thread().spawn(move || sender.send(call())) {
+        Ok(_) => receiver.recv_timeout(timeout).ok(),
         Err(_) => Some(call_here()),
     }
 }
@@ -27,6 +32,7 @@ pub(crate) fn with_timeout<T: Send + 'static>(
 /// Whether the process can start two more threads: telemetry's own, and one for the log. With only the first,
 /// telemetry would never log anything.
 pub(crate) fn are_available() -> bool {
-    let log = || thread().spawn(|| ()).is_ok();
-    thread().spawn(log).is_ok_and(|own| own.join().unwrap_or(false))
+    // The first thread starts the second, so that both exist at the same time.
+    let start_second = || thread().spawn(|| ()).is_ok();
+    thread().spawn(start_second).is_ok_and(|first| first.join().unwrap_or(false))
 }

@@ -38,7 +38,8 @@ impl Usage {
             }
             Self::Help(help) => {
                 let _ = help.print();
-                ExitCode::from(if help.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand { 2 } else { 0 })
+                let is_command_missing = help.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand;
+                if is_command_missing { ExitCode::from(2) } else { ExitCode::SUCCESS }
             }
             Self::Mistake(line) => {
                 output::print_error(line);
@@ -48,7 +49,7 @@ impl Usage {
     }
 }
 
-/// The error and a suggestion.
+/// The parser's error with a suggestion, in one line. Its own text would have several, with the usage.
 fn one_line(error: &clap::Error, command: &Command) -> String {
     let unknown = text(error, ContextKind::InvalidSubcommand).or_else(|| text(error, ContextKind::InvalidArg));
     if let Some(error) = unknown.and_then(explain_missing) {
@@ -100,7 +101,7 @@ fn is_quoted(value: &str) -> bool {
     ['"', '\''].iter().any(|quote| value.len() > 1 && value.starts_with(*quote) && value.ends_with(*quote))
 }
 
-/// The flag or variable with the value.
+/// Where the value of an option came from: its flag if the command line has that, or else its variable.
 fn source(option: &Arg) -> String {
     let flag = format!("--{}", option.get_long().unwrap_or_default());
     let is_flag = env::args_os().any(|argument| {
@@ -143,21 +144,34 @@ fn first_paragraph(error: &clap::Error) -> String {
     paragraph.join(" ").trim_start_matches("error: ").to_owned()
 }
 
-/// Whether this build has a feature, its name, and the options and commands that only it has.
-static FEATURES: [(bool, &str, &[&str]); 5] = [
-    (cfg!(feature = "environment"), "environment", &["core-count", "data-dir"]),
-    (
-        cfg!(feature = "http-sink"),
-        "http-sink",
-        &["company", "company-page", "endpoint", "endpoint-ca-file", "endpoint-header-file", "endpoint-proxy"],
-    ),
-    (
-        cfg!(feature = "kurrentdb"),
-        "kurrentdb",
-        &["ca-file", "compare", "node", "node-optout", "password-file", "same-machine", "user"],
-    ),
-    (cfg!(feature = "record-sink"), "record-sink", &["export", "history"]),
-    (cfg!(feature = "release") || !cfg!(feature = "kurrentdb"), "release", &["edition", "tag"]),
+/// A Cargo feature of the agent.
+struct Feature {
+    name: &'static str,
+    is_built: bool,
+    /// The options and commands that only builds with this feature have.
+    brings: &'static [&'static str],
+}
+
+/// A build without a feature knows its options from this list, and can say why they are missing.
+static FEATURES: [Feature; 5] = [
+    Feature { name: "environment", is_built: cfg!(feature = "environment"), brings: &["core-count", "data-dir"] },
+    Feature {
+        name: "http-sink",
+        is_built: cfg!(feature = "http-sink"),
+        brings: &["company", "company-page", "endpoint", "endpoint-ca-file", "endpoint-header-file", "endpoint-proxy"],
+    },
+    Feature {
+        name: "kurrentdb",
+        is_built: cfg!(feature = "kurrentdb"),
+        brings: &["ca-file", "compare", "node", "node-optout", "password-file", "same-machine", "user"],
+    },
+    Feature { name: "record-sink", is_built: cfg!(feature = "record-sink"), brings: &["export", "history"] },
+    Feature {
+        name: "release",
+        // These options need a node, too. Without that, to add this feature would be the wrong advice.
+        is_built: cfg!(feature = "release") || !cfg!(feature = "kurrentdb"),
+        brings: &["edition", "tag"],
+    },
 ];
 
 /// The error for an unknown word such as `--node`, `TELEMETRY_AGENT_NODE` or `compare`, if another build knows it.
@@ -167,14 +181,17 @@ pub(crate) fn explain_missing(word: &str) -> Option<String> {
 
 /// How to get an option, if this build lacks it.
 pub(crate) fn fix_missing(word: &str) -> Option<String> {
-    let (is_built, feature) = find(word)?;
-    (!is_built).then(|| format!("this build lacks the feature `{feature}`, so install one that has it"))
+    let feature = feature_of(word)?;
+    if feature.is_built {
+        return None;
+    }
+    Some(format!("this build lacks the feature `{}`, so install one that has it", feature.name))
 }
 
-fn find(word: &str) -> Option<(bool, &'static str)> {
+/// The feature that brings a flag, a variable or a command.
+fn feature_of(word: &str) -> Option<&'static Feature> {
     let name = word.trim_start_matches("--").trim_start_matches(PREFIX).to_lowercase().replace('_', "-");
-    let (is_built, feature, _) = FEATURES.iter().find(|(.., names)| names.contains(&name.as_str()))?;
-    Some((*is_built, feature))
+    FEATURES.iter().find(|feature| feature.brings.contains(&name.as_str()))
 }
 
 #[cfg(all(test, feature = "default"))]
@@ -186,7 +203,8 @@ mod tests {
     #[test]
     fn options_and_variables_belong_to_a_feature() {
         for word in ["--data-dir", "TELEMETRY_AGENT_DATA_DIR"] {
-            assert_eq!((find(word), explain_missing(word)), (Some((true, "environment")), None), "{word}");
+            assert_eq!(feature_of(word).unwrap().name, "environment", "{word}");
+            assert_eq!(explain_missing(word), None, "this build has {word}");
         }
     }
 
@@ -194,7 +212,8 @@ mod tests {
     fn each_option_and_command_exists_in_the_full_build() {
         let command = crate::cli::Command::command();
         let run = command.find_subcommand("run").unwrap();
-        for name in FEATURES.iter().flat_map(|(.., names)| *names) {
+
+        for name in FEATURES.iter().flat_map(|feature| feature.brings) {
             let is_option = run.get_arguments().any(|argument| argument.get_long() == Some(*name));
             assert!(is_option || command.find_subcommand(name).is_some(), "{name}");
         }

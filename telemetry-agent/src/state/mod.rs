@@ -16,7 +16,7 @@ use crate::files::{self, BrokenFiles, DirectoryError, OWNER_ONLY};
 use crate::options::{Options, Reports};
 use crate::output;
 
-/// The time of the last report that was sent to another machine, by the schedule or by `send`.
+/// The file with the time of the last report that was sent to another machine, by the schedule or by `send`.
 const LAST_POSTED: &str = "last-posted-report";
 
 /// The lock file of a running `send`.
@@ -26,6 +26,7 @@ const SEND_LOCK: &str = "send-lock";
 pub(crate) fn folder(options: &Options) -> Result<Option<PathBuf>, Box<dyn Error>> {
     let Some(root) = &options.times.state_dir else { return Ok(None) };
     let folder = root.join(folder_name(&options.node.identity()));
+
     folders::check(&folder)?;
     #[cfg(feature = "record-sink")]
     record::check(&folder)?;
@@ -43,24 +44,29 @@ pub(crate) struct StateDir {
 
 impl StateDir {
     pub(crate) fn open(path: &Path, reports: Reports) -> Result<Self, Box<dyn Error>> {
+        // Messages name the directory that the operator has set, and not the node's folder in it.
         let root = path.parent().unwrap_or(path);
         let unwritable = DirectoryError::unwritable("state", root);
-        files::create(path).and_then(|()| files::check_writable(path)).map_err(unwritable)?;
-        let name = if reports == Reports::Scheduled { LOCK } else { SEND_LOCK };
-        let lock = match (files::lock(path, name).map_err(unwritable)?, reports) {
-            (Some(lock), _) => lock,
-            (None, Reports::Scheduled) => {
-                return Err(DirectoryError::Taken { name: "state", path: root.to_owned() }.into());
-            }
-            (None, Reports::One) => {
-                let root = root.display();
-                return Err(format!("another `send` uses the state directory {root}: wait until it ends").into());
-            }
+
+        files::create(path).map_err(unwritable)?;
+        files::check_writable(path).map_err(unwritable)?;
+
+        // `send` has a lock of its own, so that it works beside a running agent.
+        let lock_name = if reports == Reports::Scheduled { LOCK } else { SEND_LOCK };
+        let Some(lock) = files::lock(path, lock_name).map_err(unwritable)? else {
+            return Err(match reports {
+                Reports::Scheduled => DirectoryError::Taken { name: "state", path: root.to_owned() }.into(),
+                Reports::One => {
+                    format!("another `send` uses the state directory {}: wait until it ends", root.display()).into()
+                }
+            });
         };
+
         folders::write(path).map_err(unwritable)?;
         if reports == Reports::Scheduled {
             folders::adopt(root, path).map_err(unwritable)?;
         }
+
         Ok(Self { path: path.to_owned(), broken: BrokenFiles::default(), _lock: lock })
     }
 
@@ -75,36 +81,47 @@ impl StateDir {
         SystemTime::now().duration_since(output::parse(&time)?).ok()
     }
 
-    /// Stores when another machine may last have taken a report. The core's file is that of the running agent, which `send` must not change.
+    /// Stores when another machine may last have taken a report.
+    ///
+    /// The core's state has this time, too. But that file belongs to the running agent, and `send` must not change it.
     pub(crate) fn observe(&self, event: &LogEvent) {
-        if let Some(time) = output::format(SystemTime::now()).filter(|_| may_be_taken(event)) {
-            let path = self.path.join(LAST_POSTED);
-            let kept = files::replace(&path, &time, OWNER_ONLY);
-            self.broken.note(&path, &kept, "`send` does not know when the last report was sent");
+        if !may_be_taken(event) {
+            return;
         }
+        let Some(now) = output::format(SystemTime::now()) else { return };
+
+        let path = self.path.join(LAST_POSTED);
+        let result = files::replace(&path, &now, OWNER_ONLY);
+        self.broken.note(&path, &result, "`send` does not know when the last report was sent");
     }
 }
 
-/// Whether a receiver on another machine may have taken the report. Without a connection, and after a refusal such as HTTP 401, the operator can correct
-/// the cause and try again at once.
+/// Whether a receiver on another machine may have taken the report.
+///
+/// It has not if there was no connection, or a refusal such as HTTP 401. The operator can then correct the cause, and try
+/// again at once.
 fn may_be_taken(event: &LogEvent) -> bool {
-    let is_open = |error: &DeliverError| matches!(error, DeliverError::Unanswered(_) | DeliverError::Busy { .. });
+    let is_uncertain = |error: &DeliverError| matches!(error, DeliverError::Unanswered(_) | DeliverError::Busy { .. });
+
     match event {
-        LogEvent::Attempt(attempt) => !attempt.destination().is_loopback() && is_open(attempt.error()),
-        LogEvent::Outcome(outcome) => outcome
-            .status()
-            .results()
-            .iter()
-            .any(|delivery| !delivery.destination().is_loopback() && delivery.result().err().is_none_or(is_open)),
+        LogEvent::Attempt(attempt) => !attempt.destination().is_loopback() && is_uncertain(attempt.error()),
+        LogEvent::Outcome(outcome) => {
+            outcome.status().results().iter().any(|delivery| {
+                !delivery.destination().is_loopback() && delivery.result().err().is_none_or(is_uncertain)
+            })
+        }
         _ => false,
     }
 }
 
-/// The name of a node's folder. It is FNV-1a in every release. An address itself can contain a slash.
+/// The name of a node's folder: a hash of its address, which can contain slashes.
+///
+/// The hash is FNV-1a. It must never change, or an upgraded agent would not find its state.
 fn folder_name(node: &[u8]) -> String {
-    let hash = node
-        .iter()
-        .fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3));
+    const OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
+    const PRIME: u64 = 0x0000_0100_0000_01b3;
+
+    let hash = node.iter().fold(OFFSET_BASIS, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(PRIME));
     format!("{hash:016x}")
 }
 
@@ -166,6 +183,7 @@ mod tests {
             .sink::<LocalTranscript>()
             .sink::<RemoteTranscript>()
             .observe(move |event| state_dir.observe(event));
+
         let outcome = without_waits(host).report_once(pending());
         assert!(outcome.idempotency_key().is_some(), "{outcome}");
         file.exists()
@@ -173,11 +191,14 @@ mod tests {
 
     #[test]
     fn only_reports_that_another_machine_may_have_taken_count() {
-        let (other, reason) = ("telemetry.example.com", Line::from("reason"));
+        let other = "telemetry.example.com";
+        let reason = Line::from("reason");
         let busy = DeliverError::Busy { reason: reason.clone(), retry_after: None };
+
         assert!(is_stored(other, Ok(Receipt::new("HTTP 202"))));
         assert!(is_stored(other, Err(busy)));
         assert!(is_stored(other, Err(DeliverError::Unanswered(reason.clone()))));
+
         assert!(!is_stored(other, Err(DeliverError::Unreachable(reason.clone()))));
         assert!(!is_stored(other, Err(DeliverError::Refused(reason))));
         assert!(!is_stored("localhost", Ok(Receipt::new("HTTP 202"))));
@@ -189,22 +210,31 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let folder = root.path().join(folder_name(b"node"));
         fs::create_dir(&folder).unwrap();
-        files.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
+        for (name, text) in files {
+            fs::write(folder.join(name), text).unwrap();
+        }
+
         StateDir::open(&folder, Reports::Scheduled).unwrap();
+
         let state = fs::read(folder.join("telemetry.json")).unwrap_or_default();
         assert_eq!(serde_json::from_slice::<Value>(&state).unwrap_or_default(), *expected, "{files:?}");
-        let left = ["last-report", "notice", "seen-fields"].iter().filter(|name| folder.join(name).exists()).count();
-        assert_eq!((left, fs::read_dir(root.path()).unwrap().count()), (0, 1));
+        for old_file in ["last-report", "notice", "seen-fields"] {
+            assert!(!folder.join(old_file).exists(), "{old_file} is left");
+        }
+        assert_eq!(fs::read_dir(root.path()).unwrap().count(), 1, "the root has only the node's folder");
     }
 
     #[test]
     fn files_of_earlier_releases_are_taken_over() {
         check_adopted(&[], &Value::Null);
+
         let last = ("last-report", "2026-12-18T15:02:47Z");
         check_adopted(&[last], &json!({ "fields": null, "lastReport": 1_797_606_167 }));
+
         let fields = ("seen-fields", "gossip.* 2026-12-18T15:02:47Z\nversion\n");
         let state = json!({ "fields": { "gossip.*": 1_797_606_167, "version": null }, "lastReport": 1_797_606_167 });
         check_adopted(&[last, fields, ("notice", "a251e001a6627ea5 2026-12-20T15:50:48Z")], &state);
+
         // After a downgrade and another upgrade, the newer file counts.
         check_adopted(&[last, ("telemetry.json", "{}")], &json!({}));
         check_adopted(&[("last-report", "yesterday")], &json!({ "fields": null, "lastReport": null }));

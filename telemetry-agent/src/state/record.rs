@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::error::Error;
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -36,18 +36,24 @@ pub(crate) fn check(folder: &Path) -> Result<(), Box<dyn Error>> {
 /// The record of a state directory, or of one node in it, or of a server with `usage-telemetry`. A node has several if its address
 /// has changed.
 fn open(state_dir: &Path) -> Result<Record, Box<dyn Error>> {
-    let (folders, name) = match folders::with_file(state_dir, RECORD)? {
-        none if none.is_empty() => (folders::with_file(state_dir, RECORD_OF_SERVER)?, RECORD_OF_SERVER),
-        folders => (folders, RECORD),
-    };
-    let mut records: Vec<_> = folders.into_iter().map(|folder| folder.join(name)).collect();
+    let mut records = records_named(state_dir, RECORD)?;
+    if records.is_empty() {
+        records = records_named(state_dir, RECORD_OF_SERVER)?;
+    }
+
     // Events have whole seconds. Within one, the older record comes first.
     records.sort_by_key(|record| fs::metadata(record).and_then(|record| record.modified()).ok());
+
     match records.as_slice() {
+        // This fails, with a message that names the directory.
         [] => Ok(Record::open(&state_dir.join(RECORD))?),
         [only] => Ok(Record::open(only)?),
         records => Ok(Record::open_all(records)?),
     }
+}
+
+fn records_named(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, Box<dyn Error>> {
+    Ok(folders::with_file(state_dir, name)?.into_iter().map(|folder| folder.join(name)).collect())
 }
 
 /// The folder of the record in a node's state directory.
@@ -73,22 +79,16 @@ pub(crate) enum RecordCommand {
 impl RecordCommand {
     /// Warns if the record was changed. The exit code is 1 then.
     pub(crate) fn run(&self) -> Result<ExitCode, Box<dyn Error>> {
-        let record = match self {
-            Self::History(options) => {
-                let record = open(options.state_dir.path()?)?;
-                if options.verify || options.head.is_some() {
-                    return verify(&record, options.head);
-                }
-                // Only a changed record contains control characters.
-                print(&escaped(&history(&record, options)?))?;
-                record
-            }
-            Self::Export(options) => {
-                let record = open(options.state_dir.path()?)?;
-                export(&record, options)?;
-                record
-            }
-        };
+        let (Self::History(HistoryOptions { state_dir, .. }) | Self::Export(ExportOptions { state_dir, .. })) = self;
+        let record = open(state_dir.path()?)?;
+
+        match self {
+            Self::History(options) if options.verify || options.head.is_some() => return verify(&record, options.head),
+            // A record that somebody has changed can contain control characters, which must not reach the terminal.
+            Self::History(options) => print(&escaped(&history(&record, options)?))?,
+            Self::Export(options) => export(&record, options)?,
+        }
+
         if record.verify().is_empty() {
             return Ok(ExitCode::SUCCESS);
         }
@@ -98,36 +98,56 @@ impl RecordCommand {
 }
 
 fn export(record: &Record, options: &ExportOptions) -> Result<(), Box<dyn Error>> {
-    let (text, path) = (record.export(options.since.unwrap_or(SystemTime::UNIX_EPOCH)), &options.output);
-    if path == Path::new("-") {
+    let text = record.export(options.since.unwrap_or(SystemTime::UNIX_EPOCH));
+    if options.output == Path::new("-") {
         return Ok(print(&text)?);
     }
-    let write = |mut file: File| {
-        let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
-        written.inspect_err(|_| drop(fs::remove_file(path)))
-    };
-    let shown = path.display();
-    Ok(files::create_new(path).and_then(write).map_err(|cause| match cause.kind() {
-        io::ErrorKind::AlreadyExists => format!("the file {shown} exists already: remove it, or set another --output"),
-        _ => format!("can't write the export {shown}: {cause}; set another --output"),
-    })?)
+
+    let Err(cause) = write_new_file(&options.output, &text) else { return Ok(()) };
+    let path = options.output.display();
+    Err(match cause.kind() {
+        io::ErrorKind::AlreadyExists => {
+            format!("the file {path} exists already: remove it, or set another --output").into()
+        }
+        _ => format!("can't write the export {path}: {cause}; set another --output").into(),
+    })
+}
+
+/// Leaves no file if writing fails, so that nobody takes a part for the whole export.
+fn write_new_file(path: &Path, text: &str) -> io::Result<()> {
+    let mut file = files::create_new(path)?;
+
+    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
+    if written.is_err() {
+        drop(file);
+        let _ = fs::remove_file(path);
+    }
+    written
 }
 
 /// The list of events, or one report.
 fn history(record: &Record, options: &HistoryOptions) -> Result<String, String> {
-    Ok(match &options.show {
-        Some(prefix) if options.json => json(&find(record, prefix)?),
-        Some(prefix) => find(record, prefix)?.text().unwrap_or_default().to_owned(),
-        None if options.json => last(&since(record, options), options).iter().map(json).collect(),
-        None => match last(&rows(&since(record, options)), options) {
-            [] => "No recorded report matches\n".to_owned(),
-            rows => aligned(["TIME", "SIZE", "HASH", "OUTCOME"], rows.iter().cloned()),
-        },
+    if let Some(prefix) = &options.show {
+        let report = find_report(record, prefix)?;
+        return Ok(if options.json { json(&report) } else { report.text().unwrap_or_default().to_owned() });
+    }
+
+    let events = selected_events(record, options);
+    if options.json {
+        return Ok(last(&events, options).iter().map(json).collect());
+    }
+
+    Ok(match last(&rows(&events), options) {
+        [] => "No recorded report matches\n".to_owned(),
+        rows => aligned(["TIME", "SIZE", "HASH", "OUTCOME"], rows.iter().map(Row::cells)),
     })
 }
 
-fn since<'a>(record: &'a Record, options: &HistoryOptions) -> Vec<RecordedEvent<'a>> {
+/// The events that `--since` and `--with` select.
+fn selected_events<'a>(record: &'a Record, options: &HistoryOptions) -> Vec<RecordedEvent<'a>> {
     let mut events: Vec<_> = record.events_since(options.since.unwrap_or(SystemTime::UNIX_EPOCH)).collect();
+
+    // A report and its outcome share a key, so selecting by key keeps both.
     if let Some(path) = &options.with {
         let reports = events.iter().filter(|event| event.text().is_some_and(|text| has(text, path)));
         let keys: HashSet<_> = reports.filter_map(|event| event.idempotency_key().map(str::to_owned)).collect();
@@ -142,6 +162,7 @@ fn has(report: &str, path: &str) -> bool {
     report.pointer(&format!("/{}", path.replace('.', "/"))).is_some()
 }
 
+/// The items that `--last` selects.
 fn last<'a, T>(all: &'a [T], options: &HistoryOptions) -> &'a [T] {
     let surplus = options.last.map_or(0, |last| all.len().saturating_sub(last));
     all.get(surplus..).unwrap_or_default()
@@ -152,29 +173,32 @@ fn json(event: &RecordedEvent<'_>) -> String {
 }
 
 /// The report whose line or text has a hash that starts with these digits.
-fn find<'a>(record: &'a Record, prefix: &str) -> Result<RecordedEvent<'a>, String> {
-    let begins = |hash: Sha256| hash.to_string().starts_with(&prefix.to_ascii_lowercase());
-    let is_it = |event: &RecordedEvent<'_>| begins(event.hash()) || event.text_sha256().is_some_and(begins);
-    let mut found: Vec<_> = record.events().filter(|event| event.kind() == LineKind::Report).filter(is_it).collect();
-    match (found.len(), found.pop()) {
-        (1, Some(event)) => Ok(event),
-        (0, _) | (_, None) => {
-            Err(format!("no report has a hash that starts with {prefix}: run `history` to list them"))
-        }
-        (count, _) => Err(format!("the hashes of {count} reports start with {prefix:?}: add more digits")),
+fn find_report<'a>(record: &'a Record, prefix: &str) -> Result<RecordedEvent<'a>, String> {
+    let digits = prefix.to_ascii_lowercase();
+    let has_prefix = |hash: Sha256| hash.to_string().starts_with(&digits);
+
+    let reports = record.events().filter(|event| event.kind() == LineKind::Report);
+    let mut found: Vec<_> =
+        reports.filter(|report| has_prefix(report.hash()) || report.text_sha256().is_some_and(has_prefix)).collect();
+
+    match found.len() {
+        0 => Err(format!("no report has a hash that starts with {prefix}: run `history` to list them")),
+        1 => Ok(found.remove(0)),
+        count => Err(format!("the hashes of {count} reports start with {prefix:?}: add more digits")),
     }
 }
 
 /// Lists the damaged lines.
 fn verify(record: &Record, head: Option<Sha256>) -> Result<ExitCode, Box<dyn Error>> {
-    let mut wrong: Vec<_> = record.verify().iter().map(ToString::to_string).collect();
+    let mut problems: Vec<_> = record.verify().iter().map(ToString::to_string).collect();
     if let Some(Err(error @ HeadError::NotFound(_))) = head.map(|head| record.verify_head(head)) {
-        wrong.push(error.to_string());
+        problems.push(error.to_string());
     }
-    if !wrong.is_empty() {
-        print(&wrong.iter().map(|line| format!("{line}\n")).collect::<String>())?;
+    if !problems.is_empty() {
+        print(&problems.iter().map(|line| format!("{line}\n")).collect::<String>())?;
         return Ok(ExitCode::from(1));
     }
+
     let last = record.head().map(|head| format!("; the last one has the hash {head}")).unwrap_or_default();
     let lines = match record.events().count() {
         1 => "1 line is".to_owned(),
@@ -240,34 +264,55 @@ fn moment(text: &str) -> Result<SystemTime, &'static str> {
         .ok_or("not a date such as 2026-11-28 or 2026-11-28T12:00:00Z")
 }
 
-/// Time, size in bytes, start of the line's hash, and result.
-type Row = [String; 4];
+/// One line of `history`.
+struct Row {
+    time: String,
+    /// The bytes of a report. Other events have no size.
+    size: Option<usize>,
+    /// The start of the hash of the event's line.
+    hash: String,
+    outcome: String,
+}
 
 /// The number of displayed digits of a hash.
 const LISTED_DIGITS: usize = 12;
 
+/// One row for each event, except that a report and its outcome share one.
 fn rows(events: &[RecordedEvent<'_>]) -> Vec<Row> {
     let of_kind = |kind| events.iter().filter(move |event| event.kind() == kind);
-    let outcomes: HashMap<_, _> =
+    let report_keys: HashSet<_> = of_kind(LineKind::Report).filter_map(RecordedEvent::idempotency_key).collect();
+    let outcomes_by_key: HashMap<_, _> =
         of_kind(LineKind::Outcome).filter_map(|event| Some((event.idempotency_key()?, event.summary()))).collect();
-    let reports: HashSet<_> = of_kind(LineKind::Report).filter_map(RecordedEvent::idempotency_key).collect();
-    let has_report = |event: &&RecordedEvent<'_>| {
-        event.kind() == LineKind::Outcome && event.idempotency_key().is_some_and(|key| reports.contains(key))
+
+    let is_outcome_of_listed_report = |event: &RecordedEvent<'_>| {
+        event.kind() == LineKind::Outcome && event.idempotency_key().is_some_and(|key| report_keys.contains(key))
     };
-    events.iter().filter(|event| !has_report(event)).map(|event| row(event, &outcomes)).collect()
+    let listed = events.iter().filter(|event| !is_outcome_of_listed_report(event));
+    listed.map(|event| Row::new(event, &outcomes_by_key)).collect()
 }
 
-fn row(event: &RecordedEvent<'_>, outcomes: &HashMap<&str, &str>) -> Row {
-    let hash = event.hash().to_string().chars().take(LISTED_DIGITS).collect();
-    let (size, message) = match event.kind() {
-        LineKind::Report => {
-            let outcome = event.idempotency_key().and_then(|key| outcomes.get(key));
-            let bytes = event.text().map(|text| text.len().to_string());
-            (bytes.unwrap_or_default(), outcome.map_or("no outcome was recorded", |outcome| brief(outcome)))
+impl Row {
+    fn new(event: &RecordedEvent<'_>, outcomes_by_key: &HashMap<&str, &str>) -> Self {
+        let outcome = match event.kind() {
+            LineKind::Report => match event.idempotency_key().and_then(|key| outcomes_by_key.get(key)) {
+                Some(outcome) => brief(outcome),
+                None => "no outcome was recorded",
+            },
+            LineKind::Outcome => brief(event.summary()),
+            LineKind::Notice => "the notice",
+            _ => event.summary(),
+        };
+
+        Self {
+            time: event.time().to_owned(),
+            size: if event.kind() == LineKind::Report { event.text().map(str::len) } else { None },
+            hash: event.hash().to_string().chars().take(LISTED_DIGITS).collect(),
+            outcome: outcome.to_owned(),
         }
-        LineKind::Outcome => (String::new(), brief(event.summary())),
-        LineKind::Notice => (String::new(), "the notice"),
-        _ => (String::new(), event.summary()),
-    };
-    [event.time().to_owned(), size, hash, message.to_owned()]
+    }
+
+    fn cells(&self) -> [String; 4] {
+        let size = self.size.map(|bytes| bytes.to_string()).unwrap_or_default();
+        [self.time.clone(), size, self.hash.clone(), self.outcome.clone()]
+    }
 }

@@ -1,4 +1,4 @@
-//! The state of a running agent: a status file in the state directory, and optional metrics.
+//! The command `status`. It reads the file that a running agent keeps in the state directory, which `progress` writes.
 
 mod progress;
 
@@ -19,8 +19,14 @@ use crate::options::StateDirOption;
 use crate::output::{self, brief};
 use crate::state::folders::{self, LOCK, UnreadableError};
 
-/// Collecting and sending a report takes minutes at most.
+/// A report that is this late means that the agent hangs, because collecting and sending take minutes at most.
 const OVERDUE: Duration = Duration::from_secs(3600);
+
+/// The exit code if the last report failed.
+const FAILED: u8 = 1;
+
+/// The exit code if no agent runs, or its report is overdue.
+const NOT_ALIVE: u8 = 3;
 
 #[derive(Args, Debug)]
 pub(crate) struct StatusOptions {
@@ -43,16 +49,20 @@ impl StatusOptions {
             // For a liveness probe, no status means that no agent runs.
             Err(error @ (StatusError::None(_) | StatusError::Several { .. })) if self.alive => {
                 output::print_error(error);
-                return Ok(ExitCode::from(3));
+                return Ok(ExitCode::from(NOT_ALIVE));
             }
             status => status?,
         };
+
         output::print(&if self.json { status.json() } else { status.text() })?;
-        Ok(ExitCode::from(match () {
-            () if !status.is_running || status.is_overdue => 3,
-            () if status.has_failed() && !self.alive => 1,
-            () => 0,
-        }))
+
+        if !status.is_running || status.is_overdue {
+            Ok(ExitCode::from(NOT_ALIVE))
+        } else if status.has_failed() && !self.alive {
+            Ok(ExitCode::from(FAILED))
+        } else {
+            Ok(ExitCode::SUCCESS)
+        }
     }
 }
 
@@ -69,8 +79,9 @@ enum StatusError {
 
 struct Status {
     folder: PathBuf,
+    /// The content of the status file, or `null` if it is damaged. It stays JSON, because another release may have written it.
     file: Value,
-    /// The report of the last `send`, if there was one.
+    /// The report of the last `send`, or `null` if there was none.
     last_send: Value,
     is_running: bool,
     is_overdue: bool,
@@ -81,10 +92,12 @@ impl Status {
     fn find(state_dir: &Path, now: SystemTime) -> Result<Self, StatusError> {
         let mut statuses = Self::all(state_dir, now)?;
         statuses.sort_by_key(|status| (status.is_running, status.started()));
+
         if statuses.iter().filter(|status| status.is_running).count() > 1 {
             let folders = statuses.iter().map(Self::named).collect();
             return Err(StatusError::Several { path: state_dir.to_owned(), folders });
         }
+
         statuses.pop().ok_or_else(|| StatusError::None(state_dir.to_owned()))
     }
 
@@ -99,13 +112,18 @@ impl Status {
     }
 
     fn read(folder: PathBuf, now: SystemTime) -> io::Result<Self> {
-        let (mut file, is_running) = (read(&folder.join(STATUS))?, files::is_locked(&folder, LOCK)?);
-        let due = next_due(&file, now);
-        if let Some(due) = due.filter(|_| is_running) {
-            file["nextDue"] = json!(output::format(due));
-        }
-        let is_overdue = due.is_some_and(|due| now.duration_since(due).is_ok_and(|late| late > OVERDUE));
+        let mut file = read(&folder.join(STATUS))?;
+        let is_running = files::is_locked(&folder, LOCK)?;
         let last_send = read(&folder.join(SEND_STATUS)).unwrap_or_default()["lastReport"].clone();
+
+        let mut is_overdue = false;
+        if let Some(due) = next_due(&file, now) {
+            is_overdue = now.duration_since(due).is_ok_and(|late| late > OVERDUE);
+            if is_running {
+                file["nextDue"] = json!(output::format(due));
+            }
+        }
+
         Ok(Self { folder, file, last_send, is_running, is_overdue })
     }
 
@@ -119,65 +137,84 @@ impl Status {
     }
 
     fn text(&self) -> String {
-        let text = |value: &Value| value.as_str().unwrap_or("unknown").to_owned();
-        if self.file.is_null() {
-            let running = if self.is_running { "An agent is running" } else { "No agent is running" };
-            let file = self.folder.join(STATUS);
-            return format!(
-                "{running}\nThe file {} is damaged: free space on its disk, or start the agent again\n",
-                file.display()
-            );
+        let lines = if self.file.is_null() { self.lines_for_damaged_file() } else { self.lines() };
+        lines.iter().map(|line| format!("{line}\n")).collect()
+    }
+
+    fn lines_for_damaged_file(&self) -> Vec<String> {
+        let running = if self.is_running { "An agent is running" } else { "No agent is running" };
+        let file = self.folder.join(STATUS);
+        vec![
+            running.to_owned(),
+            format!("The file {} is damaged: free space on its disk, or start the agent again", file.display()),
+        ]
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let mut lines = vec![self.process()];
+        if self.is_running {
+            let notice = self.file["notice"].as_array().into_iter().flatten();
+            lines.extend(notice.filter_map(Value::as_str).map(str::to_owned));
         }
-        let process = &self.file["process"];
+
+        let last_report = &self.file["lastReport"];
+        if last_report.is_null() {
+            lines.push("No scheduled report yet".to_owned());
+        } else {
+            lines.push(format!("Last scheduled report {}", result(last_report)));
+            lines.extend(self.absent());
+        }
+
+        let last_failure = &self.file["lastFailure"];
+        if !last_failure.is_null() && last_failure != last_report {
+            lines.push(format!("Last failure {}", result(last_failure)));
+        }
+        if !self.last_send.is_null() {
+            lines.push(format!("Last `send` {}", result(&self.last_send)));
+        }
+
+        lines.push(self.next_report());
+        lines
+    }
+
+    fn process(&self) -> String {
         let running = if self.is_running { "An agent is running" } else { "No agent is running; the last one was" };
-        let report = |what: &str, report: &Value| format!("Last {what} {}\n", result(report));
-        let last = match &self.file["lastReport"] {
-            Value::Null => "No scheduled report yet\n".to_owned(),
-            last => report("scheduled report", last) + &self.absent(),
-        };
-        let send = match &self.last_send {
-            Value::Null => String::new(),
-            last => report("`send`", last),
-        };
-        let failure = match &self.file["lastFailure"] {
-            Value::Null => String::new(),
-            failure if *failure == self.file["lastReport"] => String::new(),
-            failure => report("failure", failure),
-        };
-        let notice = self.file["notice"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        let notice: String = notice.filter(|_| self.is_running).map(|line| format!("{line}\n")).collect();
-        let due = text(&self.file["nextDue"]);
-        let next = match () {
-            () if !self.is_running => "No report is due until an agent starts".to_owned(),
-            () if self.is_overdue => format!("The next report is overdue since {due}"),
-            () if output::parse(&due).is_some_and(|due| due < SystemTime::now()) => {
-                format!("A report has been in progress since {due}")
-            }
-            () if self.file["lastReport"]["isPostponed"] == true => {
-                format!("The next report is due as soon as the node answers, or at {due}")
-            }
-            () => format!("The next report is due at {due}"),
-        };
-        format!(
-            "{running}: process {}, version {}, started at {}\n{notice}{last}{failure}{send}{next}\n",
-            process["id"],
-            text(&process["version"]),
-            text(&process["started"]),
-        )
+        let process = &self.file["process"];
+        let version = text_or_unknown(&process["version"]);
+        let started = text_or_unknown(&process["started"]);
+
+        format!("{running}: process {}, version {version}, started at {started}", process["id"])
+    }
+
+    fn next_report(&self) -> String {
+        let due = text_or_unknown(&self.file["nextDue"]);
+
+        if !self.is_running {
+            "No report is due until an agent starts".to_owned()
+        } else if self.is_overdue {
+            format!("The next report is overdue since {due}")
+        } else if output::parse(due).is_some_and(|due| due < SystemTime::now()) {
+            format!("A report has been in progress since {due}")
+        } else if self.file["lastReport"]["isPostponed"] == true {
+            format!("The next report is due as soon as the node answers, or at {due}")
+        } else {
+            format!("The next report is due at {due}")
+        }
     }
 
     /// One line for each cause of missing fields in the last report.
-    fn absent(&self) -> String {
-        let absent = self.file["absent"].as_array().into_iter().flatten();
-        let absent = absent.filter_map(|own| Some((own["cause"].as_str()?, own["path"].as_str()?)));
-        let mut causes: Vec<(&str, Vec<&str>)> = Vec::new();
-        for (cause, path) in absent {
-            match causes.iter_mut().find(|(known, _)| *known == cause) {
+    fn absent(&self) -> Vec<String> {
+        // A list and not a map, so that the causes keep the order of the report.
+        let mut paths_by_cause: Vec<(&str, Vec<&str>)> = Vec::new();
+        for absence in self.file["absent"].as_array().into_iter().flatten() {
+            let (Some(cause), Some(path)) = (absence["cause"].as_str(), absence["path"].as_str()) else { continue };
+            match paths_by_cause.iter_mut().find(|(known, _)| *known == cause) {
                 Some((_, paths)) => paths.push(path),
-                None => causes.push((cause, vec![path])),
+                None => paths_by_cause.push((cause, vec![path])),
             }
         }
-        causes.iter().map(|(cause, paths)| format!("Absent from it: {} ({cause})\n", paths.join(", "))).collect()
+
+        paths_by_cause.iter().map(|(cause, paths)| format!("Absent from it: {} ({cause})", paths.join(", "))).collect()
     }
 
     fn json(&self) -> String {
@@ -192,9 +229,17 @@ impl Status {
 
 /// The time of a report, its outcome and the fix.
 fn result(report: &Value) -> String {
-    let text = |name: &str| report[name].as_str().unwrap_or("unknown");
-    let fix = report["fix"].as_str().map(|fix| format!(". Fix: {fix}")).unwrap_or_default();
-    format!("at {}: {}{fix}", text("time"), brief(text("outcome")))
+    let time = text_or_unknown(&report["time"]);
+    let outcome = brief(text_or_unknown(&report["outcome"]));
+
+    match report["fix"].as_str() {
+        Some(fix) => format!("at {time}: {outcome}. Fix: {fix}"),
+        None => format!("at {time}: {outcome}"),
+    }
+}
+
+fn text_or_unknown(value: &Value) -> &str {
+    value.as_str().unwrap_or("unknown")
 }
 
 /// What `check` shows of the agent with a state directory.
@@ -211,22 +256,29 @@ pub(crate) struct LastReports {
 impl LastReports {
     /// The reports to this receiver, by the schedule and by `send`.
     pub(crate) fn read(folder: PathBuf, receiver: &str) -> Self {
-        let Ok(status) = Status::read(folder, SystemTime::now()) else { return Self::default() };
-        let running = Some(&status.file).filter(|_| status.is_running);
-        let is_gone = running.is_some_and(|file| file["isGone"] == true);
-        let gone = || format!("{receiver} has answered with status 410, so the running agent sends it no more reports");
-        let time = |report: &&Value| output::parse(report["time"].as_str().unwrap_or_default());
-        let last = [&status.file["lastReport"], &status.last_send].into_iter().max_by_key(time);
-        let has_failed = |report: &&Value| {
-            let outcome = report["outcome"].as_str().unwrap_or_default();
-            // After status 410, a restart has fixed it.
-            outcome.contains(&format!("not delivered to {receiver}:")) && report["fix"] != GONE
-        };
-        Self {
-            next_due: running.and_then(|file| file["nextDue"].as_str().map(str::to_owned)),
-            failure: last.filter(has_failed).map(|report| format!("The last report failed {}", result(report))),
-            obstacle: is_gone.then(|| Problem::new(gone(), GONE)),
+        let mut reports = Self::default();
+        let Ok(status) = Status::read(folder, SystemTime::now()) else { return reports };
+
+        if status.is_running {
+            reports.next_due = status.file["nextDue"].as_str().map(str::to_owned);
+            if status.file["isGone"] == true {
+                let reason =
+                    format!("{receiver} has answered with status 410, so the running agent sends it no more reports");
+                reports.obstacle = Some(Problem::new(reason, GONE));
+            }
         }
+
+        let time = |report: &Value| output::parse(report["time"].as_str()?);
+        let scheduled = &status.file["lastReport"];
+        let last = if time(scheduled) > time(&status.last_send) { scheduled } else { &status.last_send };
+
+        // Status 410 is no failure here: either it is the obstacle above, or a restart has ended it.
+        let outcome = last["outcome"].as_str().unwrap_or_default();
+        if outcome.contains(&format!("not delivered to {receiver}:")) && last["fix"] != GONE {
+            reports.failure = Some(format!("The last report failed {}", result(last)));
+        }
+
+        reports
     }
 }
 
@@ -234,10 +286,12 @@ impl LastReports {
 fn next_due(file: &Value, now: SystemTime) -> Option<SystemTime> {
     let written = output::parse(file["nextDue"].as_str()?)?;
     let Some(due) = file["nextDueMonotonic"].as_i64() else { return Some(written) };
-    let left = due.saturating_sub(monotonic());
-    let span = Duration::from_secs(left.unsigned_abs());
-    let due = if left < 0 { now.checked_sub(span) } else { now.checked_add(span) }?;
+
+    let seconds_left = due.saturating_sub(monotonic());
+    let span = Duration::from_secs(seconds_left.unsigned_abs());
+    let due = if seconds_left < 0 { now.checked_sub(span) } else { now.checked_add(span) }?;
+
+    // Both times are rounded to seconds, so a small difference does not mean that the clock was set.
     let difference = due.duration_since(written).unwrap_or_else(|earlier| earlier.duration());
-    // Both times are whole seconds.
     Some(if difference < Duration::from_secs(3) { written } else { due })
 }
