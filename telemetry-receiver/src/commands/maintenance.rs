@@ -18,7 +18,7 @@ use crate::store::copy::Copied;
 use crate::store::database::backup::keep_earlier;
 use crate::store::database::error::StoreError;
 use crate::store::database::{Location, Store};
-use crate::store::erase::{Found, Who, usage};
+use crate::store::erase::{Found, Senders};
 use crate::values::day::{Day, Days};
 use crate::values::identifier::{self, Key};
 
@@ -135,14 +135,16 @@ pub(crate) async fn export(options: ExportOptions) -> Result<(), Failure> {
 async fn copy_usage(store: &Store, day: Day) -> Result<File, Failure> {
     let failure = |cause| temporary_failure(&cause);
     let mut copy = BufWriter::new(tempfile::tempfile_in(temporary_directory()).map_err(failure)?);
-    let mut written = Ok(());
-    store
-        .each_installation(day, |(_, nodes)| {
-            written = nodes.iter().try_for_each(|node| writeln!(copy, "{}", usage(day, node.clone())));
-            Ok(())
-        })
-        .await?;
-    let mut copy = written.and_then(|()| Ok(copy.into_inner()?)).map_err(failure)?;
+
+    let rules = store.snapshot().await?.field_rules().await?;
+    let mut reader = store.read_day(day, &rules).await?;
+    while let Some(installations) = reader.next_batch().await? {
+        for node in installations.into_iter().flat_map(|installation| installation.nodes) {
+            writeln!(copy, "{}", node.into_usage(day)).map_err(failure)?;
+        }
+    }
+
+    let mut copy = copy.into_inner().map_err(|cause| failure(cause.into_error()))?;
     copy.rewind().map_err(failure)?;
     Ok(copy)
 }
@@ -191,7 +193,7 @@ async fn erase_days(
     days: Days,
     selection: &Selection,
 ) -> Result<String, Failure> {
-    let (today, who) = (Day::today(), if options.first_time { Who::FirstTimers } else { Who::All });
+    let (today, who) = (Day::today(), if options.first_time { Senders::FirstTimers } else { Senders::All });
     let found = store.find_reports(days, selection, who, today).await?;
     let calendar = store.snapshot().await?.calendar().await?;
     let only_counted = calendar.only_counted(days);

@@ -1,4 +1,14 @@
 //! Which days have reports, counts and sets, and which of them have to be counted.
+//!
+//! A day passes through three stages:
+//!
+//! | stage | it has | when something changes |
+//! |---|---|---|
+//! | *open* | reports, sets and counts | it is counted again from its reports |
+//! | *closed*, after `--retention` | sets and counts | its counts stay. Its sets are updated, because later days need them |
+//! | closed, a week later | counts | nothing happens |
+//!
+//! In the first two stages, a day has a row in `telemetry_day`. It is *marked* there while it has to be counted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,28 +16,58 @@ use sqlx::AssertSqlSafe;
 
 use super::database::driver::Transaction;
 use super::database::statement::Value;
-use super::snapshot::DAYS;
+use super::row::read_by_name;
+use super::snapshot::{ALL, DAYS, NODES};
 use crate::values::day::{Day, Days};
 
 /// An installation counts for so many days without another report.
 pub(crate) const WEEK: i64 = 7;
 
+/// All days of which the database knows anything.
+#[derive(Debug)]
+pub(crate) struct Calendar {
+    /// The days that have reports, each with the number of its newest one.
+    pub(crate) reported: BTreeMap<Day, i64>,
+    /// The days that have counts, each with how many reports it had when it was counted.
+    pub(crate) counted: BTreeMap<Day, i64>,
+    /// The days that have sets, or get them when they are counted.
+    pub(super) days: BTreeMap<Day, DayState>,
+    /// The days whose reports were counted by a release that had no built-in fields, and other rules.
+    outdated: BTreeSet<Day>,
+}
+
 /// A row of `telemetry_day`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct DayState {
-    /// The newest report that was counted. `None` marks the day: it has to be counted again. Of a day that lasts, it is below 0.
-    pub(super) counted: Option<i64>,
-    /// `--retention` begins on this day. `None` if the reports are deleted, or never counted again.
+    /// `None` marks the day: it has to be counted.
+    pub(super) counted: Option<Counted>,
+    /// The day on which `--retention` begins for an open day. `None` if the day is closed.
     pub(super) kept: Option<Day>,
 }
 
-#[derive(Debug)]
-pub(crate) struct Calendar {
-    /// The newest report of each day that has some.
-    pub(crate) reported: BTreeMap<Day, i64>,
-    /// How many reports each day has by its counts.
-    pub(crate) counted: BTreeMap<Day, i64>,
-    pub(super) days: BTreeMap<Day, DayState>,
+/// Up to which report a day is counted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Counted {
+    /// It was counted after it had ended.
+    Whole { newest_report: i64 },
+    /// It was counted while it lasted. Only the first day of all data is.
+    SoFar { newest_report: i64 },
+}
+
+impl Counted {
+    pub(super) const WITHOUT_REPORTS: Self = Self::Whole { newest_report: 0 };
+
+    /// The column `counted` has the number of the report, with a minus sign while the day lasts.
+    fn from_column(number: i64) -> Self {
+        if number < 0 { Self::SoFar { newest_report: -number } } else { Self::Whole { newest_report: number } }
+    }
+
+    pub(super) fn column(self) -> i64 {
+        match self {
+            Self::Whole { newest_report } => newest_report,
+            Self::SoFar { newest_report } => -newest_report,
+        }
+    }
 }
 
 impl Calendar {
@@ -36,30 +76,38 @@ impl Calendar {
         self.reported.contains_key(&day) || self.counted.contains_key(&day) || self.days.contains_key(&day)
     }
 
-    /// Whether a day has counts that stay as they are, because its reports are deleted or never counted again.
-    pub(crate) fn is_closed(&self, day: Day) -> bool {
-        !self.is_open(day) && self.counted.get(&day).is_some_and(|reports| *reports > 0)
-    }
-
     pub(super) fn is_open(&self, day: Day) -> bool {
         self.days.get(&day).is_some_and(|state| state.kept.is_some())
     }
 
-    /// How many days before this one have to be counted.
+    /// Whether a day has counts of reports that stay as they are. A day that had no reports can still get some.
+    pub(crate) fn is_closed(&self, day: Day) -> bool {
+        !self.is_open(day) && self.counted.get(&day).is_some_and(|reports| *reports > 0)
+    }
+
+    pub(super) fn is_marked(&self, day: Day) -> bool {
+        self.days.get(&day).is_some_and(|state| state.counted.is_none())
+    }
+
+    /// How many days before `end` have to be counted.
     pub(super) fn marked(&self, end: Day) -> usize {
         self.days.range(..end).filter(|(_, state)| state.counted.is_none()).count()
     }
 
-    /// Days before this one can be counted. The first day of all counts while it lasts.
+    /// The first day that can't be counted yet. This is today, unless today is the first day of all data: then a
+    /// visitor should see the first report at once.
     pub(super) fn end(&self, today: Day) -> Day {
         let first = self.reported.keys().chain(self.counted.keys()).min();
-        Day(today.0 + i64::from(first == Some(&today)))
+        if first == Some(&today) { Day(today.0 + 1) } else { today }
     }
 
-    /// Days of which only counts are left, with the number of their reports.
+    /// Those of these days of which only counts are left, each with the number of reports that it had.
     pub(crate) fn only_counted(&self, days: Days) -> Vec<(Day, i64)> {
-        let counted = self.counted.range(days.first..=days.last).map(|(day, reports)| (*day, *reports));
-        counted.filter(|(day, reports)| *reports > 0 && !self.reported.contains_key(day)).collect()
+        self.counted
+            .range(days.first..=days.last)
+            .filter(|(day, reports)| **reports > 0 && !self.reported.contains_key(day))
+            .map(|(day, reports)| (*day, *reports))
+            .collect()
     }
 
     /// The first day with counts that stay as they are.
@@ -67,61 +115,114 @@ impl Calendar {
         self.counted.keys().copied().find(|day| !self.is_open(*day))
     }
 
-    /// Whether the store knows which installations reported on this day.
+    /// Whether the store knows which installations reported on a day: it has sets, or nobody did.
     pub(super) fn is_known(&self, day: Day) -> bool {
         self.days.contains_key(&day) || !self.counted.contains_key(&day)
     }
 
-    /// Adds new days, and marks changed ones. Days before `first` are older than `--retention`, which begins today for them.
-    pub(super) fn mark(&mut self, today: Day, first: Day) {
+    /// Opens the days that have got reports, and marks those that have to be counted. It changes only this calendar,
+    /// not the database.
+    ///
+    /// Days before `first_kept` are older than `--retention`, so they were imported. For them, it begins today.
+    pub(super) fn mark(&mut self, today: Day, first_kept: Day) {
         let end = self.end(today);
-        let kept = |day| Some(if day < first { today } else { day });
-        // Installations also count on days without any report.
-        let deleted = self.counted.iter().filter(|(day, reports)| **reports > 0 && self.days.contains_key(day));
-        let reported = self.reported.range(..end).map(|(day, _)| *day);
-        let weeks: Vec<_> = reported.chain(deleted.map(|(day, _)| *day)).map(|day| day.0..day.0 + WEEK + 1).collect();
-        // The clock may have been ahead.
+        let retention_start = |day| if day < first_kept { today } else { day };
+
+        // If the clock was ahead during an import, the retention would begin only in the future.
         for (day, state) in &mut self.days {
             state.kept = state.kept.map(|kept| kept.min(today.max(*day)));
         }
-        let open = self.reported.range(..end).filter(|(day, _)| !self.is_closed(**day));
-        for (day, newest) in open.map(|(day, newest)| (*day, *newest)).collect::<Vec<_>>() {
+
+        let with_reports: Vec<_> = self.reported.range(..end).map(|(day, _)| *day).collect();
+        for day in with_reports {
+            if self.is_closed(day) {
+                continue;
+            }
             let state = self.days.entry(day).or_insert(DayState { counted: None, kept: None });
-            state.kept = state.kept.or(kept(day));
-            if state.counted.is_none_or(|counted| if day == today { counted != -newest } else { counted < newest }) {
-                // Values roll forward for a week.
-                self.days.range_mut(day..=Day(day.0 + WEEK)).for_each(|(_, state)| state.counted = None);
+            state.kept.get_or_insert(retention_start(day));
+
+            if !self.is_up_to_date(day, today) {
+                // Installations keep the values of this day for a week.
+                for (_, state) in self.days.range_mut(day..=Day(day.0 + WEEK)) {
+                    state.counted = None;
+                }
             }
         }
-        for day in weeks.into_iter().flatten().map(Day).filter(|day| *day < end && !self.counted.contains_key(day)) {
-            self.days.entry(day).or_insert(DayState { counted: None, kept: kept(day) });
+
+        // Installations also count on a day without any report.
+        for day in self.weeks_after_reports(end) {
+            if !self.counted.contains_key(&day) {
+                self.days.entry(day).or_insert(DayState { counted: None, kept: Some(retention_start(day)) });
+            }
         }
-        // The newest day is counted last. As long as it is marked, an interrupted count begins again.
+
+        // A change can affect later days that are not marked. The newest day is counted last, so its mark makes an
+        // interrupted count begin again until it has looked at all of them.
         if self.marked(end) > 0
             && let Some((_, newest)) = self.days.range_mut(..end).next_back()
         {
             newest.counted = None;
         }
     }
+
+    /// Whether all reports of a day are counted, by the rules of this release.
+    fn is_up_to_date(&self, day: Day, today: Day) -> bool {
+        if self.outdated.contains(&day) {
+            return false;
+        }
+
+        let newest_stored = self.reported.get(&day).copied().unwrap_or_default();
+        match self.days.get(&day).and_then(|state| state.counted) {
+            Some(Counted::Whole { newest_report }) => day != today && newest_report >= newest_stored,
+            Some(Counted::SoFar { newest_report }) => day == today && newest_report == newest_stored,
+            None => false,
+        }
+    }
+
+    /// The days before `end` on which a report was sent, and the week after each, as far as it is known by whom.
+    fn weeks_after_reports(&self, end: Day) -> BTreeSet<Day> {
+        let with_sets = self.counted.iter().filter(|(day, reports)| **reports > 0 && self.days.contains_key(day));
+        let report_days = self.reported.iter().chain(with_sets).map(|(day, _)| *day);
+
+        report_days.flat_map(with_week_after).filter(|day| *day < end).collect()
+    }
 }
+
+/// A day and the seven days after it.
+pub(super) fn with_week_after(day: Day) -> impl Iterator<Item = Day> {
+    (day.0..=day.0 + WEEK).map(Day)
+}
+
+struct DayRow {
+    day: Day,
+    counted: Option<i64>,
+    kept: Option<Day>,
+}
+
+read_by_name!(DayRow { day, counted, kept });
+
+/// What the counts of a day say about it.
+struct CountedDay {
+    day: Day,
+    reports: i64,
+    has_built_in_fields: bool,
+}
+
+read_by_name!(CountedDay { day, reports, has_built_in_fields });
 
 impl Transaction {
     pub(crate) async fn calendar(&mut self) -> sqlx::Result<Calendar> {
-        // It skips from day to day by the index.
-        let reported = "WITH RECURSIVE days (day) AS (SELECT MIN(day) FROM telemetry_report UNION ALL
-            SELECT (SELECT MIN(report.day) FROM telemetry_report AS report WHERE report.day > days.day) FROM days WHERE day IS NOT NULL)
-            SELECT day, (SELECT MAX(number) FROM telemetry_report AS report WHERE report.day = days.day) FROM days WHERE day IS NOT NULL";
-        let counted = format!(
-            "{DAYS} SELECT counts.day, CAST(SUM(COALESCE(sum, 0)) AS BIGINT)
-            FROM days CROSS JOIN telemetry_count AS counts WHERE counts.day = days.day AND field = '.all' GROUP BY counts.day"
-        );
-        let all = [Day(0).into(), Day(i64::MAX).into()];
-        let days: Vec<(Day, Option<i64>, Option<Day>)> =
-            self.fetch("SELECT day, counted, kept FROM telemetry_day", []).await?;
+        let counted = self.counted_days().await?;
+        let outdated = counted.iter().filter(|counts| counts.reports > 0 && !counts.has_built_in_fields);
+
+        let rows: Vec<DayRow> = self.fetch("SELECT day, counted, kept FROM telemetry_day", []).await?;
+        let state = |row: &DayRow| DayState { counted: row.counted.map(Counted::from_column), kept: row.kept };
+
         Ok(Calendar {
-            reported: self.fetch(reported, []).await?.into_iter().collect(),
-            counted: self.fetch(AssertSqlSafe(counted), all).await?.into_iter().collect(),
-            days: days.into_iter().map(|(day, counted, kept)| (day, DayState { counted, kept })).collect(),
+            reported: self.newest_reports().await?,
+            counted: counted.iter().map(|counts| (counts.day, counts.reports)).collect(),
+            days: rows.iter().map(|row| (row.day, state(row))).collect(),
+            outdated: outdated.map(|counts| counts.day).collect(),
         })
     }
 
@@ -131,19 +232,53 @@ impl Transaction {
     ) -> sqlx::Result<()> {
         let upsert = "INSERT INTO telemetry_day (day, counted, kept) {rows}
             ON CONFLICT (day) DO UPDATE SET counted = excluded.counted, kept = excluded.kept";
-        let rows = days.map(|(day, DayState { counted, kept })| {
-            [day.into(), Value::Integer(counted), Value::Integer(kept.map(|day| day.0))]
+        let rows = days.map(|(day, state)| {
+            let counted = state.counted.map(Counted::column);
+            let kept = state.kept.map(|kept| kept.0);
+            [day.into(), Value::Integer(counted), Value::Integer(kept)]
         });
         self.execute_rows(upsert, rows).await.map(drop)
     }
 
-    /// Lets these days and the week after each be counted again.
+    /// Marks these days and the week after each, so that they are counted again.
     pub(super) async fn note_changes(&mut self, days: impl IntoIterator<Item = Day>) -> sqlx::Result<()> {
-        let days: BTreeSet<_> = days.into_iter().flat_map(|day| day.0..=day.0 + WEEK).collect();
-        let update = "UPDATE telemetry_day SET counted = NULL WHERE day IN ({rows})";
-        self.execute_rows(update, days.into_iter().map(|day| [day.into()])).await?;
-        // Other days can follow from these, too. They are compared if any day is counted.
-        let update = "UPDATE telemetry_day SET counted = NULL WHERE day = (SELECT MAX(day) FROM telemetry_day WHERE kept IS NOT NULL)";
-        self.execute(update, []).await.map(drop)
+        let days: BTreeSet<_> = days.into_iter().flat_map(with_week_after).collect();
+        let mark = "UPDATE telemetry_day SET counted = NULL WHERE day IN ({rows})";
+        self.execute_rows(mark, days.into_iter().map(|day| [day.into()])).await?;
+
+        // Later days can change, too, even if none of these has a row. A count finds them, but runs only with a mark.
+        let mark_newest = "UPDATE telemetry_day SET counted = NULL
+            WHERE day = (SELECT MAX(day) FROM telemetry_day WHERE kept IS NOT NULL)";
+        self.execute(mark_newest, []).await.map(drop)
+    }
+
+    /// Marks all days that can be counted again from their reports.
+    pub(super) async fn mark_open_days(&mut self) -> sqlx::Result<()> {
+        self.execute("UPDATE telemetry_day SET counted = NULL WHERE kept IS NOT NULL", []).await.map(drop)
+    }
+
+    /// The number of the newest report of each day.
+    async fn newest_reports(&mut self) -> sqlx::Result<BTreeMap<Day, i64>> {
+        // This jumps from day to day in the index. GROUP BY would read an entry for each report.
+        let query = "WITH RECURSIVE days (day) AS (
+                SELECT MIN(day) FROM telemetry_report
+                UNION ALL
+                SELECT (SELECT MIN(report.day) FROM telemetry_report AS report WHERE report.day > days.day)
+                FROM days WHERE day IS NOT NULL
+            )
+            SELECT day, (SELECT MAX(number) FROM telemetry_report AS report WHERE report.day = days.day)
+            FROM days WHERE day IS NOT NULL";
+        Ok(self.fetch(query, []).await?.into_iter().collect())
+    }
+
+    async fn counted_days(&mut self) -> sqlx::Result<Vec<CountedDay>> {
+        let query = format!(
+            "{DAYS} SELECT days.day, CAST(SUM(COALESCE(counts.sum, 0)) AS BIGINT) AS reports,
+                EXISTS (SELECT 1 FROM telemetry_count AS other WHERE other.day = days.day AND other.field = '{NODES}')
+                    AS has_built_in_fields
+            FROM days CROSS JOIN telemetry_count AS counts
+            WHERE counts.day = days.day AND counts.field = '{ALL}' GROUP BY days.day"
+        );
+        self.fetch(AssertSqlSafe(query), [Day(0).into(), Day(i64::MAX).into()]).await
     }
 }

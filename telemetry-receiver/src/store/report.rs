@@ -1,14 +1,24 @@
 //! Stores reports. Each one is a row, which is known by its key.
 
 use std::collections::HashMap;
+use std::io;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sqlx::{ColumnIndex, Decode, FromRow, Row, Type};
 
 use super::database::Store;
 use super::database::driver::Transaction;
+use super::row::read_by_name;
 use crate::values::day::Day;
 use crate::values::fields::Fields;
+
+/// The columns of a [`ReportRow`].
+pub(super) const COLUMNS: &str =
+    "number, key, content, day, received, installation, cluster, node, release, dropped, fields";
+
+/// A probe writes about as many bytes as storing a single report does.
+const PROBE_BYTES: usize = 64 * 1024;
 
 /// A valid report, ready to be stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +28,7 @@ pub(crate) struct NewReport {
     /// The hash of the whole report.
     pub(crate) content: String,
     pub(crate) day: Day,
-    /// The hash of the installation's lasting identifier; empty if it has none.
+    /// The hash of the installation's persistent identifier; empty if it has none.
     pub(crate) installation: String,
     /// The hash of what connects the nodes of an installation on one day; empty if there is nothing.
     pub(crate) cluster: String,
@@ -34,17 +44,7 @@ pub(crate) struct NewReport {
     pub(crate) fields: String,
 }
 
-/// The columns of a stored report.
-pub(super) const COLUMNS: &str =
-    "number, key, content, day, received, installation, cluster, node, release, dropped, fields";
-pub(super) type ReportRow = (i64, String, String, Day, i64, String, String, String, String, i64, String);
-
-impl From<ReportRow> for NewReport {
-    fn from(row: ReportRow) -> Self {
-        let (_, key, content, day, received, installation, cluster, node, release, dropped, fields) = row;
-        Self { key, content, day, installation, cluster, node, release, received, dropped, fields }
-    }
-}
+read_by_name!(NewReport { key, content, day, installation, cluster, node, release, received, dropped, fields });
 
 impl NewReport {
     /// The memory that it needs, in bytes.
@@ -52,6 +52,24 @@ impl NewReport {
         let Self { key, content, installation, cluster, node, release, fields, .. } = self;
         let texts = [key, content, installation, cluster, node, release, fields];
         size_of::<Self>() + texts.map(String::len).iter().sum::<usize>()
+    }
+}
+
+/// A stored report.
+pub(super) struct ReportRow {
+    /// It grows with each report.
+    pub(super) number: i64,
+    pub(super) report: NewReport,
+}
+
+impl<'r, R: Row> FromRow<'r, R> for ReportRow
+where
+    NewReport: FromRow<'r, R>,
+    i64: Decode<'r, R::Database> + Type<R::Database>,
+    &'static str: ColumnIndex<R>,
+{
+    fn from_row(row: &'r R) -> sqlx::Result<Self> {
+        Ok(Self { number: row.try_get("number")?, report: NewReport::from_row(row)? })
     }
 }
 
@@ -65,29 +83,24 @@ pub(crate) enum Taken {
     KeyOfOther,
 }
 
-/// About as much as a single report writes, in numbers of 16 digits.
-const PROBE: usize = 4 * 1024;
+/// Reads the column `fields` of a report.
+pub(crate) fn read_fields(json: &str) -> sqlx::Result<Fields> {
+    serde_json::from_str(json).map_err(|cause| sqlx::Error::Decode(cause.into()))
+}
 
 impl Store {
-    /// Stores reports whose keys are new, each request whole or not at all. They are on disk when it returns. Needs no lock.
+    /// Stores the reports whose keys are new, each request whole or not at all. They are on disk when it returns.
+    /// Needs no lock.
     pub(crate) async fn take(&self, requests: &[Vec<NewReport>]) -> sqlx::Result<Vec<Vec<Taken>>> {
-        // Mostly, no key is known. Then asking for them would take longer than storing the reports.
-        let mut known = Vec::new();
+        // Mostly, all keys are new, and looking them up would take longer than storing the reports. So this first
+        // assumes that none is stored. If that is wrong, it undoes the insert, looks them up and tries again.
+        let mut stored_keys = Vec::new();
         loop {
-            let (taken, new) = compare(requests, &known);
-            if new.is_empty() {
-                return Ok(taken);
+            let plan = Plan::new(requests, &stored_keys);
+            if plan.new.is_empty() || self.insert_all_or_none(&plan.new).await? {
+                return Ok(plan.outcomes);
             }
-            let mut transaction = self.begin().await?;
-            if transaction.insert_reports(new.iter().copied()).await? == new.len() as u64 {
-                transaction.commit().await?;
-                return Ok(taken);
-            }
-            drop(transaction);
-            let keys: Vec<_> = requests.iter().flatten().map(|report| [(&report.key).into()]).collect();
-            let query = "WITH wanted (key) AS ({rows}) SELECT report.key, report.content
-                FROM wanted CROSS JOIN telemetry_report AS report WHERE report.key = wanted.key";
-            known = self.snapshot().await?.fetch_rows(query, keys.into_iter()).await?;
+            stored_keys = self.stored_keys(requests).await?;
         }
     }
 
@@ -97,39 +110,82 @@ impl Store {
         sqlx::query("PRAGMA cache_size = -32768").execute(&pools.writing).await.map(drop)
     }
 
-    /// Writes as much as a report needs. SQLite skips pages that do not change.
+    /// Finds out whether a report could be stored, by writing as much as one needs.
     pub(crate) async fn probe(&self) -> sqlx::Result<()> {
-        let number = getrandom::u64().map_err(|cause| sqlx::Error::Io(std::io::Error::other(cause.to_string())))?;
+        // SQLite skips pages that do not change, so the text is random.
+        let number = getrandom::u64().map_err(|cause| io::Error::other(cause.to_string()))?;
+        let digits = format!("{number:016x}");
+
         let mut transaction = self.begin().await?;
-        transaction.set("probe", &format!("{number:016x}").repeat(PROBE)).await?;
+        transaction.set("probe", &digits.repeat(PROBE_BYTES / digits.len())).await?;
         transaction.commit().await
+    }
+
+    /// Returns whether the reports are stored. They are not if any of their keys was stored before.
+    async fn insert_all_or_none(&self, reports: &[&NewReport]) -> sqlx::Result<bool> {
+        let mut transaction = self.begin().await?;
+        let inserted = transaction.insert_reports(reports.iter().copied()).await?;
+        if inserted < reports.len() as u64 {
+            return Ok(false);
+        }
+
+        transaction.commit().await?;
+        Ok(true)
+    }
+
+    /// Those keys of these requests that the database has.
+    async fn stored_keys(&self, requests: &[Vec<NewReport>]) -> sqlx::Result<Vec<StoredKey>> {
+        let query = "WITH wanted (key) AS ({rows}) SELECT report.key, report.content
+            FROM wanted CROSS JOIN telemetry_report AS report WHERE report.key = wanted.key";
+        let keys: Vec<_> = requests.iter().flatten().map(|report| [(&report.key).into()]).collect();
+        self.snapshot().await?.fetch_rows(query, keys.into_iter()).await
     }
 }
 
-/// Finds the new reports. Known ones are given by key and content.
-fn compare<'r>(requests: &'r [Vec<NewReport>], known: &'r [(String, String)]) -> (Vec<Vec<Taken>>, Vec<&'r NewReport>) {
-    let mut known: HashMap<_, _> = known.iter().map(|(key, content)| (&**key, &**content)).collect();
-    let mut new = Vec::new();
-    let mut taken = Vec::with_capacity(requests.len());
-    for reports in requests {
-        // Early releases stored no content.
-        let is_other = |report: &NewReport| {
-            known.get(&*report.key).is_some_and(|content| !content.is_empty() && *content != report.content)
-        };
-        if reports.iter().any(is_other) {
-            taken.push(vec![Taken::KeyOfOther]);
-            continue;
-        }
-        let take = |report: &'r NewReport| {
-            if known.insert(&report.key, &report.content).is_some() {
-                return Taken::Repeated;
+struct StoredKey {
+    key: String,
+    /// The hash of the report with this key. Empty if it was erased, or if an early release stored it.
+    content: String,
+}
+
+read_by_name!(StoredKey { key, content });
+
+/// What to do with some requests.
+struct Plan<'r> {
+    /// The reports to insert.
+    new: Vec<&'r NewReport>,
+    /// What will have become of the reports of each request.
+    outcomes: Vec<Vec<Taken>>,
+}
+
+impl<'r> Plan<'r> {
+    fn new(requests: &'r [Vec<NewReport>], stored_keys: &[StoredKey]) -> Self {
+        let mut contents: HashMap<&str, &str> = stored_keys.iter().map(|row| (&*row.key, &*row.content)).collect();
+        let mut plan = Self { new: Vec::new(), outcomes: Vec::with_capacity(requests.len()) };
+
+        for reports in requests {
+            let has_key_of_other = |report: &NewReport| {
+                contents.get(&*report.key).is_some_and(|content| !content.is_empty() && *content != report.content)
+            };
+            if reports.iter().any(has_key_of_other) {
+                plan.outcomes.push(vec![Taken::KeyOfOther]);
+                continue;
             }
-            new.push(report);
-            Taken::Stored
-        };
-        taken.push(reports.iter().map(take).collect());
+
+            let mut outcomes = Vec::with_capacity(reports.len());
+            for report in reports {
+                // The same report can also come twice in these requests.
+                if contents.insert(&report.key, &report.content).is_some() {
+                    outcomes.push(Taken::Repeated);
+                } else {
+                    outcomes.push(Taken::Stored);
+                    plan.new.push(report);
+                }
+            }
+            plan.outcomes.push(outcomes);
+        }
+        plan
     }
-    (taken, new)
 }
 
 /// A report that is known already.
@@ -160,17 +216,18 @@ impl Store {
             FROM wanted CROSS JOIN telemetry_report WHERE key = known_key AND content <> ''"
         );
         let mut transaction = self.snapshot().await?;
-        let marks = transaction.marks().await?;
+        let rules = transaction.field_rules().await?;
         let keys = reports.iter().map(|(report, _)| [(&report.key).into()]);
         let known: Vec<ReportRow> = transaction.fetch_rows(&query, keys).await?;
         drop(transaction);
-        let mut known: HashMap<_, NewReport> = known.into_iter().map(|row| (row.1.clone(), row.into())).collect();
+        let mut known: HashMap<_, NewReport> =
+            known.into_iter().map(|row| (row.report.key.clone(), row.report)).collect();
         let mut completed = Vec::new();
         for (new, is_last) in reports {
             // Several files can have the same report.
             let Some(known) = known.remove(&new.key) else { continue };
             let (mut fields, mut new_fields) = (read_fields(&known.fields)?, read_fields(&new.fields)?);
-            new_fields.retain(|path, value| (*is_last || marks.adds_up(path)) && fields.get(path) != Some(value));
+            new_fields.retain(|path, value| (*is_last || rules.adds_up(path)) && fields.get(path) != Some(value));
             let mut report = known.clone();
             if !new_fields.is_empty() {
                 fields.append(&mut new_fields);
@@ -213,12 +270,8 @@ impl Store {
     }
 }
 
-pub(crate) fn read_fields(text: &str) -> sqlx::Result<Fields> {
-    serde_json::from_str(text).map_err(|cause| sqlx::Error::Decode(cause.into()))
-}
-
 impl Transaction {
-    /// Inserts reports whose keys are new, and returns how many.
+    /// Inserts the reports whose keys are new, and returns how many.
     pub(super) async fn insert_reports<'r>(
         &mut self,
         reports: impl ExactSizeIterator<Item = &'r NewReport>,
@@ -227,12 +280,18 @@ impl Transaction {
             (key, content, day, received, installation, cluster, node, release, dropped, fields) {rows}
             ON CONFLICT (key) DO NOTHING";
         let rows = reports.map(|report| {
-            let NewReport { key, content, day, received, installation, cluster, node, release, dropped, fields } =
-                report;
-            let [key, content, installation, cluster] = [key, content, installation, cluster].map(Into::into);
-            let [node, release, fields] = [node, release, fields].map(Into::into);
-            let (received, dropped) = ((*received).into(), (*dropped).into());
-            [key, content, (*day).into(), received, installation, cluster, node, release, dropped, fields]
+            [
+                report.key.as_str().into(),
+                report.content.as_str().into(),
+                report.day.into(),
+                report.received.into(),
+                report.installation.as_str().into(),
+                report.cluster.as_str().into(),
+                report.node.as_str().into(),
+                report.release.as_str().into(),
+                report.dropped.into(),
+                report.fields.as_str().into(),
+            ]
         });
         self.execute_rows(insert, rows).await
     }

@@ -124,10 +124,11 @@ impl Store {
     /// Adds what these reports had, and returns all unknown fields.
     pub(crate) async fn add_unknown_fields(&self, sightings: &[Sighting], key: &Key) -> sqlx::Result<UnknownFields> {
         let mut transaction = self.begin().await?;
+        transaction.lock_setting(SETTING).await?;
+
         let mut fields = transaction.unknown_fields().await?;
         if fields.add(sightings, key, Day::today()) {
-            let json = serde_json::to_string(&fields).map_err(|cause| sqlx::Error::Encode(cause.into()))?;
-            transaction.set(SETTING, &json).await?;
+            transaction.set_json(SETTING, &fields).await?;
             transaction.commit().await?;
         }
         Ok(fields)

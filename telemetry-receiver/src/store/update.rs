@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::calendar::{DayState, WEEK};
+use super::calendar::{Counted, DayState, WEEK};
 use super::database::Store;
 use super::database::driver::Transaction;
 use super::snapshot::{ACTIVE, ALL, Bitmap, FIRST, RELEASE, Sets, special, who_has};
@@ -104,7 +104,7 @@ impl Transaction {
             sets.insert(*day, self.old_sets(*day).await?);
         }
         let mut days: BTreeMap<_, _> =
-            sets.keys().map(|day| (*day, DayState { counted: Some(0), kept: None })).collect();
+            sets.keys().map(|day| (*day, DayState { counted: Some(Counted::WITHOUT_REPORTS), kept: None })).collect();
         for day in calendar.reported.keys().flat_map(|day| (day.0..=day.0 + WEEK).map(Day)) {
             if day < Day::today() {
                 days.entry(day).or_insert(DayState { counted: None, kept: Some(day) });

@@ -91,8 +91,8 @@ fn old_days_can_be_filtered() {
         [&json!(3), &json!(0), &json!(3)]
     );
     let expected = rows("fields/x.on.json?period=1y&version=1.0");
-    // Each of the two reports counts for a week.
-    assert_eq!(expected.len(), 9);
+    // The first report counts during the first 7 days of all data, and the second one on the last day.
+    assert_eq!(expected.len(), 8);
     for release in ["1", "..1.0", "1.0..1.9"] {
         assert_eq!(rows(&format!("fields/x.on.json?period=1y&version={release}")), expected, "{release}");
     }

@@ -1,0 +1,156 @@
+//! Which installations count on a day.
+
+use std::collections::BTreeMap;
+
+use super::support::{Headline, TestStore, daily, day, report};
+use crate::store::turnover::Turnover;
+
+/// The days on which this number is above 0.
+fn days_with(turnover: &[Turnover], number: fn(&Turnover) -> Option<u64>) -> Vec<i64> {
+    let days = turnover.iter().filter(|turnover| number(turnover).unwrap() > 0);
+    days.map(|turnover| turnover.day.0 - day(0).0).collect()
+}
+
+#[tokio::test]
+async fn the_example_in_the_documentation_is_right() {
+    let weekly = daily(1..=1, [1, 8, 15]);
+    let test_system = daily(2..=2, [3]);
+    let rare = daily(3..=3, [2, 12]);
+    let newcomer = daily(4..=4, [9, 10, 20]);
+    let container = daily(5..=5, [11]);
+    let store = TestStore::new().await;
+    store.add([weekly, test_system, rare, newcomer, container].concat()).await;
+
+    store.count_through(21).await;
+
+    let mut active = Vec::new();
+    for on in 1..=21 {
+        active.push(store.headline(on).await.unwrap().active);
+    }
+    assert_eq!(active, [1, 2, 3, 3, 3, 3, 3, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 2, 2, 2, 2]);
+
+    let turnover: Vec<_> = store.turnover(day(21)).await.into_values().collect();
+    assert_eq!(days_with(&turnover, |day| day.new), [10]);
+    assert_eq!(days_with(&turnover, |day| day.back), [20]);
+    assert_eq!(days_with(&turnover, |day| day.gone), [18, 20]);
+}
+
+#[tokio::test]
+async fn test_systems_count_only_in_the_first_week() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=5, 1..=9)).await;
+    store.add((1..=9).map(|on| report(100 + on as u32, on))).await;
+
+    store.count_through(9).await;
+
+    assert_eq!(store.headline(7).await, Some(Headline { reported: 6, first_time: 0, active: 12 }));
+    assert_eq!(store.headline(8).await, Some(Headline { reported: 6, first_time: 1, active: 5 }));
+}
+
+#[tokio::test]
+async fn installations_count_for_a_week_without_reports() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=20, [1, 2, 3, 5, 6])).await;
+
+    store.count_through(20).await;
+
+    assert_eq!(store.headline(4).await, Some(Headline { reported: 0, first_time: 0, active: 20 }));
+    assert_eq!(store.headline(13).await, Some(Headline { reported: 0, first_time: 0, active: 20 }));
+    assert_eq!(store.headline(14).await, None);
+    assert_eq!(store.turnover(day(20)).await[&day(14)].gone, Some(20));
+}
+
+/// The reports are older than the default of `--retention`.
+#[tokio::test]
+async fn old_reports_can_be_imported_month_by_month_in_any_order() {
+    let months = [1..=30, 61..=90, 31..=60];
+    let at_once = TestStore::new().await;
+    let one_by_one = TestStore::new().await;
+
+    for month in months {
+        at_once.add(daily(1..=7, month.clone())).await;
+        one_by_one.add(daily(1..=7, month)).await;
+        one_by_one.count_through(150).await;
+    }
+    at_once.count_through(150).await;
+
+    for on in 1..=90 {
+        let expected = Some(Headline { reported: 7, first_time: 0, active: 7 });
+        assert_eq!(one_by_one.headline(on).await, expected, "day {on}");
+        assert_eq!(at_once.headline(on).await, expected, "day {on}");
+    }
+    let with_filters = one_by_one.snapshot().await.unwrap().days_with_sets().await.unwrap();
+    assert_eq!(with_filters, (1..=97).map(day).collect::<Vec<_>>());
+}
+
+/// Four installations are new on day 11. They send their last reports on days 17, 18, 39 and 67.
+#[tokio::test]
+async fn who_stays_is_counted_although_the_retention_is_shorter() {
+    let store = TestStore::new().await;
+    let last_reports = [(1, 80), (2, 17), (3, 18), (4, 39), (5, 67)];
+
+    for on in 1..=80 {
+        let first_report = |installation| if installation == 1 { 1 } else { 10 };
+        let reporting = last_reports.iter().filter(|(number, last)| (first_report(*number)..=*last).contains(&on));
+        store.add(reporting.map(|(installation, _)| report(*installation, on))).await;
+        store.count_through(on).await;
+        store.delete_through(on - 2, on + 1).await;
+
+        if on == 44 {
+            let too_young = &store.turnover(day(on)).await[&day(11)];
+            assert_eq!(too_young.stayed, BTreeMap::from([(1, 3)]));
+        }
+    }
+
+    let cohort = &store.turnover(day(80)).await[&day(11)];
+    assert_eq!(cohort.new, Some(4));
+    assert_eq!(cohort.stayed, BTreeMap::from([(1, 3), (4, 2), (8, 1)]));
+
+    let hashes = "SELECT hash FROM telemetry_installation";
+    let hashes: Vec<String> = store.snapshot().await.unwrap().fetch_column(hashes, []).await.unwrap();
+    assert_eq!(hashes, ["installation 1"]);
+}
+
+#[tokio::test]
+async fn who_is_active_is_unknown_after_a_week_without_sets() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=3, (1..=10).chain(30..=40))).await;
+    store.count_through(40).await;
+    store.delete_through(29, 41).await;
+
+    store.add(daily(1..=3, 20..=25)).await;
+    store.count_through(40).await;
+
+    // Days 11 to 17 had active installations, and have lost their sets.
+    assert_eq!(store.headline(24).await, None);
+    assert_eq!(store.headline(25).await, Some(Headline { reported: 3, first_time: 0, active: 3 }));
+}
+
+#[tokio::test]
+async fn a_count_writes_only_the_days_that_change() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=1, 1..=19)).await;
+    store.count_through(19).await;
+    let trigger = format!(
+        "CREATE TRIGGER unchanged BEFORE UPDATE ON telemetry_day WHEN OLD.day < {}
+        BEGIN SELECT RAISE(ABORT, 'an unchanged day was written'); END",
+        day(20).0
+    );
+    store.execute(&trigger).await;
+
+    store.add([report(1, 20)]).await;
+    store.count_through(20).await;
+
+    assert_eq!(store.headline(20).await, Some(Headline { reported: 1, first_time: 0, active: 1 }));
+}
+
+#[tokio::test]
+async fn nothing_is_counted_while_an_update_moves_reports() {
+    let store = TestStore::new().await;
+    store.add([report(1, 1)]).await;
+    store.execute("INSERT INTO setting (name, value) VALUES ('update', 'reports')").await;
+
+    store.count_through(1).await;
+
+    assert_eq!(store.headline(1).await, None);
+}

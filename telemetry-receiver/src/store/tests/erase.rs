@@ -1,0 +1,27 @@
+//! Erasing forged reports.
+
+use super::support::{Headline, TestStore, daily, day};
+use crate::catalogue::filter::Selection;
+use crate::store::erase::Senders;
+use crate::values::day::Days;
+
+/// Forged installations reported on two days. After the first is erased, they are first-timers on the second.
+#[tokio::test]
+async fn forged_reports_are_erased_day_by_day() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=5, 1..=20)).await;
+    store.add(daily(101..=150, [18, 19])).await;
+    store.count_through(20).await;
+    assert_eq!(store.headline(19).await, Some(Headline { reported: 55, first_time: 0, active: 55 }));
+
+    for on in [18, 19] {
+        let days = Days { first: day(on), last: day(on) };
+        let found = store.find_reports(days, &Selection::default(), Senders::FirstTimers, day(21)).await.unwrap();
+        assert_eq!(found[0].reports.len(), 50, "day {on}");
+        assert_eq!(found[0].others, 5, "day {on}");
+
+        store.erase_reports(&found, day(21)).await.unwrap();
+    }
+
+    assert_eq!(store.headline(19).await, Some(Headline { reported: 5, first_time: 0, active: 5 }));
+}

@@ -1,0 +1,10 @@
+//! Tests of the store without a receiver. Most have a small history that a reader can follow; `random` has large ones.
+
+mod counting;
+mod erase;
+mod fields;
+mod random;
+mod retention;
+mod support;
+mod values;
+mod verify;

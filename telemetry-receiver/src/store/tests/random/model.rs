@@ -1,0 +1,390 @@
+//! Counts straight from the reports, slowly. It knows neither sets nor what was counted before.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::store::erase::Senders;
+use crate::store::report::{NewReport, read_fields};
+use crate::store::snapshot::{ALL, NODES, OLDEST, RELEASE, REPORTS};
+use crate::values::day::{Day, Days};
+use crate::values::fields::{ANY, Fields, Measured, each_value};
+use crate::values::version::{compare_versions, release};
+
+/// The name of an installation without a persistent identifier begins with this, and ends with its only day.
+const FOR_ONE_DAY: char = '?';
+
+/// The names of some installations.
+pub(super) type Names = BTreeSet<String>;
+
+/// A field and one of its values.
+pub(super) type FieldValue = (String, String);
+
+pub(super) type Counts = BTreeMap<CountKey, Numbers>;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct CountKey {
+    pub(super) field: String,
+    pub(super) value: String,
+    pub(super) release: String,
+}
+
+/// The numbers of a [`Count`](crate::store::snapshot::Count).
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Numbers {
+    pub(super) installations: i64,
+    pub(super) first_time: i64,
+    pub(super) active: i64,
+    pub(super) nodes: i64,
+    pub(super) sum: i64,
+}
+
+/// All reports that were ever stored and not erased, also those that the retention has deleted.
+#[derive(Default)]
+pub(super) struct Model {
+    /// By key.
+    reports: BTreeMap<String, NamedReport>,
+    /// The present names of installations that the store has forgotten, by hash. To the store, they are other ones.
+    renamed: BTreeMap<String, String>,
+}
+
+struct NamedReport {
+    report: NewReport,
+    /// The name of its installation; empty without a persistent identifier.
+    name: String,
+}
+
+/// The reports of one day by node, the oldest first.
+type ReportsByNode<'m> = BTreeMap<&'m str, Vec<&'m NamedReport>>;
+
+impl Model {
+    /// A known report is replaced if it has more fields now.
+    pub(super) fn add(&mut self, reports: &[NewReport]) {
+        let field_count = |report: &NewReport| read_fields(&report.fields).unwrap().len();
+
+        for report in reports {
+            if self.reports.get(&report.key).is_none_or(|known| field_count(&known.report) < field_count(report)) {
+                let name = self.name_of(&report.installation).to_owned();
+                self.reports.insert(report.key.clone(), NamedReport { report: report.clone(), name });
+            }
+        }
+    }
+
+    /// Removes an installation, and the stored reports without an identifier that share a node or cluster with it.
+    pub(super) fn erase_installation(&mut self, hash: &str, is_stored: impl Fn(Day) -> bool) {
+        let reports = self.reports.values().map(|named| &named.report);
+        let own = reports.filter(|report| report.installation == hash && is_stored(report.day));
+        let mut links: Names = own.flat_map(|report| [report.node.clone(), report.cluster.clone()]).collect();
+        links.remove("");
+
+        self.reports.retain(|_, NamedReport { report, .. }| {
+            let is_linked = links.contains(&report.node) || links.contains(&report.cluster);
+            let belongs_to_it = report.installation.is_empty() && is_linked && is_stored(report.day);
+            report.installation != hash && !belongs_to_it
+        });
+    }
+
+    pub(super) fn erase_days(&mut self, days: Days, senders: Senders) {
+        let by_day = self.by_day();
+        let earlier: Names = by_day.range(..days.first).flat_map(|(_, nodes)| owners(nodes).into_values()).collect();
+
+        let mut erased = BTreeSet::new();
+        for (day, nodes) in by_day.range(days.first..=days.last) {
+            for (node, owner) in owners(nodes) {
+                if senders == Senders::All || !earlier.contains(&owner) {
+                    erased.insert((*day, node.to_owned()));
+                }
+            }
+        }
+        self.reports.retain(|_, NamedReport { report, .. }| !erased.contains(&(report.day, report.node.clone())));
+    }
+
+    /// The hash of each installation that has reported under its present name before today, with the last such day.
+    pub(super) fn last_reports(&self, today: Day) -> BTreeMap<String, Day> {
+        let mut last_reports = BTreeMap::<String, Day>::new();
+        for NamedReport { report, name } in self.reports.values() {
+            if report.day < today && !name.is_empty() && name == self.name_of(&report.installation) {
+                let last = last_reports.entry(report.installation.clone()).or_default();
+                *last = report.day.max(*last);
+            }
+        }
+        last_reports
+    }
+
+    /// From today on, this hash stands for another installation.
+    pub(super) fn forget(&mut self, hash: &str, today: Day) {
+        let new_name = format!("{hash} since {today}");
+        for NamedReport { report, name } in self.reports.values_mut() {
+            if report.installation == hash && report.day >= today {
+                name.clone_from(&new_name);
+            }
+        }
+        self.renamed.insert(hash.to_owned(), new_name);
+    }
+
+    /// `first_closed` is the first day with counts that no longer change, even if its reports were erased later.
+    pub(super) fn timeline(&self, first_closed: Option<Day>) -> Timeline {
+        let mut timeline = Timeline { first_day: first_closed, ..Timeline::default() };
+
+        for (day, nodes) in self.by_day() {
+            timeline.first_day = Some(timeline.first_day.map_or(day, |first| first.min(day)));
+            if nodes.values().flatten().any(|named| !named.name.is_empty() || !named.report.cluster.is_empty()) {
+                timeline.identified_days.insert(day);
+            }
+            for (name, installation) in installations(&nodes) {
+                timeline.installations.entry(name).or_default().insert(day, installation);
+            }
+        }
+        timeline
+    }
+
+    fn name_of<'a>(&'a self, hash: &'a str) -> &'a str {
+        self.renamed.get(hash).map_or(hash, String::as_str)
+    }
+
+    fn by_day(&self) -> BTreeMap<Day, ReportsByNode<'_>> {
+        let mut reports: Vec<_> = self.reports.values().collect();
+        reports.sort_by_key(|named| named.report.received);
+
+        let mut days = BTreeMap::<Day, ReportsByNode<'_>>::new();
+        for named in reports {
+            days.entry(named.report.day).or_default().entry(&named.report.node).or_default().push(named);
+        }
+        days
+    }
+}
+
+/// The name of the installation that each node of a day belongs to.
+fn owners<'m>(nodes: &ReportsByNode<'m>) -> BTreeMap<&'m str, String> {
+    let identifier = |node: &str| nodes[node].iter().map(|named| &*named.name).rfind(|name| !name.is_empty());
+    let leader = |node: &str| nodes[node].iter().map(|named| &*named.report.cluster).rfind(|name| !name.is_empty());
+
+    let mut owners = BTreeMap::new();
+    for (&node, reports) in nodes {
+        let link = leader(node).unwrap_or(node);
+        let linked = nodes.keys().filter(|other| **other == link || leader(other) == Some(link));
+        let known = identifier(node).or_else(|| linked.filter_map(|other| identifier(other)).min());
+
+        let for_one_day = || format!("{FOR_ONE_DAY}{link} {}", reports[0].report.day);
+        owners.insert(node, known.map_or_else(for_one_day, str::to_owned));
+    }
+    owners
+}
+
+/// What each installation reported on a day.
+fn installations(nodes: &ReportsByNode<'_>) -> BTreeMap<String, Installation> {
+    let owners = owners(nodes);
+
+    let mut dotted = Names::new();
+    for (node, reports) in nodes {
+        if reports.iter().any(|named| named.report.release.contains('.')) {
+            dotted.insert(owners[node].clone());
+        }
+    }
+    let all: BTreeSet<_> = owners.values().collect();
+    let are_most_dotted = 2 * dotted.len() > all.len();
+
+    let mut installations = BTreeMap::<String, Installation>::new();
+    for (node, reports) in nodes {
+        let mut fields = node_fields(reports);
+        if are_most_dotted && !fields["version"].as_str().unwrap().contains('.') {
+            fields.remove("version");
+        }
+        installations.entry(owners[node].clone()).or_default().nodes.push(fields);
+    }
+    installations
+}
+
+/// The last value of each field in the reports of a node, and the sum of `calls`.
+fn node_fields(reports: &[&NamedReport]) -> Fields {
+    let all: Vec<Fields> = reports.iter().map(|named| read_fields(&named.report.fields).unwrap()).collect();
+    let mut fields: Fields = all.iter().flatten().map(|(path, value)| (path.clone(), value.clone())).collect();
+
+    if fields.contains_key("calls") {
+        let calls: i64 = all.iter().filter_map(|fields| fields.get("calls")?.as_i64()).sum();
+        fields.insert("calls".to_owned(), calls.into());
+    }
+    fields.insert(REPORTS.to_owned(), reports.len().into());
+    fields.insert(NODES.to_owned(), 1.into());
+    fields
+}
+
+fn release_of(node: &Fields) -> String {
+    node.get("version").and_then(Value::as_str).map(release).unwrap_or_default()
+}
+
+/// What the nodes of an installation reported on one day.
+#[derive(Default)]
+struct Installation {
+    nodes: Vec<Fields>,
+}
+
+impl Installation {
+    fn of_nodes(&self, field: &str) -> Vec<&Value> {
+        self.nodes.iter().filter_map(|node| node.get(field)).collect()
+    }
+
+    /// The oldest comes first.
+    fn versions(&self) -> Vec<&str> {
+        let mut versions: Vec<_> = self.of_nodes("version").into_iter().filter_map(Value::as_str).collect();
+        versions.sort_by(|one, other| compare_versions(one, other));
+        versions
+    }
+
+    fn release(&self) -> String {
+        self.versions().last().map(|newest| release(newest)).unwrap_or_default()
+    }
+
+    /// The values with which it counts.
+    fn values(&self) -> BTreeSet<FieldValue> {
+        let mut values = BTreeSet::new();
+        let mut add = |field: &str, value: &str| _ = values.insert((field.to_owned(), value.to_owned()));
+
+        let versions = self.versions();
+        if let (Some(oldest), Some(newest)) = (versions.first(), versions.last()) {
+            add(OLDEST, oldest);
+            add("version", newest);
+        }
+
+        let numbers = |field| self.of_nodes(field).into_iter().filter_map(Value::as_i64);
+        let range = |number: i64| Measured::read(&number.into()).unwrap().range.to_string();
+        if let Some(largest) = numbers("size").max() {
+            add("size", &range(largest));
+        }
+        for field in ["calls", REPORTS, NODES] {
+            if let Some(sum) = numbers(field).reduce(|sum, number| sum + number) {
+                add(field, &range(sum));
+            }
+        }
+
+        let flags = self.of_nodes("ssl");
+        if !flags.is_empty() {
+            add("ssl", &flags.contains(&&Value::Bool(true)).to_string());
+        }
+
+        for systems in self.of_nodes("os") {
+            add("os", ANY);
+            for system in systems.as_array().unwrap() {
+                add("os", system.as_str().unwrap());
+            }
+        }
+        values
+    }
+}
+
+/// What each installation reported on each day.
+#[derive(Default)]
+pub(super) struct Timeline {
+    installations: BTreeMap<String, BTreeMap<Day, Installation>>,
+    first_day: Option<Day>,
+    /// The days on which any report has anything that tells installations apart.
+    identified_days: BTreeSet<Day>,
+}
+
+impl Timeline {
+    pub(super) fn active(&self, day: Day) -> Names {
+        self.select(|name, days| {
+            if name.starts_with(FOR_ONE_DAY) {
+                return days.contains(&day);
+            }
+            let has_enough_reports = self.is_in_first_week(day) || days.get(1).is_some_and(|second| *second <= day);
+            has_enough_reports && days.iter().any(|reported| (day.0 - 7..=day.0).contains(&reported.0))
+        })
+    }
+
+    pub(super) fn new_on(&self, day: Day) -> Names {
+        self.select(|_, days| !self.is_in_first_week(days[0]) && days.get(1) == Some(&day))
+    }
+
+    /// They report for at least the third time, after more than a week and a day.
+    pub(super) fn back(&self, day: Day) -> Names {
+        self.select(|_, days| days[1..].windows(2).any(|pair| pair[1] == day && pair[0].0 < day.0 - 8))
+    }
+
+    /// They have reported at least twice, the last time 8 days ago.
+    pub(super) fn gone(&self, day: Day) -> Names {
+        self.select(|_, days| days[1..].iter().rfind(|reported| **reported <= day) == Some(&Day(day.0 - 8)))
+    }
+
+    /// They were new on this day, and reported in the week that begins so many weeks later.
+    pub(super) fn stayed(&self, new_on: Day, weeks: i64) -> Names {
+        let week = new_on.0 + 7 * weeks..new_on.0 + 7 * weeks + 7;
+        &self.new_on(new_on) & &self.select(|_, days| days.iter().any(|day| week.contains(&day.0)))
+    }
+
+    /// The values of an installation on a day, which are those of its last report. Its release is among them.
+    pub(super) fn values(&self, name: &str, day: Day) -> BTreeSet<FieldValue> {
+        let installation = self.last_report(name, day);
+        let mut values = installation.values();
+        values.insert((RELEASE.to_owned(), installation.release()));
+        values
+    }
+
+    pub(super) fn counts(&self, day: Day) -> Counts {
+        let reported = self.select(|_, days| days.contains(&day));
+        let active = self.active(day);
+        let is_first_time = |name: &str, days: &[Day]| days[0] == day && !name.starts_with(FOR_ONE_DAY);
+        let first_time = if self.is_in_first_week(day) { Names::new() } else { self.select(is_first_time) };
+
+        let mut counts = Counts::new();
+        for name in reported.union(&active) {
+            let installation = self.last_report(name, day);
+            let mut values = installation.values();
+            values.insert((ALL.to_owned(), String::new()));
+
+            for (field, value) in values {
+                // Without any identifier, there are reports, but no installations.
+                let is_installation = field != ALL || self.identified_days.contains(&day);
+                let numbers = counts.entry(CountKey { field, value, release: installation.release() }).or_default();
+                numbers.installations += i64::from(is_installation && reported.contains(name));
+                numbers.first_time += i64::from(first_time.contains(name));
+                numbers.active += i64::from(active.contains(name));
+            }
+        }
+
+        for name in &reported {
+            count_nodes(self.last_report(name, day), &mut counts);
+        }
+        counts
+    }
+
+    fn is_in_first_week(&self, day: Day) -> bool {
+        self.first_day.is_some_and(|first| day.0 < first.0 + 7)
+    }
+
+    fn last_report(&self, name: &str, day: Day) -> &Installation {
+        self.installations[name].range(..=day).next_back().unwrap().1
+    }
+
+    /// The installations whose name and days with reports fulfil a condition.
+    fn select(&self, condition: impl Fn(&str, &[Day]) -> bool) -> Names {
+        let mut selected = Names::new();
+        for (name, reports) in &self.installations {
+            let days: Vec<Day> = reports.keys().copied().collect();
+            if condition(name, &days) {
+                selected.insert(name.clone());
+            }
+        }
+        selected
+    }
+}
+
+/// Each node counts with its own values and its own release.
+fn count_nodes(installation: &Installation, counts: &mut Counts) {
+    for node in &installation.nodes {
+        let mut add = |field: &str, value: &str, number: i64| {
+            let key = CountKey { field: field.to_owned(), value: value.to_owned(), release: release_of(node) };
+            let numbers = counts.entry(key).or_default();
+            numbers.nodes += 1;
+            numbers.sum += number;
+        };
+
+        add(ALL, "", node[REPORTS].as_i64().unwrap());
+        if let Some(oldest) = installation.versions().first() {
+            add(OLDEST, oldest, 0);
+        }
+        for (field, value) in node {
+            each_value(value, |text, number| add(field, &text, number as i64));
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Invented installations, each with its own rhythm and its own nodes.
+
+use serde_json::{Value, json};
+
+use crate::store::report::NewReport;
+use crate::values::day::Day;
+use crate::values::version::release;
+
+/// A small generator of random numbers (`SplitMix64`), so that a seed always means the same history.
+pub(super) struct Random(pub(super) u64);
+
+impl Random {
+    pub(super) fn below(&mut self, end: usize) -> usize {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        ((mixed ^ (mixed >> 31)) % end as u64) as usize
+    }
+
+    pub(super) fn percent(&mut self, chance: usize) -> bool {
+        self.below(100) < chance
+    }
+
+    pub(super) fn pick<T: Copy>(&mut self, values: &[T]) -> T {
+        values[self.below(values.len())]
+    }
+
+    pub(super) fn shuffle<T>(&mut self, values: &mut [T]) {
+        for index in 1..values.len() {
+            values.swap(index, self.below(index + 1));
+        }
+    }
+}
+
+/// The catalogue's entries for the fields that senders report, besides `version`.
+pub(super) fn declared_fields() -> Value {
+    json!([
+        { "path": "os", "type": "labels" },
+        { "path": "ssl", "type": "flag" },
+        { "path": "size", "type": "count" },
+        { "path": "calls", "type": "count", "accumulates": true },
+    ])
+}
+
+#[derive(Clone, Copy)]
+enum Rhythm {
+    Daily,
+    Weekly,
+    Weekdays,
+    Irregular,
+    Rare,
+    Once,
+    /// Daily for so many days, and hardly ever after that.
+    Leaving(i64),
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Identifier {
+    /// At least one node reports the persistent identifier.
+    Reported,
+    /// A node's first report of a day can lack it.
+    Late,
+    Missing,
+}
+
+pub(super) struct Sender {
+    number: usize,
+    rhythm: Rhythm,
+    identifier: Identifier,
+    nodes: usize,
+    first_day: i64,
+    fields: Value,
+}
+
+impl Sender {
+    /// It begins to report some time before or after `start`.
+    pub(super) fn new(random: &mut Random, number: usize, start: Day) -> Self {
+        use Identifier::{Late, Missing, Reported};
+        use Rhythm::{Daily, Irregular, Leaving, Once, Rare, Weekdays, Weekly};
+
+        let leaving = Leaving(random.pick(&[5, 20, 50]));
+        Self {
+            number,
+            rhythm: random.pick(&[Daily, Daily, Daily, Weekly, Weekdays, Irregular, Rare, Once, leaving, leaving]),
+            identifier: random.pick(&[Reported, Reported, Reported, Reported, Late, Missing]),
+            nodes: random.pick(&[1, 1, 3]),
+            first_day: start.0 + random.pick(&[-90, -90, -40, -32, -25, 0, 10, 25]),
+            fields: random_fields(random),
+        }
+    }
+
+    /// Stands for the hash of its persistent identifier.
+    pub(super) fn hash(&self) -> String {
+        format!("i{:03}", self.number)
+    }
+
+    /// The reports of all its nodes on a day.
+    pub(super) fn send(&mut self, random: &mut Random, day: Day) -> Vec<NewReport> {
+        if !self.reports_on(random, day) {
+            return Vec::new();
+        }
+        if random.percent(10) {
+            self.fields = random_fields(random);
+        }
+
+        let has_leader = self.nodes > 1 || random.percent(50);
+        let leader = if has_leader { self.node_name(random.below(self.nodes), day) } else { String::new() };
+        let identified_nodes = if self.identifier == Identifier::Missing { 0 } else { 1 + random.below(self.nodes) };
+
+        let mut reports = Vec::new();
+        for node in 0..self.nodes {
+            let node_name = self.node_name(node, day);
+            for repetition in 0..random.pick(&[1, 1, 1, 2, 3]) {
+                let is_starting = self.identifier == Identifier::Late && repetition == 0 && random.percent(50);
+                let is_identified = node < identified_nodes && !is_starting;
+                let fields = self.fields_of_report(random);
+                let key = format!("{node_name}/{day}/{repetition}");
+
+                reports.push(NewReport {
+                    content: key.clone(),
+                    key,
+                    day,
+                    received: day.0 * 86_400 + random.below(86_400) as i64,
+                    installation: if is_identified { self.hash() } else { String::new() },
+                    cluster: leader.clone(),
+                    node: node_name.clone(),
+                    release: release(fields["version"].as_str().unwrap()),
+                    dropped: 0,
+                    fields: fields.to_string(),
+                });
+            }
+        }
+        reports
+    }
+
+    fn reports_on(&self, random: &mut Random, day: Day) -> bool {
+        let age = day.0 - self.first_day;
+        if age < 0 {
+            return false;
+        }
+
+        match self.rhythm {
+            Rhythm::Daily => true,
+            Rhythm::Weekly => day.0 % 7 == self.number as i64 % 7,
+            Rhythm::Weekdays => day.0 % 7 < 5,
+            Rhythm::Irregular => random.percent(30),
+            Rhythm::Rare => random.percent(8),
+            Rhythm::Once => age == 0,
+            Rhythm::Leaving(days) => age < days || random.percent(2),
+        }
+    }
+
+    /// A node gets a new identifier when it restarts, which is every nine days.
+    fn node_name(&self, node: usize, day: Day) -> String {
+        format!("n{}.{node}.{}", self.number, day.0 / 9)
+    }
+
+    /// The nodes of an installation mostly agree.
+    fn fields_of_report(&self, random: &mut Random) -> Value {
+        let mut fields = self.fields.clone();
+        if random.percent(20) && fields["size"].is_number() {
+            fields["size"] = random.below(17).into();
+        }
+        if random.percent(15) {
+            fields["version"] = random_version(random).into();
+        }
+        fields
+    }
+}
+
+fn random_fields(random: &mut Random) -> Value {
+    let systems = if random.percent(30) { vec!["a", "b"] } else { vec![random.pick(&["a", "b", "c"])] };
+    let largest_size = random.pick(&[17, 17, 100_000]);
+    let mut fields = json!({
+        "version": random_version(random),
+        "os": systems,
+        "ssl": random.percent(50),
+        "size": random.below(largest_size),
+        "calls": random.below(8),
+    });
+
+    if random.percent(20) {
+        fields.as_object_mut().unwrap().remove(random.pick(&["os", "ssl", "size", "calls"]));
+    }
+    fields
+}
+
+/// Some versions are single numbers. In a small history, they are the majority on some days.
+fn random_version(random: &mut Random) -> String {
+    if random.percent(20) {
+        return random.pick(&["7", "4711"]).to_owned();
+    }
+    format!("{}.{}.{}", 24 + random.below(3), random.below(2), random.below(3))
+}

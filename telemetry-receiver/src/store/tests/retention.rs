@@ -1,0 +1,107 @@
+//! Deleting old reports, also when the clock is wrong.
+
+use super::support::{Headline, TestStore, daily, day};
+use crate::store::retention::Clock;
+
+async fn days_with_reports(store: &TestStore) -> Vec<i64> {
+    store.calendar().await.reported.keys().map(|with_reports| with_reports.0 - day(0).0).collect()
+}
+
+/// If all reports of a day are erased and a stop interrupts their deletion, the day is open again.
+#[tokio::test]
+async fn a_day_can_be_closed_twice() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=1, 1..=10)).await;
+    store.count_through(10).await;
+    store.delete_through(5, 11).await;
+    assert_eq!(store.execute(&format!("UPDATE telemetry_day SET kept = day WHERE day = {}", day(5).0)).await, 1);
+
+    store.delete_through(7, 11).await;
+
+    assert_eq!(days_with_reports(&store).await, [8, 9, 10]);
+}
+
+/// An update can leave a day with counts and reports, but without a row in `telemetry_day`.
+#[tokio::test]
+async fn reports_of_a_day_that_is_never_counted_again_are_deleted() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=1, 1..=3)).await;
+    store.count_through(3).await;
+    store.execute(&format!("DELETE FROM telemetry_day WHERE day = {}", day(1).0)).await;
+
+    store.delete_through(2, 4).await;
+
+    assert_eq!(days_with_reports(&store).await, [3]);
+}
+
+/// After its hash is deleted, an installation is another one.
+#[tokio::test]
+async fn an_installation_that_comes_back_after_the_retention_is_new() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=1, 1..=78)).await;
+    store.add(daily(2..=2, [1, 2])).await;
+    store.count_through(78).await;
+    store.delete_through(50, 79).await;
+
+    store.add(daily(1..=2, [79, 80])).await;
+    store.count_through(80).await;
+
+    assert_eq!(store.headline(79).await, Some(Headline { reported: 2, first_time: 1, active: 1 }));
+    assert_eq!(store.headline(80).await, Some(Headline { reported: 2, first_time: 0, active: 2 }));
+}
+
+#[tokio::test]
+async fn a_second_receiver_keeps_what_the_first_one_keeps() {
+    let store = TestStore::new().await;
+
+    for (given, expected) in [(None, 90), (Some(800), 800), (None, 800), (Some(30), 30), (None, 30)] {
+        assert_eq!(store.first_kept(given, day(0)).await.unwrap(), day(-expected), "{given:?}");
+    }
+}
+
+/// What the clock shows, and whether reports can be deleted then. The database was created on a day long before.
+const JUMPING_CLOCK: [(i64, bool); 10] = [
+    (1000, false),
+    (1000, false),
+    (1001, true),
+    (1001, true),
+    (1002, true),
+    (1900, false),
+    (1900, false),
+    (1901, true),
+    // Correcting the clock is another jump.
+    (1003, false),
+    (1004, true),
+];
+
+#[tokio::test]
+async fn nothing_is_deleted_until_the_next_day_after_the_clock_has_jumped() {
+    let store = TestStore::new().await;
+    let mut clock = Clock::default();
+
+    for (today, expected) in JUMPING_CLOCK {
+        assert_eq!(store.can_delete(&mut clock, day(today)).await.unwrap(), expected, "day {today}");
+    }
+}
+
+#[tokio::test]
+async fn a_receiver_that_starts_each_day_notices_a_jump_too() {
+    let store = TestStore::new().await;
+
+    for (today, expected) in JUMPING_CLOCK {
+        assert_eq!(store.can_delete(&mut Clock::default(), day(today)).await.unwrap(), expected, "day {today}");
+    }
+}
+
+#[tokio::test]
+async fn a_receiver_with_a_wrong_clock_changes_nothing_for_others() {
+    let store = TestStore::new().await;
+    let mut clocks_and_errors = [0, 500, -500].map(|error| (Clock::default(), error));
+
+    for (today, expected) in [(1000, false), (1000, false), (1001, true), (1002, true)] {
+        for (clock, error) in &mut clocks_and_errors {
+            let can_delete = store.can_delete(clock, day(today + *error)).await.unwrap();
+            assert_eq!(can_delete, expected, "day {today}, error {error}");
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! A store in a temporary directory, and reports for it.
+
+use std::collections::BTreeMap;
+use std::ops::{Deref, RangeInclusive};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::catalogue::Catalogue;
+use crate::store::calendar::Calendar;
+use crate::store::database::{Location, Store};
+use crate::store::report::NewReport;
+use crate::store::snapshot::{ALL, Count, Sets};
+use crate::store::turnover::Turnover;
+use crate::values::day::Day;
+use crate::values::identifier::Key;
+use crate::values::version::release;
+
+/// Days are numbered from 1, which is 2027-01-01.
+pub(super) fn day(number: i64) -> Day {
+    Day(20_818 + number)
+}
+
+/// The report of an installation with one node.
+pub(super) fn report(installation: u32, on: i64) -> NewReport {
+    report_with(installation, on, &json!({ "version": "26.1.0" }))
+}
+
+pub(super) fn report_with(installation: u32, on: i64, fields: &Value) -> NewReport {
+    node_report(installation, "only", on, fields)
+}
+
+pub(super) fn node_report(installation: u32, node: &str, on: i64, fields: &Value) -> NewReport {
+    NewReport {
+        key: format!("{installation} {node} {on}"),
+        day: day(on),
+        received: day(on).0 * 86_400,
+        installation: format!("installation {installation}"),
+        node: format!("node {installation} {node}"),
+        release: fields["version"].as_str().map(release).unwrap_or_default(),
+        fields: fields.to_string(),
+        ..NewReport::default()
+    }
+}
+
+/// A report of each of these installations on each of these days.
+pub(super) fn daily(installations: RangeInclusive<u32>, days: impl IntoIterator<Item = i64>) -> Vec<NewReport> {
+    let of_day = |on| installations.clone().map(move |installation| report(installation, on));
+    days.into_iter().flat_map(of_day).collect()
+}
+
+/// A catalogue with the field `version`, and these fields.
+pub(super) fn catalogue(fields: &Value) -> Catalogue {
+    let mut catalogue = Catalogue::default();
+    catalogue.add(&json!([{ "path": "version", "type": "version" }]).to_string()).unwrap();
+    if fields != &json!([]) {
+        catalogue.add(&fields.to_string()).unwrap();
+    }
+    catalogue
+}
+
+/// How many installations there are on a day.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Headline {
+    pub(super) reported: i64,
+    pub(super) first_time: i64,
+    pub(super) active: i64,
+}
+
+pub(super) struct TestStore {
+    store: Store,
+    _directory: TempDir,
+}
+
+impl Deref for TestStore {
+    type Target = Store;
+
+    fn deref(&self) -> &Store {
+        &self.store
+    }
+}
+
+impl TestStore {
+    /// An empty store that knows the field `version`.
+    pub(super) async fn new() -> Self {
+        Self::with_fields(&json!([])).await
+    }
+
+    pub(super) async fn with_fields(fields: &Value) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let key = Key::read_or_create(&directory.path().join("key")).unwrap();
+        let location = Location::File(directory.path().join("telemetry.sqlite"));
+
+        let store = Store::open_or_create(&location, &key).await.unwrap();
+        store.note_fields(&catalogue(fields)).await.unwrap();
+        Self { store, _directory: directory }
+    }
+
+    pub(super) async fn add(&self, reports: impl IntoIterator<Item = NewReport>) {
+        self.take(&[reports.into_iter().collect()]).await.unwrap();
+    }
+
+    /// Counts this day and all before it, as the receiver does on the day after.
+    pub(super) async fn count_through(&self, last: i64) {
+        self.count_days(day(last + 1)).await.unwrap();
+    }
+
+    /// Deletes the reports of this day and of all before it.
+    pub(super) async fn delete_through(&self, last: i64, today: i64) {
+        self.delete_before(day(last + 1), day(today)).await.unwrap();
+    }
+
+    /// Runs a statement, and returns how many rows it changed.
+    pub(super) async fn execute(&self, statement: &str) -> u64 {
+        let mut transaction = self.begin().await.unwrap();
+        let changed = transaction.execute(sqlx::AssertSqlSafe(statement), []).await.unwrap();
+        transaction.commit().await.unwrap();
+        changed
+    }
+
+    pub(super) async fn calendar(&self) -> Calendar {
+        self.snapshot().await.unwrap().calendar().await.unwrap()
+    }
+
+    pub(super) async fn counts(&self, day: Day, fields: &[&str]) -> Vec<Count> {
+        self.snapshot().await.unwrap().counts(day..=day, fields).await.unwrap()
+    }
+
+    pub(super) async fn sets(&self, day: Day, fields: &[&str]) -> Sets {
+        self.snapshot().await.unwrap().sets(day, fields).await.unwrap()
+    }
+
+    pub(super) async fn turnover(&self, last: Day) -> BTreeMap<Day, Turnover> {
+        let days = self.snapshot().await.unwrap().turnover(last).await.unwrap();
+        days.into_iter().map(|turnover| (turnover.day, turnover)).collect()
+    }
+
+    /// `None` if the day has no counts, or if it is unknown who is active.
+    pub(super) async fn headline(&self, on: i64) -> Option<Headline> {
+        let total = self.counts(day(on), &[ALL]).await.into_iter().reduce(|mut total, count| {
+            total.add(&count);
+            total
+        })?;
+        Some(Headline { reported: total.installations?, first_time: total.first_time?, active: total.active? })
+    }
+
+    /// The values of a field with how many active installations have each, such as `Debian: 3`.
+    pub(super) async fn active(&self, on: i64, field: &str) -> Vec<String> {
+        let mut by_value = BTreeMap::<String, i64>::new();
+        for count in self.counts(day(on), &[field]).await {
+            let value = if field == ALL { count.release } else { count.value };
+            *by_value.entry(value).or_default() += count.active.unwrap();
+        }
+
+        by_value.retain(|_, active| *active > 0);
+        by_value.iter().map(|(value, active)| format!("{value}: {active}")).collect()
+    }
+}

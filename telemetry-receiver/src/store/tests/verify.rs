@@ -1,0 +1,61 @@
+//! What `verify` finds, and what it must not.
+
+use super::support::{Headline, TestStore, daily, day};
+
+/// Lets a further report of this day arrive whenever a count has written a day.
+async fn let_reports_arrive_during_counts(store: &TestStore, on: i64) {
+    let trigger = format!(
+        "CREATE TRIGGER arrives AFTER UPDATE ON telemetry_day WHEN NEW.counted IS NOT NULL BEGIN
+            INSERT INTO telemetry_report
+                (key, content, day, received, installation, cluster, node, release, dropped, fields)
+            SELECT MAX(number), '', {}, 0, MAX(number), '', MAX(number), '', 0, '{{}}' FROM telemetry_report;
+        END",
+        day(on).0
+    );
+    store.execute(&trigger).await;
+}
+
+#[tokio::test]
+async fn each_wrong_count_and_set_is_found_and_corrected() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=5, 1..=5)).await;
+    store.count_through(5).await;
+
+    for damage in [
+        "UPDATE telemetry_count SET active = 3 WHERE field = 'version'",
+        "DELETE FROM telemetry_count WHERE field = '.all'",
+        "DELETE FROM telemetry_set WHERE field = 'version'",
+        "DELETE FROM telemetry_set WHERE field = '.active'",
+        "UPDATE telemetry_set SET installations = (SELECT installations FROM telemetry_set WHERE field = '.first')
+            WHERE field = '.all'",
+    ] {
+        assert_eq!(store.execute(&format!("{damage} AND day = {}", day(3).0)).await, 1, "{damage}");
+
+        let differences = store.verify(day(6)).await.unwrap().differences;
+        assert!(!differences.is_empty(), "{damage}");
+        assert!(differences.iter().all(|name| name.starts_with("2027-01-03")), "{damage}: {differences:?}");
+
+        assert_eq!(store.verify(day(6)).await.unwrap().differences, [""; 0], "{damage}");
+    }
+}
+
+#[tokio::test]
+async fn reports_that_arrive_on_the_first_day_are_no_mistake() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=5, [1])).await;
+    let_reports_arrive_during_counts(&store, 1).await;
+
+    let verified = store.verify(day(1)).await.unwrap();
+
+    assert_eq!(verified.differences, [""; 0]);
+    assert_eq!(store.headline(1).await, Some(Headline { reported: 6, first_time: 0, active: 6 }));
+}
+
+#[tokio::test]
+async fn reports_of_yesterday_that_are_still_on_their_way_are_no_mistake() {
+    let store = TestStore::new().await;
+    store.add(daily(1..=5, 1..=3)).await;
+    let_reports_arrive_during_counts(&store, 3).await;
+
+    assert_eq!(store.verify(day(4)).await.unwrap().differences, [""; 0]);
+}
