@@ -7,8 +7,12 @@
 //! telemetry-providers = { version = "0.1", default-features = false, features = ["release", "uptime", "environment"] }
 //! ```
 //!
-//! `uptime` and `environment` read this process and this machine. All other sections are absent until your server supplies
-//! their values. Their crates have functions that count and read values as KurrentDB does.
+//! Each section's crate has its struct and the provider that collects it. A provider takes the first of these sources
+//! that the program has:
+//!
+//! 1. The values that a server supplies itself. The crates have functions that count and parse them as KurrentDB does.
+//! 2. The node that `telemetry-kurrentdb` provides.
+//! 3. For `uptime` and `environment` only, this process and this machine.
 //!
 //! The feature `installation` is off by default. It gives other products a random identifier for each installation.
 

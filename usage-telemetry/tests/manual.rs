@@ -8,12 +8,13 @@ use telemetry_testkit::{CodeBlock, Page};
 use usage_telemetry::{Builder, Counter, Product, Section, Setup};
 
 /// The files from which the manual may copy.
-const SOURCES: [&str; 5] = [
+const SOURCES: [&str; 6] = [
     "src/lib.rs",
     "../examples/server/src/imports.rs",
     "../examples/server/src/main.rs",
     "../examples/server/src/usage_reports.rs",
-    "../xtask/fixtures/own-agent/src/main.rs",
+    "../examples/own-agent/src/main.rs",
+    "../examples/node-provider/src/lib.rs",
 ];
 
 /// How imports are used.

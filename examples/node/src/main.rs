@@ -1,4 +1,4 @@
-//! A program that reads two sections from a KurrentDB node.
+//! A program that reads two sections from a KurrentDB node. The features in its `Cargo.toml` choose them.
 //!
 //! `acme-node-report URL` prints the report and sends nothing.
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
@@ -7,30 +7,22 @@ use std::error::Error;
 use std::sync::Arc;
 
 use telemetry_core::{Product, Telemetry};
-use telemetry_kurrentdb::{Node, NodeAddress, NodeMessage};
+use telemetry_kurrentdb::{Node, NodeAddress};
 
 telemetry_core::link!(telemetry_kurrentdb);
 
-const PRODUCT: Product = Product {
-    name: "Acme Node Report",
-    company: "Acme Ltd",
-    page: "https://acme.example/telemetry",
-    opt_out: "ACME_TELEMETRY_OPTOUT",
-    older_opt_outs: &[],
-};
-
 fn main() -> Result<(), Box<dyn Error>> {
-    let address = std::env::args().nth(1).ok_or("usage: acme-node-report URL")?;
-    let node = Arc::new(Node::at(NodeAddress::parse(&address)?).on_message(show));
-    let host = telemetry_kurrentdb::supply(Telemetry::builder(PRODUCT).discover(), &node);
-    println!("{}", host.preview()?.report().text());
+    let url = std::env::args().nth(1).ok_or("usage: acme-node-report URL")?;
+    let node = Node::at(NodeAddress::parse(&url)?).on_message(|message| eprintln!("{message}"));
+    let node = Arc::new(node);
+
+    let product = Product::new("Acme Node Report", "Acme Ltd", "https://acme.example/telemetry");
+    let telemetry = telemetry_kurrentdb::supply(Telemetry::builder(product).discover(), &node);
+    println!("{}", telemetry.preview()?.report().text());
+
+    // The findings say which requests the report needed, and how each one went.
     for finding in node.findings() {
         eprintln!("{}: {:?}", finding.path, finding.found);
     }
     Ok(())
-}
-
-/// Prints messages for the operator of the node.
-fn show(message: &NodeMessage) {
-    eprintln!("{message}");
 }

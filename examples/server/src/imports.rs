@@ -36,8 +36,10 @@ pub async fn import(Path(format): Path<String>, file: Bytes) -> StatusCode {
         "json" => Format::Json,
         _ => return StatusCode::NOT_FOUND,
     };
+
     IMPORTS.requests.add(format, 1);
     IMPORTS.files.add(1);
     IMPORTS.sizes.add((file.len() as u64 / 1024).into(), 1);
+
     StatusCode::NO_CONTENT
 }

@@ -3,6 +3,7 @@
 //! `orbit ADDRESS DIRECTORY [ENDPOINT]`, such as `orbit 127.0.0.1:8080 /var/lib/orbit https://telemetry.example.com/v1/reports`.
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
 
+mod http;
 mod imports;
 mod usage_reports;
 
@@ -19,12 +20,13 @@ use tokio::signal;
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     tracing_subscriber::fmt().with_writer(std::io::stderr).init();
+
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     let [address, directory, endpoint @ ..] = &arguments[..] else {
         return Err("usage: orbit ADDRESS DIRECTORY [ENDPOINT]".into());
     };
-
-    let (directory, endpoint) = (Path::new(directory), endpoint.first().map(String::as_str));
+    let directory = Path::new(directory);
+    let endpoint = endpoint.first().map(String::as_str);
 
     let routes = Router::new().route("/imports/{format}", post(imports::import));
     let page = usage_reports::start(directory, endpoint);

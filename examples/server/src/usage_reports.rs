@@ -9,9 +9,11 @@ use axum::extract::State;
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::IntoResponse;
 use axum::routing::any;
+use usage_telemetry::http::HttpEndpoint;
 use usage_telemetry::page::{Page, StoredChoice};
 use usage_telemetry::{Builder, Label, Product, Section, Setup};
 
+use crate::http;
 use crate::imports::IMPORTS;
 
 /// Plug-ins of this server.
@@ -31,8 +33,13 @@ enum Plugin {
 /// Telemetry with its data in `directory`. Without an endpoint, reports are only logged and recorded.
 fn telemetry(directory: &Path, endpoint: Option<&str>) -> Builder {
     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
-    let setup = Setup::new(product, env!("CARGO_PKG_VERSION")).data_dir(directory);
-    let telemetry = setup.endpoint(endpoint.unwrap_or_default()).builder();
+    let url = endpoint.unwrap_or_default();
+    let mut telemetry = Setup::new(product, env!("CARGO_PKG_VERSION")).data_dir(directory).endpoint(url).builder();
+
+    // Reports take the same way as the server's other requests. If the URL is invalid, the log says so.
+    if let Ok(endpoint) = HttpEndpoint::parse(url) {
+        telemetry = telemetry.setting(endpoint.client(http::client()));
+    }
 
     let plugins = || Ok(Plugins { enabled: BTreeSet::from([Plugin::Rss, Plugin::Search]) });
     telemetry.counters(&IMPORTS).values(plugins)

@@ -7,12 +7,16 @@ use telemetry_testkit::{Authority, Certificate, Flaw, Listener, ReservedPort, St
 
 use super::*;
 
-/// Compares the cause of absent fields, and the error with its details.
+const OTHER_AUTHORITY: &str = "the node's certificate is not signed by an authority in its CA file";
+
+/// Asserts that a node can't be read. Its fields are absent with `cause`, and its error is `detailed`.
 #[track_caller]
-fn check_version(node: Node, cause: &str, error: &str) {
+fn check_unreadable(node: Node, cause: &str, detailed: &str) {
     let node = Arc::new(node);
-    check(&report_again(&node), &[("version", &format!("absent: {cause}")), ("uptime", &format!("absent: {cause}"))]);
-    assert_eq!(node.read_error().map(|error| error.to_string()).unwrap_or_default(), error);
+    let absent = format!("absent: {cause}");
+
+    check(&report_again(&node), &[("version", &absent), ("uptime", &absent)]);
+    assert_eq!(node.read_error().unwrap().to_string(), detailed);
 }
 
 fn encrypted(certificate: Certificate) -> SimulatedNode {
@@ -23,16 +27,16 @@ fn trusting(authority: &Authority, node: &SimulatedNode) -> Node {
     as_admin(node).trusting(crate::Authority::of_file(authority.file()).unwrap())
 }
 
-const OTHER_AUTHORITY: &str = "the node's certificate is not signed by an authority in its CA file";
-
 #[test]
 fn a_node_with_an_invalid_certificate_gets_no_request() {
     let authority = Authority::new().unwrap();
     let unsigned = format!("the node's certificate is not signed by an authority in {}", authority.file().display());
     let expired = "the node's certificate has expired: renew it";
     let early = "the node's certificate is not valid yet: compare the clocks of the two machines";
-    let (other_name, invalid) = ("the node's certificate is for another name", "the node's certificate is invalid");
-    for (flaw, cause, error) in [
+    let other_name = "the node's certificate is for another name";
+    let invalid = "the node's certificate is invalid";
+
+    for (flaw, cause, detailed) in [
         (Flaw::WrongName, other_name, "the node's certificate is for elsewhere.example, and not for 127.0.0.1"),
         (Flaw::NoName, other_name, "the node's certificate is for no name, and not for 127.0.0.1"),
         (Flaw::Expired, expired, expired),
@@ -47,44 +51,73 @@ fn a_node_with_an_invalid_certificate_gets_no_request() {
         ),
     ] {
         let node = encrypted(authority.certificate(flaw).unwrap());
-        check_version(trusting(&authority, &node), cause, error);
+
+        check_unreadable(trusting(&authority, &node), cause, detailed);
         assert!(node.requests().is_empty(), "{flaw:?}");
     }
-    let again = encrypted(authority.again().unwrap().certificate(Flaw::None).unwrap());
-    check_version(trusting(&authority, &again), OTHER_AUTHORITY, &unsigned);
-    let system =
+}
+
+#[test]
+fn another_authority_with_the_same_name_is_not_trusted() {
+    let authority = Authority::new().unwrap();
+    let node = encrypted(authority.again().unwrap().certificate(Flaw::None).unwrap());
+
+    let detailed = format!("the node's certificate is not signed by an authority in {}", authority.file().display());
+    check_unreadable(trusting(&authority, &node), OTHER_AUTHORITY, &detailed);
+}
+
+#[test]
+fn a_private_authority_needs_the_ca_file() {
+    let node = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
+
+    let cause =
         "the node's certificate is not signed by an authority of this machine: if it is your own, set the CA file";
-    check_version(as_admin(&encrypted(authority.certificate(Flaw::None).unwrap())), system, system);
+    check_unreadable(as_admin(&node), cause, cause);
 }
 
 #[test]
 fn each_report_reads_the_ca_file() {
-    let (first, second) = (Authority::new().unwrap(), Authority::new().unwrap());
-    let node = encrypted(second.certificate(Flaw::None).unwrap());
-    let node = Arc::new(trusting(&first, &node));
+    let trusted = Authority::new().unwrap();
+    let signer = Authority::new().unwrap();
+    let simulated = encrypted(signer.certificate(Flaw::None).unwrap());
+    let node = Arc::new(trusting(&trusted, &simulated));
     check(&report_again(&node), &[("version", &format!("absent: {OTHER_AUTHORITY}"))]);
-    fs::copy(second.file(), first.file()).unwrap();
+
+    fs::copy(signer.file(), trusted.file()).unwrap();
     check(&report_again(&node), &[("version", "\"23.10.0.0\"")]);
-    fs::write(first.file(), "").unwrap();
+
+    fs::write(trusted.file(), "").unwrap();
     check(&report_again(&node), &[("version", "absent: the CA file of the node has no usable certificates")]);
-    let error = |path| crate::Authority::of_file(path).unwrap_err().to_string();
-    assert!(error(first.file()).ends_with("has no certificates in PEM form"), "{}", error(first.file()));
-    assert_eq!(error("/none".as_ref()), format!("the CA file /none can't be read: {}", file_not_found()));
+}
+
+#[test]
+fn an_unusable_ca_file_is_an_error_at_once() {
+    let empty = tempfile::NamedTempFile::new().unwrap();
+    let error = crate::Authority::of_file(empty.path()).unwrap_err().to_string();
+    assert!(error.ends_with("has no certificates in PEM form"), "{error}");
+
+    let error = crate::Authority::of_file("/none".as_ref()).unwrap_err().to_string();
+    assert_eq!(error, format!("the CA file /none can't be read: {}", file_not_found()));
 }
 
 #[test]
 fn the_wrong_scheme_has_a_fix() {
-    let node = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
-    let tls = "the node speaks TLS: give its address with https://";
-    check_version(at(&node.url().replace("https", "http")), tls, tls);
-    // A web server in front of the node answers HTTP, and then refuses the handshake with an alert.
-    let answer = b"HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n".to_vec();
+    let use_https = "the node speaks TLS: give its address with https://";
+    let with_tls = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
+    check_unreadable(at(&with_tls.url().replace("https", "http")), use_https, use_https);
+
+    // A web server in front of the node responds to plain HTTP, and then refuses the handshake with an alert.
+    let bad_request = b"HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n".to_vec();
     let alert = vec![21, 3, 3, 0, 2, 2, 40];
-    let [answer, alert] =
-        [vec![Step::Read, Step::Send(answer)], vec![Step::ReadSome, Step::Send(alert), Step::ReadToEnd]];
-    check_version(at(&Listener::scripted(vec![answer, alert]).unwrap().url()), tls, tls);
-    let plain = "the node does not speak TLS: give its address with http://";
-    check_version(at(&loaded().start().unwrap().url().replace("http", "https")), plain, plain);
+    let web_server = Listener::scripted(vec![
+        vec![Step::Read, Step::Send(bad_request)],
+        vec![Step::ReadSome, Step::Send(alert), Step::ReadToEnd],
+    ]);
+    check_unreadable(at(&web_server.unwrap().url()), use_https, use_https);
+
+    let use_http = "the node does not speak TLS: give its address with http://";
+    let without_tls = loaded().start().unwrap();
+    check_unreadable(at(&without_tls.url().replace("http", "https")), use_http, use_http);
 }
 
 #[test]
@@ -92,19 +125,21 @@ fn the_wrong_scheme_has_a_fix() {
 fn missing_sockets_have_precise_causes() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("eventstore.sock");
-    let socket = || at(&format!("unix:{}", path.display()));
+    let url = format!("unix:{}", path.display());
+
     let missing = "the node's socket does not exist";
     let fix = "the node creates it only with `EnableUnixSocket: true`, and not in memory";
-    check_version(socket(), missing, &format!("{missing}: {fix}"));
+    check_unreadable(at(&url), missing, &format!("{missing}: {fix}"));
+
     fs::write(&path, "").unwrap();
     let no_socket = "the path of the node's socket is not a socket";
-    check_version(socket(), no_socket, no_socket);
+    check_unreadable(at(&url), no_socket, no_socket);
 }
 
 #[test]
 fn missing_nodes_have_precise_causes() {
     let refused = "nothing listens at the node's address";
-    check_version(at(&ReservedPort::new().unwrap().url()), refused, refused);
+    check_unreadable(at(&ReservedPort::new().unwrap().url()), refused, refused);
 
     // No resolver is asked for a name whose first label is longer than 63 letters.
     let unknown = report(at(&format!("http://{}.invalid:1", "a".repeat(64))));
@@ -116,32 +151,42 @@ fn wrong_credentials_are_sent_once_for_each_report() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("password.txt");
     fs::write(&path, "changeit").unwrap();
-    let node = loaded().secured().start().unwrap();
-    let own = Arc::new(at(&node.url()).read_as(Credentials::of_file("admin", &path).unwrap()));
-    check(&report_again(&own), &[("version", "\"23.10.0.0\"")]);
-    let asked = node.requests().len();
+    let simulated = loaded().secured().start().unwrap();
+    let node = Arc::new(at(&simulated.url()).read_as(Credentials::of_file("admin", &path).unwrap()));
+    check(&report_again(&node), &[("version", "\"23.10.0.0\"")]);
+    let requests_before = simulated.requests().len();
+
     fs::write(&path, "wrong").unwrap();
-    check(&report_again(&own), &[("version", "absent: the node refused the user name or the password")]);
-    assert_eq!(node.requests().len(), asked + 1);
+    check(&report_again(&node), &[("version", "absent: the node refused the user name or the password")]);
+    assert_eq!(simulated.requests().len(), requests_before + 1);
+
     fs::remove_file(&path).unwrap();
-    check(&report_again(&own), &[("version", "absent: the password file can't be read")]);
-    assert_eq!(node.requests().len(), asked + 1);
-    let error = own.read_error().unwrap().to_string();
-    assert!(error.contains(path.to_str().unwrap()) && error.contains(&file_not_found().to_string()), "{error}");
+    check(&report_again(&node), &[("version", "absent: the password file can't be read")]);
+    assert_eq!(simulated.requests().len(), requests_before + 1);
+
+    let error = node.read_error().unwrap().to_string();
+    assert!(error.contains(path.to_str().unwrap()), "{error}");
+    assert!(error.contains(&file_not_found().to_string()), "{error}");
 }
 
 #[test]
-fn unexpected_answers_to_the_first_request_are_named() {
-    for (timeouts, answer, expected) in [
-        (PATIENT, Answer::status(500), "it answered /info with status 500"),
-        (PATIENT, Answer::status(302), "it answered /info with status 302, which no node returns: check the address"),
-        (PATIENT, Answer::json("["), "its answer to /info is not that of a node: check the address"),
-        (IMPATIENT, Answer::never(), "it gave no answer within 4 s"),
-        (PATIENT, Answer::json("{}"), ""),
-    ] {
-        let node = loaded().answering("/info", answer).start().unwrap();
-        let node = Arc::new(within(timeouts, at(&node.url())));
+fn unexpected_responses_to_the_first_request_are_named() {
+    let read_error = |timeouts, info| {
+        let simulated = loaded().answering("/info", info).start().unwrap();
+        let node = Arc::new(within(timeouts, at(&simulated.url())));
         report_again(&node);
-        assert_eq!(node.read_error().map(|error| error.to_string()).unwrap_or_default(), expected);
-    }
+        node.read_error().map(|error| error.to_string())
+    };
+
+    assert_eq!(read_error(PATIENT, Answer::status(500)).unwrap(), "it answered /info with status 500");
+    assert_eq!(
+        read_error(PATIENT, Answer::status(302)).unwrap(),
+        "it answered /info with status 302, which no node returns: check the address"
+    );
+    assert_eq!(
+        read_error(PATIENT, Answer::json("[")).unwrap(),
+        "its answer to /info is not that of a node: check the address"
+    );
+    assert_eq!(read_error(IMPATIENT, Answer::never()).unwrap(), "it gave no answer within 4 s");
+    assert_eq!(read_error(PATIENT, Answer::json("{}")), None);
 }

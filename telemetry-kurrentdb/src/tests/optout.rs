@@ -5,28 +5,28 @@ use telemetry_testkit::{Authority, Flaw, ReservedPort};
 
 use super::*;
 
-const OPTIONS: &str = "/info/options";
 const DENIED: Consent = Consent::unknown(
     "since this user can't read whether the node is opted out: set one in $ops, or ignore the node's opt-out",
 );
 const HIDDEN: Consent = Consent::unknown(
     "since the node did not say whether it is opted out: restore access to its /info/options, or ignore the node's opt-out",
 );
-const DOUBT: Consent =
+const UNREADABLE: Consent =
     Consent::unknown("since the node did not say whether it is opted out: restore access to its /info/options");
-const SILENT: Consent = Consent::unknown_for_now(
+const UNKNOWN_FOR_NOW: Consent = Consent::unknown_for_now(
     "since the node did not say whether it is opted out: the report is made as soon as it does",
 );
 
+/// Returns the consent of a host that honours the opt-out of this node.
 fn consent(node: Node) -> Consent {
     let node = Arc::new(node);
     let host = supply(Telemetry::builder(PRODUCT).env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).discover(), &node);
+
     host.consent(async move |cx: &Context| node.consent(cx).await).preview().unwrap().consent()
 }
 
 #[test]
 fn only_readable_options_grant_consent() {
-    let page = Answer::json("<html>");
     for (answer, expected) in [
         // Old releases have no opt-out in their list.
         (Answer::json("[]"), Consent::Granted),
@@ -34,44 +34,53 @@ fn only_readable_options_grant_consent() {
         (Answer::status(404), HIDDEN),
         (Answer::status(401), DENIED),
         (Answer::status(403), DENIED),
-        (Answer::status(302), DOUBT),
-        (Answer::status(429), SILENT),
-        (Answer::status(500), SILENT),
-        (Answer::status(503), SILENT),
-        (Answer::json(""), DOUBT),
-        (Answer::json("{}"), DOUBT),
-        (Answer::json("["), DOUBT),
-        (page, DOUBT),
+        (Answer::status(302), UNREADABLE),
+        (Answer::status(429), UNKNOWN_FOR_NOW),
+        (Answer::status(500), UNKNOWN_FOR_NOW),
+        (Answer::status(503), UNKNOWN_FOR_NOW),
+        (Answer::json(""), UNREADABLE),
+        (Answer::json("{}"), UNREADABLE),
+        (Answer::json("["), UNREADABLE),
+        (Answer::json("<html>"), UNREADABLE),
     ] {
         let shown = format!("{answer:?}");
         let node = loaded().answering(OPTIONS, answer).start().unwrap();
+
         assert_eq!(consent(as_admin(&node)), expected, "{shown}");
         assert_eq!(Consent::from(as_admin(&node).probe().unwrap().options), expected, "{shown}");
     }
+
     let hanging = loaded().hanging(OPTIONS).start().unwrap();
-    assert_eq!(consent(within(IMPATIENT, as_admin(&hanging))), SILENT);
+    assert_eq!(consent(within(IMPATIENT, as_admin(&hanging))), UNKNOWN_FOR_NOW);
 }
 
 #[test]
 fn a_host_can_probe_a_node_in_its_runtime() {
     let node = loaded().start().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+
     let probe = runtime.block_on(async { as_admin(&node).probe() }).unwrap();
+
     assert_eq!(probe.version.unwrap().to_string(), "23.10.0.0");
 }
 
 #[test]
 fn an_unreadable_node_does_not_grant_consent() {
-    let other = loaded().answering(OPTIONS, Answer::status(404)).answering("/info", Answer::status(404));
-    assert_eq!(consent(as_admin(&other.start().unwrap())), DOUBT, "another server");
+    let other_server = loaded().answering(OPTIONS, Answer::status(404)).answering("/info", Answer::status(404));
+    assert_eq!(consent(as_admin(&other_server.start().unwrap())), UNREADABLE, "another server");
+
     let wrong = Consent::unknown("since the node refused the user name or the password: correct them, and restart");
     assert_eq!(consent(as_user(&loaded().secured().start().unwrap(), "admin", "wrong")), wrong);
+
     let proxy = loaded().answering("/info", Answer::status(401)).start().unwrap();
     let login = Consent::unknown("since a proxy in front of the node wants a user and a password: set them");
-    assert_eq!((consent(at(&proxy.url())), proxy.requests().len()), (login, 1));
-    assert_eq!(consent(at(&ReservedPort::new().unwrap().url())), SILENT);
+    assert_eq!(consent(at(&proxy.url())), login);
+    assert_eq!(proxy.requests().len(), 1);
+
+    assert_eq!(consent(at(&ReservedPort::new().unwrap().url())), UNKNOWN_FOR_NOW);
+
     let authority = Authority::new().unwrap();
     let expired = loaded().encrypted(authority.certificate(Flaw::Expired).unwrap()).start().unwrap();
     let trusting = as_admin(&expired).trusting(crate::Authority::of_file(authority.file()).unwrap());
-    assert_eq!(consent(trusting), DOUBT, "expired certificate");
+    assert_eq!(consent(trusting), UNREADABLE, "expired certificate");
 }

@@ -1,4 +1,4 @@
-//! A node at a socket, and the machine of a node.
+//! A node at a Unix socket, and which values of this machine describe a node.
 
 use std::fs;
 use std::process::Command;
@@ -18,35 +18,46 @@ fn a_socket_grants_all_rights_without_a_user() {
     let socket = directory.path().join("kurrent.sock");
     let node = SimulatedNode::release(Release::V25_1, ClusterState::Single).at_socket(&socket).start().unwrap();
     let address = format!("unix:{}", socket.display());
-    let rows = [("configuration.clusterSize", "1"), ("projections.totalCount", "5")];
-    check(&report(at(&address)), &rows);
-    check(&report(at(&address).read_as(Credentials::new("admin", "wrong"))), &rows);
+
+    let expected = [("configuration.clusterSize", "1"), ("projections.totalCount", "5")];
+    check(&report(at(&address)), &expected);
+    check(&report(at(&address).read_as(Credentials::new("admin", "wrong"))), &expected);
     assert!(!node.requests().iter().any(Request::has_credentials));
+
     drop(node);
     check(&report(at(&address)), &[("version", "absent: nothing listens at the node's address")]);
 }
 
 /// Lets a process run on one core only. `None` is this thread. Returns the number of cores before.
 fn limit_to_one_core(process: Option<Pid>) -> u32 {
-    let (all, mut one) = (sched_getaffinity(process).unwrap(), CpuSet::new());
-    one.set((0..CpuSet::MAX_CPU).find(|core| all.is_set(*core)).unwrap());
+    let all = sched_getaffinity(process).unwrap();
+    let first = (0..CpuSet::MAX_CPU).find(|core| all.is_set(*core)).unwrap();
+
+    let mut one = CpuSet::new();
+    one.set(first);
     sched_setaffinity(process, &one).unwrap();
+
     all.count()
 }
 
 #[test]
 fn limits_of_this_process_are_not_those_of_the_node() {
     let node = SimulatedNode::release(Release::V25_0, ClusterState::Leader).start().unwrap();
+
     // The report's threads inherit the limit of this one.
     let all = limit_to_one_core(None);
+
     let cores = value(&report(at(&node.url())), "environment.coreCount");
+
     assert!(all == 1 || cores != "1", "{cores}");
 }
 
 #[test]
 fn an_unknown_core_count_has_the_cause_of_the_unreadable_statistics() {
     let node = SimulatedNode::recorded("25.0/defaults").answering(STATS, Answer::status(403)).start().unwrap();
+
     let cores = value(&report(at(&node.url())), "environment.coreCount");
+
     let refused = "absent: the node refused /stats?group=false, which needs a user";
     // Outside of containers, this machine's cores count.
     assert!(cores == refused || cores.parse::<u32>().is_ok(), "{cores}");
@@ -55,7 +66,9 @@ fn an_unknown_core_count_has_the_cause_of_the_unreadable_statistics() {
 /// When a process started, as the system counts it.
 fn start_of(process: u32) -> SystemTime {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap();
+    // The start is field 22, in clock ticks since boot. The name in parentheses is field 2.
     let ticks: u64 = stat.rsplit(')').next().unwrap().split_whitespace().nth(19).unwrap().parse().unwrap();
+
     let since_boot = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap();
     SystemTime::now() - since_boot + Duration::from_millis(ticks * 1000 / clock_ticks_per_second())
 }
@@ -66,9 +79,11 @@ fn the_core_count_is_the_limit_of_the_nodes_process() {
     limit_to_one_core(Some(Pid::from_child(&server)));
     let started = jiff::Timestamp::try_from(start_of(server.id())).unwrap();
     let stats = Answer::json(format!(r#"{{"proc-id": {}, "proc-startTime": "{started}"}}"#, server.id()));
+
     let report = report_of(SimulatedNode::recorded("25.0/defaults").answering(STATS, stats));
     server.kill().unwrap();
     server.wait().unwrap();
+
     check(&report, &[("environment.coreCount", "1")]);
 }
 
@@ -78,9 +93,11 @@ fn a_node_shares_this_machine_by_its_address_or_as_its_operator_says() {
     // This address reaches the node without looking like this machine, as the name of a container does.
     let elsewhere = || at(&node.url().replace("127.0.0.1", "0.0.0.0"));
     let processor = |node| value(&report(node), "environment.processorArchitecture");
+
     let not_here = "absent: the node is not on this machine by its address; if it is, its operator can say so";
     assert_eq!(processor(elsewhere()), not_here);
     assert!(!processor(elsewhere().on_this_machine()).starts_with("absent"));
+
     assert!(!processor(at(&node.url())).starts_with("absent"));
     let denied = "absent: the node is not on this machine, as its operator says";
     assert_eq!(processor(at(&node.url()).on_another_machine()), denied);

@@ -2,18 +2,16 @@
 
 use std::time::Duration;
 
+use telemetry_core::CollectError;
 use telemetry_testkit::{CANARIES, ClusterState, ENDLESS, Listener, Release, Step, wrong_answers};
 
 use super::*;
-use crate::Found;
-
-const PROJECTIONS: &str = "/projections/continuous";
-const SUBSCRIPTIONS: &str = "/subscriptions";
 
 #[test]
 fn each_response_has_its_own_cause() {
     let no_drive = "absent: the node's statistics list no drive: it is in memory, or there is a blank in its data path";
     let started = Answer::json(r#"{"proc-startTime": "2016-01-01T00:00:00.0000000Z"}"#);
+
     for (path, answer, field, expected) in [
         (STATS, Answer::status(401), "uptime", "absent: the node refused /stats?group=false, which needs a user"),
         (STATS, Answer::status(403), "uptime", "absent: the node refused /stats?group=false, which needs a user"),
@@ -52,23 +50,10 @@ fn each_response_has_its_own_cause() {
 #[test]
 fn invalid_responses_make_sections_absent() {
     let gzip = Answer::json(*b"\x1f\x8b\x08\0\0\0\0\0\0\x03\x03\0").with_header("content-encoding", "gzip");
+
     for answer in wrong_answers().into_iter().chain([gzip, Answer::json("[]")]) {
         let report = report_of(loaded().answering(STATS, answer));
         check(&report, &[("uptime", "absent: /stats?group=false answered something else than expected")]);
-    }
-    let whole = r#"{"name": "a", "mode": "Continuous", "status": "Running"}"#;
-    let projections = |other: &str| format!(r#"{{"projections": [{whole}, {other}]}}"#);
-    for (path, field, body) in [
-        (SUBSCRIPTIONS, "persistentSubscriptions", "[{}, 7]".to_owned()),
-        (SUBSCRIPTIONS, "persistentSubscriptions", "[{}".to_owned()),
-        (PROJECTIONS, "projections", projections(r#"{"name": "a", "mode": "Continuous"}"#)),
-        (PROJECTIONS, "projections", projections(r#"{"name": "a", "status": "Running"}"#)),
-        (PROJECTIONS, "projections", projections(r#"{"mode": "Continuous", "status": "Running"}"#)),
-        (PROJECTIONS, "projections", projections(r#"{"name": 7, "mode": "Continuous", "status": "Running"}"#)),
-        (PROJECTIONS, "projections", projections("7")),
-    ] {
-        let invalid = format!("absent: {path} answered something else than expected");
-        check(&report_of(loaded().answering(path, Answer::json(body))), &[(field, &invalid)]);
     }
 }
 
@@ -78,13 +63,15 @@ fn a_failed_endpoint_removes_only_its_own_fields() {
         ("/info", "version"),
         ("/gossip", "cluster.nodeId"),
         (STATS, "uptime"),
-        ("/info/options", "configuration.clusterSize"),
+        (OPTIONS, "configuration.clusterSize"),
         (PROJECTIONS, "projections"),
         (SUBSCRIPTIONS, "persistentSubscriptions"),
         (EPOCH, "database.firstEpochId"),
     ];
+
     for (failed, _) in fields {
         let report = report_of(loaded().answering(failed, Answer::status(503)));
+
         for (endpoint, field) in fields {
             let value = value(&report, field);
             assert_eq!(value.starts_with("absent: "), endpoint == failed, "{field} without {failed}: {value}");
@@ -98,19 +85,21 @@ fn each_missing_value_has_its_own_cause() {
     let node = loaded()
         .answering("/gossip", Answer::json(format!(r#"{{"members": [{leader}]}}"#)))
         .answering("/info", Answer::status(503))
-        .answering("/info/options", Answer::json(r#"[{"name": "ClusterSize", "value": "1"}]"#));
-    let rows = [
+        .answering(OPTIONS, Answer::json(r#"[{"name": "ClusterSize", "value": "1"}]"#));
+
+    let expected = [
         ("cluster.nodeState", "absent: /info is not ready"),
         ("cluster.nodeId", "absent: gossip does not tell which member is this node"),
         ("configuration.insecure", "absent: the node returned an invalid value"),
     ];
-    check(&report_of(node), &rows);
+    check(&report_of(node), &expected);
 }
 
 #[test]
 fn a_disabled_endpoint_names_the_option() {
     let stats = "absent: the node's option DisableStatsOnHttp switches its statistics over HTTP off";
-    let rows = [
+
+    let expected = [
         ("uptime", stats),
         ("environment.totalDiskSpace", stats),
         ("gossip", "absent: the node's option DisableGossipOnHttp switches its gossip over HTTP off"),
@@ -122,7 +111,7 @@ fn a_disabled_endpoint_names_the_option() {
         ("cluster.nodeState", "\"Leader\""),
         ("configuration.runProjections", "\"None\""),
     ];
-    check(&report_of(SimulatedNode::recorded("23.10/interfaces-off")), &rows);
+    check(&report_of(SimulatedNode::recorded("23.10/interfaces-off")), &expected);
 }
 
 #[test]
@@ -134,17 +123,19 @@ fn long_lists_are_counted_up_to_8_mib() {
     let node = loaded()
         .answering(PROJECTIONS, Answer::list(r#"{"projections": ["#, &pair, 6_000, "]}"))
         .answering(SUBSCRIPTIONS, Answer::list("[", r#"{"groupName": "]},{["}"#, 50_000, "]"));
-    let rows = [
+
+    let expected = [
         ("projections.totalCount", "12000"),
         ("projections.standardProjectionRunningCount", "6000"),
         ("projections.customProjectionRunningCount", "0"),
         ("persistentSubscriptions.count", "50000"),
     ];
-    check(&report_of(node), &rows);
+    check(&report_of(node), &expected);
+
     let group = format!(r#"{{"a": "{}"}}"#, "x".repeat(32 * 1024));
     let node = loaded().answering(SUBSCRIPTIONS, Answer::list("[", &group, 260, "]"));
-    let reason = "absent: /subscriptions answered with more than 8 MiB";
-    check(&report_of(node), &[("persistentSubscriptions", reason), ("projections.totalCount", "6")]);
+    let too_large = "absent: /subscriptions answered with more than 8 MiB";
+    check(&report_of(node), &[("persistentSubscriptions", too_large), ("projections.totalCount", "6")]);
 }
 
 #[test]
@@ -154,11 +145,13 @@ fn endless_responses_are_cut_off() {
         let listener = Listener::scripted(vec![Step::Read, Step::Send(head), Step::Repeat(ENDLESS, steps)]).unwrap();
         report(within(timeouts, at(&listener.url())))
     };
-    let rows = [
+
+    let expected = [
         ("version", "absent: /info answered with more than 1 MiB"),
         ("uptime", "absent: /stats?group=false answered with more than 1 MiB"),
     ];
-    check(&endless(PATIENT, vec![Step::Send(b" ".repeat(64 * 1024))]), &rows);
+    check(&endless(PATIENT, vec![Step::Send(b" ".repeat(64 * 1024))]), &expected);
+
     let late = [("version", "absent: /info gave no answer in time")];
     check(&endless(IMPATIENT, vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))]), &late);
     check(&report(within(IMPATIENT, at(&Listener::start().unwrap().url()))), &late);
@@ -168,16 +161,18 @@ fn endless_responses_are_cut_off() {
 fn a_recovered_node_is_reported_again() {
     let down = Answer::status(503).after(Duration::from_millis(1));
     let back = Answer::json(r#"{"esVersion": "23.10.0.0"}"#);
-    let node = loaded().answering("/info", vec![down, back]).start().unwrap();
-    let node = Arc::new(as_admin(&node));
-    let findings =
-        || -> Vec<_> { node.findings().iter().map(|finding| (finding.path, finding.found == Found::Read)).collect() };
+    let simulated = loaded().answering("/info", vec![down, back]).start().unwrap();
+    let node = Arc::new(as_admin(&simulated));
+
     check(&report_again(&node), &[("version", "absent: /info is not ready")]);
-    assert_eq!(findings()[0], ("/info", false));
+    assert_eq!(found(&node, "/info"), [Found::Not(CollectError::Unavailable("/info is not ready"))]);
+
     check(&report_again(&node), &[("version", "\"23.10.0.0\"")]);
     assert_eq!(node.read_error(), None);
-    let paths = ["/info", "/gossip", STATS, "/info/options", EPOCH, SUBSCRIPTIONS, PROJECTIONS];
-    assert_eq!(findings(), paths.map(|path| (path, true)));
+
+    let paths = ["/info", "/gossip", STATS, OPTIONS, EPOCH, SUBSCRIPTIONS, PROJECTIONS];
+    let findings: Vec<_> = node.findings().iter().map(|finding| (finding.path, finding.found)).collect();
+    assert_eq!(findings, paths.map(|path| (path, Found::Read)));
 }
 
 #[test]
@@ -185,9 +180,10 @@ fn reports_contain_no_other_text_of_the_node() {
     for release in [Release::V23_10, Release::V26_2] {
         let report = report_of(SimulatedNode::release(release, ClusterState::Leader).canaries());
         check(&report, &[("projections.totalCount", "5"), ("cluster.nodeState", "\"Leader\"")]);
-        let said = format!("{report} {}", report.absences());
+
+        let shown = format!("{report} {}", report.absences());
         for canary in CANARIES {
-            assert!(!said.contains(canary), "{canary} in {said}");
+            assert!(!shown.contains(canary), "{canary} in {shown}");
         }
     }
 }

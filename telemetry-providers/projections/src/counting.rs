@@ -15,7 +15,7 @@ pub struct Projection<'a> {
     pub status: &'a str,
 }
 
-/// Without the name, which must not reach a log.
+/// Omits the name, which must not reach a log.
 impl fmt::Debug for Projection<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Projection").finish_non_exhaustive()
@@ -29,44 +29,43 @@ impl Projections {
     /// All others are custom. A projection runs if its status contains `Running`, such as `Stopping/Running`.
     #[must_use]
     pub fn count<'a>(projections: impl IntoIterator<Item = Projection<'a>>) -> Self {
-        let mut counted = Self::default();
-        projections.into_iter().for_each(|projection| counted.add(projection));
-        counted
+        let mut counts = Self::default();
+        for projection in projections {
+            counts.add(projection);
+        }
+        counts
     }
 
     /// Adds one projection, for lists that are read as a stream.
     pub fn add(&mut self, projection: Projection<'_>) {
-        if !projection.counts() {
+        if !projection.is_continuous() {
             return;
         }
-        let running = u64::from(projection.runs());
-        let (count, running_count) = self.kind(projection);
-        *count += 1;
-        *running_count += running;
+        let running = u64::from(projection.is_running());
+
         self.total_count += 1;
         self.total_running_count += running;
+
+        if projection.is_standard() {
+            self.standard_projection_count += 1;
+            self.standard_projection_running_count += running;
+        } else {
+            self.custom_projection_count += 1;
+            self.custom_projection_running_count += running;
+        }
     }
 
-    /// The section of a node that is not the leader: zeros.
+    /// Returns the section of a node that is not the leader: zeros.
     ///
     /// Projections run on the leader. Other nodes report zeros, as in KurrentDB, so that the sum over a cluster is right.
     #[must_use]
     pub fn elsewhere() -> Self {
         Self::default()
     }
-
-    /// The two counters for projections of this kind: all, and running.
-    fn kind(&mut self, projection: Projection<'_>) -> (&mut u64, &mut u64) {
-        if projection.is_standard() {
-            (&mut self.standard_projection_count, &mut self.standard_projection_running_count)
-        } else {
-            (&mut self.custom_projection_count, &mut self.custom_projection_running_count)
-        }
-    }
 }
 
 impl Projection<'_> {
-    fn counts(self) -> bool {
+    fn is_continuous(self) -> bool {
         self.mode == "Continuous"
     }
 
@@ -74,7 +73,7 @@ impl Projection<'_> {
         self.name.starts_with('$')
     }
 
-    fn runs(self) -> bool {
+    pub(crate) fn is_running(self) -> bool {
         self.status.contains("Running")
     }
 }
@@ -83,36 +82,44 @@ impl Projection<'_> {
 mod tests {
     use super::*;
 
-    /// Checks the counts of custom and of standard projections: all, and running.
-    #[track_caller]
-    fn check(name: &str, mode: &str, status: &str, custom: [u64; 2], standard: [u64; 2]) {
-        let counted = Projections::count([Projection { name, mode, status }]);
-        let expected = Projections {
-            custom_projection_count: custom[0],
-            custom_projection_running_count: custom[1],
-            standard_projection_count: standard[0],
-            standard_projection_running_count: standard[1],
-            total_count: custom[0] + standard[0],
-            total_running_count: custom[1] + standard[1],
-        };
-        assert_eq!(counted, expected, "{name} {mode} {status}");
+    fn count(name: &str, mode: &str, status: &str) -> Projections {
+        Projections::count([Projection { name, mode, status }])
     }
 
     #[test]
-    fn projections_are_counted_as_the_server_does() {
-        check("$by_category", "Continuous", "Stopped", [0, 0], [1, 0]);
-        check("$mine", "Continuous", "Running", [0, 0], [1, 1]);
+    fn a_name_that_begins_with_a_dollar_sign_is_standard() {
+        let stopped = Projections { standard_projection_count: 1, total_count: 1, ..Projections::default() };
+        assert_eq!(count("$by_category", "Continuous", "Stopped"), stopped);
+
+        let running = Projections { standard_projection_running_count: 1, total_running_count: 1, ..stopped };
+        assert_eq!(count("$mine", "Continuous", "Running"), running);
+    }
+
+    #[test]
+    fn all_other_names_are_custom() {
+        let stopped = Projections { custom_projection_count: 1, total_count: 1, ..Projections::default() };
         for name in ["orders", "or$ers", ""] {
-            check(name, "Continuous", "Stopped", [1, 0], [0, 0]);
+            assert_eq!(count(name, "Continuous", "Stopped"), stopped, "{name}");
         }
+
+        let running = Projections { custom_projection_running_count: 1, total_running_count: 1, ..stopped };
+        assert_eq!(count("orders", "Continuous", "Running"), running);
+    }
+
+    #[test]
+    fn only_continuous_projections_count() {
         for mode in ["OneTime", "Transient", "continuous"] {
-            check("orders", mode, "Running", [0, 0], [0, 0]);
+            assert_eq!(count("orders", mode, "Running"), Projections::default(), "{mode}");
         }
+    }
+
+    #[test]
+    fn a_projection_runs_if_its_status_contains_running() {
         for status in ["Running", "Stopping/Running", "Faulted/Running (Enabled)"] {
-            check("orders", "Continuous", status, [1, 1], [0, 0]);
+            assert_eq!(count("orders", "Continuous", status).total_running_count, 1, "{status}");
         }
         for status in ["Faulted (Enabled)", "running", "Preparing"] {
-            check("orders", "Continuous", status, [1, 0], [0, 0]);
+            assert_eq!(count("orders", "Continuous", status).total_running_count, 0, "{status}");
         }
     }
 

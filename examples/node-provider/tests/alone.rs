@@ -1,0 +1,22 @@
+//! Reads the section without a server.
+
+use acme_load::AcmeLoad;
+use telemetry_core::testing::{PRODUCT, collect_in};
+use telemetry_core::{CollectError, Telemetry};
+use telemetry_node_reader::{NodeProvider, NodeSetting};
+
+/// Reads a node with these statistics.
+fn read(stats: &str) -> Result<AcmeLoad, CollectError> {
+    let node = NodeSetting::answering(&[("/stats?group=false", stats)]);
+    collect_in(Telemetry::builder(PRODUCT).setting(node), &NodeProvider::default())
+}
+
+#[test]
+fn the_threads_come_from_the_statistics() {
+    assert_eq!(read(r#"{"proc-threadsCount": 42}"#), Ok(AcmeLoad { thread_count: 42 }));
+}
+
+#[test]
+fn without_the_value_the_section_is_absent() {
+    assert!(matches!(read("{}"), Err(CollectError::Invalid(_))));
+}

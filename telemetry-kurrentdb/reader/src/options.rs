@@ -1,0 +1,52 @@
+//! The response of `/info/options`.
+
+use serde::{Deserialize, Deserializer};
+use serde_json::value::RawValue;
+
+use crate::Object;
+
+/// The response of `/info/options`: the node's options as its operator wrote them.
+///
+/// Many values are paths and addresses. Only users in `$ops` or `$admins` can read them.
+#[derive(Debug)]
+pub struct Options {
+    entries: Vec<Object>,
+}
+
+impl Options {
+    /// Returns the text of an option such as `ClusterSize`. If the operator did not set it, that is its default.
+    #[must_use]
+    pub fn get(&self, name: &str) -> Option<String> {
+        let entry = self.entries.iter().find(|entry| entry.text("name").as_deref() == Some(name))?;
+        entry.text("value")
+    }
+
+    /// Returns the whole list, in which the client looks for any spelling of the node's opt-out.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn entries(&self) -> &[Object] {
+        &self.entries
+    }
+}
+
+impl<'de> Deserialize<'de> for Options {
+    fn deserialize<D: Deserializer<'de>>(json: D) -> Result<Self, D::Error> {
+        let entries = Vec::<Box<RawValue>>::deserialize(json)?;
+        Ok(Self { entries: entries.iter().map(|entry| Object::or_empty(entry)).collect() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_entry_does_not_hide_others() {
+        let list = r#"[7, {"name": "Dev", "value": true}, {"name": "ClusterSize", "value": "3"}]"#;
+        let options: Options = serde_json::from_str(list).unwrap();
+
+        assert_eq!(options.get("ClusterSize").as_deref(), Some("3"));
+        assert_eq!(options.get("Dev"), None);
+        assert_eq!(options.get("ChunkSize"), None);
+    }
+}

@@ -1,0 +1,129 @@
+use std::sync::Arc;
+
+use telemetry_core::testing::{PRODUCT, collect_in};
+use telemetry_core::{Builder, Telemetry, TimeSpan};
+
+use super::*;
+use crate::source::PendingResponse;
+use crate::{FromNode, NodeProvider};
+
+const LEADER: (&str, &str) = ("/info", r#"{"state": "leader"}"#);
+const FOLLOWER: (&str, &str) = ("/info", r#"{"state": "follower"}"#);
+const THREE_JOBS: (&str, &str) = ("/jobs", "[1, 2, 3]");
+
+/// Jobs of a cluster.
+#[derive(Debug, PartialEq, Section)]
+#[section(reason = "Tests the reader")]
+struct Jobs {
+    /// Jobs on the leader.
+    count: u64,
+}
+
+impl FromNode for Jobs {
+    async fn read(node: NodeReader<'_>) -> Result<Self, CollectError> {
+        let jobs: Option<Vec<u64>> = node.get_from_leader("/jobs").await?;
+        Ok(Self { count: jobs.unwrap_or_default().len() as u64 })
+    }
+}
+
+fn host(responses: &[(&'static str, &str)]) -> Builder {
+    Telemetry::builder(PRODUCT).setting(NodeSetting::answering(responses))
+}
+
+fn jobs(host: Builder) -> Result<Jobs, CollectError> {
+    collect_in(host, &NodeProvider::default())
+}
+
+#[test]
+fn only_the_leader_counts() {
+    assert_eq!(jobs(host(&[LEADER, THREE_JOBS])), Ok(Jobs { count: 3 }));
+    assert_eq!(jobs(host(&[FOLLOWER, THREE_JOBS])), Ok(Jobs { count: 0 }));
+}
+
+#[test]
+fn a_node_that_neither_leads_nor_follows_counts_nothing() {
+    let starting = ("/info", r#"{"state": "initializing"}"#);
+
+    let cause = CollectError::Unavailable("a node that is Initializing counts nothing");
+    assert_eq!(jobs(host(&[starting, THREE_JOBS])), Err(cause));
+}
+
+#[test]
+fn a_response_counts_only_if_the_node_is_still_the_leader_afterwards() {
+    assert_eq!(jobs(host(&[LEADER, THREE_JOBS, FOLLOWER])), Err(LEADERSHIP_LOST));
+    assert_eq!(jobs(host(&[LEADER, THREE_JOBS, ("/info", "<html>")])), Err(LEADERSHIP_UNCONFIRMED));
+}
+
+#[test]
+fn without_info_gossip_tells_who_leads() {
+    let gossip = |state| {
+        let member = format!(r#"{{"state": "{state}", "httpEndPointIp": "10.0.0.1", "httpEndPointPort": 2113}}"#);
+        format!(r#"{{"members": [{member}], "serverIp": "10.0.0.1", "serverPort": 2113}}"#)
+    };
+    let leading = ("/gossip", &*gossip("Leader"));
+    let following = ("/gossip", &*gossip("Follower"));
+
+    assert_eq!(jobs(host(&[leading, THREE_JOBS])), Ok(Jobs { count: 3 }));
+    assert_eq!(jobs(host(&[leading, THREE_JOBS, following])), Err(LEADERSHIP_LOST));
+}
+
+#[test]
+fn the_error_for_a_wrong_type_does_not_quote_the_response() {
+    let names = ("/jobs", r#"["orders-of-alice"]"#);
+
+    let cause = CollectError::Invalid("/jobs answered something else than expected");
+    assert_eq!(jobs(host(&[LEADER, names])), Err(cause));
+}
+
+#[test]
+fn the_values_of_the_host_replace_those_of_the_node() {
+    let host = host(&[LEADER, THREE_JOBS]).supply(async |_cx| Ok(Jobs { count: 7 }));
+
+    assert_eq!(jobs(host), Ok(Jobs { count: 7 }));
+}
+
+#[test]
+fn without_a_node_the_section_is_absent() {
+    assert_eq!(jobs(Telemetry::builder(PRODUCT)), Err(CollectError::NotSupplied));
+}
+
+/// The age of a node.
+#[derive(Debug, PartialEq, Section)]
+#[section(reason = "Tests the reader")]
+struct Age {
+    /// The time since its start.
+    uptime: TimeSpan,
+}
+
+impl FromNode for Age {
+    async fn read(node: NodeReader<'_>) -> Result<Self, CollectError> {
+        Ok(Self { uptime: node.uptime().await?.into() })
+    }
+}
+
+/// A node that names this start time, and whose clock stands at 2023-11-14T22:14:31Z.
+struct StartedAt(&'static str);
+
+impl Source for StartedAt {
+    fn fetch<'a>(&'a self, _cx: &'a Context, _request: Request) -> PendingResponse<'a> {
+        let body = format!(r#"{{"proc-startTime": "{}"}}"#, self.0).into_bytes();
+        let date = Some(SystemTime::UNIX_EPOCH + Duration::from_secs(1_700_000_071));
+        Box::pin(async move { Ok(Arc::new(Response { body, date })) })
+    }
+}
+
+#[test]
+fn uptime_uses_the_clock_of_the_node() {
+    let uptime = |start| {
+        let host = Telemetry::builder(PRODUCT).setting(NodeSetting::new(Ok(Arc::new(StartedAt(start)))));
+        collect_in(host, &NodeProvider::<Age>::default()).map(|age| age.uptime)
+    };
+
+    assert_eq!(uptime("2023-11-14T22:13:20Z"), Ok(Duration::from_secs(71).into()));
+    assert_eq!(uptime("2023-11-14T22:13:20.0000001Z"), Ok(Duration::new(70, 999_999_900).into()));
+    assert_eq!(uptime("2023-11-15T00:13:20.5000000+02:00"), Ok(Duration::from_millis(70_500).into()));
+
+    assert_eq!(uptime("2023-11-14T22:14:32Z"), Err(NO_START));
+    assert_eq!(uptime("2023-11-14 at night"), Err(NO_START));
+    assert_eq!(uptime(""), Err(NO_START));
+}

@@ -1,0 +1,77 @@
+//! The setting through which a host hands its node to the sections.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use telemetry_core::{CollectError, Context, Providers, Setting};
+
+use crate::source::{PendingResponse, Request, Response, Source};
+
+/// The node that sections read, or why there is none.
+///
+/// `telemetry_kurrentdb::supply` adds this setting to a host. A test adds [`NodeSetting::answering`] instead.
+pub struct NodeSetting {
+    source: Result<Arc<dyn Source>, CollectError>,
+}
+
+impl NodeSetting {
+    /// Creates a node for tests from pairs of a path and the JSON that it returns.
+    ///
+    /// If a path is listed several times, each [uncached](crate::NodeReader::uncached) request moves on to its next
+    /// response, and the last one repeats. A path that is not listed fails with [`CollectError::NotThere`].
+    #[must_use]
+    pub fn answering(responses: &[(&'static str, &str)]) -> Self {
+        let mut by_path = BTreeMap::<_, VecDeque<_>>::new();
+        for &(path, json) in responses {
+            let response = Response { body: json.into(), date: None };
+            by_path.entry(path).or_default().push_back(Arc::new(response));
+        }
+
+        Self::new(Ok(Arc::new(TestNode { by_path: Mutex::new(by_path) })))
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(source: Result<Arc<dyn Source>, CollectError>) -> Self {
+        Self { source }
+    }
+
+    pub(crate) fn source(&self) -> Result<&dyn Source, CollectError> {
+        self.source.as_deref().map_err(|cause| *cause)
+    }
+}
+
+impl Setting for NodeSetting {
+    type Reader = Providers;
+}
+
+impl fmt::Debug for NodeSetting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NodeSetting").finish_non_exhaustive()
+    }
+}
+
+struct TestNode {
+    /// The responses of each path. The first is the current one.
+    by_path: Mutex<BTreeMap<&'static str, VecDeque<Arc<Response>>>>,
+}
+
+impl TestNode {
+    fn respond(&self, request: Request) -> Option<Arc<Response>> {
+        let mut by_path = self.by_path.lock().unwrap_or_else(PoisonError::into_inner);
+        let responses = by_path.get_mut(request.path)?;
+
+        if !request.is_cached && responses.len() > 1 {
+            responses.pop_front();
+        }
+        responses.front().cloned()
+    }
+}
+
+impl Source for TestNode {
+    fn fetch<'a>(&'a self, _cx: &'a Context, request: Request) -> PendingResponse<'a> {
+        let unlisted = CollectError::NotThere("the test has no response for this path");
+        Box::pin(async move { self.respond(request).ok_or(unlisted) })
+    }
+}

@@ -1,0 +1,218 @@
+//! The HTTP client for one report.
+//!
+//! It spares a healthy node and still reads a busy one in time. Requests share two connections and wait for their turn.
+//! Once a response takes longer than a second, the waiting ends, and each request gets its own connection.
+
+use std::pin::pin;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use http_body_util::BodyExt;
+use hyper::body::Incoming;
+use hyper::header::{DATE, RETRY_AFTER, WWW_AUTHENTICATE};
+use serde::de::DeserializeOwned;
+use telemetry_http_client::Connection;
+use telemetry_node_reader::source::Response;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use crate::connection::{ConnectError, Route};
+use crate::endpoint::{Endpoint, EndpointError, INFO};
+
+/// The number of concurrent requests to a node that is not slow.
+const MAX_CONNECTIONS: usize = 2;
+
+/// The body of an error response is read up to this size, so that its connection can be reused.
+const MAX_ERROR_BYTES: usize = 64 * 1024;
+
+/// Requests the endpoints of a node for one report.
+pub(crate) struct Client {
+    route: Result<Route, ConnectError>,
+    timeouts: Timeouts,
+    /// The deadline for all requests together.
+    end: Instant,
+    /// Each request takes a permit. Closing the semaphore lets all of them run at once.
+    permits: Semaphore,
+    idle: Mutex<Vec<Connection>>,
+    /// The error after which nothing else is requested.
+    fatal_error: OnceLock<EndpointError>,
+}
+
+/// Time limits for reading a node. Tests use others than [`Timeouts::DEFAULT`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timeouts {
+    /// The limit for one response, including the TLS handshake.
+    pub(crate) response: Duration,
+    /// The limit for all requests of a report. It must end before the providers' deadline of 10 s.
+    pub(crate) total: Duration,
+    /// After a response that takes longer than this, requests no longer wait for each other.
+    pub(crate) slow: Duration,
+}
+
+impl Timeouts {
+    pub(crate) const DEFAULT: Self =
+        Self { response: Duration::from_secs(4), total: Duration::from_secs(9), slow: Duration::from_secs(1) };
+}
+
+impl Client {
+    pub(crate) fn new(route: Result<Route, ConnectError>, timeouts: Timeouts) -> Self {
+        Self {
+            route,
+            timeouts,
+            end: Instant::now() + timeouts.total,
+            permits: Semaphore::new(MAX_CONNECTIONS),
+            idle: Mutex::default(),
+            fatal_error: OnceLock::new(),
+        }
+    }
+
+    /// Requests an endpoint as soon as a connection is free.
+    pub(crate) async fn get(&self, endpoint: &Endpoint) -> Result<Response, EndpointError> {
+        let route = self.route.as_ref().map_err(Clone::clone)?;
+
+        // An error means that the semaphore is closed, and the request may go ahead without a permit.
+        let _permit = self.permits.acquire().await;
+        if let Some(error) = self.fatal_error.get() {
+            return Err(error.clone());
+        }
+
+        let mut pending = pin!(self.get_with_retry(endpoint, route));
+        let result = match timeout(self.timeouts.slow, pending.as_mut()).await {
+            Ok(result) => result,
+            Err(_) => {
+                self.permits.close();
+                pending.await
+            }
+        };
+
+        result.inspect_err(|error| {
+            if is_fatal(endpoint, error) {
+                self.fatal_error.get_or_init(|| error.clone());
+            }
+        })
+    }
+
+    /// Tries a second time if the connection breaks, as it does when the node has just closed an idle one.
+    async fn get_with_retry(&self, endpoint: &Endpoint, route: &Route) -> Result<Response, EndpointError> {
+        let mut result = self.send(endpoint, route, self.take_idle().await).await;
+        if matches!(result, Err(EndpointError::Connect(ConnectError::BrokenOff))) {
+            result = self.send(endpoint, route, None).await;
+        }
+
+        match result {
+            Err(error) if endpoint.is(&INFO) => Err(self.diagnose(route, error).await),
+            result => result,
+        }
+    }
+
+    /// Sends a request over an idle connection or a new one, which can then take the next request.
+    async fn send(
+        &self,
+        endpoint: &Endpoint,
+        route: &Route,
+        idle: Option<Connection>,
+    ) -> Result<Response, EndpointError> {
+        let deadline = self.deadline();
+
+        let exchange = async {
+            let mut connection = match idle {
+                Some(connection) => connection,
+                None => route.connect(deadline).await?,
+            };
+            let response = connection.send(route.request(endpoint.path)).await;
+            let mut response = response.map_err(|error| error_before_status(&error))?;
+
+            let status = check_status(&response, route);
+            let limit = if status.is_ok() { endpoint.max_bytes() } else { MAX_ERROR_BYTES };
+            let body = read_body(response.body_mut(), limit).await;
+            if body.is_ok() {
+                self.idle().push(connection);
+            }
+
+            // An error status says more than a body that is too large.
+            status?;
+            Ok(Response { body: body?, date: date(&response) })
+        };
+        timeout_at(deadline, exchange).await.unwrap_or(Err(EndpointError::Late))
+    }
+
+    /// Looks for a more precise cause after `/info` has failed: another server can be in front of the node.
+    async fn diagnose(&self, route: &Route, error: EndpointError) -> EndpointError {
+        match error {
+            // Nodes respond to this request without a login.
+            EndpointError::Status(401) => EndpointError::LoginNeeded,
+            // This is how a port with TLS treats plain HTTP. Web servers respond with status 400.
+            EndpointError::Status(400) | EndpointError::Connect(ConnectError::BrokenOff | ConnectError::NotHttp)
+                if route.is_encrypted(self.deadline()).await =>
+            {
+                ConnectError::Encrypted.into()
+            }
+            error => error,
+        }
+    }
+
+    /// Returns the deadline for a request that starts now.
+    fn deadline(&self) -> Instant {
+        self.end.min(Instant::now() + self.timeouts.response)
+    }
+
+    /// Returns an idle connection, unless the node has closed it.
+    async fn take_idle(&self) -> Option<Connection> {
+        let mut connection = self.idle().pop()?;
+        connection.is_ready().await.then_some(connection)
+    }
+
+    fn idle(&self) -> MutexGuard<'_, Vec<Connection>> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Parses a response. The parser's own error is dropped, because it quotes the response.
+pub(crate) fn parse<T: DeserializeOwned>(response: &Response) -> Result<T, EndpointError> {
+    serde_json::from_slice(&response.body).map_err(|_| EndpointError::Unexpected)
+}
+
+/// Whether further requests would fail as well. Repeated wrong credentials could even lock the account.
+fn is_fatal(endpoint: &Endpoint, error: &EndpointError) -> bool {
+    match error {
+        EndpointError::LoginNeeded | EndpointError::WrongCredentials => true,
+        EndpointError::Connect(_) => endpoint.is(&INFO),
+        _ => false,
+    }
+}
+
+fn error_before_status(error: &hyper::Error) -> ConnectError {
+    if error.is_parse() { ConnectError::NotHttp } else { ConnectError::BrokenOff }
+}
+
+fn check_status(response: &hyper::Response<Incoming>, route: &Route) -> Result<(), EndpointError> {
+    let has_header = |name| response.headers().contains_key(name);
+
+    match response.status().as_u16() {
+        200..=299 => Ok(()),
+        // A node sends this header after wrong credentials, but not after missing rights.
+        401 if route.has_credentials() && has_header(WWW_AUTHENTICATE) => Err(EndpointError::WrongCredentials),
+        503 if has_header(RETRY_AFTER) => Err(EndpointError::Starting),
+        status => Err(EndpointError::Status(status)),
+    }
+}
+
+fn date(response: &hyper::Response<Incoming>) -> Option<SystemTime> {
+    let text = response.headers().get(DATE)?.to_str().ok()?;
+    httpdate::parse_http_date(text).ok()
+}
+
+async fn read_body(body: &mut Incoming, limit: usize) -> Result<Vec<u8>, EndpointError> {
+    let mut bytes = Vec::new();
+
+    while let Some(frame) = body.frame().await {
+        let frame = frame.map_err(|_| ConnectError::BrokenOff)?;
+        if let Some(data) = frame.data_ref() {
+            bytes.extend_from_slice(data);
+        }
+        if bytes.len() > limit {
+            return Err(EndpointError::TooLarge);
+        }
+    }
+    Ok(bytes)
+}

@@ -1,0 +1,125 @@
+//! Messages about a node for its operator.
+
+use std::fmt;
+
+use telemetry_core::{Line, Version};
+
+/// A message for the operator, from [`Node::on_message`](crate::Node::on_message). Its text is one line for a log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum NodeMessage {
+    /// The user has no right to read an endpoint.
+    Refused {
+        /// The path of the endpoint.
+        path: &'static str,
+        /// Who can read it.
+        right: &'static str,
+        /// The sections and fields that are absent.
+        feeds: Vec<&'static str>,
+    },
+    /// The node returned an unknown value, which the report omits.
+    Unrecognized(Unrecognized),
+    /// The operator set a value that reports of this release don't have.
+    NotInThisRelease {
+        /// The field of the value.
+        field: &'static str,
+    },
+    /// The user is ignored, because a socket needs none.
+    SocketNeedsNoUser,
+    /// The user is ignored, because the node is insecure.
+    InsecureNeedsNoUser,
+}
+
+impl NodeMessage {
+    /// Returns what the message is about. A host gets one message on each subject.
+    pub(crate) fn subject(&self) -> &'static str {
+        match self {
+            Self::Refused { path, .. } => path,
+            Self::Unrecognized(unrecognized) => unrecognized.kind(),
+            Self::NotInThisRelease { field } => field,
+            Self::SocketNeedsNoUser => "socket",
+            Self::InsecureNeedsNoUser => "insecure",
+        }
+    }
+}
+
+impl fmt::Display for NodeMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Refused { path, right, feeds } => write!(
+                f,
+                "The node refuses {path} to this user: it needs {right}. Absent without it: {}",
+                feeds.join(", ")
+            ),
+            Self::Unrecognized(unrecognized) => unrecognized.fmt(f),
+            Self::NotInThisRelease { field } => {
+                write!(f, "Ignoring the value for {field}: reports of this release have no such field")
+            }
+            Self::SocketNeedsNoUser => f.write_str("Ignoring the user: the node's socket grants all rights"),
+            Self::InsecureNeedsNoUser => f.write_str(
+                "The node is insecure, and ignores user and password. Only a proxy in front of it needs them",
+            ),
+        }
+    }
+}
+
+/// An unknown value in a response. Its text is one line for a log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Unrecognized {
+    /// A state of a node.
+    State(Line),
+    /// An invalid version.
+    Version(Line),
+    /// A release that this crate does not support yet, or no longer.
+    Release(Version),
+}
+
+const FIRST_SUPPORTED: [u32; 2] = [20, 10];
+const FIRST_UNSUPPORTED: [u32; 1] = [27];
+const SUPPORTED_IN_WORDS: &str = "20.10 to 26.2";
+
+/// How many characters of an unknown value a message shows.
+const MAX_SHOWN: usize = 64;
+
+impl Unrecognized {
+    pub(crate) fn state(text: &str) -> Self {
+        Self::State(shortened(text))
+    }
+
+    pub(crate) fn version(text: &str) -> Self {
+        Self::Version(shortened(text))
+    }
+
+    /// Returns `None` if this release is supported.
+    pub(crate) fn release(version: &Version) -> Option<Self> {
+        let is_supported = version.is_at_least(&FIRST_SUPPORTED) && !version.is_at_least(&FIRST_UNSUPPORTED);
+        if is_supported { None } else { Some(Self::Release(version.clone())) }
+    }
+
+    /// Returns the kind. There is one message per kind, even if a node keeps returning new values.
+    fn kind(&self) -> &'static str {
+        match self {
+            Self::State(_) => "state",
+            Self::Version(_) => "version",
+            Self::Release(_) => "release",
+        }
+    }
+}
+
+impl fmt::Display for Unrecognized {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::State(text) => write!(f, "Ignoring an unknown state of the node: {text}"),
+            Self::Version(text) => write!(f, "Ignoring an invalid version of the node: {text}"),
+            Self::Release(version) => write!(
+                f,
+                "The node has release {version}. Telemetry supports {SUPPORTED_IN_WORDS}, and omits unknown values"
+            ),
+        }
+    }
+}
+
+fn shortened(text: &str) -> Line {
+    Line::new(text.chars().take(MAX_SHOWN).collect::<String>())
+}

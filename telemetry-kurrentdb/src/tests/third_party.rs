@@ -1,0 +1,134 @@
+//! Sections of third parties that read the node beside the built-in ones.
+
+use telemetry_core::{CollectError, Context, Provider, Section};
+use telemetry_node_reader::NodeReader;
+use telemetry_providers::cluster::Cluster;
+use telemetry_testkit::CANARIES;
+
+use super::*;
+use crate::NodeMessage;
+
+/// Numbers of a node.
+#[derive(Section)]
+#[section(reason = "Tests sections of third parties")]
+struct Acme {
+    /// How many there are.
+    count: u64,
+}
+
+/// Counts the list of numbers at this path.
+struct CountNumbersAt(&'static str);
+
+impl Provider for CountNumbersAt {
+    type Section = Acme;
+
+    const ASKS_A_SERVER: bool = true;
+
+    async fn collect(&self, cx: &Context) -> Result<Acme, CollectError> {
+        let numbers: Vec<u64> = NodeReader::of::<Acme>(cx)?.get(self.0).await?;
+        Ok(Acme { count: numbers.len() as u64 })
+    }
+}
+
+fn report_with(provider: impl Provider, node: &Arc<Node>) -> Report {
+    let host = Telemetry::builder(PRODUCT).provider(provider).discover();
+    supply(host, node).preview().unwrap().into_report()
+}
+
+/// Some fields of the built-in sections, which no other section may disturb.
+const BUILT_IN: [(&str, &str); 3] =
+    [("version", "\"23.10.0.0\""), ("persistentSubscriptions.count", "2"), ("projections.totalCount", "6")];
+
+#[test]
+fn a_section_reads_a_path_that_the_client_does_not_know() {
+    let simulated = loaded().answering("/numbers", Answer::json("[1, 2, 3]")).start().unwrap();
+    let node = Arc::new(as_admin(&simulated));
+
+    check(&report_with(CountNumbersAt("/numbers"), &node), &[("acme.count", "3")]);
+
+    let finding = node.findings().pop().unwrap();
+    assert_eq!(finding.path, "/numbers");
+    assert_eq!(finding.feeds, ["acme"]);
+    assert_eq!(finding.found, Found::Read);
+}
+
+#[test]
+fn a_section_with_a_wrong_path_fails_alone() {
+    let invalid = "absent: the section asks for an invalid path: write it like /streams/%24all";
+    let simulated = loaded().start().unwrap();
+
+    for (path, cause) in [
+        ("/nothing", "absent: /nothing does not exist on this node"),
+        ("stats", invalid),
+        ("", invalid),
+        ("/two words", invalid),
+        ("http://127.0.0.1:1/stats", invalid),
+    ] {
+        let report = report_with(CountNumbersAt(path), &Arc::new(as_admin(&simulated)));
+
+        check(&report, &[("acme", cause)]);
+        check(&report, &BUILT_IN);
+    }
+}
+
+#[test]
+fn a_section_with_a_wrong_type_fails_alone() {
+    let simulated = loaded().start().unwrap();
+    let node = Arc::new(as_admin(&simulated));
+
+    let report = report_with(CountNumbersAt(SUBSCRIPTIONS), &node);
+
+    check(&report, &[("acme", "absent: /subscriptions answered something else than expected")]);
+    check(&report, &BUILT_IN);
+
+    // Both sections share one response, and each has its own finding.
+    let unexpected = CollectError::Invalid("/subscriptions answered something else than expected");
+    assert_eq!(found(&node, SUBSCRIPTIONS), [Found::Read, Found::Not(unexpected)]);
+    assert_eq!(requests_for(&simulated, SUBSCRIPTIONS), 1);
+}
+
+#[test]
+fn a_wrong_type_does_not_reveal_the_response() {
+    let secret = CANARIES[0];
+    let simulated = loaded().answering("/numbers", Answer::json(format!(r#"["{secret}"]"#))).start().unwrap();
+    let node = Arc::new(as_admin(&simulated));
+
+    let report = report_with(CountNumbersAt("/numbers"), &node);
+
+    let everything_shown = format!("{report} {} {:?}", report.absences(), node.findings());
+    assert!(everything_shown.contains("/numbers answered something else"), "{everything_shown}");
+    assert!(!everything_shown.contains(secret), "{everything_shown}");
+}
+
+#[test]
+fn a_missing_right_names_the_section() {
+    let simulated = loaded().answering("/numbers", Answer::status(403)).start().unwrap();
+    let (sender, messages) = std::sync::mpsc::channel();
+    let node = at(&simulated.url()).on_message(move |message| sender.send(message.clone()).unwrap());
+
+    report_with(CountNumbersAt("/numbers"), &Arc::new(node));
+
+    let refused = NodeMessage::Refused { path: "/numbers", right: "a user with more rights", feeds: vec!["acme"] };
+    assert!(messages.try_iter().any(|message| message == refused));
+}
+
+/// Counts 1 if the built-in section `cluster` names a leader.
+struct CountLeaders;
+
+impl Provider for CountLeaders {
+    type Section = Acme;
+
+    const ASKS_A_SERVER: bool = true;
+
+    async fn collect(&self, cx: &Context) -> Result<Acme, CollectError> {
+        let cluster = cx.supplied::<Cluster>().await.ok_or(CollectError::NotSupplied)??;
+        Ok(Acme { count: cluster.leader_id.value().is_some().into() })
+    }
+}
+
+#[test]
+fn a_section_can_use_the_values_of_a_built_in_one() {
+    let simulated = loaded().start().unwrap();
+
+    check(&report_with(CountLeaders, &Arc::new(as_admin(&simulated))), &[("acme.count", "1")]);
+}
