@@ -1,13 +1,13 @@
 //! The command line of `cargo xtask`, for its two programs: `xtask` writes files and starts at once. It builds and runs
 //! `xtask-tools`, in `tools`, for all other commands.
 
-use std::env;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::{env, fmt};
 
 use anyhow::{Context, Result};
 use clap::builder::PossibleValuesParser;
-use clap::{Parser, ValueEnum};
+use clap::{Args, Parser, ValueEnum};
 
 /// The packaged programs. Program, crate and unit have the same name.
 pub const PROGRAMS: [&str; 2] = ["telemetry-agent", "telemetry-receiver"];
@@ -36,16 +36,8 @@ pub enum Command {
         #[arg(long, value_name = "HALF", conflicts_with_all = ["quick", "packages"])]
         only: Option<Half>,
     },
-    /// Write the crate of a new section or channel.
-    New {
-        /// What to write.
-        kind: Kind,
-        /// Lowercase words with hyphens, such as `disk-caches`.
-        name: String,
-        /// Write a crate outside this workspace, which depends on it by path.
-        #[arg(long, value_name = "DIR")]
-        path: Option<PathBuf>,
-    },
+    /// Write the crate of a new section or sink.
+    New(NewCrate),
     /// List all fields that can be sent, in telemetry-providers/CATALOGUE.md.
     Catalogue,
     /// List new public items of the libraries, in xtask/public-api/added.txt.
@@ -79,10 +71,12 @@ pub enum Command {
         /// What to measure. Without it, everything except the features.
         part: Option<Part>,
     },
-    /// Build and run programs that embed telemetry.
+    /// Build programs on top of this workspace as its users would, and run them.
+    ///
+    /// The first three cases show its three uses. Each prints what it built, and the report that the receiver stored.
     Integration {
-        /// The name of one program. Without it, all of them run.
-        case: Option<String>,
+        /// The case to run. Without it, all of them run.
+        case: Option<Case>,
     },
 }
 
@@ -95,14 +89,66 @@ pub enum Half {
     Checks,
 }
 
+/// The crate that `cargo xtask new` writes.
+#[derive(Args, Debug)]
+pub struct NewCrate {
+    /// What to write.
+    pub kind: Kind,
+    /// Lowercase words with hyphens, such as `disk-caches`.
+    pub name: String,
+    /// Write a crate outside this workspace, which depends on it by path.
+    #[arg(long, value_name = "DIR")]
+    pub path: Option<PathBuf>,
+    /// Write a section that reads a KurrentDB node instead of this machine.
+    #[arg(long)]
+    pub reads_node: bool,
+}
+
 /// A kind of crate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
-    /// A section. It is added to all lists of sections.
+    /// A section: one object of the report, with the provider that collects it.
     Section,
-    /// A channel.
+    /// A sink: one output for reports.
     #[value(alias = "channel")]
     Sink,
+}
+
+/// A case of `cargo xtask integration`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Case {
+    /// The agent with all sections reads a simulated node, and sends a report to the real receiver.
+    WholeAgent,
+    /// An agent with three sections, chosen by Cargo features, sends exactly these.
+    ChosenSections,
+    /// Another team's section reads the node in their own agent, and the receiver stores it.
+    #[value(alias = "third-party-agent")]
+    ThirdPartySection,
+    /// A server embeds telemetry with a section and a sink of other teams.
+    ThirdParty,
+    /// A program reads two sections of a node without the agent.
+    ThirdPartyNode,
+    /// A web server has a page on which its users switch reports off.
+    ServerPage,
+    /// Programs that were written for earlier releases still compile and work.
+    UserPrograms,
+    /// A program in C links telemetry as a shared and as a static library.
+    CHost,
+    /// A server on a processor without AVX2 says that it has no TLS.
+    OldProcessor,
+    /// The program in C also works with the smallest build. This takes minutes.
+    CHostSmallest,
+    /// A server that uses ring can leave out Graviola. This takes minutes.
+    HostRing,
+    /// Telemetry does not change a server's own TLS clients. This takes minutes.
+    HostTls,
+}
+
+/// The name on the command line.
+impl fmt::Display for Case {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.to_possible_value().ok_or(fmt::Error)?.get_name())
+    }
 }
 
 /// The parts that can be measured.

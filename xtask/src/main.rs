@@ -12,12 +12,13 @@ use xtask::{Command, Kind, PROGRAMS, root, terminal};
 
 fn main() -> ExitCode {
     xtask::run(|command| match command {
-        Command::New { kind, name, path } => {
-            new::write(kind, &name, path.as_deref())?;
+        Command::New(new) => {
+            new::write(&new)?;
+
             // The list of all fields has the new section, too.
-            if kind == Kind::Section && path.is_none() { run_tools(["catalogue".into()], &[]) } else { Ok(()) }
+            if new.kind == Kind::Section && new.path.is_none() { run_tools(["catalogue".into()], &[]) } else { Ok(()) }
         }
-        Command::Demo => run_tools(env::args_os().skip(1), &PROGRAMS),
+        Command::Demo | Command::Integration { .. } => run_tools(env::args_os().skip(1), &PROGRAMS),
         _ => run_tools(env::args_os().skip(1), &[]),
     })
 }

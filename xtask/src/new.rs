@@ -1,4 +1,7 @@
 //! `cargo xtask new`: writes the crate of a section or a sink.
+//!
+//! The files come from templates in which words such as `TYPE` stand for the new names. A crate inside this workspace is
+//! also added to the lists that name all crates of its kind.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -6,9 +9,9 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use xtask::terminal::line;
-use xtask::{Kind, root};
+use xtask::{Kind, NewCrate, root};
 
-/// Files with placeholders in place of names.
+/// The path and the text of each file of a crate, except its manifest.
 type Template = &'static [(&'static str, &'static str)];
 
 const SECTION: Template = &[
@@ -16,177 +19,230 @@ const SECTION: Template = &[
     ("src/lib.rs", include_str!("../templates/section/src/lib.rs")),
 ];
 
-/// Reads the section from a node.
-const SOURCE: &str = include_str!("../templates/section/source.rs");
+const NODE_SECTION: Template = &[
+    ("README.md", include_str!("../templates/section/README.md")),
+    ("src/lib.rs", include_str!("../templates/node-section/src/lib.rs")),
+];
 
-/// The code is that of an example, with other names.
+/// The code of a sink is that of an example, with other names.
 const SINK: Template = &[
     ("README.md", include_str!("../templates/sink/README.md")),
     ("src/lib.rs", include_str!("../../examples/channel/src/lib.rs")),
     ("tests/alone.rs", include_str!("../../examples/channel/tests/alone.rs")),
 ];
 
-/// The files that list all sections.
-const LISTS: [&str; 5] = [
-    "Cargo.toml",
-    "telemetry-agent/Cargo.toml",
-    "telemetry-kurrentdb/Cargo.toml",
-    "telemetry-providers/Cargo.toml",
-    "telemetry-providers/src/lib.rs",
-];
-
-/// The new section is listed after this one in all lists.
-const NEIGHBOUR: &str = "persistent-subscriptions";
+/// The names in that example.
+const EXAMPLE_SINK_CRATE: &str = "acme_journal";
+const EXAMPLE_SINK_TYPE: &str = "Journal";
 
 /// Writes a crate into a directory outside this workspace, or else as a member of it.
-pub(crate) fn write(kind: Kind, name: &str, outside: Option<&Path>) -> Result<()> {
+pub(crate) fn write(new: &NewCrate) -> Result<()> {
+    let name = new.name.as_str();
     let is_word = |word: &str| !word.is_empty() && word.bytes().all(|letter| letter.is_ascii_lowercase());
     ensure!(
         name.split('-').all(is_word),
         "invalid name {name:?}: use lowercase letters and hyphens, such as disk-caches"
     );
-    let (package, directory) = match kind {
-        Kind::Section => (format!("telemetry-provider-{name}"), format!("telemetry-providers/{name}")),
-        Kind::Sink => (format!("telemetry-{name}-sink"), format!("telemetry-{name}-sink")),
-    };
-    if let Some(path) = outside {
-        let source = format!("path = \"../{name}\"");
-        write_files(kind, name, name, &source, path, include_str!("../templates/outside.toml"))?;
-        line(format_args!("Wrote {0}. Its test: cd {0} && cargo test", path.display()));
-        return Ok(());
-    }
-    let (root, source) = (root()?, r#"git = "https://git.example.com/telemetry.git""#);
-    write_files(kind, name, &package, source, &root.join(&directory), include_str!("../templates/Cargo.toml"))?;
-    match kind {
-        Kind::Section => {
-            write_source(name)?;
-            list_section(name, &directory)
-        }
-        Kind::Sink => {
-            let manifest = root.join("Cargo.toml");
-            let text = fs::read_to_string(&manifest)?;
-            fs::write(manifest, text.replacen("# Libraries\n", &format!("# Libraries\n    \"{package}\",\n"), 1))?;
-            line(format_args!("Wrote {package}. Its test: cargo test --package {package}"));
-            Ok(())
-        }
+    ensure!(new.kind == Kind::Section || !new.reads_node, "only a section can read the node: remove --reads-node");
+
+    match (&new.path, new.kind) {
+        (Some(directory), _) => write_outside(new, directory),
+        (None, Kind::Section) => write_built_in_section(new),
+        (None, Kind::Sink) => write_built_in_sink(new),
     }
 }
 
-/// Writes the source of a section for nodes, with its lines in the list of sources.
-fn write_source(name: &str) -> Result<()> {
-    let (module, type_name) = (name.replace('-', "_"), type_name(name));
-    let directory = root()?.join("telemetry-kurrentdb/src/sections");
-    let placeholders = [("FIELD", field(name)), ("MODULE", module.clone()), ("TYPE", type_name.clone())];
-    let source = placeholders.iter().fold(SOURCE.to_owned(), |text, (key, value)| text.replace(key, value));
-    fs::write(directory.join(format!("{module}.rs")), source)?;
+fn write_outside(new: &NewCrate, directory: &Path) -> Result<()> {
+    let name = &new.name;
+    let package =
+        Package { name: name.clone(), directory: directory.to_owned(), source: format!("path = \"../{name}\"") };
+    write_sources(new, &package)?;
 
-    let list = directory.join("mod.rs");
-    let mut text = fs::read_to_string(&list)?;
-    for (neighbour, line) in [
-        ("#[cfg(feature = \"cluster\")]\n", format!("#[cfg(feature = \"{name}\")]\nmod {module};\n")),
-        ("            $nodes \"cluster\" ", format!("            $own \"{name}\" {module}::{type_name}\n")),
-    ] {
-        ensure!(text.contains(neighbour), "{} has no line {neighbour:?}", list.display());
-        text = text.replacen(neighbour, &(line + neighbour), 1);
+    let workspace = relative_path(&root()?.canonicalize()?, &directory.canonicalize()?);
+    let mut dependencies =
+        format!("telemetry-core = {{ path = \"{workspace}/telemetry-core\", default-features = false }}");
+    if new.reads_node {
+        dependencies += &format!("\ntelemetry-node-reader = {{ path = \"{workspace}/telemetry-kurrentdb/reader\" }}");
     }
-    Ok(fs::write(list, text)?)
+    let manifest = fill(include_str!("../templates/outside.toml"), new, &package);
+    let manifest = manifest.replace("WORKSPACE", &workspace).replace("DEPENDENCIES", &dependencies);
+    fs::write(directory.join("Cargo.toml"), manifest)?;
+
+    line(format_args!("Wrote {0}. Its test: cd {0} && cargo test", directory.display()));
+    Ok(())
 }
 
-/// Adds a section such as `disk-caches` to all lists.
-fn list_section(name: &str, directory: &str) -> Result<()> {
-    let root = root()?;
-    for file in LISTS {
-        let file = root.join(file);
-        let text = fs::read_to_string(&file)?;
-        fs::write(file, with_neighbour(&text, name))?;
-    }
-    // It sorts the new lines.
-    let status = Command::new("cargo").args(["fmt", "--all"]).current_dir(root).status()?;
+fn write_built_in_section(new: &NewCrate) -> Result<()> {
+    let name = &new.name;
+    let package = format!("telemetry-provider-{name}");
+    write_member(new, &package, &format!("telemetry-providers/{name}"), "# Sections")?;
+
+    // An optional dependency is also a feature. Its key is the short name, so that the feature has this name.
+    let manifest = "telemetry-providers/Cargo.toml";
+    let version = env!("CARGO_PKG_VERSION");
+    let dependency =
+        format!(r#"{name} = {{ package = "{package}", path = "{name}", version = "{version}", optional = true }}"#);
+    insert_line(manifest, "[dependencies]", &dependency)?;
+    insert_line(manifest, "default = [", &format!("    \"{name}\","))?;
+
+    let export = format!("#[cfg(feature = \"{name}\")]\npub use {};", name.replace('-', "_"));
+    insert_line("telemetry-providers/src/lib.rs", "pub use telemetry_provider_uptime", &export)?;
+
+    // This sorts the new export, and wraps the lines that a long name has made too long.
+    let status = Command::new("cargo").args(["fmt", "--all"]).current_dir(root()?).status()?;
     ensure!(status.success(), "cargo fmt ended with {status}");
-    line(format_args!(
-        "Wrote the fields in {directory}/src/lib.rs, and what a node supplies in telemetry-kurrentdb/src/sections/{}.rs.\n\
-         Change both, then run `cargo xtask catalogue`. CONTRIBUTING.md has the next steps.\n\
-         To see the section in a report: cargo run --bin telemetry-agent -- preview --no-node",
-        name.replace('-', "_")
-    ));
-    Ok(())
-}
 
-fn write_files(kind: Kind, name: &str, package: &str, source: &str, directory: &Path, manifest: &str) -> Result<()> {
-    ensure!(!directory.exists(), "{} exists already: choose another name", directory.display());
-    let crate_name = package.replace('-', "_");
-    let (files, type_name, description) = match kind {
-        Kind::Section => (SECTION, type_name(name), format!("The section {name} of usage telemetry")),
-        Kind::Sink => (SINK, channel_type(name), format!("The channel {name} of usage telemetry")),
-    };
-    let is_used =
-        |(_, text): &(_, &str)| text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == type_name);
-    ensure!(
-        type_name == "Journal" || !files.iter().any(is_used),
-        "the type {type_name} exists already: choose a longer name, such as acme-{name}"
-    );
-    fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
-    let core = relative(&root()?.join("telemetry-core"), &directory.canonicalize()?).display().to_string();
-    let placeholders = [
-        // The names in the example come first, because new names can contain them.
-        ("acme_journal", &*crate_name),
-        ("Journal", &type_name),
-        ("CORE", &core),
-        ("CRATE", &crate_name),
-        ("DESCRIPTION", &description),
-        ("FIELD", &field(name)),
-        ("PACKAGE", package),
-        ("SOURCE", source),
-        ("TYPE", &type_name),
-    ];
-    for (file, text) in [("Cargo.toml", manifest)].into_iter().chain(files.iter().copied()) {
-        let text = placeholders.iter().fold(text.to_owned(), |text, (key, value)| text.replace(key, value));
-        let file = directory.join(file);
-        file.parent().map_or(Ok(()), fs::create_dir_all).with_context(|| directory.display().to_string())?;
-        fs::write(file, text)?;
+    line(format_args!("Wrote the section, its provider and its test in telemetry-providers/{name}/src/lib.rs."));
+    line("After each change of its fields, run `cargo xtask catalogue`. CONTRIBUTING.md has the next steps.");
+    if new.reads_node {
+        line(
+            "To see it in a report, start `cargo xtask node`, then: cargo run --bin telemetry-agent -- preview --node URL",
+        );
+    } else {
+        line("To see it in a report: cargo run --bin telemetry-agent -- preview --no-node");
     }
     Ok(())
 }
 
-/// The channel `acme-syslog-file` has the type `AcmeSyslog`, and the setting `AcmeSyslogFile`.
-fn channel_type(name: &str) -> String {
-    type_name(["-file", "-sink", "-channel"].iter().find_map(|kind| name.strip_suffix(kind)).unwrap_or(name))
+fn write_built_in_sink(new: &NewCrate) -> Result<()> {
+    let package = format!("telemetry-{}-sink", new.name);
+    write_member(new, &package, &package, "# Libraries")?;
+
+    line(format_args!("Wrote {package}. Its test: cargo test --package {package}"));
+    Ok(())
 }
 
-/// The way from one directory to another. Both are absolute.
-fn relative(to: &Path, from: &Path) -> PathBuf {
-    let shared = to.components().zip(from.components()).take_while(|(to, from)| to == from).count();
-    let up = from.components().skip(shared).map(|_| Component::ParentDir);
-    up.chain(to.components().skip(shared)).collect()
+/// Writes a crate of this workspace, and lists it in the workspace's members under the comment `group`.
+fn write_member(new: &NewCrate, package: &str, directory: &str, group: &str) -> Result<()> {
+    let package = Package {
+        name: package.to_owned(),
+        directory: root()?.join(directory),
+        source: r#"git = "https://git.example.com/telemetry.git""#.to_owned(),
+    };
+    write_sources(new, &package)?;
+
+    let mut dependencies = "telemetry-core.workspace = true".to_owned();
+    if new.reads_node {
+        dependencies += "\ntelemetry-node-reader.workspace = true";
+    }
+    let manifest = fill(include_str!("../templates/Cargo.toml"), new, &package).replace("DEPENDENCIES", &dependencies);
+    fs::write(package.directory.join("Cargo.toml"), manifest)?;
+
+    insert_line("Cargo.toml", group, &format!("    \"{directory}\","))
+}
+
+/// The Cargo package of a new crate.
+struct Package {
+    name: String,
+    directory: PathBuf,
+    /// How a manifest depends on it, for its README.
+    source: String,
+}
+
+/// Creates the crate's directory with all files except the manifest.
+fn write_sources(new: &NewCrate, package: &Package) -> Result<()> {
+    let directory = &package.directory;
+    ensure!(!directory.exists(), "{} exists already: choose another name", directory.display());
+
+    let template = match new.kind {
+        Kind::Section if new.reads_node => NODE_SECTION,
+        Kind::Section => SECTION,
+        Kind::Sink => SINK,
+    };
+    let type_name = type_name(new.kind, &new.name);
+    ensure!(
+        type_name == EXAMPLE_SINK_TYPE || !has_word(template, &type_name),
+        "the type {type_name} exists already: choose a longer name, such as acme-{}",
+        new.name
+    );
+
+    for (file, text) in template {
+        let file = directory.join(file);
+        if let Some(parent) = file.parent() {
+            fs::create_dir_all(parent).with_context(|| format!("{} can't be created", parent.display()))?;
+        }
+        fs::write(file, fill(text, new, package))?;
+    }
+    Ok(())
+}
+
+fn has_word(template: Template, word: &str) -> bool {
+    let mut words = template.iter().flat_map(|(_, text)| text.split(|letter: char| !letter.is_alphanumeric()));
+    words.any(|other| other == word)
+}
+
+/// Replaces the placeholders of a template with the names of the new crate.
+fn fill(template: &str, new: &NewCrate, package: &Package) -> String {
+    let crate_name = package.name.replace('-', "_");
+    let type_name = type_name(new.kind, &new.name);
+    let description = match new.kind {
+        Kind::Section => format!("The section {} of usage telemetry", new.name),
+        Kind::Sink => format!("The sink {} of usage telemetry", new.name),
+    };
+
+    // The example's names come first, because the new names can contain them.
+    template
+        .replace(EXAMPLE_SINK_CRATE, &crate_name)
+        .replace(EXAMPLE_SINK_TYPE, &type_name)
+        .replace("CRATE", &crate_name)
+        .replace("DESCRIPTION", &description)
+        .replace("FIELD", &camel_case(&new.name))
+        .replace("PACKAGE", &package.name)
+        .replace("SOURCE", &package.source)
+        .replace("TYPE", &type_name)
+}
+
+/// Adds a line to a file of the workspace, after the first line that begins with `anchor`.
+fn insert_line(file: &str, anchor: &str, new_line: &str) -> Result<()> {
+    let path = root()?.join(file);
+    let text = fs::read_to_string(&path)?;
+
+    let text = with_line(&text, anchor, new_line).with_context(|| format!("{file} has no line {anchor:?}"))?;
+    Ok(fs::write(path, text)?)
+}
+
+fn with_line(text: &str, anchor: &str, new_line: &str) -> Option<String> {
+    let mut lines: Vec<_> = text.lines().collect();
+    let position = lines.iter().position(|line| line.trim_start().starts_with(anchor))?;
+
+    lines.insert(position + 1, new_line);
+    Some(lines.join("\n") + "\n")
 }
 
 /// The section `disk-caches` has the type `DiskCaches`.
-fn type_name(name: &str) -> String {
+///
+/// The sink `acme-syslog-file` has the type `AcmeSyslog`, because its setting is already called `AcmeSyslogFile`.
+fn type_name(kind: Kind, name: &str) -> String {
+    let without_suffix = ["-file", "-sink", "-channel"].iter().find_map(|suffix| name.strip_suffix(suffix));
+
+    match (kind, without_suffix) {
+        (Kind::Sink, Some(stem)) => pascal_case(stem),
+        _ => pascal_case(name),
+    }
+}
+
+fn pascal_case(name: &str) -> String {
     name.split('-').map(|word| word[..1].to_uppercase() + &word[1..]).collect()
 }
 
-/// Reports call it `diskCaches`.
-fn field(name: &str) -> String {
-    format!("{}{}", &name[..1], &type_name(name)[1..])
+/// Reports call the section `disk-caches` by the name `diskCaches`.
+fn camel_case(name: &str) -> String {
+    format!("{}{}", &name[..1], &pascal_case(name)[1..])
 }
 
-/// Adds the name to each list that has the neighbour, and copies each statement that is about the neighbour.
-fn with_neighbour(text: &str, name: &str) -> String {
-    let listed = format!("\"{NEIGHBOUR}\",");
-    let renamed =
-        |text: &str| text.replace(NEIGHBOUR, name).replace(&NEIGHBOUR.replace('-', "_"), &name.replace('-', "_"));
-    // A statement of Rust ends with a semicolon and has several lines, one of TOML is a line.
-    let end = if text.starts_with("//!") { ";\n" } else { "\n" };
-    let statements = text.split_inclusive(end).map(|statement| {
-        if !statement.contains(NEIGHBOUR) {
-            statement.to_owned()
-        } else if statement.contains(&listed) {
-            statement.replace(&listed, &format!("{listed} \"{name}\","))
-        } else {
-            format!("{statement}{}", renamed(statement))
-        }
-    });
-    statements.collect()
+/// Returns the path from one absolute directory to another, for a manifest. It has slashes on every system, because
+/// TOML would take a backslash for an escape.
+fn relative_path(to: &Path, from: &Path) -> String {
+    let shared = to.components().zip(from.components()).take_while(|(to, from)| to == from).count();
+    if shared == 0 {
+        // No relative path leads to another drive of Windows.
+        return to.to_string_lossy().trim_start_matches(r"\\?\").replace('\\', "/");
+    }
+
+    let up = from.components().skip(shared).map(|_| Component::ParentDir);
+    let down = to.components().skip(shared);
+    let steps: Vec<_> = up.chain(down).map(|step| step.as_os_str().to_string_lossy()).collect();
+    steps.join("/")
 }
 
 #[cfg(test)]
@@ -194,14 +250,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_channel_is_not_called_a_file_twice() {
-        assert_eq!(["acme-syslog-file", "acme-syslog"].map(channel_type), ["AcmeSyslog"; 2]);
+    fn a_sink_is_not_called_a_file_twice() {
+        assert_eq!(type_name(Kind::Sink, "acme-syslog-file"), "AcmeSyslog");
+        assert_eq!(type_name(Kind::Sink, "acme-syslog"), "AcmeSyslog");
+        assert_eq!(type_name(Kind::Section, "index-file"), "IndexFile");
     }
 
     #[test]
     fn a_crate_depends_on_this_workspace_by_a_relative_path() {
-        let way = |from: &str| relative(Path::new("/home/ann/telemetry/telemetry-core"), Path::new(from));
-        assert_eq!(way("/home/ann/acme/disks"), Path::new("../../telemetry/telemetry-core"));
-        assert_eq!(way("/home/ann/telemetry/disks"), Path::new("../telemetry-core"));
+        let path_from = |from: &str| relative_path(Path::new("/home/ann/telemetry"), Path::new(from));
+
+        assert_eq!(path_from("/home/ann/acme/disks"), "../../telemetry");
+        assert_eq!(path_from("/home/ann/telemetry/disks"), "..");
+    }
+
+    #[test]
+    fn the_lists_of_the_workspace_have_a_place_for_a_new_crate() {
+        for (file, anchor) in [
+            ("Cargo.toml", "# Sections"),
+            ("Cargo.toml", "# Libraries"),
+            ("telemetry-providers/Cargo.toml", "[dependencies]"),
+            ("telemetry-providers/Cargo.toml", "default = ["),
+            ("telemetry-providers/src/lib.rs", "pub use telemetry_provider_uptime"),
+        ] {
+            let text = fs::read_to_string(root().unwrap().join(file)).unwrap();
+
+            assert!(with_line(&text, anchor, "new").is_some(), "{file} has no line {anchor:?}");
+        }
     }
 }

@@ -15,7 +15,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use telemetry_testkit::User;
-use xtask::{Command, terminal};
+use xtask::{Case, Command, terminal};
 
 use crate::checking::Tally;
 
@@ -32,13 +32,13 @@ fn run(command: Command) -> Result<()> {
         Command::Ci { packages: true, .. } => Tally::run(ci::with_packages),
         Command::Ci { only: Some(half), .. } => Tally::run(|tally| ci::half(tally, half)),
         Command::Ci { .. } => Tally::run(ci::all),
-        Command::New { .. } => bail!("`xtask` runs this command itself"),
+        Command::New(_) => bail!("`xtask` runs this command itself"),
         Command::Catalogue => write_catalogue(),
         Command::LowestVersions { toolchain } => libraries::check_lowest_versions(toolchain.as_deref()),
         Command::PublicApi { check: false } => public_api::write(),
         Command::PublicApi { check: true } => {
             public_api::check()?;
-            Tally::run(|tally| integration::run(tally, Some("user-programs")))
+            Tally::run(|tally| integration::run(tally, Some(Case::UserPrograms)))
         }
         Command::Package { programs } => Tally::run(|tally| package::check(tally, &programs)),
         Command::Release { dry_run, version } => {
@@ -46,7 +46,7 @@ fn run(command: Command) -> Result<()> {
             if dry_run { Ok(()) } else { release::tag(&version) }
         }
         Command::Bench { part } => bench::run(part),
-        Command::Integration { case } => Tally::run(|tally| integration::run(tally, case.as_deref())),
+        Command::Integration { case } => Tally::run(|tally| integration::run(tally, case)),
     }
 }
 

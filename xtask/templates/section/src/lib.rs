@@ -19,7 +19,7 @@ fn read() -> Result<TYPE, CollectError> {
     Ok(TYPE { example_count: 1 })
 }
 
-/// The examples of the README compile.
+/// Compiles the example of the README.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;
@@ -34,6 +34,7 @@ mod tests {
     #[test]
     fn the_section_is_reported() {
         let report = Telemetry::builder(PRODUCT).values(read).preview().unwrap().into_report();
+
         let expected = r#"{
   "FIELD": {
     "exampleCount": 1

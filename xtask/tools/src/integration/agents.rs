@@ -1,0 +1,129 @@
+//! The three uses of this workspace: the whole agent, an agent with chosen sections, and one with a section of a third
+//! party.
+//!
+//! In each case, an agent reads a simulated node and sends one report to the real receiver. The case prints what the
+//! receiver has stored, and checks it.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Map, Value};
+use telemetry_testkit::Node;
+
+use super::outside::{Package, built_program, isolated, output_of};
+use crate::terminal::{block, headline, line};
+use crate::workspace::Receiver;
+
+pub(super) fn whole_agent() -> Result<()> {
+    headline("whole-agent: the agent with all sections");
+    let agent = built_program("telemetry-agent")?;
+    line("Built telemetry-agent with its default features.");
+
+    let report = send_report(&agent, &start_node()?)?;
+
+    let expected = [
+        "cluster", "configuration", "database", "environment", "gossip", "persistentSubscriptions", "projections",
+        "uptime", "version",
+    ];
+    let missing: Vec<_> = expected.into_iter().filter(|section| !report.sections().contains(section)).collect();
+    ensure!(missing.is_empty(), "the report lacks {missing:?}");
+
+    report.check("projections.totalCount", 6)?;
+    report.check("persistentSubscriptions.count", 2)
+}
+
+pub(super) fn chosen_sections() -> Result<()> {
+    headline("chosen-sections: an agent with three sections");
+    let agent = Package::sharing_dependencies("examples/small-agent")?.build("small-agent")?;
+    line("Built examples/small-agent with the sections release, cluster and persistent-subscriptions.");
+
+    let node = start_node()?;
+    let report = send_report(&agent, &node)?;
+
+    // The fields of the section `release` are at the top level of a report.
+    let sections = report.sections();
+    ensure!(sections == ["cluster", "persistentSubscriptions", "version"].into(), "the report has {sections:?}");
+
+    // The options are requested for the node's own opt-out.
+    let requested: BTreeSet<_> = node.requests().into_iter().map(|request| request.path).collect();
+    let expected = ["/gossip", "/info", "/info/options", "/subscriptions"];
+    ensure!(requested.iter().eq(expected), "the agent requested {requested:?}");
+    Ok(())
+}
+
+pub(super) fn third_party_section() -> Result<()> {
+    headline("third-party-section: an agent with the sections of another team");
+    Package::sharing_dependencies("examples/node-provider")?.cargo(&["test"])?;
+    let agent = Package::sharing_dependencies("examples/own-agent")?.build("acme-agent")?;
+    line("Built examples/own-agent with examples/node-provider and examples/provider.");
+
+    let node = start_node()?;
+    let report = send_report(&agent, &node)?;
+    report.check("acmeLoad.threadCount", 4)?;
+    ensure!(report.sections().contains("acmeGpu"), "the report lacks acmeGpu");
+    report.check("persistentSubscriptions.count", 2)?;
+
+    // Without an endpoint, `check` ends with an error status after its output.
+    let check = isolated(&agent).args(["check", "--node", &node.url()]).output()?;
+    let check = String::from_utf8(check.stdout)?;
+    ensure!(check.contains("acmeGpu (acme-gpu "), "`check` does not name the crate of acmeGpu:\n{check}");
+
+    let endpoint = check.lines().find(|text| text.contains("/stats?group=false") && text.contains("acmeLoad"));
+    line("`acme-agent check` lists the section beside the path that it reads:");
+    block(endpoint.with_context(|| format!("`check` lists no path for acmeLoad:\n{check}"))?.trim());
+    Ok(())
+}
+
+/// Starts a leader with 6 projections, 2 subscriptions and 4 threads.
+fn start_node() -> Result<Node> {
+    Node::recorded("23.10/single-loaded").option("TelemetryOptout", "False").start()
+}
+
+/// Lets an agent send one report to a new receiver, and prints what has arrived.
+fn send_report(agent: &Path, node: &Node) -> Result<StoredReport> {
+    let directory = tempfile::tempdir()?;
+    let receiver_program = built_program("telemetry-receiver")?;
+
+    // The receiver stores only the fields of its catalogue, so it gets that of this agent.
+    let catalogue = output_of(isolated(agent).args(["fields", "--format", "json"]))?;
+    fs::write(directory.path().join("catalogue.json"), catalogue)?;
+    let receiver = Receiver::start(&receiver_program, directory.path(), &["--catalogue", "catalogue.json"])?;
+    let [endpoint, _dashboard] = &receiver.urls;
+
+    output_of(isolated(agent).args(["send", "--node", &node.url(), "--endpoint", endpoint]))?;
+
+    let export = output_of(isolated(&receiver_program).arg("export").current_dir(directory.path()))?;
+    let report = StoredReport::parse(&export)?;
+    line("It read a simulated node and sent a report. The receiver stored:");
+    for (field, value) in &report.fields {
+        block(&format!("{field} = {value}"));
+    }
+    Ok(report)
+}
+
+/// A report as the receiver has stored it.
+struct StoredReport {
+    /// The values by paths such as `cluster.nodeState`.
+    fields: Map<String, Value>,
+}
+
+impl StoredReport {
+    /// Parses the output of `telemetry-receiver export`, which has one line for each report.
+    fn parse(export: &str) -> Result<Self> {
+        let mut report: Value = serde_json::from_str(export).with_context(|| format!("not one report: {export:?}"))?;
+        Ok(Self { fields: serde_json::from_value(report["fields"].take())? })
+    }
+
+    /// Returns the top-level names of the report.
+    fn sections(&self) -> BTreeSet<&str> {
+        self.fields.keys().filter_map(|path| path.split('.').next()).collect()
+    }
+
+    fn check(&self, field: &str, expected: u64) -> Result<()> {
+        let value = self.fields.get(field).with_context(|| format!("the report lacks {field}"))?;
+        ensure!(*value == expected, "{field} is {value}, and not {expected}");
+        Ok(())
+    }
+}

@@ -1,0 +1,45 @@
+//! A host in C that links telemetry as a static or a shared library.
+
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+
+use super::outside::{Package, output_of};
+use crate::checking::{Skipped, need_programs};
+use crate::workspace::{root, succeed, target};
+
+const FIXTURE: &str = "xtask/fixtures/c-host";
+
+pub(super) fn both_kinds_of_library_have_their_sections() -> Result<()> {
+    check("dev", "cdylib", &["-lc_host"])?;
+
+    // Without `--whole-archive`, the linker drops the objects that only register a section.
+    check("dev", "staticlib", &["-Wl,--whole-archive", "-l:libc_host.a", "-Wl,--no-whole-archive"])
+}
+
+/// With `lto = "fat"`, the library has only one object, so the linker can drop none.
+pub(super) fn the_smallest_library_has_them_too() -> Result<()> {
+    check("smallest", "staticlib", &["-l:libc_host.a"])
+}
+
+fn check(profile: &str, crate_type: &str, linker_flags: &[&str]) -> Result<()> {
+    ensure!(cfg!(target_os = "linux"), Skipped("it uses the linker flags of Linux".to_owned()));
+    need_programs(&["gcc"])?;
+
+    Package::unchanged(FIXTURE)?.cargo(&["rustc", "--profile", profile, "--crate-type", crate_type])?;
+    let libraries = target()?.join(if profile == "dev" { "debug" } else { profile });
+
+    let scratch = tempfile::tempdir()?;
+    let host = scratch.path().join("host");
+    let mut gcc = Command::new("gcc");
+    gcc.arg(root()?.join(FIXTURE).join("main.c")).arg("-o").arg(&host).arg("-L").arg(&libraries);
+    succeed(gcc.args(linker_flags).args(["-lpthread", "-ldl", "-lm"]))?;
+
+    let printed = output_of(Command::new(host).env("LD_LIBRARY_PATH", &libraries))?;
+    ensure!(printed.contains("acmeGpu"), "linked with {linker_flags:?}, the host printed {printed}");
+
+    // Only the smallest profile has `panic = "abort"`.
+    let warns_of_panics = printed.contains("a provider or a sink that panics ends it");
+    ensure!(warns_of_panics == (profile == "smallest"), "wrong warning about panics:\n{printed}");
+    Ok(())
+}

@@ -1,0 +1,122 @@
+//! Programs that embed the libraries.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use telemetry_testkit::{Collector, Node};
+use xshell::cmd;
+
+use super::outside::{Package, built_program, isolated, output_of};
+use crate::checking::{Skipped, need_programs};
+use crate::workspace::{self, Running};
+
+pub(super) fn released_programs_still_work() -> Result<()> {
+    Package::sharing_dependencies("xtask/fixtures/user-programs")?.cargo(&["test", "--test", "programs"])
+}
+
+pub(super) fn a_server_has_the_section_and_the_sink_of_others() -> Result<()> {
+    Package::sharing_dependencies("examples/channel")?.cargo(&["test"])?;
+    let host = Package::sharing_dependencies("examples/host")?.build("acme-host")?;
+    let collector = Collector::start()?;
+    let data = tempfile::tempdir()?;
+
+    let printed = output_of(isolated(&host).arg(collector.url()).arg(data.path()))?;
+    ensure!(printed.starts_with("Telemetry report sent to http://"), "the observer got no outcome:\n{printed}");
+
+    let received = collector.received();
+    ensure!(received.len() == 1, "{} reports arrived", received.len());
+    let text = str::from_utf8(&received[0].body)?;
+
+    let journal = fs::read_to_string(data.path().join("journal"))?;
+    ensure!(journal.contains(text), "the local sink has no report:\n{journal}");
+
+    let report: Value = serde_json::from_str(text)?;
+    ensure!(report["version"] == "3.2.1", "{report}");
+    ensure!(report["acmeGpu"]["deviceCount"].is_u64(), "{report}");
+
+    // The section `uptime` can read the start of a process only on Linux.
+    if cfg!(target_os = "linux") {
+        ensure!(sections(&report) == ["acmeGpu", "uptime", "version"], "{report}");
+    }
+    Ok(())
+}
+
+pub(super) fn a_program_reads_two_sections_of_a_node() -> Result<()> {
+    let program = Package::sharing_dependencies("examples/node")?.build("acme-node-report")?;
+    let node = Node::recorded("25.0/cluster-leader").start()?;
+
+    let report: Value = serde_json::from_str(&output_of(isolated(&program).arg(node.url()))?)?;
+    ensure!(sections(&report) == ["cluster", "version"], "{report}");
+    ensure!(report["version"] == "25.0.0", "{report}");
+    ensure!(report["cluster"]["nodeState"] == "Leader", "{report}");
+
+    let requested: Vec<_> = node.requests().into_iter().map(|request| request.path).collect();
+    ensure!(requested == ["/info", "/gossip"], "the program requested {requested:?}");
+    Ok(())
+}
+
+pub(super) fn a_server_has_a_page_with_a_switch() -> Result<()> {
+    need_programs(&["curl"])?;
+    let package = Package::sharing_dependencies("examples/server")?;
+    package.cargo(&["test"])?;
+
+    let data = tempfile::tempdir()?;
+    let mut command = isolated(&package.build("orbit")?);
+    command.arg("127.0.0.1:0").arg(data.path()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut server = Running(command.spawn()?);
+
+    let mut printed = BufReader::new(server.0.stdout.take().context("the server has no output")?).lines();
+    let page = printed.next().context("the server ended at its start")??;
+    use_page(&page)?;
+
+    // Windows has no signal that lets the server stop by itself.
+    if cfg!(unix) {
+        server.stop()?;
+        let stopped = printed.next().context("the server did not stop telemetry")??;
+        ensure!(stopped == "InTime", "{stopped}");
+    }
+    Ok(())
+}
+
+/// Imports a file, sees it counted in the page's report, and switches reports off.
+fn use_page(page: &str) -> Result<()> {
+    let shell = workspace::shell()?;
+    let origin = page.trim_end_matches("/usage-reports");
+    let read_page = || cmd!(shell, "curl --silent --fail {page}").quiet().read();
+
+    cmd!(shell, "curl --silent --fail --data a,b {origin}/imports/csv").quiet().run()?;
+    let html = read_page()?;
+    ensure!(html.contains("&quot;files&quot;: 1,"), "{html}");
+    ensure!(html.contains("<strong>Reports are on</strong>"), "{html}");
+
+    let header = format!("Origin: {origin}");
+    cmd!(shell, "curl --silent --fail --header {header} --data reports=off {page}").quiet().run()?;
+    let html = read_page()?;
+    ensure!(html.contains("<strong>Reports are off</strong>"), "{html}");
+    Ok(())
+}
+
+/// Graviola, the default cryptography, needs AVX2. Its debug builds can be told to ignore that feature of a processor.
+pub(super) fn a_server_without_tls_says_so_at_its_start() -> Result<()> {
+    ensure!(cfg!(target_arch = "x86_64"), Skipped("it needs an x86-64 processor".to_owned()));
+
+    // With the workspace's features, the server would have `ring` to fall back on.
+    Package::unchanged("examples/host")?.cargo(&["build"])?;
+
+    let data = tempfile::tempdir()?;
+    let mut host = isolated(&built_program("acme-host")?);
+    let output = host.arg("https://127.0.0.1:1").arg(data.path()).env("GRAVIOLA_CPU_DISABLE_avx2", "").output()?;
+
+    let log = String::from_utf8_lossy(&output.stderr);
+    let notice = log.lines().find(|line| line.contains("Telemetry reports go nowhere")).unwrap_or_default();
+    ensure!(notice.contains("this program has no TLS for this processor"), "{log}");
+    Ok(())
+}
+
+/// Returns the top-level names of a report, in alphabetical order.
+fn sections(report: &Value) -> Vec<&str> {
+    report.as_object().into_iter().flat_map(serde_json::Map::keys).map(String::as_str).collect()
+}

@@ -1,0 +1,76 @@
+//! `cargo xtask integration [CASE]`: builds programs on top of this workspace as its users would, and runs them.
+
+mod agents;
+mod c_host;
+mod hosts;
+mod outside;
+mod tls_host;
+
+use anyhow::Result;
+use xtask::Case;
+
+use crate::checking::{Tally, begin};
+
+/// The cases that every change can break.
+const USUAL_CASES: [Case; 9] = [
+    Case::WholeAgent,
+    Case::ChosenSections,
+    Case::ThirdPartySection,
+    Case::ThirdParty,
+    Case::ThirdPartyNode,
+    Case::ServerPage,
+    Case::UserPrograms,
+    Case::CHost,
+    Case::OldProcessor,
+];
+
+/// The cases that compile all crates again, with other flags or TLS libraries. The core's test `features.rs` checks
+/// most of the same in seconds.
+const SLOW_CASES: [Case; 3] = [Case::CHostSmallest, Case::HostRing, Case::HostTls];
+
+/// Runs one case, or all of them.
+pub(crate) fn run(tally: &mut Tally, only: Option<Case>) -> Result<()> {
+    match only {
+        Some(case) => run_cases(tally, &[case]),
+        None => {
+            run_hosts(tally);
+            run_slow_hosts(tally);
+        }
+    }
+    Ok(())
+}
+
+/// Runs the cases that every change can break. The agent and the receiver must have been built.
+pub(crate) fn run_hosts(tally: &mut Tally) {
+    begin("Build programs that embed telemetry, and run them", Some("2 min"));
+    run_cases(tally, &USUAL_CASES);
+}
+
+/// Runs the cases that take minutes.
+pub(crate) fn run_slow_hosts(tally: &mut Tally) {
+    begin("Build hosts with other flags and TLS libraries", Some("4 min"));
+    run_cases(tally, &SLOW_CASES);
+}
+
+fn run_cases(tally: &mut Tally, cases: &[Case]) {
+    for &case in cases {
+        tally.check(&case.to_string(), || run_case(case));
+    }
+}
+
+fn run_case(case: Case) -> Result<()> {
+    match case {
+        Case::WholeAgent => agents::whole_agent(),
+        Case::ChosenSections => agents::chosen_sections(),
+        Case::ThirdPartySection => agents::third_party_section(),
+        Case::ThirdParty => hosts::a_server_has_the_section_and_the_sink_of_others(),
+        Case::ThirdPartyNode => hosts::a_program_reads_two_sections_of_a_node(),
+        Case::ServerPage => hosts::a_server_has_a_page_with_a_switch(),
+        Case::UserPrograms => hosts::released_programs_still_work(),
+        Case::OldProcessor => hosts::a_server_without_tls_says_so_at_its_start(),
+        Case::CHost => c_host::both_kinds_of_library_have_their_sections(),
+        Case::CHostSmallest => c_host::the_smallest_library_has_them_too(),
+        Case::HostRing => tls_host::a_host_with_ring_leaves_graviola_out(),
+        Case::HostTls => tls_host::a_hosts_own_tls_stays_as_it_is(),
+    }
+}

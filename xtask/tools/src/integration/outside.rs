@@ -1,0 +1,101 @@
+//! Builds the examples and the fixtures, which are outside the workspace, and runs their programs.
+
+use std::env::consts::EXE_SUFFIX;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, fs};
+
+use anyhow::{Context, Result, ensure};
+
+use crate::workspace::{self, root, succeed, target};
+
+/// A package outside the workspace. It is built with the workspace's lock file and target directory.
+pub(super) struct Package {
+    directory: PathBuf,
+}
+
+impl Package {
+    /// The package in this directory, with exactly the dependencies and features that its manifest names.
+    pub(super) fn unchanged(directory: &str) -> Result<Self> {
+        Ok(Self { directory: root()?.join(directory) })
+    }
+
+    /// A copy of the package whose tests also depend on `workspace-hack`.
+    ///
+    /// Other projects' crates then have the same features as in the workspace, so Cargo need not compile them again.
+    pub(super) fn sharing_dependencies(directory: &str) -> Result<Self> {
+        let original = root()?.join(directory);
+        let copy = original.join("target/sharing");
+        workspace::shell()?.remove_path(&copy)?;
+        copy_package(&original, &copy)?;
+
+        // The copy is two directories deeper than the original.
+        let manifest = fs::read_to_string(original.join("Cargo.toml"))?.replace("path = \"..", "path = \"../../..");
+        let hack = root()?.join("xtask/workspace-hack");
+        fs::write(
+            copy.join("Cargo.toml"),
+            format!("{manifest}\n[dev-dependencies.workspace-hack]\npath = {hack:?}\n"),
+        )?;
+
+        Ok(Self { directory: copy })
+    }
+
+    /// Runs Cargo with these arguments in the package.
+    pub(super) fn cargo(&self, arguments: &[&str]) -> Result<()> {
+        fs::copy(root()?.join("Cargo.lock"), self.directory.join("Cargo.lock"))?;
+
+        let mut cargo = Command::new("cargo");
+        cargo.args(arguments).arg("--quiet").current_dir(&self.directory).env("CARGO_TARGET_DIR", target()?);
+        succeed(&mut cargo)
+    }
+
+    /// Builds the package, and returns the path of its program with this name.
+    pub(super) fn build(&self, name: &str) -> Result<PathBuf> {
+        // Without `--tests`, Cargo would ignore the features of `workspace-hack`.
+        self.cargo(&["build", "--bins", "--tests"])?;
+        built_program(name)
+    }
+}
+
+/// Returns the path of a program in the target directory.
+pub(super) fn built_program(name: &str) -> Result<PathBuf> {
+    Ok(target()?.join("debug").join(format!("{name}{EXE_SUFFIX}")))
+}
+
+/// Returns a command without the caller's variables, because one of them could opt out.
+pub(super) fn isolated(program: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.env_clear();
+
+    // Windows needs this variable to open sockets.
+    if let Some(system_root) = env::var_os("SystemRoot") {
+        command.env("SystemRoot", system_root);
+    }
+    command
+}
+
+/// Runs a command that must succeed, and returns its standard output.
+pub(super) fn output_of(command: &mut Command) -> Result<String> {
+    let output = command.output().with_context(|| format!("{command:?}"))?;
+    ensure!(output.status.success(), "{command:?}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));
+
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+/// Copies a directory without its build results.
+fn copy_package(from: &Path, to: &Path) -> Result<()> {
+    fs::create_dir_all(to)?;
+
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let copy = to.join(entry.file_name());
+
+        if !entry.file_type()?.is_dir() {
+            // Unlike `fs::copy` on some systems, this gives the file a new time, so that Cargo never takes an old build.
+            fs::write(copy, fs::read(entry.path())?)?;
+        } else if entry.file_name() != "target" {
+            copy_package(&entry.path(), &copy)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,71 @@
+//! A host with TLS and HTTP clients of its own. Linking telemetry must not change how they work.
+
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use telemetry_testkit::{Authority, Collector, Flaw};
+
+use super::outside::{built_program, isolated, output_of};
+use crate::checking::Skipped;
+use crate::workspace::{root, succeed, target};
+
+const FIXTURE: &str = "xtask/fixtures/tls-host";
+
+pub(super) fn a_hosts_own_tls_stays_as_it_is() -> Result<()> {
+    let openssl = Command::new("pkg-config").args(["--exists", "openssl"]).status();
+    let has_openssl = openssl.is_ok_and(|status| status.success());
+    ensure!(has_openssl, Skipped("no OpenSSL to build with (package libssl-dev)".to_owned()));
+
+    Build { features: "defaults", rustflags: None }.check("rustls with AwsLcRs: HTTP/1.1 200 OK, reqwest: 200 OK")?;
+    Build { features: "plain", rustflags: None }.check("native-tls: HTTP/1.1 200 OK, reqwest: 200 OK")
+}
+
+pub(super) fn a_host_with_ring_leaves_graviola_out() -> Result<()> {
+    let build = Build { features: "ring", rustflags: Some("--cfg telemetry_without_graviola") };
+
+    let crates = output_of(build.cargo("tree")?.args(["--prefix", "none"]))?;
+    ensure!(crates.contains("ring v") && !crates.contains("graviola"), "the host has these crates:\n{crates}");
+
+    build.check("rustls with Ring: HTTP/1.1 200 OK")
+}
+
+/// One way to build the fixture.
+struct Build {
+    features: &'static str,
+    rustflags: Option<&'static str>,
+}
+
+impl Build {
+    /// The fixture has its own lock file, because it needs crates that the workspace lacks.
+    fn cargo(&self, command: &str) -> Result<Command> {
+        let mut cargo = Command::new("cargo");
+        cargo.args([command, "--quiet", "--locked", "--features", self.features]);
+        cargo.current_dir(root()?.join(FIXTURE)).env("CARGO_TARGET_DIR", target()?);
+
+        if let Some(flags) = self.rustflags {
+            cargo.env("RUSTFLAGS", flags);
+        }
+        Ok(cargo)
+    }
+
+    /// Runs the host with and without TLS for its report. It prints `own_request` before and after the report.
+    fn check(&self, own_request: &str) -> Result<()> {
+        succeed(&mut self.cargo("build")?)?;
+        let authority = Authority::new()?;
+        let https = Collector::encrypted(authority.certificate(Flaw::None)?)?;
+        let http = Collector::start()?;
+
+        for endpoint in [https.url(), http.url()] {
+            let mut host = isolated(&built_program("tls-host")?);
+            host.args([&endpoint, &https.url(), &http.url()]).arg(authority.file());
+
+            // The system has no certificates, as in some container images.
+            host.envs([("SSL_CERT_FILE", "/nowhere"), ("SSL_CERT_DIR", "/nowhere")]);
+
+            let printed = output_of(&mut host)?;
+            let expected = format!("{own_request}\nTelemetry report sent to {endpoint}: HTTP 200\n{own_request}\n");
+            ensure!(printed == expected, "with the features {}, the host printed:\n{printed}", self.features);
+        }
+        Ok(())
+    }
+}
