@@ -1,4 +1,14 @@
-//! Control groups of a process, versions 1 and 2: limits of memory and processor time, and who made them.
+//! The control groups of a process, in versions 1 and 2: its limits of memory and processor time.
+//!
+//! `/proc/PID/cgroup` names the groups of a process, and each group is a directory below `/sys/fs/cgroup`:
+//!
+//! | version | line in the list | file with the memory limit |
+//! |---|---|---|
+//! | 1 | `4:memory:/a/b` | `/sys/fs/cgroup/memory/a/b/memory.limit_in_bytes` |
+//! | 2 | `0::/a/b` | `/sys/fs/cgroup/a/b/memory.max` |
+//!
+//! The limits of the parents, here `/a` and `/`, apply as well. A machine can use both versions at once, but each
+//! controller, such as `memory`, belongs to only one of them.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -10,6 +20,7 @@ use crate::file;
 #[derive(Clone, Debug)]
 pub(crate) struct Cgroups {
     root: PathBuf,
+    /// The text of `/proc/PID/cgroup`, if it can be read.
     listed: Option<String>,
 }
 
@@ -19,8 +30,15 @@ const LIST_LIMIT: usize = 64 * 1024;
 /// The longest path in Linux, in bytes.
 const PATH_LIMIT: usize = 4096;
 
-/// The directories in which version 1 has the limits of processor time.
-const CPU: [&str; 2] = ["cpu", "cpu,cpuacct"];
+/// A kind of limit.
+struct Controller {
+    name: &'static str,
+    /// The directories in which version 1 can have it.
+    mounts: &'static [&'static str],
+}
+
+const MEMORY: Controller = Controller { name: "memory", mounts: &["memory"] };
+const CPU: Controller = Controller { name: "cpu", mounts: &["cpu", "cpu,cpuacct"] };
 
 impl Cgroups {
     /// The groups of this process.
@@ -31,32 +49,31 @@ impl Cgroups {
     /// The groups of the process with this name below `proc`.
     pub(crate) fn for_process(root: &Path, process: &str) -> Self {
         let bytes = file::read(&root.join("proc").join(process).join("cgroup"), LIST_LIMIT);
-        // A process is always in a group.
+
+        // A process is always in a group, so an empty list is an unreadable one.
         let listed = bytes.filter(|bytes| !bytes.is_empty());
         Self { root: root.to_owned(), listed: listed.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()) }
     }
 
-    /// Returns the memory limits of the groups and all their parents, in bytes.
+    /// Returns the memory limits of the process's group and all its parents, in bytes.
     pub(crate) fn memory_limits(&self) -> Vec<u64> {
-        self.limits("memory", &["memory"], |group| match group.version {
-            Version::One => group.text("memory.limit_in_bytes").map(|text| number(&text)),
-            Version::Two => group.text("memory.max").map(|text| number(&text)),
-        })
+        let Some(place) = self.place(&MEMORY) else { return Vec::new() };
+        let file = match place.version {
+            Version::One => "memory.limit_in_bytes",
+            Version::Two => "memory.max",
+        };
+
+        self.read_up_the_tree(&place, file).iter().filter_map(|limit| number(&limit.text)).collect()
     }
 
-    /// Returns the limits of processor time of the groups and all their parents, in cores. A part of a core counts as one.
+    /// Returns the CPU quotas of the process's group and all its parents, in cores. A part of a core counts as one.
     pub(crate) fn core_limits(&self) -> Vec<u32> {
-        self.limits("cpu", &CPU, |group| match group.version {
-            Version::One => group.text("cpu.cfs_quota_us").map(|quota| {
-                // Most groups have no quota, and then the period is not needed.
-                let quota = number(&quota)?;
-                cores(quota, number(&group.text("cpu.cfs_period_us")?)?)
-            }),
-            Version::Two => group.text("cpu.max").map(|limit| {
-                let (quota, period) = limit.split_once(' ')?;
-                cores(number(quota)?, number(period)?)
-            }),
-        })
+        let Some(place) = self.place(&CPU) else { return Vec::new() };
+
+        match place.version {
+            Version::One => self.read_up_the_tree(&place, "cpu.cfs_quota_us").iter().filter_map(cores_in_v1).collect(),
+            Version::Two => self.read_up_the_tree(&place, "cpu.max").iter().filter_map(cores_in_v2).collect(),
+        }
     }
 
     /// Whether Kubernetes made a group, according to its name.
@@ -68,44 +85,58 @@ impl Cgroups {
         }
     }
 
-    /// Whether the limits of processor time can be read. A container sees its own groups only.
+    /// Whether the CPU quotas can be read. A container sees only its own groups.
     pub(crate) fn have_visible_cores(&self) -> bool {
-        self.hierarchy("cpu", &CPU).is_some_and(|(_, mounts, group)| {
-            let directory = |mount: &&str| self.root.join("sys/fs/cgroup").join(mount).join(below(group));
-            !is_outside(group) && mounts.iter().any(|mount| directory(mount).is_dir())
-        })
+        let Some(place) = self.place(&CPU) else { return false };
+        let exists_in = |mount: &&str| self.mount_directory(mount).join(below(place.group)).is_dir();
+
+        !is_outside(place.group) && place.mounts.iter().any(exists_in)
     }
 
-    /// Reads the limits of the group for `controller`, and of its parents. `read` returns `None` without a file, and `Some(None)`
-    /// without a limit. `mounts` are the directories of the controller in version 1.
-    fn limits<T>(&self, controller: &str, mounts: &[&str], read: impl Fn(&Group) -> Option<Option<T>>) -> Vec<T> {
-        let Some((version, mounts, group)) = self.hierarchy(controller, mounts) else { return Vec::new() };
-        let found = mounts.iter().map(|mount| self.groups(version, mount, group).iter().filter_map(&read).collect());
-        let found = found.into_iter().find(|found: &Vec<_>| !found.is_empty());
-        found.into_iter().flatten().flatten().collect()
-    }
+    /// Finds the process's group for a controller.
+    fn place(&self, controller: &Controller) -> Option<Place<'_>> {
+        let lines: Vec<_> = self.listed.as_deref()?.lines().filter_map(Line::parse).collect();
 
-    /// The version that has the controller, the places where it can be mounted, and the group of the process in it.
-    fn hierarchy<'a>(&'a self, controller: &str, mounts: &'a [&'a str]) -> Option<(Version, &'a [&'a str], &'a str)> {
-        let lines = || self.listed.iter().flat_map(|listed| listed.lines()).filter_map(Line::parse);
-        // Each controller is in one version only.
-        let one = lines().find(|line| line.controllers.split(',').any(|name| name == controller));
-        let two = || lines().find(|line| line.controllers.is_empty());
-        match (one, two()) {
-            (Some(line), _) => Some((Version::One, mounts, line.group)),
-            // Beside version 1, version 2 is mounted one level down.
-            (None, Some(line)) if lines().nth(1).is_some() => Some((Version::Two, &["unified", ""], line.group)),
-            (None, Some(line)) => Some((Version::Two, &[""], line.group)),
-            (None, None) => None,
+        let has_controller = |line: &&Line<'_>| line.controllers.split(',').any(|name| name == controller.name);
+        if let Some(line) = lines.iter().find(has_controller) {
+            return Some(Place { version: Version::One, mounts: controller.mounts, group: line.group });
         }
+
+        // Beside version 1, which has the other lines, version 2 is usually mounted one level down.
+        let line = lines.iter().find(|line| line.controllers.is_empty())?;
+        let mounts: &[&str] = if lines.len() > 1 { &["unified", ""] } else { &[""] };
+        Some(Place { version: Version::Two, mounts, group: line.group })
     }
 
-    /// Returns the group and its parents below one mount. In a container, the mount is often the group itself, so only the last
-    /// path exists.
-    fn groups(&self, version: Version, mount: &str, group: &str) -> Vec<Group> {
-        let mount = self.root.join("sys/fs/cgroup").join(mount);
-        below(group).ancestors().map(|group| Group { version, path: mount.join(group) }).collect()
+    /// Reads a file in the group and in each of its parents, below the first mount that has any.
+    ///
+    /// In a container, the mount is often the group itself, so only the topmost directory exists.
+    fn read_up_the_tree(&self, place: &Place<'_>, file_name: &str) -> Vec<LimitFile> {
+        let group = below(place.group);
+
+        for mount in place.mounts {
+            let mount = self.mount_directory(mount);
+            let paths = group.ancestors().map(|group| mount.join(group).join(file_name));
+
+            let files: Vec<_> = paths.filter_map(LimitFile::read).collect();
+            if !files.is_empty() {
+                return files;
+            }
+        }
+        Vec::new()
     }
+
+    fn mount_directory(&self, mount: &str) -> PathBuf {
+        self.root.join("sys/fs/cgroup").join(mount)
+    }
+}
+
+/// Where the limits of a process are, for one controller.
+struct Place<'a> {
+    version: Version,
+    /// The directories below `/sys/fs/cgroup` in which the groups can be.
+    mounts: &'static [&'static str],
+    group: &'a str,
 }
 
 /// A line of `/proc/self/cgroup`: `number:controllers:group`, without controllers in version 2.
@@ -122,14 +153,15 @@ impl<'a> Line<'a> {
     }
 }
 
-struct Group {
-    version: Version,
+/// A file of a group, such as `memory.max`.
+struct LimitFile {
     path: PathBuf,
+    text: String,
 }
 
-impl Group {
-    fn text(&self, file: &str) -> Option<String> {
-        file::read_small(&self.path.join(file))
+impl LimitFile {
+    fn read(path: PathBuf) -> Option<Self> {
+        Some(Self { text: file::read_small(&path)?, path })
     }
 }
 
@@ -141,11 +173,10 @@ enum Version {
 
 /// Returns the path of the group below the mount. A group outside of the view of this process becomes the mount itself.
 fn below(group: &str) -> PathBuf {
-    if group.len() > PATH_LIMIT {
+    if group.len() > PATH_LIMIT || is_outside(group) {
         return PathBuf::new();
     }
-    let names = Path::new(group).components().filter(|component| matches!(component, Component::Normal(_)));
-    if is_outside(group) { PathBuf::new() } else { names.collect() }
+    Path::new(group).components().filter(|component| matches!(component, Component::Normal(_))).collect()
 }
 
 /// Whether the group is outside of the view of this process.
@@ -158,11 +189,27 @@ fn number(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }
 
-/// Converts a quota to cores, and rounds up.
-fn cores(quota: u64, period: u64) -> Option<u32> {
-    let is_limit = quota > 0 && period > 0;
-    is_limit.then(|| u32::try_from(quota.div_ceil(period)).unwrap_or(u32::MAX))
+/// Version 1 has the quota and its period in two files.
+fn cores_in_v1(quota_file: &LimitFile) -> Option<u32> {
+    let quota = number(&quota_file.text)?;
+    let period = file::read_small(&quota_file.path.with_file_name("cpu.cfs_period_us"))?;
+    cores(quota, number(&period)?)
 }
 
-#[cfg(test)]
+/// Version 2 has both in one line, such as `150000 100000`.
+fn cores_in_v2(limit_file: &LimitFile) -> Option<u32> {
+    let (quota, period) = limit_file.text.split_once(' ')?;
+    cores(number(quota)?, number(period)?)
+}
+
+/// Converts a quota of processor time per period to cores, and rounds up.
+fn cores(quota: u64, period: u64) -> Option<u32> {
+    if quota == 0 || period == 0 {
+        return None;
+    }
+    Some(u32::try_from(quota.div_ceil(period)).unwrap_or(u32::MAX))
+}
+
+// Some of their file names are invalid on Windows, which has no control groups.
+#[cfg(all(test, unix))]
 mod tests;

@@ -4,25 +4,31 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-/// The initial capacity in bytes.
-const FIRST_PART: usize = 4096;
+/// Files in `/proc` have the size 0, so their size can't tell how much to allocate.
+const INITIAL_CAPACITY: usize = 4096;
 
 /// Small files are shorter than this, in bytes.
-const SMALL: usize = 128;
+const SMALL_BYTES: usize = 128;
 
-/// The whole file, or `None` if it is longer than `limit`. A pipe without a writer is empty.
+/// Returns the whole file, or `None` if it is longer than `limit`. A pipe without a writer is empty.
 pub(crate) fn read(path: &Path, limit: usize) -> Option<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(FIRST_PART.min(limit) + 1);
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY.min(limit) + 1);
+
+    // One byte more than the limit shows that the file is too long.
     open(path)?.take(u64::try_from(limit).ok()? + 1).read_to_end(&mut bytes).ok()?;
     (bytes.len() <= limit).then_some(bytes)
 }
 
-/// The text of a small file in `/proc` or `/sys`, which one read returns completely.
+/// Returns the text of a small file in `/proc` or `/sys`, which one read returns completely.
 pub(crate) fn read_small(path: &Path) -> Option<String> {
-    let mut bytes = [0; SMALL];
+    let mut bytes = [0; SMALL_BYTES];
     let length = open(path)?.read(&mut bytes).ok()?;
-    let text = bytes.get(..length).filter(|_| length < SMALL)?;
-    std::str::from_utf8(text).ok().map(str::to_owned)
+
+    // A full buffer means that there may be more.
+    if length == SMALL_BYTES {
+        return None;
+    }
+    String::from_utf8(bytes[..length].to_vec()).ok()
 }
 
 /// Opens the file without waiting for a pipe's writer. A terminal does not become the process's own.
@@ -42,9 +48,6 @@ fn open(path: &Path) -> Option<File> {
 /// Small trees of files.
 #[cfg(test)]
 pub(crate) mod fixture {
-    use std::fs::File;
-    use std::path::Path;
-
     use tempfile::TempDir;
 
     /// A directory with these files in it, each a path and its text.
@@ -59,8 +62,9 @@ pub(crate) mod fixture {
     }
 
     /// Makes a file of the tree 100 MB long, without using so much disk.
-    pub(crate) fn grow(root: &TempDir, path: impl AsRef<Path>) {
-        File::options().append(true).open(root.path().join(path)).unwrap().set_len(100_000_000).unwrap();
+    #[cfg(target_os = "linux")]
+    pub(crate) fn grow(root: &TempDir, path: &str) {
+        std::fs::File::options().append(true).open(root.path().join(path)).unwrap().set_len(100_000_000).unwrap();
     }
 }
 
@@ -71,11 +75,12 @@ mod tests {
 
     #[test]
     fn a_file_is_read_whole_or_not_at_all() {
-        let long = "x".repeat(3 * FIRST_PART);
+        let long = "x".repeat(3 * INITIAL_CAPACITY);
         for (text, limit) in [("", 0), ("abc", 4), ("abcd", 4), (&long, long.len())] {
             let root = tree(&[("file", text)]);
             assert_eq!(read(&root.path().join("file"), limit).as_deref(), Some(text.as_bytes()), "{limit}");
         }
+
         for (text, limit) in [("abcde", 4), (&long, long.len() - 1)] {
             assert_eq!(read(&tree(&[("file", text)]).path().join("file"), limit), None, "{limit}");
         }
@@ -83,17 +88,18 @@ mod tests {
 
     #[test]
     fn a_small_file_is_read_whole_or_not_at_all() {
-        for length in [0, 1, SMALL - 1, SMALL, 9 * SMALL] {
+        for length in [0, 1, SMALL_BYTES - 1, SMALL_BYTES, 9 * SMALL_BYTES] {
             let text = "1".repeat(length);
             let read = read_small(&tree(&[("file", &text)]).path().join("file"));
-            assert_eq!(read, (length < SMALL).then_some(text));
+            assert_eq!(read, (length < SMALL_BYTES).then_some(text));
         }
     }
 
     #[test]
     fn directories_missing_and_endless_files_are_not_read() {
         for path in ["/", "/missing", "", "/dev/zero"] {
-            assert_eq!((read(Path::new(path), 1 << 16), read_small(Path::new(path))), (None, None), "{path}");
+            assert_eq!(read(Path::new(path), 1 << 16), None, "{path}");
+            assert_eq!(read_small(Path::new(path)), None, "{path}");
         }
     }
 
@@ -105,6 +111,7 @@ mod tests {
         let root = tree(&[]);
         let pipe = root.path().join("pipe");
         mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
+
         let (done, waiting) = std::sync::mpsc::channel();
         std::thread::Builder::new().spawn(move || done.send(read(&pipe, 9))).unwrap();
         assert_eq!(waiting.recv_timeout(std::time::Duration::from_secs(5)), Ok(Some(Vec::new())));

@@ -1,15 +1,22 @@
-//! Reads this machine: its system, its processor, its limits, signs of containers, and other processes.
+//! Reads this machine: its system, its processor, its limits, and signs of a container.
 
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::SystemTime;
 
-use telemetry_core::{CollectError, Context, Label, Version};
+use telemetry_core::{CollectError, Context, Version};
 
 use crate::cgroup::Cgroups;
-use crate::operating_system::{self, OperatingSystem, OsRelease};
-use crate::{file, resources};
+use crate::operating_system::{self, OperatingSystem};
+use crate::os_release::OsRelease;
+use crate::process::{is_started_at, shares_root};
+use crate::{Architecture, file, resources};
+
+const NO_CORES: CollectError = CollectError::Unavailable("the system does not say how many cores there are");
+const UNSEEN: CollectError = CollectError::NotThere("the server's process can't be seen from here");
+const CONTAINED: CollectError = CollectError::NotThere("a container can't see how many cores the machine has");
+const NO_MEMORY: CollectError = CollectError::Unavailable("the system does not say how much memory there is");
+const NO_ARCHITECTURE: CollectError = CollectError::NotThere("the processor architecture has no name in reports");
 
 /// The machine of this process. Create a new value for each report. A host can take single values from it,
 /// such as [`Machine::cores`], and supply the others.
@@ -70,7 +77,7 @@ impl Machine {
     }
 
     /// Whether another process of this machine has the same root directory, and so the same operating system. In another
-    /// container, it has not.
+    /// container, it does not.
     ///
     /// `started` is the start time of that process. If this process can't see the other one, the result is `false`.
     #[must_use]
@@ -99,10 +106,15 @@ impl Machine {
         if !is_started_at(&self.root, process, started) {
             return Err(UNSEEN);
         }
+
         let name = process.to_string();
         let cgroups = Cgroups::for_process(&self.root, &name);
-        let cores = resources::available_cores_to(&self.root, &name).filter(|_| cgroups.have_visible_cores());
-        Ok(resources::limited_cores(cores.ok_or(UNSEEN)?, cgroups.core_limits()))
+        if !cgroups.have_visible_cores() {
+            return Err(UNSEEN);
+        }
+
+        let cores = resources::available_cores_to(&self.root, &name).ok_or(UNSEEN)?;
+        Ok(resources::limited_cores(cores, cgroups.core_limits()))
     }
 
     /// Returns the number of all cores of the machine, without the limits of this process.
@@ -182,142 +194,26 @@ impl Machine {
 
 /// Whether a container engine has left a mark below this root.
 fn has_mark(root: &Path) -> bool {
+    let exists = |mark| root.join(mark).exists();
+
     // systemd treats WSL as a container, but it is a virtual machine.
     let names_engine = |mark| file::read_small(&root.join(mark)).is_some_and(|name| !matches!(name.trim(), "" | "wsl"));
-    [".dockerenv", "run/.containerenv"].iter().any(|mark| root.join(mark).exists())
-        || ["run/systemd/container", "run/host/container-manager"].into_iter().any(names_engine)
-}
 
-const NO_CORES: CollectError = CollectError::Unavailable("the system does not say how many cores there are");
-const UNSEEN: CollectError = CollectError::NotThere("the server's process can't be seen from here");
-const CONTAINED: CollectError = CollectError::NotThere("a container can't see how many cores the machine has");
-const NO_MEMORY: CollectError = CollectError::Unavailable("the system does not say how much memory there is");
-const NO_ARCHITECTURE: CollectError = CollectError::NotThere("the processor architecture has no name in reports");
+    exists(".dockerenv")
+        || exists("run/.containerenv")
+        || names_engine("run/systemd/container")
+        || names_engine("run/host/container-manager")
+}
 
 impl Variables {
     /// Reads the variables of this process.
     #[must_use]
     pub fn of_process() -> Self {
-        let is_set = |name| std::env::var_os(name).is_some_and(|value: OsString| !value.is_empty());
+        let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
         Self {
             dotnet_running_in_container: is_set("DOTNET_RUNNING_IN_CONTAINER"),
             kubernetes_service_host: is_set("KUBERNETES_SERVICE_HOST"),
         }
-    }
-}
-
-/// A processor architecture with its name in .NET.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]
-pub enum Architecture {
-    /// Intel and compatible, 32 bits.
-    X86,
-    /// Intel and compatible, 64 bits.
-    X64,
-    /// ARM, 32 bits.
-    Arm,
-    /// ARM, 64 bits.
-    Arm64,
-    /// WebAssembly.
-    Wasm,
-    /// IBM Z.
-    S390x,
-    /// Loongson, 64 bits.
-    LoongArch64,
-    /// ARM version 6, 32 bits.
-    Armv6,
-    /// POWER, 64 bits, little-endian.
-    Ppc64le,
-    /// RISC-V, 64 bits.
-    RiscV64,
-}
-
-impl Architecture {
-    /// Converts a name from [`std::env::consts::ARCH`]. Returns `None` if .NET has no name for the architecture.
-    #[must_use]
-    pub fn of_target(name: &str) -> Option<Self> {
-        match name {
-            "x86" => Some(Self::X86),
-            "x86_64" => Some(Self::X64),
-            "arm" => Some(Self::Arm),
-            "aarch64" => Some(Self::Arm64),
-            "wasm32" | "wasm64" => Some(Self::Wasm),
-            "s390x" => Some(Self::S390x),
-            "loongarch64" => Some(Self::LoongArch64),
-            "powerpc64" if cfg!(target_endian = "little") => Some(Self::Ppc64le),
-            "riscv64" => Some(Self::RiscV64),
-            _ => None,
-        }
-    }
-}
-
-/// Whether the process with this number started at this time, and is not this process itself.
-///
-/// Each container counts processes from 1, so the number alone can mean another process.
-fn is_started_at(root: &Path, process: u32, started: SystemTime) -> bool {
-    process != std::process::id() && start(root, process).is_some_and(|start| is_near(start, started))
-}
-
-/// Whether another process has the same root directory as this one. Each container has its own.
-fn shares_root(root: &Path, process: u32) -> bool {
-    let mounts = |process: &str| file::read(&root.join("proc").join(process).join("mountinfo"), MOUNTS_LIMIT);
-    let [own, other] = [mounts("self"), mounts(&process.to_string())].map(Option::unwrap_or_default);
-    root_mount(&own).is_some_and(|own| root_mount(&other) == Some(own))
-}
-
-/// The longest list of mounts, in bytes.
-const MOUNTS_LIMIT: usize = 1 << 20;
-
-/// The device at `/`, and the directory in it. A line is such as `28 1 254:0 / / rw - ext4 /dev/vda rw`.
-fn root_mount(mounts: &[u8]) -> Option<(&str, &str)> {
-    // A later mount covers an earlier one.
-    std::str::from_utf8(mounts).ok()?.lines().rev().find_map(|line| {
-        let mut fields = line.split(' ').skip(2);
-        let (device, directory) = (fields.next()?, fields.next()?);
-        (fields.next()? == "/").then_some((device, directory))
-    })
-}
-
-#[cfg(target_os = "linux")]
-fn start(root: &Path, process: u32) -> Option<SystemTime> {
-    let stat = file::read(&root.join("proc").join(process.to_string()).join("stat"), 4096)?;
-    linux::boot()?.checked_add(linux::after_boot(&stat)?)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn start(_root: &Path, _process: u32) -> Option<SystemTime> {
-    None
-}
-
-/// The system counts in steps of 10 ms, and the start time that .NET returns is a few milliseconds late.
-fn is_near(one: SystemTime, other: SystemTime) -> bool {
-    let difference = one.duration_since(other).unwrap_or_else(|error| error.duration());
-    difference.as_millis() < 100
-}
-
-#[cfg(target_os = "linux")]
-mod linux {
-    use std::time::{Duration, SystemTime};
-
-    use rustix::param::clock_ticks_per_second;
-    use rustix::time::{ClockId, clock_gettime};
-
-    pub(super) fn boot() -> Option<SystemTime> {
-        let boot = || {
-            let since = Duration::try_from(clock_gettime(ClockId::Boottime)).ok()?;
-            SystemTime::now().checked_sub(since)
-        };
-        // A pause between the two clocks makes it later.
-        (0..3).filter_map(|_| boot()).min()
-    }
-
-    /// Field 22 of `/proc/PID/stat`, which counts clock ticks. Field 2 is a name, which can contain spaces and parentheses.
-    pub(super) fn after_boot(stat: &[u8]) -> Option<Duration> {
-        let name_end = stat.iter().rposition(|byte| *byte == b')')?;
-        let fields = std::str::from_utf8(&stat[name_end + 1..]).ok()?;
-        let ticks: u64 = fields.split_ascii_whitespace().nth(22 - 3)?.parse().ok()?;
-        let ticks_per_second = clock_ticks_per_second();
-        let seconds = Duration::from_secs(ticks.checked_div(ticks_per_second)?);
-        Some(seconds + Duration::from_secs(ticks % ticks_per_second) / u32::try_from(ticks_per_second).ok()?)
     }
 }
 

@@ -8,17 +8,16 @@ use telemetry_core::{CollectError, Context};
 
 use crate::file;
 
-/// The largest file, in bytes.
-const LIMIT: usize = 64 * 1024;
+const MAX_FILE_BYTES: usize = 64 * 1024;
 
 /// Returns the number of cores in the CPU affinity of this process.
 pub(crate) fn available_cores() -> Option<u32> {
-    affinity().or_else(as_the_system_says)
+    affinity().or_else(available_parallelism)
 }
 
 /// Returns the number of cores in the CPU affinity of the process with this name below `proc`.
 pub(crate) fn available_cores_to(root: &Path, process: &str) -> Option<u32> {
-    let status = file::read(&root.join("proc").join(process).join("status"), LIMIT)?;
+    let status = file::read(&root.join("proc").join(process).join("status"), MAX_FILE_BYTES)?;
     let status = String::from_utf8_lossy(&status);
     count(status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"))?)
 }
@@ -26,22 +25,27 @@ pub(crate) fn available_cores_to(root: &Path, process: &str) -> Option<u32> {
 /// Returns the number of all cores of the machine.
 #[cfg(target_os = "linux")]
 pub(crate) fn online_cores(root: &Path) -> Option<u32> {
-    count(std::str::from_utf8(&file::read(&root.join("sys/devices/system/cpu/online"), LIMIT)?).ok()?)
+    let list = file::read(&root.join("sys/devices/system/cpu/online"), MAX_FILE_BYTES)?;
+    count(std::str::from_utf8(&list).ok()?)
 }
 
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn online_cores(_root: &Path) -> Option<u32> {
-    as_the_system_says()
+    available_parallelism()
 }
 
 /// Counts the cores of a list such as `0-3,8`.
 fn count(list: &str) -> Option<u32> {
-    let range = |range: &str| {
+    let mut total: u32 = 0;
+
+    for range in list.trim().split(',') {
         let (first, last) = range.split_once('-').unwrap_or((range, range));
-        let (first, last): (u32, u32) = (first.parse().ok()?, last.parse().ok()?);
-        last.checked_sub(first)?.checked_add(1)
-    };
-    list.trim().split(',').try_fold(0, |sum: u32, part| sum.checked_add(range(part)?))
+        let first: u32 = first.parse().ok()?;
+        let last: u32 = last.parse().ok()?;
+
+        total = total.checked_add(last.checked_sub(first)?)?.checked_add(1)?;
+    }
+    Some(total)
 }
 
 /// Returns the smallest of `cores` and `limits`.
@@ -49,7 +53,7 @@ pub(crate) fn limited_cores(cores: u32, limits: impl IntoIterator<Item = u32>) -
     limits.into_iter().fold(cores, u32::min)
 }
 
-/// The standard library would read the control groups again, and round half a core down.
+/// Asks Linux directly. The standard library would read the control groups again, and round half a core down.
 #[cfg(target_os = "linux")]
 fn affinity() -> Option<u32> {
     let cores = rustix::thread::sched_getaffinity(None).ok()?.count();
@@ -61,8 +65,8 @@ fn affinity() -> Option<u32> {
     None
 }
 
-/// For other systems, and for machines with more cores than the set above can hold.
-fn as_the_system_says() -> Option<u32> {
+/// The fallback for other systems, and for machines with more cores than a CPU set of Linux can hold.
+fn available_parallelism() -> Option<u32> {
     let cores = std::thread::available_parallelism().ok()?;
     Some(u32::try_from(cores.get()).unwrap_or(u32::MAX))
 }
@@ -83,12 +87,12 @@ pub(crate) fn limited_memory(machine: u64, limits: impl IntoIterator<Item = u64>
 /// Bounds the wait for the file system, which can be on a network and not answer.
 const DATA_DIR_TIMEOUT: Duration = Duration::from_secs(1);
 
-const SILENT: CollectError = CollectError::Unavailable("the data directory does not answer");
+const NO_RESPONSE: CollectError = CollectError::Unavailable("the data directory does not answer");
 
 /// Returns the size of the file system with `path`, in bytes.
 pub(crate) async fn disk_size(cx: &Context, path: &Path) -> Result<u64, CollectError> {
     let path = path.to_owned();
-    cx.blocking(DATA_DIR_TIMEOUT, move || file_system_size(&path), SILENT).await?
+    cx.blocking(DATA_DIR_TIMEOUT, move || file_system_size(&path), NO_RESPONSE).await?
 }
 
 #[cfg(unix)]
@@ -126,7 +130,8 @@ mod tests {
     #[test]
     fn there_are_as_many_as_the_standard_library_sees_or_more() {
         // The standard library also uses the quota.
-        assert!(available_cores() >= as_the_system_says() && as_the_system_says() > Some(0));
+        assert!(available_cores() >= available_parallelism());
+        assert!(available_parallelism() > Some(0));
     }
 
     #[test]
@@ -145,9 +150,13 @@ mod tests {
     }
 
     #[test]
-    #[cfg(unix)]
-    fn unknown_sizes_are_absent() {
+    #[cfg(target_os = "linux")]
+    fn a_virtual_file_system_has_no_size() {
         check("/proc", NO_SIZE);
+    }
+
+    #[test]
+    fn the_size_of_a_missing_directory_is_absent() {
         check("/no/such/directory", UNREAD);
         check("/dev/null/data", UNREAD);
         check("", UNREAD);

@@ -44,6 +44,7 @@ mod tests {
     #[test]
     fn the_identifier_needs_a_state_directory() {
         let directory = tempfile::tempdir().unwrap();
+
         assert!(collect_in(Telemetry::builder(PRODUCT).state_dir(directory.path()), &InstallationProvider).is_ok());
         assert_eq!(collect(&InstallationProvider), Err(CollectError::NotThere("the host names no state directory")));
     }
@@ -52,6 +53,7 @@ mod tests {
     fn a_host_can_supply_its_own_identifier() {
         let own = || Installation { id: Identifier::from(7) };
         let host = Telemetry::builder(PRODUCT).supply(async move |_| Ok(own()));
+
         assert_eq!(collect_in(host, &InstallationProvider), Ok(own()));
     }
 }

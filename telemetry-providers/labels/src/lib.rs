@@ -54,6 +54,7 @@ impl NodeState {
         use NodeState::{
             CatchingUp, Clone, Follower, PreReadOnlyReplica, PreReplica, ReadOnlyLeaderless, ReadOnlyReplica,
         };
+
         matches!(
             self,
             PreReplica | CatchingUp | Clone | Follower | PreReadOnlyReplica | ReadOnlyReplica | ReadOnlyLeaderless
@@ -81,7 +82,9 @@ mod tests {
         let names = "Initializing DiscoverLeader Unknown PreReplica CatchingUp Clone Follower PreLeader Leader Manager \
                      ShuttingDown Shutdown ReadOnlyLeaderless PreReadOnlyReplica ReadOnlyReplica ResigningLeader";
         assert_eq!(states(|_| true), names);
+
         assert_eq!(states(NodeState::is_leader), "Leader");
+
         let followers = "PreReplica CatchingUp Clone Follower ReadOnlyLeaderless PreReadOnlyReplica ReadOnlyReplica";
         assert_eq!(states(NodeState::is_follower), followers);
     }

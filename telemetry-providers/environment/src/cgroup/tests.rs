@@ -17,8 +17,10 @@ fn check(groups: &str, files: &[(&str, &str)], expected: &[u64]) {
 
 #[test]
 fn version_2_has_limits_in_the_group_and_its_parents() {
-    let (own, parent, root) =
-        ("sys/fs/cgroup/a/b/memory.max", "sys/fs/cgroup/a/memory.max", "sys/fs/cgroup/memory.max");
+    let own = "sys/fs/cgroup/a/b/memory.max";
+    let parent = "sys/fs/cgroup/a/memory.max";
+    let root = "sys/fs/cgroup/memory.max";
+
     check("0::/a/b\n", &[(own, "300\n"), (parent, "200\n"), (root, "100\n")], &[300, 200, 100]);
     check("0::/a/b\n", &[(own, "max\n"), (parent, "200\n")], &[200]);
     check("0::/a\n", &[(own, "300\n")], &[]);
@@ -29,8 +31,9 @@ fn version_2_has_limits_in_the_group_and_its_parents() {
 #[test]
 fn version_1_has_limits_in_the_memory_controller() {
     let groups = "9:cpu,cpuacct:/x\n8:hugetlb,memory:/a/b\n1:name=systemd:/y\n";
-    let (own, parent) =
-        ("sys/fs/cgroup/memory/a/b/memory.limit_in_bytes", "sys/fs/cgroup/memory/a/memory.limit_in_bytes");
+    let own = "sys/fs/cgroup/memory/a/b/memory.limit_in_bytes";
+    let parent = "sys/fs/cgroup/memory/a/memory.limit_in_bytes";
+
     check(groups, &[(own, "300\n"), (parent, "200\n")], &[300, 200]);
     check(groups, &[("sys/fs/cgroup/memory/x/memory.limit_in_bytes", "1\n")], &[]);
     check("8:memory_recursiveprot:/a/b\n", &[(own, "300\n")], &[]);
@@ -39,11 +42,14 @@ fn version_1_has_limits_in_the_memory_controller() {
 #[test]
 fn the_version_with_the_controller_counts() {
     let v1 = ("sys/fs/cgroup/memory/a/memory.limit_in_bytes", "300\n");
-    // A group can have the same name as the mount of version 2 beside version 1.
-    let (v2, beside_v1) = (("sys/fs/cgroup/b/memory.max", "100\n"), ("sys/fs/cgroup/unified/b/memory.max", "200\n"));
+    let v2 = ("sys/fs/cgroup/b/memory.max", "100\n");
+    let beside_v1 = ("sys/fs/cgroup/unified/b/memory.max", "200\n");
+
     check("4:memory:/a\n0::/b\n", &[v1, beside_v1], &[300]);
     check("4:cpuset:/a\n1:name=systemd:/b\n0::/b\n", &[beside_v1], &[200]);
     check("0::/b\n1:name=systemd:/b\n", &[v2], &[100]);
+
+    // Without version 1, `unified` is just the name of a group.
     check("0::/b\n", &[v2, beside_v1], &[100]);
 }
 
@@ -51,7 +57,9 @@ fn the_version_with_the_controller_counts() {
 fn groups_outside_the_view_have_the_limits_of_the_mount() {
     // Such as a container's group, which is mounted in place of its parent.
     check("4:memory:/docker/0123\n", &[("sys/fs/cgroup/memory/memory.limit_in_bytes", "300\n")], &[300]);
-    let (mount, endless) = (("sys/fs/cgroup/memory.max", "300\n"), format!("0::{}\n", "/a".repeat(3000)));
+
+    let mount = ("sys/fs/cgroup/memory.max", "300\n");
+    let endless = format!("0::{}\n", "/a".repeat(3000));
     let others =
         ["sys/fs/cgroup/other", "sys/fs/other", "etc", "sys/fs/cgroup/a"].map(|path| format!("{path}/memory.max"));
     for groups in ["0::/docker/0123\n", "0::/../other\n", "0::/../../../../etc\n", &endless] {
@@ -66,8 +74,10 @@ fn invalid_limits_and_lists_are_ignored() {
     for text in ["-1\n", "", "\n", "1e9\n", "12 34\n", "0x10\n", "99999999999999999999999\n", "128M\n"] {
         check("0::/\n", &[(file, text)], &[]);
     }
+
     check("0::/\n", &[(file, &"1".repeat(1000))], &[]);
     check("0::/\n", &[("sys/fs/cgroup/memory.max/directory", "")], &[]);
+
     for groups in ["", "\n", "nonsense\n", "0:\n", "0:memory\n", "1:cpu:/\n", "\0\0\0"] {
         check(groups, &[(file, "300\n")], &[]);
     }
@@ -85,9 +95,11 @@ fn version_2_quotas_are_in_cores_and_rounded_up() {
     for (text, cores) in [("200000 100000\n", 2), ("100001 100000\n", 2), ("1000 100000\n", 1), ("25000 50000\n", 1)] {
         check_cores("0::/a\n", &[(file, text)], &[cores]);
     }
+
     for text in ["max 100000\n", "0 100000\n", "100000 0\n", "-1 100000\n", "100000\n", ""] {
         check_cores("0::/a\n", &[(file, text)], &[]);
     }
+
     let parent = ("sys/fs/cgroup/cpu.max", "100000 100000\n");
     check_cores("0::/a\n", &[(file, "18446744073709551615 1\n"), parent], &[u32::MAX, 1]);
 }
@@ -102,9 +114,10 @@ fn version_1_has_quotas_in_the_processor_controller() {
         ("cpu", "100000\n", "0\n", &[]),
         ("cpu", "100000\n", "", &[]),
     ] {
-        let [quota_file, period_file] =
-            ["quota", "period"].map(|name| format!("sys/fs/cgroup/{mount}/a/cpu.cfs_{name}_us"));
+        let quota_file = format!("sys/fs/cgroup/{mount}/a/cpu.cfs_quota_us");
+        let period_file = format!("sys/fs/cgroup/{mount}/a/cpu.cfs_period_us");
         check_cores("4:cpu,cpuacct:/a\n", &[(&quota_file, quota), (&period_file, period)], expected);
     }
+
     check_cores("4:cpuacct:/a\n", &[("sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "1\n")], &[]);
 }

@@ -1,7 +1,7 @@
 //! Machines as trees of files.
 
 use super::*;
-use crate::file::fixture::{grow, tree};
+use crate::file::fixture::tree;
 
 const HOST: (&str, &str) = ("proc/self/cgroup", "0::/system.slice/server.service\n");
 /// The file in a separate cgroup namespace, as container engines create it with version 2.
@@ -10,23 +10,27 @@ const NO_VARIABLES: Variables = Variables { dotnet_running_in_container: false, 
 const DOTNET: Variables = Variables { dotnet_running_in_container: true, ..NO_VARIABLES };
 const KUBERNETES: Variables = Variables { kubernetes_service_host: true, ..NO_VARIABLES };
 const SERVICE_ACCOUNT: &str = "var/run/secrets/kubernetes.io/serviceaccount";
+#[cfg(target_os = "linux")]
 const UNREAD: CollectError = CollectError::Unavailable("/proc/self/cgroup can't be read");
 
-/// Whether a process runs in a container, and on Kubernetes.
-type Marks = [Result<bool, CollectError>; 2];
-
-const ON_A_HOST: Marks = [Ok(false), Ok(false)];
-const IN_A_CONTAINER: Marks = [Ok(true), Ok(false)];
-const ON_KUBERNETES: Marks = [Ok(true), Ok(true)];
-
-fn marks(root: &Path, variables: Variables) -> Marks {
-    let machine = Machine::new(root, variables);
-    [machine.is_container(), machine.is_kubernetes()]
+/// Where a process seems to run.
+#[derive(Debug, PartialEq)]
+struct Place {
+    is_container: Result<bool, CollectError>,
+    is_kubernetes: Result<bool, CollectError>,
 }
 
+const ON_A_HOST: Place = Place { is_container: Ok(false), is_kubernetes: Ok(false) };
+const IN_A_CONTAINER: Place = Place { is_container: Ok(true), is_kubernetes: Ok(false) };
+const ON_KUBERNETES: Place = Place { is_container: Ok(true), is_kubernetes: Ok(true) };
+
 #[track_caller]
-fn check(variables: Variables, files: &[(&str, &str)], expected: Marks) {
-    assert_eq!(marks(tree(files).path(), variables), expected, "{files:?}");
+fn check(variables: Variables, files: &[(&str, &str)], expected: &Place) {
+    let root = tree(files);
+    let machine = Machine::new(root.path(), variables);
+
+    let place = Place { is_container: machine.is_container(), is_kubernetes: machine.is_kubernetes() };
+    assert_eq!(place, *expected, "{files:?}");
 }
 
 #[test]
@@ -38,8 +42,9 @@ fn hosts_have_no_marks() {
         "0::/system.slice/docker.service\n",
         "0::/lxc.monitor/guest\n",
     ] {
-        check(NO_VARIABLES, &[("proc/self/cgroup", groups)], ON_A_HOST);
+        check(NO_VARIABLES, &[("proc/self/cgroup", groups)], &ON_A_HOST);
     }
+
     for file in [
         ("var/run/secrets/other", ""),
         (SERVICE_ACCOUNT, "not a directory"),
@@ -48,7 +53,7 @@ fn hosts_have_no_marks() {
         // systemd treats WSL as a container.
         ("run/systemd/container", "wsl\n"),
     ] {
-        check(NO_VARIABLES, &[HOST, file], ON_A_HOST);
+        check(NO_VARIABLES, &[HOST, file], &ON_A_HOST);
     }
 }
 
@@ -60,11 +65,12 @@ fn each_mark_of_a_container_counts() {
         ("run/systemd/container", "lxc\n"),
         ("run/host/container-manager", "systemd-nspawn\n"),
     ] {
-        check(NO_VARIABLES, &[PRIVATE, file], IN_A_CONTAINER);
+        check(NO_VARIABLES, &[PRIVATE, file], &IN_A_CONTAINER);
     }
+
     // containerd alone leaves no mark, but images of .NET set the variable.
-    check(NO_VARIABLES, &[PRIVATE], ON_A_HOST);
-    check(DOTNET, &[PRIVATE], IN_A_CONTAINER);
+    check(NO_VARIABLES, &[PRIVATE], &ON_A_HOST);
+    check(DOTNET, &[PRIVATE], &IN_A_CONTAINER);
 }
 
 #[test]
@@ -74,18 +80,19 @@ fn each_mark_of_kubernetes_counts_and_implies_a_container() {
         "0::/kubepods.slice/kubepods-pod1.slice/cri-containerd-a.scope\n",
         "0::/kubelet.slice/kubelet-kubepods.slice/kubelet-kubepods-pod1.slice/a\n",
     ] {
-        check(NO_VARIABLES, &[("proc/self/cgroup", groups)], ON_KUBERNETES);
+        check(NO_VARIABLES, &[("proc/self/cgroup", groups)], &ON_KUBERNETES);
     }
-    check(NO_VARIABLES, &[PRIVATE, (&format!("{SERVICE_ACCOUNT}/token"), "")], ON_KUBERNETES);
-    check(KUBERNETES, &[], ON_KUBERNETES);
+
+    check(NO_VARIABLES, &[PRIVATE, (&format!("{SERVICE_ACCOUNT}/token"), "")], &ON_KUBERNETES);
+    check(KUBERNETES, &[], &ON_KUBERNETES);
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn unreadable_control_groups_make_the_result_unknown() {
     for files in [&[][..], &[("proc/self/cgroup", "")], &[("proc/self/cgroup/directory", "")]] {
-        check(NO_VARIABLES, files, [Err(UNREAD); 2]);
-        check(DOTNET, files, [Ok(true), Err(UNREAD)]);
+        check(NO_VARIABLES, files, &Place { is_container: Err(UNREAD), is_kubernetes: Err(UNREAD) });
+        check(DOTNET, files, &Place { is_container: Ok(true), is_kubernetes: Err(UNREAD) });
     }
 }
 
@@ -94,18 +101,24 @@ fn unreadable_control_groups_make_the_result_unknown() {
 fn large_files_are_read_up_to_a_limit() {
     let files = [HOST, ("etc/os-release", "ID=debian\n")];
     let root = tree(&files);
-    files.iter().for_each(|(file, _)| grow(&root, file));
+    for (file, _) in files {
+        file::fixture::grow(&root, file);
+    }
+
     let machine = Machine::new(root.path(), NO_VARIABLES);
     assert_eq!(machine.is_container(), Err(UNREAD));
     assert_eq!(machine.operating_system(), Ok(OperatingSystem::Linux));
-    assert!(machine.memory().unwrap() > 0 && machine.cores().unwrap() > 0);
+    assert!(machine.memory().unwrap() > 0);
+    assert!(machine.cores().unwrap() > 0);
 }
 
 /// Checks the memory and the cores of a process with these limits. `None` means that the machine is the limit.
 #[track_caller]
 fn check_limits(groups: &str, files: &[(&str, &str)], memory: Option<u64>, cores: Option<u32>) {
     let root = tree(&[files, &[("proc/self/cgroup", groups)]].concat());
-    let (machine, unlimited) = (Machine::new(root.path(), NO_VARIABLES), Machine::new("/no/such/root", NO_VARIABLES));
+    let machine = Machine::new(root.path(), NO_VARIABLES);
+    let unlimited = Machine::new("/no/such/root", NO_VARIABLES);
+
     assert_eq!(machine.memory(), memory.map_or_else(|| unlimited.memory(), Ok), "{files:?}");
     assert_eq!(machine.cores(), cores.map_or_else(|| unlimited.cores(), Ok), "{files:?}");
 }
@@ -120,6 +133,7 @@ fn the_smallest_limit_of_all_control_groups_counts() {
 #[test]
 fn without_limits_the_machine_counts() {
     check_limits("0::/a\n", &[], None, None);
+
     for (memory, cores) in [
         ("max\n", "max 100000\n"),
         ("0\n", "0 100000\n"),
@@ -143,10 +157,13 @@ fn cores_of(process: u32, group: &str, quota: &str) -> Result<u32, CollectError>
         ("proc/77/cgroup", group),
         ("sys/fs/cgroup/server/cpu.max", quota),
     ]);
-    let started = linux::boot().unwrap() + std::time::Duration::from_secs(5);
+
+    let started = crate::process::linux::boot_time().unwrap() + std::time::Duration::from_secs(5);
     let machine = Machine::new(root.path(), NO_VARIABLES);
+
     let late = started + std::time::Duration::from_secs(1);
     assert_eq!(machine.cores_of(process, late), Err(UNSEEN), "another process with this number");
+
     machine.cores_of(process, started)
 }
 
@@ -156,6 +173,7 @@ fn the_limits_of_another_process_are_its_own() {
     assert_eq!(cores_of(77, "0::/server\n", "250000 100000\n"), Ok(3));
     assert_eq!(cores_of(77, "0::/server\n", "max 100000\n"), Ok(4));
     assert_eq!(cores_of(78, "0::/server\n", "max 100000\n"), Err(UNSEEN));
+
     // The groups of other containers can't be seen.
     for group in ["0::/../server\n", "0::/elsewhere\n", "4:cpu:/docker/b\n", ""] {
         assert_eq!(cores_of(77, group, "max 100000\n"), Err(UNSEEN), "{group:?}");
@@ -171,7 +189,8 @@ fn shares_system(mounts: &str) -> bool {
         ("proc/77/mountinfo", mounts),
         ("proc/77/stat", "77 (server) S 1 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 500 23\n"),
     ]);
-    let started = linux::boot().unwrap() + std::time::Duration::from_secs(5);
+
+    let started = crate::process::linux::boot_time().unwrap() + std::time::Duration::from_secs(5);
     Machine::new(root.path(), NO_VARIABLES).shares_system_with(77, started)
 }
 
@@ -179,6 +198,7 @@ fn shares_system(mounts: &str) -> bool {
 #[cfg(target_os = "linux")]
 fn another_container_has_another_system() {
     assert!(shares_system("99 98 0:52 / / ro - overlay overlay rw\n"));
+
     for mounts in [
         "99 98 0:53 / / rw - overlay overlay rw\n",
         "99 98 0:52 /images/b / rw - overlay overlay rw\n",
@@ -195,15 +215,7 @@ fn another_container_has_another_system() {
 fn a_container_does_not_see_all_cores() {
     let online = ("sys/devices/system/cpu/online", "0-7\n");
     let cores = |files: &[(&str, &str)]| Machine::new(tree(files).path(), NO_VARIABLES).all_cores();
+
     assert_eq!(cores(&[HOST, online]), Ok(8));
     assert_eq!(cores(&[HOST, online, (".dockerenv", "")]), Err(CONTAINED));
-}
-
-#[test]
-fn names_are_those_of_dotnet() {
-    assert_eq!(Architecture::NAMES.join(" "), "X86 X64 Arm Arm64 Wasm S390x LoongArch64 Armv6 Ppc64le RiscV64");
-    let targets = ["x86", "x86_64", "arm", "aarch64", "s390x", "loongarch64", "riscv64"];
-    let names = targets.map(|target| Architecture::of_target(target).unwrap().name());
-    assert_eq!(names.join(" "), "X86 X64 Arm Arm64 S390x LoongArch64 RiscV64");
-    assert_eq!(["sparc64", ""].map(Architecture::of_target), [None; 2]);
 }

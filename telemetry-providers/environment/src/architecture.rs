@@ -1,0 +1,67 @@
+//! Processor architectures, with the names that KurrentDB's own reports have for them.
+
+use telemetry_core::Label;
+
+/// A processor architecture with its name in .NET.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]
+pub enum Architecture {
+    /// Intel and compatible, 32 bits.
+    X86,
+    /// Intel and compatible, 64 bits.
+    X64,
+    /// ARM, 32 bits.
+    Arm,
+    /// ARM, 64 bits.
+    Arm64,
+    /// WebAssembly.
+    Wasm,
+    /// IBM Z.
+    S390x,
+    /// Loongson, 64 bits.
+    LoongArch64,
+    /// ARM version 6, 32 bits.
+    Armv6,
+    /// POWER, 64 bits, little-endian.
+    Ppc64le,
+    /// RISC-V, 64 bits.
+    RiscV64,
+}
+
+impl Architecture {
+    /// Converts a name from [`std::env::consts::ARCH`]. Returns `None` if .NET has no name for the architecture.
+    #[must_use]
+    pub fn of_target(name: &str) -> Option<Self> {
+        match name {
+            "x86" => Some(Self::X86),
+            "x86_64" => Some(Self::X64),
+            "arm" => Some(Self::Arm),
+            "aarch64" => Some(Self::Arm64),
+            "wasm32" | "wasm64" => Some(Self::Wasm),
+            "s390x" => Some(Self::S390x),
+            "loongarch64" => Some(Self::LoongArch64),
+            "powerpc64" if cfg!(target_endian = "little") => Some(Self::Ppc64le),
+            "riscv64" => Some(Self::RiscV64),
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_those_of_dotnet() {
+        assert_eq!(Architecture::NAMES.join(" "), "X86 X64 Arm Arm64 Wasm S390x LoongArch64 Armv6 Ppc64le RiscV64");
+    }
+
+    #[test]
+    fn rust_targets_have_names() {
+        let targets = ["x86", "x86_64", "arm", "aarch64", "s390x", "loongarch64", "riscv64"];
+        let names = targets.map(|target| Architecture::of_target(target).unwrap().name());
+        assert_eq!(names, ["X86", "X64", "Arm", "Arm64", "S390x", "LoongArch64", "RiscV64"]);
+
+        assert_eq!(Architecture::of_target("sparc64"), None);
+        assert_eq!(Architecture::of_target(""), None);
+    }
+}
