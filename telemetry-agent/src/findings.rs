@@ -1,6 +1,6 @@
-//! What `check` can find: settings, problems with their fixes, and what the node answered.
+//! What `check` can find: settings, problems with their fixes, and what the node responded.
 
-/// A setting, and why it prevents sending.
+/// A row in the table of settings, with the reason if this setting prevents sending.
 #[derive(Debug)]
 pub(crate) struct Setting {
     pub(crate) name: String,
@@ -8,14 +8,23 @@ pub(crate) struct Setting {
     pub(crate) problem: Option<(Effect, Problem)>,
 }
 
-/// How a setting prevents sending. The greatest value decides; of equal ones, the first.
+/// How a setting prevents sending.
+///
+/// The order matters. If several settings prevent it, `check` names the one whose effect comes last here, and among equal
+/// effects the first setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Effect {
+    /// The endpoint can't be reached, or refuses reports.
     NoReceiver,
+    /// Reports can't be logged, and an unlogged report is never sent.
     NotLogged,
+    /// It is unknown whether somebody has opted out.
     ConsentUnknown,
+    /// The service is not running.
     NotRunning,
+    /// No endpoint is set.
     NoEndpoint,
+    /// The operator or the node has opted out.
     OptOut,
 }
 
@@ -55,7 +64,7 @@ pub(crate) struct NodeSummary {
     pub(crate) endpoints: Vec<EndpointSummary>,
     /// Messages about the node for its operator.
     pub(crate) messages: Vec<String>,
-    /// More lines for its operator.
+    /// All lines for its operator in the text output, including those messages.
     pub(crate) notes: Vec<String>,
     /// The number of causes for missing values. A node that can't be read at all counts as one.
     pub(crate) missing: usize,
@@ -67,6 +76,8 @@ pub(crate) struct EndpointSummary {
     pub(crate) path: &'static str,
     /// The sections and fields that need it.
     pub(crate) feeds: Vec<&'static str>,
+    /// The result in a word or two, such as `read` or `not asked`.
     pub(crate) state: &'static str,
+    /// Why it was not read.
     pub(crate) reason: Option<String>,
 }

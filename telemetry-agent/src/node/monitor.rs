@@ -1,5 +1,7 @@
-//! Logs the state of the node: its release as soon as it answers, a warning once a week while it prevents sending, and its
-//! recovery.
+//! Logs the state of the node while the agent runs.
+//!
+//! The log gets the node's release as soon as the node responds, a warning once a week while the node prevents sending,
+//! and one line when it has recovered.
 
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 use std::thread;
@@ -18,8 +20,8 @@ const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
 /// After a boot, the node may start later than the agent.
 const GRACE_PERIOD: Duration = Duration::from_secs(60);
 
-/// The shortest pause between two questions to a node that does not answer.
-const PAUSE: Duration = Duration::from_secs(2);
+/// The shortest pause between two probes of a node that does not respond.
+const MIN_PAUSE: Duration = Duration::from_secs(2);
 
 /// Watches the node. It gets every telemetry event.
 pub(crate) struct NodeMonitor {
@@ -29,15 +31,14 @@ pub(crate) struct NodeMonitor {
     /// Whether reports are sent unless the node prevents it.
     is_sending: bool,
     failure: Mutex<Option<Failure>>,
-    /// The notice is repeated until a log takes it.
-    asked: Once,
+    /// The first notice starts the probing. The notice itself is repeated until a log takes it.
+    probing: Once,
 }
 
-/// The node prevents sending.
+/// A period in which the node prevents sending.
 struct Failure {
-    /// The time of the last warning.
-    warned: Instant,
-    /// The number of reports since then that were not sent.
+    last_warning: Instant,
+    /// The number of reports in this period that were not sent.
     unsent: u32,
 }
 
@@ -50,44 +51,49 @@ impl NodeMonitor {
             optout: options.node.node_optout,
             is_sending: has_endpoint && options.log.level.has_reports() && builder.decided().is_granted(),
             failure: Mutex::default(),
-            asked: Once::new(),
+            probing: Once::new(),
         }
     }
 
     pub(crate) fn observe(self: &Arc<Self>, event: &LogEvent) {
         match event {
-            LogEvent::Notice(_) => self.asked.call_once(|| {
+            LogEvent::Notice(_) => self.probing.call_once(|| {
                 let monitor = Arc::clone(self);
                 // Without a free thread, the first report logs the same.
-                let _ = threads::thread().spawn(move || monitor.ask_until_there(Instant::now()));
+                let _ = threads::thread().spawn(move || monitor.probe_until_ready());
             }),
-            LogEvent::Outcome(outcome) => self.judge(outcome, Instant::now()),
+            LogEvent::Outcome(outcome) => self.review(outcome),
             _ => {}
         }
     }
 
-    /// Asks the node until it answers, so that the log shows problems at the start and not after an hour.
-    fn ask_until_there(&self, started: Instant) {
+    /// Probes the node until it responds, so that the log shows problems at the start and not after an hour.
+    fn probe_until_ready(&self) {
         if self.has_wrong_credentials() {
-            let problem = NodeProblem::of_report(&self.node, self.has_user);
-            return self.note(problem.as_ref(), 0, Instant::now());
+            return self.update(NodeProblem::of_report(&self.node, self.has_user).as_ref(), 0);
         }
+
+        let started = Instant::now();
         loop {
-            let (problem, is_lasting) = match self.node.probe() {
-                Ok(probe) => match self.problem(&probe) {
-                    Some(problem) if problem.is_temporary() => (problem, false),
-                    problem => return self.found(&probe, problem),
+            let probe = self.node.probe();
+            let problem = match &probe {
+                Ok(probe) => match self.problem(probe) {
+                    Some(problem) if problem.is_temporary() => problem,
+                    problem => return self.log_probe(probe, problem),
                 },
-                Err(error) => (NodeProblem::unread(&self.node, &error), is_lasting(&error)),
+                Err(error) => NodeProblem::unread(&self.node, error),
             };
+
+            // A node that is still starting deserves no warning, but a wrong password or certificate does at once.
             let waited = started.elapsed();
-            if is_lasting || waited >= GRACE_PERIOD {
-                self.note(Some(&problem), 0, Instant::now());
+            if waited >= GRACE_PERIOD || probe.as_ref().is_err_and(is_lasting) {
+                self.update(Some(&problem), 0);
             }
+
             if !problem.is_temporary() {
                 return;
             }
-            thread::sleep(PAUSE.max(waited / 10));
+            thread::sleep(MIN_PAUSE.max(waited / 10));
         }
     }
 
@@ -97,39 +103,49 @@ impl NodeMonitor {
             || self.node.last_optout() == Some(OptionsProbe::WrongCredentials)
     }
 
-    /// Why this answer prevents sending, if it does.
+    /// Returns why the node's options prevent sending, if they do.
     fn problem(&self, probe: &Probe) -> Option<NodeProblem> {
-        let is_relevant = self.is_sending && self.optout == NodeOptout::Honour;
-        NodeProblem::new(&self.node, probe.options, self.has_user).filter(|_| is_relevant)
+        if !self.is_sending || self.optout != NodeOptout::Honour {
+            return None;
+        }
+        NodeProblem::new(&self.node, probe.options, self.has_user)
     }
 
     /// Logs the state of the node. If it is opted out, the same line has the fix. If that is unknown, a warning follows.
-    fn found(&self, probe: &Probe, problem: Option<NodeProblem>) {
-        let (doubt, optout) = match problem {
-            Some(problem) if problem.is_doubt() => (Some(problem), String::new()),
-            Some(optout) => (None, format!(": {}", optout.problem.fix)),
-            None => (None, String::new()),
+    fn log_probe(&self, probe: &Probe, problem: Option<NodeProblem>) {
+        let fix = match &problem {
+            Some(optout) if !optout.is_doubt() => format!(": {}", optout.problem.fix),
+            _ => String::new(),
         };
-        tracing::info!(target: "telemetry", "The node at {} is {probe}{optout}", self.node.address());
-        self.note(doubt.as_ref(), 0, Instant::now());
+        tracing::info!(target: "telemetry", "The node at {} is {probe}{fix}", self.node.address());
+
+        self.update(problem.filter(NodeProblem::is_doubt).as_ref(), 0);
     }
 
-    fn judge(&self, outcome: &Outcome, now: Instant) {
-        let is_unknown = match outcome.status() {
-            // Telemetry was stopped before the node answered.
+    /// Looks at what a report found out about the node.
+    fn review(&self, outcome: &Outcome) {
+        let is_blocked = match outcome.status() {
+            // Telemetry was stopped before the node responded, which says nothing about the node.
             DeliveryStatus::NotSent(NotSent::Stopped) => return,
             DeliveryStatus::NotSent(NotSent::ConsentUnknown(_)) => self.is_sending,
             _ => false,
         };
-        let problem = NodeProblem::of_report(&self.node, self.has_user).filter(NodeProblem::is_doubt);
-        let problem = problem.filter(|_| is_unknown || self.node.read_error().is_some());
-        self.note(problem.as_ref(), u32::from(!outcome.is_delivered()), now);
+
+        let problem = if is_blocked || self.node.read_error().is_some() {
+            NodeProblem::of_report(&self.node, self.has_user).filter(NodeProblem::is_doubt)
+        } else {
+            None
+        };
+        let unsent = if outcome.is_delivered() { 0 } else { 1 };
+        self.update(problem.as_ref(), unsent);
     }
 
-    /// Logs a warning if one is due, or that the problem is gone.
-    fn note(&self, problem: Option<&NodeProblem>, unsent: u32, now: Instant) {
-        let Some(NodeProblem { problem, .. }) = problem else { return self.recovered() };
-        if self.is_warning_due(unsent, now) {
+    /// Logs a warning if one is due, or else that an earlier problem is gone.
+    fn update(&self, problem: Option<&NodeProblem>, unsent: u32) {
+        let Some(NodeProblem { problem, .. }) = problem else { return self.log_recovery() };
+
+        let is_warning_due = self.record_failure(unsent, Instant::now());
+        if is_warning_due {
             let consequence = if self.is_sending { "No report is sent" } else { "Reports have no values of the node" };
             tracing::warn!(target: "telemetry", kind = "warning", "{consequence}: {problem}");
         }
@@ -139,19 +155,20 @@ impl NodeMonitor {
         self.failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts the unsent reports. Returns whether a warning is due.
-    fn is_warning_due(&self, unsent: u32, now: Instant) -> bool {
+    /// Begins or continues a failure, and counts the unsent reports. Returns whether a warning is due.
+    fn record_failure(&self, unsent: u32, now: Instant) -> bool {
         let mut failure = self.failure();
-        let is_due = failure.as_ref().is_none_or(|failure| now.duration_since(failure.warned) >= WEEK);
-        let failure = failure.get_or_insert(Failure { warned: now, unsent: 0 });
+        let is_due = failure.as_ref().is_none_or(|failure| now.duration_since(failure.last_warning) >= WEEK);
+
+        let failure = failure.get_or_insert(Failure { last_warning: now, unsent: 0 });
         failure.unsent += unsent;
         if is_due {
-            failure.warned = now;
+            failure.last_warning = now;
         }
         is_due
     }
 
-    fn recovered(&self) {
+    fn log_recovery(&self) {
         // Release the lock before logging.
         let failure = self.failure().take();
         if let Some(Failure { unsent, .. }) = failure {
@@ -175,12 +192,15 @@ mod tests {
             optout: NodeOptout::Honour,
             is_sending: true,
             failure: Mutex::default(),
-            asked: Once::new(),
+            probing: Once::new(),
         };
+
         let start = Instant::now();
-        let is_due = |day: &u32| monitor.is_warning_due(1, start + *day * (WEEK / 7));
+        let is_due = |day: &u32| monitor.record_failure(1, start + *day * (WEEK / 7));
+
         assert_eq!((0..15).filter(is_due).collect::<Vec<_>>(), [0, 7, 14]);
-        monitor.recovered();
+
+        monitor.log_recovery();
         assert_eq!((15..20).filter(is_due).collect::<Vec<_>>(), [15]);
     }
 }

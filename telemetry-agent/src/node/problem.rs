@@ -18,22 +18,24 @@ pub(crate) struct NodeProblem {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
+    /// The node is opted out.
     OptOut,
-    /// Only the operator can fix it.
+    /// Its opt-out is unknown, and only the operator can change that.
     Doubt,
-    /// The next answer can be another one. Wrong credentials are not repeated, because that could lock the account.
+    /// Its opt-out is unknown, but asking again may help. Wrong credentials don't count: that could lock the account.
     TemporaryDoubt,
 }
 
-/// A service can't read a file of root, so its password is a credential.
+/// The service can't read a file of root, so it gets its password from systemd through a drop-in.
 const PASSWORD: &str = "set --user and --password-file (for the service: the drop-in password.conf)";
 const WRONG_PASSWORD: &str = "correct --user or the password, and restart the agent";
 const WAIT: &str = "look at the node's log, and wait until it answers";
 
 impl NodeProblem {
-    /// The problem for the node's answer; `None` if it keeps no report from being sent.
+    /// Returns the problem that this state of the node's opt-out means, or `None` if reports may be sent.
     pub(crate) fn new(node: &Node, optout: OptionsProbe, has_user: bool) -> Option<Self> {
         let problem = |kind, reason: &str, fix: &str| Some(Self { problem: Problem::new(reason, fix), kind });
+
         match (optout, node.read_error()) {
             (OptionsProbe::NotOptedOut, _) => None,
             (OptionsProbe::OptedOut, _) => problem(
@@ -58,10 +60,10 @@ impl NodeProblem {
             ),
             (OptionsProbe::NotThere, _) => problem(
                 Kind::Doubt,
-                &unsaid(node),
+                &unknown_optout(node),
                 "let the proxy in front of the node pass /info/options, or set --node-optout=ignore",
             ),
-            // The other answers can have a cause that concerns the whole node.
+            // In the remaining cases, an error of the whole node is the better explanation.
             (_, Some(error)) => Some(Self::unread(node, &error)),
             (OptionsProbe::WrongCredentials, _) => {
                 problem(Kind::Doubt, "the node refused the user name or the password", WRONG_PASSWORD)
@@ -69,11 +71,11 @@ impl NodeProblem {
             (OptionsProbe::LoginNeeded, _) => {
                 problem(Kind::Doubt, "a proxy in front of the node wants a user and a password", PASSWORD)
             }
-            _ => problem(Kind::TemporaryDoubt, &unsaid(node), WAIT),
+            _ => problem(Kind::TemporaryDoubt, &unknown_optout(node), WAIT),
         }
     }
 
-    /// The problem that the last report found.
+    /// Returns the problem that the last report found.
     pub(crate) fn of_report(node: &Node, has_user: bool) -> Option<Self> {
         match node.last_optout() {
             Some(optout) => Self::new(node, optout, has_user),
@@ -81,21 +83,31 @@ impl NodeProblem {
         }
     }
 
-    /// Nothing of the node can be read.
+    /// Returns the problem of a node that can't be read at all.
     pub(crate) fn unread(node: &Node, error: &ReadError) -> Self {
-        let (text, fix) = (error.to_string(), fix(error));
-        let has_advice = fix.is_none() || has_advice_for_others(error);
-        let (cause, advice) = text.rsplit_once(": ").filter(|_| has_advice).unwrap_or((&text, ""));
+        let text = error.to_string();
+        let own_fix = fix(error);
+
+        // Many errors end with advice after a colon. The agent's own fix replaces it, because that names its options.
+        let ends_with_advice = own_fix.is_none() || has_advice_for_others(error);
+        let (cause, advice) = match text.rsplit_once(": ") {
+            Some(parts) if ends_with_advice => parts,
+            _ => (text.as_str(), ""),
+        };
         let reason = format!("the node at {} can't be read: {cause}", node.address());
+
         let is_login = matches!(error, ReadError::WrongCredentials | ReadError::Status(401));
         let kind = if is_login { Kind::Doubt } else { Kind::TemporaryDoubt };
-        Self { problem: Problem::new(reason, fix.unwrap_or(advice)), kind }
+        Self { problem: Problem::new(reason, own_fix.unwrap_or(advice)), kind }
     }
 
-    /// The consent that telemetry gets. The outcome of a single report warns the operator, and otherwise the
-    /// [monitor](super::monitor::NodeMonitor).
+    /// Returns the consent that telemetry gets.
+    ///
+    /// For a single report, its outcome warns the operator. For scheduled ones, the
+    /// [monitor](super::monitor::NodeMonitor) does, so telemetry must not warn as well.
     pub(crate) fn consent(&self, reports: Reports) -> Consent {
-        let text = kept(format!("since {}: {}", self.problem.reason, self.problem.fix));
+        let text = intern(format!("since {}: {}", self.problem.reason, self.problem.fix));
+
         match (self.kind, reports) {
             (Kind::OptOut, _) => Consent::opted_out(text),
             (_, Reports::One) => Consent::unknown(text),
@@ -104,7 +116,7 @@ impl NodeProblem {
         }
     }
 
-    /// The effect that `check` shows.
+    /// Returns the effect that `check` shows.
     pub(crate) fn effect(&self) -> Effect {
         if self.is_doubt() { Effect::ConsentUnknown } else { Effect::OptOut }
     }
@@ -120,26 +132,28 @@ impl NodeProblem {
     }
 }
 
-/// The reason if the node has not said whether it is opted out.
-fn unsaid(node: &Node) -> String {
+/// Returns the reason to show if the node has not said whether it is opted out.
+fn unknown_optout(node: &Node) -> String {
     let reason = "the node did not say whether it opted out";
     let options = node.findings().into_iter().find(|finding| finding.path == "/info/options");
+
     match options.map(|finding| finding.found) {
         Some(Found::Not(cause)) if !matches!(cause, CollectError::Denied(_)) => format!("{reason}: {cause}"),
         _ => reason.to_owned(),
     }
 }
 
-/// The most texts that are kept. A node's certificate can change a text.
-const MOST_TEXTS: usize = 100;
+/// A text can quote the node's certificate, so there is no natural limit to their number.
+const MAX_TEXTS: usize = 100;
 
-/// Keeps a text until the process ends, because consent has only such texts.
-fn kept(text: String) -> &'static str {
+/// Keeps a text until the process ends, because a `Consent` holds a `&'static str`.
+fn intern(text: String) -> &'static str {
     static TEXTS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+
     let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
     match texts.get(text.as_str()).copied() {
         Some(known) => known,
-        None if texts.len() >= MOST_TEXTS => "since the node can't be asked: run `telemetry-agent check`",
+        None if texts.len() >= MAX_TEXTS => "since the node can't be asked: run `telemetry-agent check`",
         None => {
             let text: &'static str = text.leak();
             texts.insert(text);
@@ -161,7 +175,7 @@ fn has_advice_for_others(error: &ReadError) -> bool {
     }
 }
 
-/// How to fix the error; `None` if its text ends with that.
+/// Returns how to fix the error, or `None` if its own text already ends with the best advice.
 fn fix(error: &ReadError) -> Option<&'static str> {
     use ConnectError::{Certificate, HandshakeRefused, NoTls};
     Some(match error {
@@ -201,7 +215,7 @@ fn fix_connection(error: &ConnectError) -> &'static str {
     }
 }
 
-/// Whether a node that starts can't cause this error: a password or a certificate is wrong.
+/// Whether the error will outlast the node's start, because a password or a certificate is wrong.
 pub(crate) fn is_lasting(error: &ReadError) -> bool {
     match error {
         ReadError::WrongCredentials | ReadError::Status(401) => true,
@@ -239,6 +253,7 @@ mod tests {
         let unread = errors.iter().map(|error| NodeProblem::unread(&node(), error));
         let answers = [OptionsProbe::WrongCredentials, OptionsProbe::LoginNeeded, OptionsProbe::Failed];
         let refused = answers.into_iter().filter_map(|answer| NodeProblem::new(&node(), answer, true));
+
         for NodeProblem { problem, .. } in unread.chain(refused) {
             assert!(!problem.fix.contains("ignore"), "{problem}");
         }
@@ -255,14 +270,16 @@ mod tests {
         let old = Line::new("the server speaks only old versions of TLS: enable TLS 1.2 or 1.3 there");
         let error = ReadError::Connect(ConnectError::HandshakeRefused(old));
         let NodeProblem { problem, .. } = NodeProblem::unread(&node(), &error);
+
         assert!(problem.reason.ends_with("the server speaks only old versions of TLS"), "{problem}");
         assert_eq!(problem.fix, "enable TLS 1.2 or 1.3 there");
     }
 
     #[test]
     fn the_number_of_kept_texts_has_a_limit() {
-        let texts: BTreeSet<_> = (0..2 * MOST_TEXTS).map(|number| kept(format!("text {number}"))).collect();
-        assert!(texts.len() <= MOST_TEXTS + 1);
-        assert_eq!(kept("text 0".to_owned()), "text 0");
+        let texts: BTreeSet<_> = (0..2 * MAX_TEXTS).map(|number| intern(format!("text {number}"))).collect();
+
+        assert!(texts.len() <= MAX_TEXTS + 1);
+        assert_eq!(intern("text 0".to_owned()), "text 0");
     }
 }

@@ -21,65 +21,86 @@ pub(crate) struct InspectedNode {
 }
 
 impl InspectedNode {
-    /// Why nothing of the node could be read; `None` if an endpoint was.
+    /// Returns why nothing of the node could be read, or `None` if any endpoint could.
     pub(crate) fn unread(&self) -> Option<Problem> {
         Some(unread(self.node.as_ref()?)?.problem)
     }
 
-    /// Takes the messages.
+    /// Summarizes the last report. This takes the messages, so a second call has none.
     pub(crate) fn summary(&self, options: &NodeOptions) -> Option<NodeSummary> {
         let node = self.node.as_ref()?;
-        let (findings, unread, messages) =
-            (node.findings(), unread(node), self.messages.try_iter().collect::<Vec<_>>());
+        let findings = node.findings();
+        let unread = unread(node);
+        let messages: Vec<_> = self.messages.try_iter().collect();
+
         let causes: HashSet<_> = findings.iter().filter_map(|finding| cause_of_missing(finding.found)).collect();
+        let missing = if causes.is_empty() && unread.is_some() { 1 } else { causes.len() };
+
         Some(NodeSummary {
             settings: settings(node, options, unread.as_ref()),
-            missing: causes.len().max(usize::from(unread.is_some())),
             unread: unread.map(|unread| unread.problem),
             error: node.read_error().map(|error| error.to_string()),
             notes: notes(node, &messages, &findings),
-            messages,
             endpoints: findings.into_iter().map(endpoint).collect(),
+            messages,
+            missing,
         })
     }
 }
 
+/// Returns the rows about the node in the table of settings.
 fn settings(node: &Node, options: &NodeOptions, unread: Option<&NodeProblem>) -> Vec<Setting> {
-    let with = |setting: Setting, problem: Option<&NodeProblem>| match problem {
+    let mut settings = vec![with_problem(Setting::new("--node", options.described()), unread)];
+    if let Some(file) = options.original_password_file() {
+        settings.push(Setting::new("--password-file", file.display().to_string()));
+    }
+    settings.push(Setting::new("--node-optout", word(&options.node_optout)));
+
+    // If the node can't be read at all, the row of `--node` already has that problem.
+    let is_honoured = options.node_optout == NodeOptout::Honour;
+    let problem = if is_honoured && unread.is_none() { NodeProblem::of_report(node, options.has_user()) } else { None };
+    let value = if is_honoured { describe_optout(node.last_optout()) } else { "not asked for" };
+    settings.push(with_problem(Setting::new("the node's option TelemetryOptout", value), problem.as_ref()));
+
+    settings
+}
+
+fn with_problem(setting: Setting, problem: Option<&NodeProblem>) -> Setting {
+    match problem {
         Some(problem) => setting.with(problem.effect(), problem.problem.clone()),
         None => setting,
-    };
-    let honour = options.node_optout == NodeOptout::Honour;
-    let value = match node.last_optout() {
-        _ if !honour => "not asked for",
+    }
+}
+
+fn describe_optout(optout: Option<OptionsProbe>) -> &'static str {
+    match optout {
         Some(OptionsProbe::NotOptedOut) => "false",
         Some(OptionsProbe::OptedOut) => "true",
         Some(OptionsProbe::Doubtful) => "neither true nor false",
         Some(OptionsProbe::Refused) => "this user may not read it",
         _ => "unknown, the node did not say it",
-    };
-    let optout = NodeProblem::of_report(node, options.has_user()).filter(|_| honour && unread.is_none());
-    let password = options.original_password_file();
-    let password = password.map(|file| Setting::new("--password-file", file.display().to_string()));
-    let others = [
-        Setting::new("--node-optout", word(&options.node_optout)),
-        with(Setting::new("the node's option TelemetryOptout", value), optout.as_ref()),
-    ];
-    [with(Setting::new("--node", options.described()), unread)].into_iter().chain(password).chain(others).collect()
+    }
 }
 
 fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> {
-    let vendor_report = (node.last_optout() == Some(OptionsProbe::NotOptedOut)).then(|| {
+    let mut notes = Vec::new();
+
+    if node.last_optout() == Some(OptionsProbe::NotOptedOut) {
         let variable = node.opt_out_variable();
-        format!(
+        notes.push(format!(
             "The node also sends its own report to its vendor. To stop that, set {variable}=true for the node. Then the \
              agent sends nothing either, except with --node-optout=ignore"
-        )
-    });
+        ));
+    }
+    notes.extend_from_slice(messages);
+
     let not_asked = findings.iter().filter(|finding| matches!(finding.found, Found::NotAsked(_)));
-    let not_asked: BTreeSet<_> = not_asked.filter_map(|finding| reason(finding.found)).collect();
-    let not_asked = not_asked.into_iter().map(|reason| format!("Some endpoints were not asked: {reason}"));
-    vendor_report.into_iter().chain(messages.iter().cloned()).chain(not_asked).collect()
+    let reasons: BTreeSet<_> = not_asked.filter_map(|finding| reason(finding.found)).collect();
+    for reason in reasons {
+        notes.push(format!("Some endpoints were not asked: {reason}"));
+    }
+
+    notes
 }
 
 fn endpoint(Finding { path, feeds, found }: Finding) -> EndpointSummary {
@@ -116,9 +137,13 @@ fn reason(found: Found) -> Option<String> {
 }
 
 fn unread(node: &Node) -> Option<NodeProblem> {
-    let is_unread = node.findings().iter().all(|finding| finding.found != Found::Read);
-    // Without an error, the report was complete before the node answered.
-    is_unread.then(|| NodeProblem::unread(node, &node.read_error().unwrap_or(ReadError::Late)))
+    if node.findings().iter().any(|finding| finding.found == Found::Read) {
+        return None;
+    }
+
+    // Without an error, the report was complete before the node responded.
+    let error = node.read_error().unwrap_or(ReadError::Late);
+    Some(NodeProblem::unread(node, &error))
 }
 
 #[cfg(test)]
@@ -130,6 +155,7 @@ mod tests {
     #[test]
     fn a_node_without_any_answer_is_unread() {
         let node = Node::at(NodeAddress::parse("http://127.0.0.1:2113").unwrap());
+
         let reason = "the node at http://127.0.0.1:2113 can't be read: it gave no answer within 4 s";
         assert_eq!(unread(&node).unwrap().problem.reason, reason);
     }

@@ -1,0 +1,144 @@
+//! Finds the node's own telemetry message in its log.
+//!
+//! A log file has one JSON event per line, whose text contains the message. The console prints a heading, and the
+//! message on the following lines:
+//!
+//! ```text
+//! [12192,31,15:18:36.289,INF] Telemetry not sent; opted out:
+//! {
+//!   "version": "23.10.0.0"
+//! }
+//! ```
+
+use std::path::Path;
+use std::time::SystemTime;
+
+use serde_json::{Deserializer, Map, Value};
+use telemetry_http_client::file;
+
+use crate::node::NodeError;
+use crate::output;
+
+/// The default size at which a node starts a new log file.
+const MAX_LOG_BYTES: u64 = 1024 * 1024 * 1024;
+
+/// How the text before a message begins.
+const HEADINGS: [&str; 2] = ["Telemetry not sent; opted out:", "Sending telemetry data to "];
+
+/// A telemetry message of a node.
+#[derive(Debug)]
+pub(super) struct Message {
+    /// When it was logged. The console does not print the date.
+    pub(super) written: Option<SystemTime>,
+    pub(super) object: Map<String, Value>,
+}
+
+/// Returns the last message in a log file.
+pub(super) fn last_message(path: &Path) -> Result<Message, NodeError> {
+    let log = file::read_bytes(path, MAX_LOG_BYTES).map_err(|cause| NodeError::Log { path: path.to_owned(), cause })?;
+    find(&String::from_utf8_lossy(&log)).ok_or_else(|| NodeError::NoMessage { path: path.to_owned() })
+}
+
+fn find(log: &str) -> Option<Message> {
+    let headings = HEADINGS.iter().flat_map(|heading| log.match_indices(heading));
+    let mut positions: Vec<usize> = headings.map(|(position, _)| position).collect();
+    positions.sort_unstable();
+
+    positions.into_iter().rev().find_map(|position| message_at(log, position))
+}
+
+/// Reads the message whose heading is at this position. Returns `None` if it is broken, or only quoted by another event.
+fn message_at(log: &str, position: usize) -> Option<Message> {
+    let line_start = log[..position].rfind('\n').map_or(0, |line_end| line_end + 1);
+    let line = log[line_start..].lines().next()?;
+
+    if line.starts_with('{') { in_event(line) } else { on_console(&log[position..]) }
+}
+
+fn in_event(line: &str) -> Option<Message> {
+    let event: Value = serde_json::from_str(line).ok()?;
+
+    // `@mt` is the text of the event, and `@t` its time.
+    let text = event.get("@mt")?.as_str()?;
+    if !HEADINGS.iter().any(|heading| text.starts_with(heading)) {
+        return None;
+    }
+
+    let (_heading, object) = text.split_once('\n')?;
+    let written = event.get("@t").and_then(Value::as_str).and_then(output::parse);
+    Some(Message { written, object: serde_json::from_str(object).ok()? })
+}
+
+fn on_console(from_heading: &str) -> Option<Message> {
+    let (_heading, rest) = from_heading.split_once('\n')?;
+
+    // Other lines follow the object, so only the first JSON value is read.
+    let object = Deserializer::from_str(rest).into_iter().next()?.ok()?;
+    Some(Message { written: None, object })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn event(time: &str, template: &str) -> String {
+        serde_json::json!({ "@t": time, "@mt": template, "@l": "Information" }).to_string()
+    }
+
+    /// Returns the event of an opted-out node with this version.
+    fn message(version: &str) -> String {
+        event("2026-11-22T17:48:32.3548700+00:00", &format!("{} \n{{\"version\": \"{version}\"}}", HEADINGS[0]))
+    }
+
+    #[track_caller]
+    fn check_log(lines: &[&str], expected: Option<&str>) {
+        for end in ["\n", "\r\n"] {
+            let last = find(&lines.join(end));
+            let version = last.and_then(|last| Some(last.object.get("version")?.as_str()?.to_owned()));
+            assert_eq!(version.as_deref(), expected, "{lines:?}");
+        }
+    }
+
+    #[test]
+    fn the_last_message_counts() {
+        check_log(&[&message("1"), &message("2"), ""], Some("2"));
+
+        let sent = event("", "Sending telemetry data to {url} (visit for more information): \r\n{\"version\":\"3\"}");
+        check_log(&[&message("1"), &sent, "{}"], Some("3"));
+        check_log(&[&sent, &message("1")], Some("1"));
+    }
+
+    #[test]
+    fn console_output_has_the_object_on_the_next_lines() {
+        let object = ["{", "  \"version\": \"1\",", "  \"cluster\": {", "    \"nodeState\": \"Leader\"", "  }", "}"];
+
+        for heading in [
+            "[12192,31,15:18:36.289,INF] Telemetry not sent; opted out: ",
+            "[12192,31,15:18:36.289,INF] TelemetrySink                  Telemetry not sent; opted out: ",
+            "[12192,31,15:18:36.289,INF] Sending telemetry data to https://a/b: ",
+        ] {
+            check_log(&[&[heading], &object[..], &["[12192,31,15:18:36.290,INF] other"]].concat(), Some("1"));
+            check_log(&[&[heading], &object[..5]].concat(), None);
+            check_log(&[&[heading, "[12192,31,15:18:36.290,INF] other"], &object[..]].concat(), None);
+        }
+
+        check_log(&object, None);
+    }
+
+    #[test]
+    fn other_events_are_skipped() {
+        let quoted = event("", &format!("somebody wrote: {}\n{{\"version\": \"9\"}}", HEADINGS[0]));
+        let broken = event("", "Telemetry not sent; opted out: \n{\"version\": ");
+        let list = event("", "Telemetry not sent; opted out: \n[\"9\"]");
+        let cut = &message("9")[..90];
+
+        check_log(&[&message("1"), &quoted, "{\"version\": \"9\"}", &broken, &list, "\u{fffd}\0", cut], Some("1"));
+        check_log(&[], None);
+    }
+
+    #[test]
+    fn the_time_comes_from_the_event() {
+        assert_eq!(find(&message("1")).unwrap().written, output::parse("2026-11-22T17:48:32.35487Z"));
+        assert_eq!(find(&event("yesterday", "Telemetry not sent; opted out:\n{}")).unwrap().written, None);
+    }
+}
