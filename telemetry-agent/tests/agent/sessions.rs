@@ -138,8 +138,8 @@ fn check() {
     let product = Some("urn:telemetry-product:KurrentDB");
     assert!(receiver.received().iter().all(|request| request.header("ce-source") == product));
     assert_eq!(unasked.connections(), 0);
-    // One command has asked this node, and each endpoint once.
-    assert_eq!(nodes[4].1.requests().len(), 7);
+    // One command has asked this node: each of 7 endpoints once, and `/info` again after each of the two lists.
+    assert_eq!(nodes[4].1.requests().len(), 9);
 }
 
 #[test]
