@@ -256,3 +256,19 @@ fn reports_of_kurrentdb_itself_are_taken() {
     let enabled = receiver.get("/api/v1/fields/netMD5.enabled.json").json();
     assert_eq!((&enabled[0]["value"], &enabled[0]["nodes"]), (&json!("true"), &json!(4)));
 }
+
+#[test]
+fn the_counts_of_secondary_indexes_are_taken() {
+    let plugins = Path::new(env!("CARGO_MANIFEST_DIR")).join("catalogues/kurrentdb-plugins.json");
+    let receiver = Receiver::with(&["--catalogue", plugins.to_str().unwrap()]);
+    let indexes = json!({
+        "streams": 120, "events": 48_000, "explicitTransactions": 2, "explicitTransactionLastSeen": "2026-03-01T08:00:00Z",
+    });
+
+    let reply = receiver.post(&[], &json!({ "secondaryIndexes": indexes }));
+
+    assert_eq!(reply.json()["dropped"], json!([]));
+    let stored =
+        r#"{"secondaryIndexes.events":48000,"secondaryIndexes.explicitTransactions":2,"secondaryIndexes.streams":120}"#;
+    assert_eq!(receiver.query("SELECT fields FROM usage"), [stored]);
+}
