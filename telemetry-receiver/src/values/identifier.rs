@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
 use hmac::{Hmac, KeyInit, Mac};
+use serde_json::Value;
 use sha2::Sha256;
 use telemetry_core::{Identifier, hex};
 
@@ -13,6 +14,10 @@ use crate::files::{NewFile, directory, read_text};
 
 /// The longest identifier.
 const LENGTH: usize = 200;
+
+/// What programs send when they could not find their identifier. Many installations would count as one.
+const PLACEHOLDERS: [&str; 8] =
+    ["localhost", "localhost.localdomain", "n/a", "nil", "none", "null", "undefined", "unknown"];
 
 /// Reads an identifier, such as a UUID or the name of a machine. `None` means that the sender does not know it: it is empty, or has only
 /// zeros.
@@ -28,7 +33,23 @@ pub(crate) fn read(text: &str) -> Result<Option<String>, &'static str> {
     }
 }
 
-/// Reads the identifier of an installation from the command line.
+/// The same for a value of a report, which can also be a number.
+pub(crate) fn from_json(value: &Value) -> Result<Option<String>, &'static str> {
+    match value {
+        Value::String(text) => read(text),
+        Value::Number(number) => read(&number.to_string()),
+        _ => Err("not an identifier"),
+    }
+}
+
+/// Whether a text stands in a report in place of an identifier, such as `UNKNOWN`, `(none)` or `<nil>`.
+pub(crate) fn is_placeholder(identifier: &str) -> bool {
+    let word = identifier.trim_matches(['(', ')', '<', '>']);
+    PLACEHOLDERS.iter().any(|placeholder| placeholder.eq_ignore_ascii_case(word))
+}
+
+/// Reads the identifier of an installation from the command line. A placeholder is valid here, because a database can
+/// have reports under one, and `erase` and `export` have to find them.
 pub(crate) fn installation(text: &str) -> Result<String, &'static str> {
     read(text)?.ok_or("no installation has this identifier")
 }
@@ -126,6 +147,14 @@ mod tests {
             " urn:uuid:81e9ca2a-8acc-41ed-b9d0-65a652b36801 ",
         ] {
             assert_eq!(read(text), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_placeholder_can_still_be_erased_and_exported() {
+        for text in ["UNKNOWN", "None", "<nil>", "localhost"] {
+            assert!(is_placeholder(text), "{text}");
+            assert_eq!(installation(text), Ok(text.to_owned()));
         }
     }
 

@@ -1,16 +1,16 @@
 //! Reports of other products, as they are.
 
 use std::fs;
-use std::process::Stdio;
+use std::process::Command;
 
 use expect_test::expect;
 use serde_json::{Value, json};
 
-use crate::support::Receiver;
+use crate::support::{PROGRAM, Receiver, uuid};
 
-/// Reports of an invented product, in forms that real ones have: versions with a `v`, numbers as text, lists, months as names,
-/// and identifiers without hyphens.
-fn reports() -> Vec<Value> {
+/// Reports of an invented product, in forms that real ones have: versions with a `v`, numbers as text, lists, months as
+/// keys, and identifiers without hyphens.
+fn library_reports() -> Vec<Value> {
     let report = |number: u64| {
         json!({
             "id": format!("{:032x}", 0xfeed_0000 + number),
@@ -31,124 +31,299 @@ fn reports() -> Vec<Value> {
     (0..12).map(report).collect()
 }
 
-/// Prints the catalogue of these texts, and what the command says about it.
-fn describe(receiver: &Receiver, files: &[(&str, &str)], arguments: &[&str]) -> (String, String) {
-    for (name, text) in files {
-        fs::write(receiver.path(name), text).unwrap();
-    }
-    let output = receiver.command(&[&["catalogue"], arguments].concat()).stderr(Stdio::piped()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+/// What the command `catalogue` prints.
+struct Proposal {
+    catalogue: String,
+    notes: String,
 }
 
-fn lines(reports: &[Value]) -> String {
-    reports.iter().map(|report| format!("{report}\n")).collect()
+/// Runs `catalogue` in a directory with these files, each given by its name and text.
+fn propose_from(files: &[(&str, &str)], arguments: &[&str]) -> Proposal {
+    let directory = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        fs::write(directory.path().join(name), text).unwrap();
+    }
+
+    let output = Command::new(PROGRAM).arg("catalogue").args(arguments).current_dir(&directory).output().unwrap();
+    let notes = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.success(), "{notes}");
+    Proposal { catalogue: String::from_utf8(output.stdout).unwrap(), notes }
+}
+
+fn propose(reports: impl IntoIterator<Item = Value>) -> Proposal {
+    propose_from(&[("reports", &json_lines(reports))], &["reports"])
+}
+
+fn json_lines(reports: impl IntoIterator<Item = Value>) -> String {
+    reports.into_iter().map(|report| format!("{report}\n")).collect()
 }
 
 #[test]
 fn the_catalogue_of_a_product_takes_all_its_reports() {
-    let reports = reports();
-    let (catalogue, notes) = describe(&Receiver::start(), &[("reports", &lines(&reports))], &["reports"]);
+    let proposal = propose(library_reports());
+
     expect![[r#"
         [
-          {"path": "id", "type": "identifier", "installation": true, "meaning": ""},
-          {"path": "appVersion", "type": "version", "release": true, "meaning": ""},
-          {"path": "books", "type": "count", "meaning": ""},
-          {"path": "database", "type": "label", "labels": ["postgres"], "meaning": ""},
-          {"path": "shelves", "type": "count", "feature": false, "meaning": ""},
-          {"path": "languages", "type": "labels", "labels": ["de", "en"], "meaning": ""},
-          {"path": "loans.*", "type": "count", "meaning": ""},
-          {"path": "metrics.cache.sizeBytes", "type": "count", "unit": "bytes", "feature": false, "meaning": ""},
-          {"path": "plugins[].active", "type": "flag", "meaning": ""},
-          {"path": "plugins[].slug", "type": "label", "labels": ["covers", "mail"], "meaning": ""},
-          {"path": "search.engine", "type": "label", "labels": ["Lucene 9.1"], "meaning": ""},
-          {"path": "search.hits", "type": "count", "unit": "%", "feature": false, "meaning": ""},
-          {"path": "search.load", "type": "number", "meaning": ""},
+          {"path": "id", "type": "identifier", "installation": true},
+          {"path": "appVersion", "type": "version", "release": true},
+          {"path": "books", "type": "count"},
+          {"path": "database", "type": "label", "labels": ["postgres"]},
+          {"path": "shelves", "type": "count", "feature": false},
+          {"path": "languages", "type": "labels", "labels": ["de", "en"]},
+          {"path": "loans.*", "type": "count"},
+          {"path": "metrics.cache.sizeBytes", "type": "count", "unit": "bytes", "feature": false},
+          {"path": "plugins[].active", "type": "flag"},
+          {"path": "plugins[].slug", "type": "label", "labels": ["covers", "mail"]},
+          {"path": "search.engine", "type": "label", "labels": ["Lucene 9.1"]},
+          {"path": "search.hits", "type": "count", "unit": "%", "feature": false},
+          {"path": "search.load", "type": "number"},
           {"path": "build", "type": "ignored", "meaning": "Not stored: an address, a name or a path can identify someone."},
-          {"path": "sentAt", "type": "ignored", "meaning": "Not stored: a moment, which is different in each report."}
+          {"path": "sentAt", "type": "ignored", "meaning": "Not stored: a point in time, which is different in each report."}
         ]
-    "#]]
-    .assert_eq(&catalogue);
+    "#]].assert_eq(&proposal.catalogue);
     expect![[r#"
-        id tells installations apart
-        appVersion is the release
-        Described 13 new fields
+        Read 12 reports.
+        id tells installations apart.
+        appVersion is the release.
+        Described 15 new fields, 2 of them as "ignored": the receiver will not store those.
         Left out 1 field, empty or sent by fewer than three installations: edition
     "#]]
-    .assert_eq(&notes);
+    .assert_eq(&proposal.notes);
 
-    let receiver = Receiver::with_files(&[("--catalogue", &catalogue)], &[]);
-    for report in &reports {
-        let reply = receiver.post(&[], report);
-        assert_eq!((reply.status, reply.json()["droppedCount"].as_i64()), (202, Some(0)));
+    let receiver = Receiver::with_files(&[("--catalogue", &proposal.catalogue)], &[]);
+    for report in library_reports() {
+        let reply = receiver.post(&[], &report);
+        assert_eq!(reply.status, 202);
+        assert_eq!(reply.json()["droppedCount"], 0);
     }
     assert_eq!(receiver.query("SELECT DISTINCT version FROM usage ORDER BY version"), ["3.1", "3.2"]);
     assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["12"]);
     assert!(!receiver.log().contains("WARN"), "{}", receiver.log());
 }
 
+/// The builds have more reports and more different versions than the servers.
 #[test]
-fn an_old_catalogue_stays_as_people_wrote_it() {
-    let receiver = Receiver::start();
-    let old = "[\n  {\"path\": \"id\", \"type\": \"identifier\", \"installation\": true},\n\n  \
-        {\"path\": \"plugins[].*\", \"type\": \"label\", \"labels\": [\"covers\"], \"comment\": \"Ask Jo.\"}\n]\n";
-    let samples = lines(&[json!({ "id": "a1b2c3d4", "plugins": [{ "slug": "mail" }], "users": 3 })]);
-    let arguments = ["reports", "--catalogue", "old"];
-    let (new, notes) = describe(&receiver, &[("old", old), ("reports", &samples)], &arguments);
-    let expected = old.replace(
-        "}\n]\n",
-        "},\n  {\"path\": \"users\", \"type\": \"count\", \"default\": 0, \"size\": true, \"meaning\": \"\"}\n]\n",
-    );
-    assert_eq!(new, expected);
-    assert!(notes.contains("plugins[].* has new words, which count as other: \"mail\""), "{notes}");
-    assert_eq!(describe(&receiver, &[("old", &new)], &arguments).0, new);
+fn builds_from_source_leave_the_release_a_version() {
+    let servers = (1..=12).map(|server| json!({ "instance_id": uuid(server), "version": "0.9.4" }));
+    let builds = (0..40).map(|report| {
+        let developer = report % 4;
+        json!({ "instance_id": uuid(100 + developer as u128), "version": (["main", "edge", "local", "7e1f0ab"][developer]) })
+    });
+
+    let proposal = propose(servers.chain(builds));
+
+    expect![[r#"
+        [
+          {"path": "instance_id", "type": "identifier", "installation": true},
+          {"path": "version", "type": "version"}
+        ]
+    "#]]
+    .assert_eq(&proposal.catalogue);
+    assert!(proposal.notes.contains("version is the release"), "{}", proposal.notes);
 }
 
 #[test]
-fn samples_have_many_forms() {
-    let receiver = Receiver::start();
-    let reports = reports();
-    let catalogue = |text: &str| describe(&receiver, &[("reports", text)], &["reports"]).0;
-    let expected = catalogue(&lines(&reports));
-    let exported = |report: &Value| json!({ "consent": true, "idempotencyKey": "", "text": report.to_string(), "time": "2026-12-20T00:00:00Z" });
-    let mut export: Vec<_> = reports.iter().map(exported).collect();
-    export.push(
-        json!({ "consent": false, "idempotencyKey": "", "text": "{\"secret\":1}", "time": "2026-12-20T00:00:00Z" }),
-    );
-    export.push(json!({ "head": "0123" }));
-    // The record of a server also has notices and outcomes.
-    export.push(json!({ "kind": "notice", "seal": "5f", "text": "{\"secret\":1}", "time": "2026-12-20T00:00:00Z" }));
-    for text in [format!("{:#}", json!(reports)), format!("\u{feff}{}", json!(reports)), lines(&export)] {
-        assert_eq!(catalogue(&text), expected, "{text:.200}");
+fn a_key_that_all_reports_have_is_not_the_installation() {
+    let report = |number: u32| json!({ "write_key": uuid(7), "workers": number % 4 });
+
+    let proposal = propose((0..20).map(report));
+
+    expect![[r#"
+        [
+          {"path": "workers", "type": "count"},
+          {"path": "write_key", "type": "ignored", "meaning": "Not stored: an identifier that is not known to be that of the installation."}
+        ]
+    "#]].assert_eq(&proposal.catalogue);
+    expect![[r#"
+        Read 20 reports.
+        Found no field that tells installations apart, so the dashboard will count reports.
+          If there is one, give it "type": "identifier" and "installation": true.
+        Found no field with the release.
+          If one has your product's version as text, give it "type": "version" and "release": true.
+        Described 2 new fields, 1 of them as "ignored": the receiver will not store those.
+    "#]]
+    .assert_eq(&proposal.notes);
+}
+
+#[test]
+fn doubts_are_told_with_their_candidates() {
+    let report = |number: u128| json!({ "id": uuid(number), "licenseKey": uuid(number % 5 + 1), "coreVersion": "2.1.0", "uiVersion": "7.0.3" });
+
+    let proposal = propose((1..=20).map(report));
+
+    expect![[r#"
+        [
+          {"path": "coreVersion", "type": "version"},
+          {"path": "uiVersion", "type": "version"},
+          {"path": "id", "type": "ignored", "meaning": "Not stored: an identifier that is not known to be that of the installation."},
+          {"path": "licenseKey", "type": "ignored", "meaning": "Not stored: an identifier that is not known to be that of the installation."}
+        ]
+    "#]].assert_eq(&proposal.catalogue);
+    expect![[r#"
+        Read 20 reports.
+        Can't tell which field identifies an installation, so the dashboard will count reports. Candidates: id, licenseKey
+          If one of them differs between installations and stays the same after a restart, give it "type": "identifier" and "installation": true.
+        Can't tell which field is the release. Candidates: uiVersion, coreVersion
+          If one of them has your product's version as text, give it "type": "version" and "release": true.
+        Described 4 new fields, 2 of them as "ignored": the receiver will not store those.
+    "#]].assert_eq(&proposal.notes);
+}
+
+/// There are so many reports that only some are looked at. Each kind has to be among them.
+#[test]
+fn a_flag_that_heartbeats_lack_gets_no_default() {
+    let reports = (0..12_000).map(|number| match number % 2 {
+        0 => json!({ "serverId": format!("s{}", number / 2 % 40) }),
+        _ => json!({ "serverId": format!("s{}", number / 2 % 40), "tls": true }),
+    });
+
+    let proposal = propose(reports);
+
+    expect![[r#"
+        [
+          {"path": "serverId", "type": "identifier", "installation": true},
+          {"path": "tls", "type": "flag"}
+        ]
+    "#]]
+    .assert_eq(&proposal.catalogue);
+    expect![[r#"
+        Read 12000 reports, and chose 10000 of them at random to describe the fields.
+          Fields and labels that only a few reports have can be missing.
+        serverId tells installations apart.
+        Found no field with the release.
+          If one has your product's version as text, give it "type": "version" and "release": true.
+        Described 2 new fields.
+        Never false or 0, but missing in some reports: tls
+          If a missing field means false or 0, add "default": false or "default": 0 to its line.
+    "#]]
+    .assert_eq(&proposal.notes);
+}
+
+#[test]
+fn a_flag_that_is_left_out_when_it_is_off_gets_a_default() {
+    let reports = (0..36).map(|number| match number % 12 + 1 {
+        server @ ..=4 => json!({ "serverId": uuid(server), "queues": 3, "tls": true }),
+        server => json!({ "serverId": uuid(server), "queues": 1 }),
+    });
+
+    expect![[r#"
+        [
+          {"path": "serverId", "type": "identifier", "installation": true},
+          {"path": "queues", "type": "count", "default": 0},
+          {"path": "tls", "type": "flag", "default": false}
+        ]
+    "#]]
+    .assert_eq(&propose(reports).catalogue);
+}
+
+#[test]
+fn an_old_catalogue_stays_as_people_wrote_it() {
+    let old = r#"[
+  {"path": "id", "type": "identifier", "installation": true},
+
+  {"path": "plugins[].*", "type": "label", "labels": ["covers"], "comment": "Ask Jo."}
+]
+"#;
+    let samples = json!({ "id": "a1b2c3d4", "plugins": [{ "slug": "mail" }], "users": 3 }).to_string();
+    let add_to = |old: &str| propose_from(&[("old", old), ("reports", &samples)], &["reports", "--catalogue", "old"]);
+
+    let proposal = add_to(old);
+
+    expect![[r#"
+        [
+          {"path": "id", "type": "identifier", "installation": true},
+
+          {"path": "plugins[].*", "type": "label", "labels": ["covers"], "comment": "Ask Jo."},
+          {"path": "users", "type": "count", "size": true}
+        ]
+    "#]]
+    .assert_eq(&proposal.catalogue);
+    expect![[r#"
+        Read 1 report.
+        id tells installations apart.
+        Found no field with the release.
+          If one has your product's version as text, give it "type": "version" and "release": true.
+        Described 1 new field.
+        plugins[].* has values that count as other until you add them to its labels: "mail"
+    "#]]
+    .assert_eq(&proposal.notes);
+    assert_eq!(add_to(&proposal.catalogue).catalogue, proposal.catalogue, "a second run adds nothing");
+}
+
+#[test]
+fn samples_can_be_a_list_or_an_export() {
+    let time = "2026-12-20T00:00:00Z";
+    let exported =
+        |report: Value| json!({ "consent": true, "idempotencyKey": "", "text": report.to_string(), "time": time });
+    let other_lines = [
+        json!({ "consent": false, "idempotencyKey": "", "text": r#"{"secret":1}"#, "time": time }),
+        json!({ "head": "0123" }),
+        // The report history of a server also has notices and outcomes.
+        json!({ "kind": "notice", "seal": "5f", "text": r#"{"secret":1}"#, "time": time }),
+    ];
+    let export = json_lines(library_reports().into_iter().map(exported).chain(other_lines));
+    let list = json!(library_reports());
+
+    let expected = propose(library_reports()).catalogue;
+    for text in [format!("{list:#}"), format!("\u{feff}{list}"), export] {
+        assert_eq!(propose_from(&[("reports", &text)], &["reports"]).catalogue, expected, "{text:.200}");
     }
-    let cell = |report: &Value| format!("\"{}\"\n", report.to_string().replace('"', "\"\""));
-    let column: String = ["body\n".to_owned()].into_iter().chain(reports.iter().map(cell)).collect();
-    let with_id = |separator| {
-        column.replace("body\n", &format!("id{separator}body\n")).replace("\n\"{", &format!("\n7{separator}\"{{"))
+}
+
+#[test]
+fn samples_can_be_in_a_column_or_a_field() {
+    // Other columns stand before the one with the reports.
+    let table = |headings: &str, cells: &str| {
+        let row = |report: &Value| format!("{cells}\"{}\"\n", report.to_string().replace('"', "\"\""));
+        format!("{headings}body\n{}", library_reports().iter().map(row).collect::<String>())
     };
-    for table in [column.clone(), with_id(","), with_id(";"), with_id("|"), with_id("\t")] {
-        assert_eq!(
-            describe(&receiver, &[("reports", &table)], &["reports", "--report", "body"]).0,
-            expected,
-            "{table:.200}"
-        );
+    let logged = |report: Value| json!({ "at": 1, "request": { "body": report.to_string() } });
+
+    let expected = propose(library_reports()).catalogue;
+    for (text, field) in [
+        (table("", ""), "body"),
+        (table("id,", "7,"), "body"),
+        (table("id;", "7;"), "body"),
+        (table("id|", "7|"), "body"),
+        (table("id\t", "7\t"), "body"),
+        (json_lines(library_reports().into_iter().map(logged)), "request.body"),
+    ] {
+        let proposal = propose_from(&[("reports", &text)], &["reports", "--report", field]);
+        assert_eq!(proposal.catalogue, expected, "{text:.200}");
     }
-    let rows: Vec<_> =
-        reports.iter().map(|report| json!({ "at": 1, "request": { "body": report.to_string() } })).collect();
-    let arguments = ["reports", "--report", "request.body"];
-    assert_eq!(describe(&receiver, &[("reports", &lines(&rows))], &arguments).0, expected);
 }
 
 #[test]
 fn an_installation_is_erased_by_its_own_text() {
-    let fields = json!([{ "path": "url", "type": "identifier", "installation": true }, { "path": "id", "type": "identifier", "installation": true }]);
+    let fields = json!([
+        { "path": "url", "type": "identifier", "installation": true },
+        { "path": "id", "type": "identifier", "installation": true },
+    ]);
     let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
-    let id = "81e9ca2a-8acc-41ed-b9d0-65a652b36801";
-    for report in [json!({ "url": "https://shop.example.com" }), json!({ "id": id })] {
+    for report in
+        [json!({ "url": "https://shop.example.com" }), json!({ "id": "81e9ca2a-8acc-41ed-b9d0-65a652b36801" })]
+    {
         assert_eq!(receiver.post(&[], &report).status, 202);
     }
+
     assert!(!receiver.knows("shop.example.com"));
-    for text in ["https://shop.example.com", &id.replace('-', "").to_uppercase()] {
+    for text in ["https://shop.example.com", "81E9CA2A8ACC41EDB9D065A652B36801"] {
         assert_eq!(receiver.succeed(&["erase", "--installation", text]), "Erased 1 report\n", "{text}");
     }
+}
+
+#[test]
+fn a_placeholder_does_not_make_servers_one_installation() {
+    let fields = json!([{ "path": "host", "type": "identifier", "installation": true }]);
+    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+
+    for host in ["Unknown", "Unknown", "(none)", "localhost.localdomain", "unknown-7", "unknown-7"] {
+        let reply = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));
+        assert_eq!(reply.status, 202, "{host}: {}", reply.body);
+    }
+
+    // Each of the first four reports counts for itself.
+    assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["5"]);
+
+    assert_eq!(receiver.post(&[], &json!({ "host": "unknown" })).status, 202, "a placeholder is a valid field");
 }

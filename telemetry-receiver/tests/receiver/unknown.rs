@@ -40,9 +40,9 @@ fn one_copy_is_enough_for_a_new_field() {
     assert_eq!((offered(&receiver), receiver.knows("wishlists")), (None, false));
     send(&receiver, 3);
     let lines = offered(&receiver).unwrap();
-    let expected = r#"  {"path": "steps", "type": "counts", "meaning": ""},
-  {"path": "wishlists.shared", "type": "count", "meaning": ""},
-  {"path": "wishlists.theme", "type": "label", "meaning": ""},
+    let expected = r#"  {"path": "steps", "type": "counts"},
+  {"path": "wishlists.shared", "type": "count"},
+  {"path": "wishlists.theme", "type": "label"},
   {"path": "owner", "type": "ignored", "meaning": "Not stored: an address, a name or a path can identify someone."},
 "#;
     assert_eq!((lines.as_str(), receiver.knows("jo@example.com")), (expected, false));

@@ -1,93 +1,88 @@
-//! Guesses from names and values what a field is, and writes its line of a catalogue.
+//! Guesses what the fields of sample reports are, for the command `catalogue` and for "New fields" on the dashboard.
+//!
+//! A [`survey`] collects the values at each path. [`guess`] finds the type of a field from its [`names`] and from the
+//! [`patterns`] of its values, and a [`Line`] writes that down. Three questions need all fields at once: which one is
+//! the [`release`], which ones identify the [`installation`], and which ones need [`defaults`].
 
+pub(crate) mod defaults;
+pub(crate) mod installation;
+mod line;
+pub(crate) mod names;
 pub(crate) mod patterns;
-pub(crate) mod roles;
+pub(crate) mod release;
 pub(crate) mod survey;
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use self::patterns::{CAPACITIES, DATE, MOMENTS, Name, PARTS, PLACES, unit};
-use self::survey::{FEW, INSTALLATIONS, SurveyedPath};
-use super::value::{self, LABEL_LENGTH};
+pub(crate) use self::line::Line;
+use self::names::{CAPACITIES, MOMENTS, Name, PARTS, PRIVATE_NUMBERS};
+use self::survey::{ENOUGH_SENDERS, INSTALLATIONS, SurveyedPath};
+use super::value::MAX_LABEL_LENGTH;
 
-/// With more words, a label has no list.
-const WORDS: usize = 1000;
+/// A field with more labels gets no list, and so accepts any.
+const MAX_LISTED_LABELS: usize = 1000;
 
-/// The kind of a field. If values fit two kinds, the later one has both, except for the numbers of flags and the words of others.
+/// The type of a field. The database stores these names for unknown fields.
+///
+/// The order matters: a later variant can mostly hold the values of an earlier one. See [`Guess::or`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Guess {
     Flag,
+    /// A time span that is sent as a number of seconds.
     Seconds,
     Count,
     Integer,
     Number,
     TimeSpan,
     Version,
-    /// An object whose names say what is counted. Empty as for a label.
+    /// An object from labels to numbers, with its labels as for [`Guess::Label`].
     Counts(Vec<String>),
-    /// Empty if there are too few reports for a list, or too many words.
+    /// A label, with those that were seen. The list is empty if it would be incomplete or too long.
     Label(Vec<String>),
-    /// It tells an installation, a machine or a user apart from others.
+    /// It tells an installation, a machine, a user or a report from others.
     Identifier,
     LeftOut(Reason),
 }
 
-/// Why a field is not part of the catalogue.
+/// Why a field should not be stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Reason {
+    /// No report has a value.
     Empty,
+    /// A point in time.
     Moment,
+    /// A long text, or one that differs between most installations.
     #[serde(alias = "different", alias = "long")]
     Text,
+    /// The address or name of a person, a machine or a file.
     #[serde(alias = "fleeting")]
     Address,
+    /// Too few installations sent it.
     Rare,
 }
 
 impl Guess {
-    /// The type in the catalogue, and its meaning if it is ignored.
-    fn kind(&self) -> (&'static str, &'static str) {
-        let reason = match self {
-            Self::Flag => return ("flag", ""),
-            Self::Count => return ("count", ""),
-            Self::Integer => return ("integer", ""),
-            Self::Number => return ("number", ""),
-            Self::Seconds | Self::TimeSpan => return ("time span", ""),
-            Self::Version => return ("version", ""),
-            Self::Counts(_) => return ("counts", ""),
-            Self::Label(_) => return ("label", ""),
-            Self::Identifier => "Not stored: an identifier that does not tell installations apart.",
-            Self::LeftOut(Reason::Address) => "Not stored: an address, a name or a path can identify someone.",
-            Self::LeftOut(Reason::Moment) => "Not stored: a moment, which is different in each report.",
-            Self::LeftOut(Reason::Text) => {
-                "Not stored: a long text, or one that is different in most reports, can identify someone."
-            }
-            Self::LeftOut(_) => "Not stored: too few installations sent a value.",
-        };
-        ("ignored", reason)
-    }
-
-    /// The kind of a field that was of both kinds.
+    /// The type of a field that had values of both types.
     pub(crate) fn or(self, other: Self) -> Self {
-        let (low, high) = if self < other { (self, other) } else { (other, self) };
-        match (low, high) {
-            (Self::Flag, Self::Seconds | Self::Count | Self::Integer) => Self::Number,
-            (low, high @ (Self::TimeSpan | Self::Version | Self::Counts(_))) if low != high => Self::Label(Vec::new()),
-            (_, high) => high,
+        let (earlier, later) = if self < other { (self, other) } else { (other, self) };
+
+        match later {
+            // Of the numbers, only this type takes `true`.
+            Self::Seconds | Self::Count | Self::Integer if earlier == Self::Flag => Self::Number,
+            // These take no values of other types, but a label does.
+            Self::TimeSpan | Self::Version | Self::Counts(_) if earlier != later => Self::Label(Vec::new()),
+            later => later,
         }
     }
 }
 
-/// A path of the sample reports.
+/// A field of the sample reports.
 pub(crate) struct Found<'a> {
     pub(crate) path: String,
     pub(crate) guess: Guess,
-    pub(crate) place: &'a SurveyedPath,
+    pub(crate) survey: &'a SurveyedPath,
 }
 
 impl Found<'_> {
@@ -97,143 +92,169 @@ impl Found<'_> {
     }
 }
 
-/// Guesses the kinds of all fields.
-pub(crate) fn find(all: &SurveyedPath) -> Vec<Found<'_>> {
-    let mut found = Vec::new();
-    all.each("", &mut |path, place| {
-        let guess = guess(path, place, all.senders.len());
-        found.extend(guess.map(|guess| Found { path: path.to_owned(), guess, place }));
+/// The answer to a question such as "which field is the release?".
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Choice<T> {
+    Sure(T),
+    /// The samples don't tell. These are the paths of the candidates, the most likely first.
+    Unsure(Vec<String>),
+    /// No field is a candidate.
+    Nothing,
+}
+
+impl<T> Choice<T> {
+    pub(crate) fn sure(&self) -> Option<&T> {
+        match self {
+            Self::Sure(chosen) => Some(chosen),
+            Self::Unsure(_) | Self::Nothing => None,
+        }
+    }
+}
+
+/// Guesses the types of all fields in a survey of whole reports.
+pub(crate) fn find(root: &SurveyedPath) -> Vec<Found<'_>> {
+    let mut fields = Vec::new();
+    root.each("", &mut |path, survey| {
+        if let Some(guess) = guess(path, survey, root.senders.len()) {
+            fields.push(Found { path: path.to_owned(), guess, survey });
+        }
     });
-    found
+    fields
 }
 
-/// Guesses the kind of a field. `None` if only objects and lists are there. Texts that differ between installations may identify them,
-/// which only many installations show.
-pub(crate) fn guess(path: &str, place: &SurveyedPath, installations: usize) -> Option<Guess> {
-    let (name, has_many) = (Name::new(path), installations >= FEW);
-    let words = || {
-        let common = place.common_words();
-        let is_private = has_many && (common.is_empty() || place.is_different());
-        let has_list = has_many && common.len() <= WORDS;
-        (!is_private).then(|| common.into_iter().filter(|_| has_list).map(str::to_owned).collect())
-    };
-    if place.has_counts() {
-        return Some(words().map_or(Guess::LeftOut(Reason::Text), Guess::Counts));
-    }
-    let texts: Vec<_> = place.values.keys().map(String::as_str).collect();
-    if texts.is_empty() {
-        // Later reports may have a value, which the dashboard then proposes.
-        return place.inner.is_empty().then_some(Guess::LeftOut(Reason::Empty));
-    }
-    let all = |test: fn(&str) -> bool| texts.iter().all(|text| test(text));
-    let any = |test: fn(&str) -> bool| texts.iter().any(|text| test(text));
-    let is_version = name.is_version();
-    let versions = texts.iter().filter(|text| patterns::is_version(text, is_version)).count();
-    Some(if has_many && place.senders.len() < INSTALLATIONS && !path.contains('*') {
-        Guess::LeftOut(Reason::Rare)
-    } else if all(|text| ["true", "false", "t", "f"].contains(&&*text.to_ascii_lowercase())) {
-        Guess::Flag
-    } else if versions == 0 && any(patterns::is_generated) {
-        Guess::Identifier
-    } else if all(|text| value::without_percent(text).parse().is_ok_and(f64::is_finite))
-        && !(is_version && place.has_texts)
-    {
-        number(path, &name, place)
-    } else if all(patterns::is_time_span) {
-        Guess::TimeSpan
-    } else if versions == texts.len() || (is_version && versions * 2 > texts.len()) {
-        Guess::Version
-    } else if (name.is_identifier() && !name.is_of(PARTS))
-        || (name.ends(&["installation"]) && all(|text| text.contains(|letter: char| letter.is_ascii_digit())))
-    {
-        Guess::Identifier
-    } else if name.is_private() || (name.is_chosen() && !(has_many && place.is_common())) || any(patterns::is_address) {
-        Guess::LeftOut(Reason::Address)
-    } else if any(|text| DATE.is_match(text)) {
-        Guess::LeftOut(Reason::Moment)
-    } else if any(|text| text.chars().count() > LABEL_LENGTH || text.contains(char::is_control)) {
-        Guess::LeftOut(Reason::Text)
+/// Guesses the type of the field at a path. `None` if only objects or lists are there. `senders` is the number of all
+/// senders in the samples, also of those without the field.
+pub(crate) fn guess(path: &str, survey: &SurveyedPath, senders: usize) -> Option<Guess> {
+    let field = Evidence { path, name: Name::new(path), survey, has_enough_senders: senders >= ENOUGH_SENDERS };
+
+    if survey.has_counts() {
+        Some(field.labels().map_or(Guess::LeftOut(Reason::Text), Guess::Counts))
+    } else if !survey.values.is_empty() {
+        Some(field.guess())
+    } else if survey.inner.is_empty() {
+        Some(Guess::LeftOut(Reason::Empty))
     } else {
-        words().map_or(Guess::LeftOut(Reason::Text), Guess::Label)
-    })
-}
-
-fn number(path: &str, name: &Name, place: &SurveyedPath) -> Guess {
-    let texts: Vec<_> = place.values.keys().map(String::as_str).collect();
-    let all = |test: fn(f64) -> bool| texts.iter().all(|text| value::without_percent(text).parse().is_ok_and(test));
-    // In seconds or milliseconds, since the year 2001.
-    if name.has(MOMENTS) && all(|number| (1e9..1e10).contains(&number) || (1e12..1e13).contains(&number)) {
-        Guess::LeftOut(Reason::Moment)
-    } else if name.ends(PLACES) || name.ends(&["serial"]) {
-        Guess::LeftOut(Reason::Address)
-    } else if (name.is_identifier() && !name.ends(&["key"]) && !path.contains("[]"))
-        // Such as 004711. Numbers don't begin with 0.
-        || (place.has_texts && texts.iter().any(|text| text.len() > 2 && text.starts_with('0') && text.parse::<u64>().is_ok()))
-        || (place.has_codes() && unit(path).is_none() && !name.ends(CAPACITIES))
-    {
-        Guess::Identifier
-    } else if texts.iter().any(|text| text.contains(['.', 'e', 'E'])) {
-        Guess::Number
-    } else if name.has(&["uptime"]) && unit(path).is_none_or(|unit| unit == "s") && all(|number| number < 1e9) {
-        Guess::Seconds
-    } else if texts.iter().any(|text| text.starts_with('-')) {
-        Guess::Integer
-    } else {
-        Guess::Count
+        None
     }
 }
 
-/// Describes a field, as people would write it into their catalogue.
-#[derive(Clone, Debug)]
-pub(crate) struct Line {
-    keys: Vec<(&'static str, Value)>,
-    meaning: &'static str,
+/// All that is known about one field.
+struct Evidence<'a> {
+    path: &'a str,
+    name: Name,
+    survey: &'a SurveyedPath,
+    /// Whether the samples can show that a value is one installation's own.
+    has_enough_senders: bool,
 }
 
-impl Line {
-    /// The line of a field. Without one, senders would be told that a field is unknown which is left out on purpose.
-    pub(crate) fn new(path: &str, guess: &Guess) -> Self {
-        let (kind, meaning) = guess.kind();
-        let line = match path.strip_suffix("[]").filter(|_| kind == "label") {
-            Some(list) => Self::with_kind(list, "labels", meaning),
-            None => Self::with_kind(path, kind, meaning),
-        };
-        let unit = unit(path).filter(|_| matches!(guess, Guess::Count | Guess::Integer | Guess::Number));
-        match (guess, unit) {
-            (Guess::Label(words) | Guess::Counts(words), _) if !words.is_empty() => line.with("labels", words.clone()),
-            (Guess::Seconds, _) => line.with("unit", "s"),
-            // The page shows the median of bytes or seconds, and not how many installations have more than 0.
-            (Guess::Count, Some(unit)) => line.with("unit", unit).with("feature", false),
-            (_, Some(unit)) => line.with("unit", unit),
-            _ => line,
+impl Evidence<'_> {
+    /// The first rule that fits decides.
+    fn guess(&self) -> Guess {
+        let is_rare = self.has_enough_senders && self.survey.senders.len() < INSTALLATIONS && !self.path.contains('*');
+        let is_named_version = self.name.is_version() && self.survey.has_texts;
+
+        if is_rare {
+            Guess::LeftOut(Reason::Rare)
+        } else if self.all(patterns::is_flag) {
+            Guess::Flag
+        } else if is_named_version && self.survey.most_send(patterns::can_be_version) {
+            // Installations are weighed, not texts: a few builds from source have more texts than all releases.
+            Guess::Version
+        } else if self.any(patterns::is_generated) && !self.any(patterns::is_version) {
+            Guess::Identifier
+        } else if self.all(|text| patterns::number(text).is_some()) {
+            self.guess_number()
+        } else if self.all(patterns::is_time_span) {
+            Guess::TimeSpan
+        } else if self.looks_like_versions() {
+            Guess::Version
+        } else {
+            self.guess_text()
         }
     }
 
-    /// The line of a field with this type and meaning.
-    pub(crate) fn with_kind(path: &str, kind: &'static str, meaning: &'static str) -> Self {
-        Self { keys: vec![("path", path.into()), ("type", kind.into())], meaning }
+    fn guess_number(&self) -> Guess {
+        let name = &self.name;
+        let unit = names::unit(self.path);
+        let all_numbers = |test: fn(f64) -> bool| self.all(|text| patterns::number(text).is_some_and(test));
+
+        // `key` is too common as the name of a count, and lists of identifiers are those of other things.
+        let is_named_identifier = name.is_identifier() && !name.ends_with(&["key"]) && !self.path.contains("[]");
+        let has_leading_zero = self.any(|text| text.len() > 2 && text.starts_with('0') && text.parse::<u64>().is_ok());
+        let is_serial_number = self.survey.has_serial_numbers() && unit.is_none() && !name.ends_with(CAPACITIES);
+
+        if name.has(MOMENTS) && all_numbers(|number| patterns::unix_seconds(number).is_some()) {
+            Guess::LeftOut(Reason::Moment)
+        } else if name.ends_with(PRIVATE_NUMBERS) {
+            Guess::LeftOut(Reason::Address)
+        } else if is_named_identifier || has_leading_zero || is_serial_number {
+            Guess::Identifier
+        } else if self.any(|text| text.contains(['.', 'e', 'E'])) {
+            Guess::Number
+        } else if name.has(&["uptime"]) && matches!(unit, None | Some("s")) && all_numbers(|number| number < 1e9) {
+            Guess::Seconds
+        } else if self.any(|text| text.starts_with('-')) {
+            Guess::Integer
+        } else {
+            Guess::Count
+        }
     }
 
-    pub(crate) fn is_ignored(&self) -> bool {
-        self.keys[1].1 == "ignored"
+    fn guess_text(&self) -> Guess {
+        let name = &self.name;
+
+        // `"installation": "docker"` says how it was installed.
+        let has_digit = |text: &str| text.contains(|character: char| character.is_ascii_digit());
+        let is_identifier = (name.is_identifier() && !name.belongs_to(PARTS))
+            || (name.ends_with(&["installation"]) && self.all(has_digit));
+        let is_own_name = name.is_made_up() && !(self.has_enough_senders && self.survey.is_always_common());
+
+        if is_identifier {
+            Guess::Identifier
+        } else if name.is_private() || is_own_name || self.any(patterns::is_address) {
+            Guess::LeftOut(Reason::Address)
+        } else if self.any(patterns::has_date) {
+            Guess::LeftOut(Reason::Moment)
+        } else if self.any(|text| text.chars().count() > MAX_LABEL_LENGTH || text.contains(char::is_control)) {
+            Guess::LeftOut(Reason::Text)
+        } else {
+            match self.labels() {
+                // With a list, the next release would count as `other`.
+                Some(_) if name.is_version() && self.any(patterns::can_be_version) => Guess::Label(Vec::new()),
+                Some(labels) => Guess::Label(labels),
+                None => Guess::LeftOut(Reason::Text),
+            }
+        }
     }
 
-    /// Adds a key, or replaces its value.
-    pub(crate) fn with(mut self, key: &'static str, value: impl Into<Value>) -> Self {
-        self.keys.retain(|(known, _)| *known != key);
-        self.keys.push((key, value.into()));
-        self
+    /// Whether the values are versions although the name does not say so. `0.5` beside `n/a` is more likely a fraction.
+    fn looks_like_versions(&self) -> bool {
+        let is_clear = |text: &str| patterns::is_version(text) && patterns::number(text).is_none();
+        self.all(patterns::is_version) || self.survey.most_send(is_clear)
     }
-}
 
-impl fmt::Display for Line {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let value = |value: &Value| match value {
-            Value::Array(values) => format!("[{}]", values.iter().map(Value::to_string).collect::<Vec<_>>().join(", ")),
-            value => value.to_string(),
-        };
-        let keys: Vec<_> = self.keys.iter().map(|(key, json)| format!("\"{key}\": {}", value(json))).collect();
-        write!(f, "  {{{}, \"meaning\": {}}}", keys.join(", "), Value::from(self.meaning))
+    /// The labels for the catalogue; empty to accept any. `None` if they could identify installations.
+    fn labels(&self) -> Option<Vec<String>> {
+        if !self.has_enough_senders {
+            return Some(Vec::new());
+        }
+
+        let common = self.survey.common_labels();
+        if common.is_empty() || self.survey.is_mostly_unique() {
+            None
+        } else if common.len() > MAX_LISTED_LABELS {
+            Some(Vec::new())
+        } else {
+            Some(common.into_iter().map(str::to_owned).collect())
+        }
+    }
+
+    fn all(&self, test: impl Fn(&str) -> bool) -> bool {
+        self.survey.texts().all(test)
+    }
+
+    fn any(&self, test: impl Fn(&str) -> bool) -> bool {
+        self.survey.texts().any(test)
     }
 }
 
@@ -243,25 +264,42 @@ mod tests {
 
     use super::*;
 
-    pub(super) fn objects(reports: &[Value]) -> Vec<Map<String, Value>> {
-        reports.iter().map(|report| report.as_object().unwrap().clone()).collect()
+    pub(super) fn objects(reports: impl IntoIterator<Item = Value>) -> Vec<Map<String, Value>> {
+        reports.into_iter().map(|report| report.as_object().unwrap().clone()).collect()
     }
 
-    /// The only path of reports with these values, and its kind.
+    pub(super) fn unsure<T>(candidates: &[&str]) -> Choice<T> {
+        Choice::Unsure(candidates.iter().map(ToString::to_string).collect())
+    }
+
+    fn label(labels: &[&str]) -> Guess {
+        Guess::Label(labels.iter().map(ToString::to_string).collect())
+    }
+
+    /// The path and type of the only field in reports that have these values under this name, one in each.
     #[track_caller]
-    fn guess_from(name: &str, values: &[Value]) -> (String, Guess) {
-        let reports: Vec<_> = values.iter().map(|value| json!({ name: value })).collect();
-        let all = SurveyedPath::new(&objects(&reports));
-        let found = find(&all);
-        assert_eq!(found.len(), 1, "{name} {values:?}");
-        (found[0].path.clone(), found[0].guess.clone())
+    fn only_field(name: &str, values: impl IntoIterator<Item = impl Into<Value>>) -> (String, Guess) {
+        let reports = objects(values.into_iter().map(|value| json!({ name: value.into() })));
+        let survey = SurveyedPath::new(&reports);
+
+        let mut fields = find(&survey);
+        assert_eq!(fields.len(), 1, "{reports:?}");
+        let field = fields.remove(0);
+        (field.path, field.guess)
+    }
+
+    #[track_caller]
+    fn type_of(name: &str, values: impl IntoIterator<Item = impl Into<Value>>) -> Guess {
+        let (_, guess) = only_field(name, values);
+        guess
     }
 
     #[test]
     fn names_and_values_say_what_a_field_is() {
-        let label = || Guess::Label(Vec::new());
-        let (address, moment) = (Guess::LeftOut(Reason::Address), Guess::LeftOut(Reason::Moment));
-        for (values, expected) in [
+        let address = || Guess::LeftOut(Reason::Address);
+        let moment = || Guess::LeftOut(Reason::Moment);
+
+        for (fields, expected) in [
             (json!({ "enabled": "True" }), Guess::Flag),
             (json!({ "nodes": "3", "memory": 1_797_700_000, "apiKeys": 2, "codes[]": [7] }), Guess::Count),
             (json!({ "offset": -3 }), Guess::Integer),
@@ -272,76 +310,98 @@ mod tests {
             (json!({ "os_version": "24.04", "osversion": "24", "goVersion": "go1.22.3" }), Guess::Version),
             (json!({ "version": "RELEASE.2026-10-13T13-34-11Z" }), Guess::Version),
             (json!({ "postgres": "15.18 (Debian 15.18-0+deb12u1)", "agent": "v1.29.2" }), Guess::Version),
-            (json!({ "size": "1.5 TB", "resolution": "1920x1080", "grid": "europe", "limit": "500m" }), label()),
-            (json!({ "hostedBy": "self-hosted", "cpu": "Intel(R) Xeon(R) Processor @ 2.00GHz" }), label()),
-            (json!({ "kernel": "#1 SMP PREEMPT_DYNAMIC @0", "bundle": "express@4.18.2", "web": "next.js" }), label()),
-            (json!({ "theme_id": "casper", "cpu_name": "Example 5 6400", "builders": "a/shell" }), label()),
+            (json!({ "size": "1.5 TB", "resolution": "1920x1080", "grid": "europe", "limit": "500m" }), label(&[])),
+            (json!({ "hostedBy": "self-hosted", "cpu": "Intel(R) Xeon(R) Processor @ 2.00GHz" }), label(&[])),
+            (
+                json!({ "kernel": "#1 SMP PREEMPT_DYNAMIC @0", "bundle": "express@4.18.2", "web": "next.js" }),
+                label(&[]),
+            ),
+            (json!({ "theme_id": "casper", "cpu_name": "Example 5 6400", "builders": "a/shell" }), label(&[])),
             (json!({ "machine": "123b1612dd272d1371c17149d439536b", "uniqueID": "CQieh7Wo" }), Guess::Identifier),
             (json!({ "hostid": 2_147_483_649_u32, "machineid": "prod", "siteid": "shop-7" }), Guess::Identifier),
             (json!({ "licenceNumber": "DF-1007", "customerNumber": 10_037, "code": "004711" }), Guess::Identifier),
             (json!({ "print": "SHA256:uNiVztksCsDhcc0u9e8BgrJXVGDjSfeX1Nd4WnCd2ic" }), Guess::Identifier),
             (json!({ "print": "9f:86:d0:81:88:4c:7d:65:9a:2f:ea:a0:c5:5a:d0:15" }), Guess::Identifier),
             (json!({ "key": "01ARZ3NDEKTSV4RRFFQ69G5FAV" }), Guess::Identifier),
-            (json!({ "hostname": "web-1", "license.customer": "Contoso", "dbname": "contoso" }), address.clone()),
-            (
-                json!({ "peer": "10.0.0.7:8080", "card": "02:42:ac:11:00:02", "site": "shop.example.com" }),
-                address.clone(),
-            ),
-            (json!({ "error": "dial tcp 10.0.0.7:443: i/o timeout", "head": "Frau Schneider" }), address.clone()),
-            (json!({ "data": "C:\\Users\\jo", "by": "by jo@example.com", "longitude": 13.4 }), address),
-            (json!({ "created": 1_797_700_000, "build": "Tue 2026-12-01 08:00", "backup": "12.11.2026" }), moment),
+            (json!({ "hostname": "web-1", "license.customer": "Contoso", "dbname": "contoso" }), address()),
+            (json!({ "peer": "10.0.0.7:8080", "card": "02:42:ac:11:00:02", "site": "shop.example.com" }), address()),
+            (json!({ "error": "dial tcp 10.0.0.7:443: i/o timeout", "head": "Frau Schneider" }), address()),
+            (json!({ "data": "C:\\Users\\jo", "by": "by jo@example.com", "longitude": 13.4 }), address()),
+            (json!({ "created": 1_797_700_000, "build": "Tue 2026-12-01 08:00", "backup": "12.11.2026" }), moment()),
             (json!({ "note": "long ".repeat(14), "text": "two\nlines" }), Guess::LeftOut(Reason::Text)),
             (json!({ "extra": {}, "cpus": null, "threads": "", "cores[]": [] }), Guess::LeftOut(Reason::Empty)),
         ] {
-            for (name, value) in values.as_object().unwrap() {
-                let found = guess_from(name.trim_end_matches("[]"), std::slice::from_ref(value));
-                assert_eq!(found, (name.clone(), expected.clone()), "{value}");
+            for (path, value) in fields.as_object().unwrap() {
+                let found = only_field(path.trim_end_matches("[]"), [value.clone()]);
+                assert_eq!(found, (path.clone(), expected.clone()), "{value}");
             }
         }
     }
 
     #[test]
-    fn words_are_listed_if_many_reports_have_them() {
-        let guess = |name: &str, count: usize, different: usize| {
-            let values: Vec<_> = (0..count).map(|number| json!(format!("word {}", number % different))).collect();
-            guess_from(name, &values).1
-        };
-        let words = |count, different| guess("engine", count, different);
-        assert_eq!(words(FEW - 1, 2), Guess::Label(Vec::new()));
-        assert_eq!(words(FEW, 2), Guess::Label(vec!["word 0".to_owned(), "word 1".to_owned()]));
-        assert_eq!(words(FEW, FEW), Guess::LeftOut(Reason::Text));
-        assert_eq!(words(3 * (WORDS + 1), WORDS + 1), Guess::Label(Vec::new()));
-        // A name that several installations have identifies none of them.
-        assert_eq!(guess("command_name", 3 * FEW, 1), Guess::Label(vec!["word 0".to_owned()]));
-        assert_eq!(guess("command_name", 3 * FEW, FEW + 1), Guess::LeftOut(Reason::Address));
-        // The next patch has the same word. This one is Windows 10, and not 11.
-        for (system, expected) in [("Ubuntu 24.04.1 LTS", "Ubuntu 24.04"), ("Windows 10.0.19045", "Windows 10.0.19045")]
-        {
-            assert_eq!(guess_from("os", &vec![json!(system); FEW]).1, Guess::Label(vec![expected.to_owned()]));
+    fn a_field_is_a_version_if_most_installations_send_one() {
+        let builds = ["edge", "main", "HEAD", "(devel)", "5f2c9e1", "9d4e1e23bd5b727046a9e3b4b7db57bd8d6ee684"];
+
+        for (name, release) in [("version", "2.4.1"), ("serverVersion", "131"), ("agent", "v2.4.1")] {
+            assert_eq!(type_of(name, [release; 7].into_iter().chain(builds)), Guess::Version, "{name}");
         }
     }
 
     #[test]
-    fn a_number_that_only_one_installation_has_identifies_it() {
-        let guess =
-            |first: usize| guess_from("urn", &(first..first + FEW).map(|number| json!(number)).collect::<Vec<_>>()).1;
-        assert_eq!([guess(31_580), guess(95)], [Guess::Identifier, Guess::Count]);
-    }
-
-    /// Each customer has its own names, and sends them every day.
-    #[test]
-    fn names_of_one_installation_are_data() {
-        let report = |number: usize| {
-            let name = |part: char| format!("{part}{}x", number % 10);
-            json!({ "spaces": { name('a'): 1, name('b'): 2, name('c'): 3 } })
-        };
-        let reports = objects(&(0..20).map(report).collect::<Vec<_>>());
-        let all = SurveyedPath::with_numbers(reports.iter().enumerate().map(|(index, report)| (index % 10, report)));
-        assert_eq!(find(&all).iter().map(|found| &*found.path).collect::<Vec<_>>(), ["spaces.*"]);
+    fn a_version_that_most_installations_lack_is_a_label_without_a_list() {
+        assert_eq!(type_of("version", ["edge"; 9].into_iter().chain(["2.4.1"; 3])), label(&[]));
     }
 
     #[test]
-    fn names_can_be_data_or_words() {
+    fn labels_are_listed_if_many_installations_have_them() {
+        // So many reports, with so many different values.
+        let values =
+            |reports: usize, different: usize| (0..reports).map(move |index| format!("word {}", index % different));
+
+        assert_eq!(type_of("engine", values(9, 2)), label(&[]));
+        assert_eq!(type_of("engine", values(10, 2)), label(&["word 0", "word 1"]));
+        assert_eq!(type_of("engine", values(10, 10)), Guess::LeftOut(Reason::Text));
+        assert_eq!(type_of("engine", values(3003, 1001)), label(&[]));
+
+        // A name that several installations have identifies none of them.
+        assert_eq!(type_of("command_name", values(30, 1)), label(&["word 0"]));
+        assert_eq!(type_of("command_name", values(30, 11)), Guess::LeftOut(Reason::Address));
+    }
+
+    #[test]
+    fn a_label_is_listed_without_its_patch_number() {
+        assert_eq!(type_of("os", ["Ubuntu 24.04.1 LTS"; 10]), label(&["Ubuntu 24.04"]));
+        // Only the last number says that this is not Windows 11.
+        assert_eq!(type_of("os", ["Windows 10.0.19045"; 10]), label(&["Windows 10.0.19045"]));
+    }
+
+    #[test]
+    fn a_label_is_listed_in_its_most_common_spelling() {
+        let values = ["MariaDB"; 6].into_iter().chain(["MARIADB"; 3]).chain(["h2", "h2", "H2"]);
+
+        assert_eq!(type_of("engine", values), label(&["h2", "MariaDB"]));
+    }
+
+    #[test]
+    fn a_long_number_that_only_one_installation_has_identifies_it() {
+        assert_eq!(type_of("urn", 31_580..31_590), Guess::Identifier);
+        assert_eq!(type_of("urn", 95..105), Guess::Count);
+    }
+
+    #[test]
+    fn keys_that_only_one_installation_has_are_data() {
+        let report = |sender| json!({ "spaces": { format!("a{sender}x"): 1, format!("b{sender}x"): 2, format!("c{sender}x"): 3 } });
+        let reports = objects((0..10).map(report));
+
+        // Each installation reports twice.
+        let survey = SurveyedPath::with_senders(reports.iter().enumerate().chain(reports.iter().enumerate()));
+
+        let paths: Vec<_> = find(&survey).into_iter().map(|field| field.path).collect();
+        assert_eq!(paths, ["spaces.*"]);
+    }
+
+    #[test]
+    fn keys_can_be_data_or_labels() {
         for (value, path, expected) in [
             (json!({ "a/shell": 1, "a/trial": 2 }), "steps", Guess::Counts(Vec::new())),
             (json!({ "a/shell": true, "trial": false }), "steps", Guess::Counts(Vec::new())),
@@ -353,26 +413,27 @@ mod tests {
             (json!({ "a/shell": "on" }), "steps.*", Guess::Label(Vec::new())),
             (json!({ "a/shell": 0.5 }), "steps.*", Guess::Number),
         ] {
-            assert_eq!(guess_from("steps", std::slice::from_ref(&value)), (path.to_owned(), expected), "{value}");
-        }
-        // Names of users, and others that most reports lack.
-        for (name, reports) in [("users", 2), ("steps", FEW)] {
-            let report =
-                |number| json!({ format!("a{number}x"): 1, format!("b{number}x"): 2, format!("c{number}x"): 3 });
-            let reports: Vec<_> = (0..reports).map(report).collect();
-            assert_eq!(guess_from(name, &reports), (format!("{name}.*"), Guess::Count));
+            assert_eq!(only_field("steps", [value.clone()]), (path.to_owned(), expected), "{value}");
         }
     }
 
     #[test]
-    fn several_kinds_have_one_in_common() {
-        let label = || Guess::Label(Vec::new());
+    fn keys_that_most_reports_lack_are_data() {
+        let object = |number| json!({ format!("a{number}x"): 1, format!("b{number}x"): 2, format!("c{number}x"): 3 });
+
+        assert_eq!(only_field("steps", (0..10).map(object)), ("steps.*".to_owned(), Guess::Count));
+        // With this name, two reports are enough.
+        assert_eq!(only_field("users", (0..2).map(object)), ("users.*".to_owned(), Guess::Count));
+    }
+
+    #[test]
+    fn two_types_have_one_in_common() {
         for (one, other, expected) in [
             (Guess::Flag, Guess::Count, Guess::Number),
             (Guess::Number, Guess::Integer, Guess::Number),
-            (Guess::Version, Guess::Count, label()),
-            (Guess::TimeSpan, label(), label()),
-            (label(), Guess::LeftOut(Reason::Address), Guess::LeftOut(Reason::Address)),
+            (Guess::Version, Guess::Count, label(&[])),
+            (Guess::TimeSpan, label(&[]), label(&[])),
+            (label(&[]), Guess::LeftOut(Reason::Address), Guess::LeftOut(Reason::Address)),
         ] {
             assert_eq!(one.clone().or(other.clone()), expected);
             assert_eq!(other.or(one), expected);

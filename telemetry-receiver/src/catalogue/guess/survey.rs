@@ -1,208 +1,280 @@
-//! What sample reports have at each path.
+//! What sample reports have at each path, and who sent it.
+//!
+//! A survey is a tree with the shape of the reports. For `{"os": "linux"}` from sender 1 and `{"os": "macos"}` from
+//! sender 2, the root has the inner path `os`, whose values are `linux` from {1} and `macos` from {2}. A sender is an
+//! installation if the reports identify theirs, and otherwise a report.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
-use super::patterns::{self, is_owner};
+use super::{names, patterns};
 use crate::catalogue::join;
-use crate::catalogue::value::LABEL_LENGTH;
+use crate::catalogue::value::MAX_LABEL_LENGTH;
 
-/// Fewer reports do not show which texts differ in each.
-pub(crate) const FEW: usize = 10;
+/// With fewer senders, the samples don't show which values are common and which are one sender's own.
+pub(crate) const ENOUGH_SENDERS: usize = 10;
 
-/// A word or a path that fewer installations sent can be the name of a user.
+/// A label or a path needs so many installations. If fewer sent it, it can be the name of a user.
 pub(crate) const INSTALLATIONS: usize = 3;
 
-/// The shortest number that identifies an installation, in digits.
-const CODE: usize = 4;
+/// A number with fewer digits is not taken for an identifier.
+const MIN_SERIAL_DIGITS: usize = 4;
 
-/// One path.
+/// If an installation has the same number in so many reports, the number does not count anything that changes.
+const REPORTS_WITH_SAME_SERIAL: usize = 3;
+
+/// An object with more keys, most of which occur once, is a table of data.
+const MAX_RARE_KEYS: usize = 20;
+
+/// The numbers of senders.
+pub(crate) type Senders = BTreeSet<usize>;
+
+/// What the reports have at one path.
 #[derive(Debug, Default)]
 pub(crate) struct SurveyedPath {
-    /// How often something is here.
+    /// How often a value or an object is here.
     occurrences: usize,
-    /// The numbers of the installations that sent it.
-    pub(crate) senders: BTreeSet<usize>,
-    /// Numbers, flags and texts, and who sent them.
-    pub(crate) values: BTreeMap<String, BTreeSet<usize>>,
-    /// Whether some of them are texts.
+    pub(crate) senders: Senders,
+    /// Each flag, number and text, written as text, and who sent it.
+    pub(crate) values: BTreeMap<String, Senders>,
+    /// Whether some of the values were JSON strings.
     pub(super) has_texts: bool,
-    /// By name; `*` for names that are data, and `[]` for the values of lists.
+    /// The paths inside, by key. `*` has all keys that are data, and `[]` the items of lists.
     pub(crate) inner: BTreeMap<String, Self>,
 }
 
 impl SurveyedPath {
-    /// Takes each report as that of another installation.
+    /// Surveys reports. The sender of each is its index.
     pub(crate) fn new<'a>(reports: impl IntoIterator<Item = &'a Map<String, Value>>) -> Self {
-        Self::with_numbers((1..).zip(reports))
+        Self::with_senders(reports.into_iter().enumerate())
     }
 
-    /// Takes reports with the numbers of their installations.
-    pub(crate) fn with_numbers<'a>(reports: impl IntoIterator<Item = (usize, &'a Map<String, Value>)>) -> Self {
-        let mut all = Self::default();
-        for (number, report) in reports {
-            all.add_names(report, number);
+    /// Surveys reports, each with the number of its sender.
+    pub(crate) fn with_senders<'a>(reports: impl IntoIterator<Item = (usize, &'a Map<String, Value>)>) -> Self {
+        let mut root = Self::default();
+        for (sender, report) in reports {
+            root.add_object(report, sender);
         }
-        all.finish("");
-        all
+        root.finish("");
+        root
     }
 
-    /// Adds a value that an installation sent.
-    pub(crate) fn add(&mut self, value: &Value, number: usize) {
-        let text = match value {
-            Value::Null => return,
-            Value::String(text) if text.trim().is_empty() => return,
-            Value::String(text) => text.trim().to_owned(),
-            Value::Bool(_) | Value::Number(_) => value.to_string(),
-            Value::Array(values) => {
-                let place = self.inner.entry("[]".to_owned()).or_default();
-                return values.iter().for_each(|value| place.add(value, number));
+    /// Adds a value of any type. Call [`finish`](Self::finish) after the last one.
+    pub(crate) fn add(&mut self, value: &Value, sender: usize) {
+        match value {
+            Value::Null => {}
+            Value::String(text) if text.trim().is_empty() => {}
+            Value::String(text) => {
+                self.has_texts = true;
+                self.add_scalar(text.trim().to_owned(), sender);
             }
-            Value::Object(values) => return self.add_names(values, number),
-        };
-        self.occurrences += 1;
-        self.senders.insert(number);
-        self.has_texts |= value.is_string();
-        self.values.entry(text).or_default().insert(number);
-    }
-
-    fn add_names(&mut self, values: &Map<String, Value>, number: usize) {
-        self.occurrences += 1;
-        self.senders.insert(number);
-        for (name, value) in values {
-            let name = if NameKind::new(name) == NameKind::Data { "*" } else { name };
-            self.inner.entry(name.to_owned()).or_default().add(value, number);
+            Value::Bool(_) | Value::Number(_) => self.add_scalar(value.to_string(), sender),
+            Value::Array(items) => {
+                let inner = self.inner.entry("[]".to_owned()).or_default();
+                for item in items {
+                    inner.add(item, sender);
+                }
+            }
+            Value::Object(object) => self.add_object(object, sender),
         }
     }
 
-    /// Decides which names are data, after all reports were added. `name` is that of this object, and empty for a report.
+    /// Merges the keys that turned out to be data into `*`. `name` is the key of this path, and empty for the root.
     pub(crate) fn finish(&mut self, name: &str) {
-        let has_many = self.senders.len() >= FEW;
-        let count = |place: &Self| if has_many { place.senders.len() } else { place.occurrences };
-        let names = || self.inner.iter().filter(|(name, _)| *name != "[]" && *name != "*");
-        let (all, rare) = (names().count(), names().filter(|(_, place)| count(place) == 1).count());
-        // Such as user names.
-        let is_rare = self.occurrences >= FEW && all > 2 * FEW && rare * 2 > all;
-        let is_data = !name.is_empty() && (is_rare || (is_owner(name) && self.occurrences > 1 && all == rare));
-        if is_data || !self.has_counts() {
-            self.unite(|name| is_data || NameKind::new(name) == NameKind::Word);
+        if !name.is_empty() && self.has_data_as_keys(name) {
+            self.merge_keys(|_| true);
+        } else if !self.has_counts() {
+            self.merge_keys(|key| NameKind::new(key) == NameKind::Label);
         }
-        // Some programs write an empty object as `[]`.
+
+        // PHP writes an empty object as `[]`. That makes no list of what is otherwise an object or a value.
         if self.inner.len() > 1 || !self.values.is_empty() {
-            self.inner.retain(|name, item| name != "[]" || item.occurrences > 0 || !item.inner.is_empty());
+            self.inner.retain(|key, inner| key != "[]" || !inner.is_empty());
         }
-        self.inner.iter_mut().for_each(|(name, place)| place.finish(name));
-    }
 
-    /// Whether it is an object with numbers whose names say what is used, such as `{"steps/shell": 4}`.
-    pub(crate) fn has_counts(&self) -> bool {
-        let is_count = |value: &String| value.parse::<u64>().is_ok() || matches!(value.as_str(), "true" | "false");
-        let has_count = |place: &Self| place.inner.is_empty() && place.values.keys().all(is_count);
-        self.values.is_empty()
-            && self.inner.keys().any(|name| NameKind::new(name) == NameKind::Word)
-            && self.inner.iter().all(|(name, place)| *name != "*" && *name != "[]" && has_count(place))
-    }
-
-    /// Whether most installations have a value that no other one has.
-    pub(super) fn is_different(&self) -> bool {
-        let counts = || self.values.values().map(BTreeSet::len);
-        let all: usize = counts().sum();
-        all >= FEW && counts().filter(|count| *count == 1).count() * 2 > all
-    }
-
-    /// Whether each installation has its own number, and always the same in several reports. If there are few reports, all numbers
-    /// have as many digits, unlike counts.
-    pub(super) fn has_codes(&self) -> bool {
-        let lengths: BTreeSet<_> = self.values.keys().map(String::len).collect();
-        let is_lasting = self.occurrences >= INSTALLATIONS * self.senders.len() || lengths.len() == 1;
-        self.senders.len() >= FEW
-            && self.values.len() == self.senders.len()
-            && is_lasting
-            && lengths.first() >= Some(&CODE)
-    }
-
-    /// Words, or names of counts, that several installations have. So they are not the name of one.
-    pub(super) fn common_words(&self) -> BTreeSet<&str> {
-        let mut words = BTreeMap::<_, usize>::new();
-        let names = self.inner.iter().filter(|_| self.has_counts()).map(|(name, place)| (&**name, &place.senders));
-        let values = self.values.iter().map(|(text, senders)| (patterns::without_patch(text), senders));
-        names.chain(values).for_each(|(word, senders)| *words.entry(word).or_default() += senders.len());
-        words.into_iter().filter(|(_, senders)| *senders >= INSTALLATIONS).map(|(word, _)| word).collect()
-    }
-
-    /// Whether several installations have each value.
-    pub(super) fn is_common(&self) -> bool {
-        self.values.values().all(|senders| senders.len() >= INSTALLATIONS)
-    }
-
-    /// Treats these names as data.
-    fn unite(&mut self, is_data: impl Fn(&str) -> bool) {
-        let mut united = Self::default();
-        let is_united = |name: &str| name != "[]" && (name == "*" || is_data(name));
-        for (_, place) in self.inner.extract_if(.., |name, _| is_united(name)) {
-            united.join(place);
-        }
-        if united.occurrences > 0 || !united.inner.is_empty() {
-            self.inner.insert("*".to_owned(), united);
+        for (key, inner) in &mut self.inner {
+            inner.finish(key);
         }
     }
 
-    fn join(&mut self, other: Self) {
-        self.occurrences = self.occurrences.max(other.occurrences);
-        self.senders.extend(other.senders);
-        self.has_texts |= other.has_texts;
-        for (value, senders) in other.values {
-            self.values.entry(value).or_default().extend(senders);
-        }
-        for (name, place) in other.inner {
-            self.inner.entry(name).or_default().join(place);
-        }
-    }
-
-    /// Calls back for each path. Fields of an object come before the objects in it.
-    pub(crate) fn each<'a>(&'a self, path: &str, each: &mut impl FnMut(&str, &'a Self)) {
+    /// Visits each path inside this one, which is at `path`. The values of an object come before the objects in it.
+    pub(crate) fn each<'a>(&'a self, path: &str, visit: &mut impl FnMut(&str, &'a Self)) {
+        // Its keys are labels of one field.
         if self.has_counts() {
             return;
         }
-        let inner = |is_leaf: bool| self.inner.iter().filter(move |(_, place)| place.inner.is_empty() == is_leaf);
-        for (name, place) in inner(true).chain(inner(false)) {
-            let path = join(path, name);
-            each(&path, place);
-            place.each(&path, each);
+
+        let (leaves, branches): (Vec<_>, Vec<_>) = self.inner.iter().partition(|(_, inner)| inner.inner.is_empty());
+        for (key, inner) in leaves.into_iter().chain(branches) {
+            let path = join(path, key);
+            visit(&path, inner);
+            inner.each(&path, visit);
+        }
+    }
+
+    /// Whether it is an object from labels to numbers, such as `{"steps/shell": 4}`.
+    pub(crate) fn has_counts(&self) -> bool {
+        let is_count = |text: &str| text.parse::<u64>().is_ok() || ["true", "false"].contains(&text);
+        let has_count = |inner: &Self| inner.inner.is_empty() && inner.texts().all(is_count);
+
+        self.values.is_empty()
+            && self.inner.keys().any(|key| NameKind::new(key) == NameKind::Label)
+            && self.inner.iter().all(|(key, inner)| key != "*" && key != "[]" && has_count(inner))
+    }
+
+    /// Each value once, as text.
+    pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
+        self.values.keys().map(String::as_str)
+    }
+
+    /// Whether more than half of the senders have a value that passes the test.
+    pub(super) fn most_send(&self, test: impl Fn(&str) -> bool) -> bool {
+        let passing = self.values.iter().filter(|(text, _)| test(text));
+        let senders: BTreeSet<_> = passing.flat_map(|(_, senders)| senders).collect();
+        senders.len() * 2 > self.senders.len()
+    }
+
+    /// Whether most senders have a value that no other one has.
+    pub(super) fn is_mostly_unique(&self) -> bool {
+        let total: usize = self.values.values().map(Senders::len).sum();
+        let unique = self.values.values().filter(|senders| senders.len() == 1).count();
+        total >= ENOUGH_SENDERS && unique * 2 > total
+    }
+
+    /// Whether each value comes from several installations.
+    pub(super) fn is_always_common(&self) -> bool {
+        self.values.values().all(|senders| senders.len() >= INSTALLATIONS)
+    }
+
+    /// Whether the values are serial numbers: each sender has a long number of its own. Unlike a count, it stays the
+    /// same over several reports, or has as many digits as all others.
+    pub(super) fn has_serial_numbers(&self) -> bool {
+        let one_each = self.senders.len() >= ENOUGH_SENDERS && self.values.len() == self.senders.len();
+        let lengths: BTreeSet<_> = self.texts().map(str::len).collect();
+        let are_long = lengths.first().is_some_and(|shortest| *shortest >= MIN_SERIAL_DIGITS);
+        let are_repeated = self.occurrences >= REPORTS_WITH_SAME_SERIAL * self.senders.len();
+
+        one_each && are_long && (are_repeated || lengths.len() == 1)
+    }
+
+    /// The values, or the keys of counts, that several installations have, in alphabetical order. Of spellings that
+    /// differ only in case, it returns the most common one, because a listed label matches in any case.
+    pub(super) fn common_labels(&self) -> Vec<&str> {
+        let mut sent: Vec<_> = self.values.iter().map(|(text, who)| (patterns::without_patch(text), who)).collect();
+        if self.has_counts() {
+            sent.extend(self.inner.iter().map(|(key, inner)| (key.as_str(), &inner.senders)));
+        }
+
+        let mut spellings = BTreeMap::<String, BTreeMap<&str, Senders>>::new();
+        for (label, senders) in sent {
+            spellings.entry(label.to_lowercase()).or_default().entry(label).or_default().extend(senders);
+        }
+
+        let mut labels = Vec::new();
+        for spellings in spellings.values() {
+            let senders: BTreeSet<_> = spellings.values().flatten().collect();
+            if senders.len() >= INSTALLATIONS
+                && let Some((label, _)) = spellings.iter().min_by_key(|(_, senders)| Reverse(senders.len()))
+            {
+                labels.push(*label);
+            }
+        }
+        labels
+    }
+
+    fn add_scalar(&mut self, text: String, sender: usize) {
+        self.occurrences += 1;
+        self.senders.insert(sender);
+        self.values.entry(text).or_default().insert(sender);
+    }
+
+    fn add_object(&mut self, object: &Map<String, Value>, sender: usize) {
+        self.occurrences += 1;
+        self.senders.insert(sender);
+
+        for (key, value) in object {
+            let key = if NameKind::new(key) == NameKind::Data { "*" } else { key };
+            self.inner.entry(key.to_owned()).or_default().add(value, sender);
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        self.occurrences == 0 && self.inner.is_empty()
+    }
+
+    /// Whether the senders made up the keys of this object, as in `{"users": {"jo": 1}}`.
+    fn has_data_as_keys(&self, name: &str) -> bool {
+        let has_enough_senders = self.senders.len() >= ENOUGH_SENDERS;
+        let is_rare = |inner: &Self| if has_enough_senders { inner.senders.len() == 1 } else { inner.occurrences == 1 };
+
+        let named = || self.inner.iter().filter(|(key, _)| *key != "[]" && *key != "*");
+        let keys = named().count();
+        let rare_keys = named().filter(|(_, inner)| is_rare(inner)).count();
+
+        let most_are_rare = self.occurrences >= ENOUGH_SENDERS && keys > MAX_RARE_KEYS && rare_keys * 2 > keys;
+        let are_owners = names::is_list_of_owners(name) && self.occurrences > 1 && rare_keys == keys;
+        most_are_rare || are_owners
+    }
+
+    /// Merges the paths of these keys into `*`.
+    fn merge_keys(&mut self, is_data: impl Fn(&str) -> bool) {
+        let mut merged = Self::default();
+        for (_, inner) in self.inner.extract_if(.., |key, _| key == "*" || (key != "[]" && is_data(key))) {
+            merged.merge(inner);
+        }
+
+        if !merged.is_empty() {
+            self.inner.insert("*".to_owned(), merged);
+        }
+    }
+
+    fn merge(&mut self, other: Self) {
+        // One object can have both keys, so the sum would be too large.
+        self.occurrences = self.occurrences.max(other.occurrences);
+        self.senders.extend(other.senders);
+        self.has_texts |= other.has_texts;
+
+        for (text, senders) in other.values {
+            self.values.entry(text).or_default().extend(senders);
+        }
+        for (key, inner) in other.inner {
+            self.inner.entry(key).or_default().merge(inner);
         }
     }
 }
 
-/// Whether a name belongs to the format of the report or to its data.
+/// Whether the key of an object belongs to the format of the report, or to its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NameKind {
-    /// A part of a path.
+    /// The name of a field.
     Field,
-    /// A word that can't be part of a path, such as `steps/shell`.
-    Word,
-    /// A date, a number, an identifier or an address.
+    /// What is counted, in a form that no field has: `steps/shell`, `404` or `1-5`.
+    Label,
+    /// A date, a long number, an identifier or an address.
     Data,
 }
 
 impl NameKind {
-    pub(crate) fn new(name: &str) -> Self {
-        let is_number = name.chars().all(|character| character.is_ascii_digit() || ".:-_/ ".contains(character));
-        // Such as `1-5`, `25+` or `404`, but not `2026-12`.
-        let is_short = |part: &str| (1..4).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
-        let is_part = name.split('.').all(|name| !name.is_empty()) && !name.contains(['[', ']', '*', '@', '/', '\\']);
-        if name.trim_end_matches('+').split('-').all(is_short) {
-            Self::Word
-        } else if is_number
-            || name.contains(char::is_control)
-            || patterns::is_generated(name)
-            || patterns::is_address_as_name(name)
-        {
-            Self::Data
-        } else if is_part && name.len() <= LABEL_LENGTH {
-            Self::Field
-        } else {
-            Self::Word
+    pub(crate) fn new(key: &str) -> Self {
+        // Such as `404`, `1-5` or `25+`, but not `2026-12`.
+        let is_short_number = |part: &str| (1..4).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
+        if key.trim_end_matches('+').split('-').all(is_short_number) {
+            return Self::Label;
         }
+
+        let is_date_or_number = key.chars().all(|character| character.is_ascii_digit() || ".:-_/ ".contains(character));
+        if is_date_or_number
+            || key.contains(char::is_control)
+            || patterns::is_generated(key)
+            || patterns::is_address_as_key(key)
+        {
+            return Self::Data;
+        }
+
+        let fits_in_path =
+            key.split('.').all(|part| !part.is_empty()) && !key.contains(['[', ']', '*', '@', '/', '\\']);
+        if fits_in_path && key.len() <= MAX_LABEL_LENGTH { Self::Field } else { Self::Label }
     }
 }

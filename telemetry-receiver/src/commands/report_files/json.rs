@@ -1,7 +1,9 @@
-//! JSON objects, whether they are on lines, in an array, or one after the other.
+//! Reads JSON objects, whether they are on lines, in an array, or one after the other.
+//!
+//! A file can be larger than the memory, and a broken line must cost only itself. So this does not parse the file as one
+//! value. It skips the brackets and commas between objects, and parses each object alone.
 
 use std::io::{self, BufRead};
-use std::iter;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -10,75 +12,138 @@ use serde_json::{Deserializer, Value};
 use super::{Line, Object};
 use crate::values::json::repair;
 
-/// The longest object on several lines, in bytes.
-const LONGEST: usize = 1 << 20;
+/// An object on several lines that has not ended after so many bytes is taken as broken.
+const MAX_OBJECT_BYTES: usize = 1 << 20;
 
 const NO_OBJECT: &str = "not JSON: write one object on each line, such as with `jq --compact-output`";
 
-/// Reads each object. After a broken line, the next one may begin another object.
-pub(super) fn lines(mut lines: impl BufRead) -> impl Iterator<Item = io::Result<Line>> {
-    // The text that was read last, the place in it of the next object, and the number of its line.
-    let (mut text, mut next, mut line) = (String::new(), 0, 1);
-    let mut read = move || loop {
-        let rest = text[next..]
-            .trim_start_matches(|character: char| character.is_whitespace() || "[],\u{feff}".contains(character));
-        line += text[next..text.len() - rest.len()].matches('\n').count();
-        next = text.len() - rest.len();
-        let mut values = Deserializer::from_str(rest).into_iter::<Object>();
-        let (found, length) = (values.next(), values.byte_offset());
-        let (object, length) = match found {
-            Some(Ok(mut object)) => {
-                object.values_mut().for_each(remove_types);
-                (Ok(object), length)
-            }
-            None if read_more(&mut lines, &mut text, &mut next)? => continue,
-            None => return Ok(None),
-            Some(Err(cause))
-                if cause.is_eof() && text.len() - next < LONGEST && read_more(&mut lines, &mut text, &mut next)? =>
-            {
-                continue;
-            }
-            Some(Err(cause)) if repair_line(&mut text, next, cause.line()) => continue,
-            Some(Err(_)) => (Err(NO_OBJECT.to_owned()), text[next..].find('\n').unwrap_or(text.len() - next)),
-        };
-        let first = line;
-        line += text[next..next + length].matches('\n').count();
-        next += length;
-        return Ok(Some((first, object)));
-    };
-    iter::from_fn(move || read().transpose())
+/// The objects of a text.
+pub(super) struct Objects<R> {
+    source: R,
+    /// Whole lines of the source.
+    buffer: String,
+    /// Where the unread part of the buffer begins.
+    position: usize,
+    /// The number of the line at that position.
+    line: usize,
 }
 
-/// Reads as much again as there is, since a long object is parsed anew each time. False at the end of the file.
-fn read_more(lines: &mut impl BufRead, text: &mut String, next: &mut usize) -> io::Result<bool> {
-    text.drain(..std::mem::take(next));
-    let before = text.len();
-    while text.len() <= 2 * before && lines.read_line(text)? > 0 {}
-    Ok(text.len() > before)
-}
-
-/// Repairs a line of the object at `start`, which has numbers from 1. False if that changes nothing.
-fn repair_line(text: &mut String, start: usize, line: usize) -> bool {
-    let before: usize = text[start..].split_inclusive('\n').take(line.saturating_sub(1)).map(str::len).sum();
-    let broken = text[start + before..].lines().next().unwrap_or_default();
-    let (range, mut repaired) = (start + before..start + before + broken.len(), repair(broken));
-    if repaired == broken {
-        // PostgreSQL's COPY doubles each backslash.
-        repaired = broken.replace(r"\\", r"\");
+impl<R: BufRead> Objects<R> {
+    pub(super) fn new(source: R) -> Self {
+        Self { source, buffer: String::new(), position: 0, line: 1 }
     }
-    let is_changed = repaired != broken;
-    text.replace_range(range, &repaired);
-    is_changed
+
+    fn read(&mut self) -> io::Result<Option<Line>> {
+        loop {
+            self.skip_punctuation();
+            let mut values = Deserializer::from_str(self.unread()).into_iter::<Object>();
+            let parsed = values.next();
+            let length = values.byte_offset();
+
+            match parsed {
+                Some(Ok(mut object)) => {
+                    for value in object.values_mut() {
+                        remove_mongodb_types(value);
+                    }
+                    return Ok(Some(self.take_line(length, Ok(object))));
+                }
+                Some(Err(cause)) => {
+                    let is_incomplete = cause.is_eof() && self.unread().len() < MAX_OBJECT_BYTES;
+                    let can_try_again = (is_incomplete && self.fill_buffer()?) || self.repair_line(cause.line());
+                    if !can_try_again {
+                        // The next line may begin another object.
+                        let length = self.unread().find('\n').unwrap_or(self.unread().len());
+                        return Ok(Some(self.take_line(length, Err(NO_OBJECT.to_owned()))));
+                    }
+                }
+                None => {
+                    if !self.fill_buffer()? {
+                        return Ok(None);
+                    }
+                }
+            }
+        }
+    }
+
+    fn unread(&self) -> &str {
+        &self.buffer[self.position..]
+    }
+
+    fn advance(&mut self, length: usize) {
+        self.line += self.unread()[..length].matches('\n').count();
+        self.position += length;
+    }
+
+    fn take_line(&mut self, length: usize, object: Result<Object, String>) -> Line {
+        let line = Line { number: self.line, object };
+        self.advance(length);
+        line
+    }
+
+    /// Skips what stands between objects. Joined files have a byte order mark there.
+    fn skip_punctuation(&mut self) {
+        let is_punctuation = |character: char| character.is_whitespace() || "[],\u{feff}".contains(character);
+        let length = self.unread().len() - self.unread().trim_start_matches(is_punctuation).len();
+        self.advance(length);
+    }
+
+    /// Reads more lines. Returns `false` at the end of the source.
+    fn fill_buffer(&mut self) -> io::Result<bool> {
+        self.buffer.drain(..self.position);
+        self.position = 0;
+
+        // An incomplete object is parsed again from its start. Doubling the text keeps the total work linear.
+        let old_length = self.buffer.len();
+        while self.buffer.len() <= 2 * old_length {
+            if self.source.read_line(&mut self.buffer)? == 0 {
+                break;
+            }
+        }
+        Ok(self.buffer.len() > old_length)
+    }
+
+    /// Repairs one of the unread lines, which are numbered from 1. Returns whether that changed it.
+    fn repair_line(&mut self, number: usize) -> bool {
+        let offset: usize = self.unread().split_inclusive('\n').take(number.saturating_sub(1)).map(str::len).sum();
+        let start = self.position + offset;
+        let broken = self.buffer[start..].lines().next().unwrap_or_default();
+
+        let mut repaired = repair(broken);
+        if repaired == broken {
+            // PostgreSQL's COPY doubles each backslash.
+            repaired = broken.replace(r"\\", r"\");
+        }
+        if repaired == broken {
+            return false;
+        }
+
+        self.buffer.replace_range(start..start + broken.len(), &repaired);
+        true
+    }
 }
 
-/// Replaces values of `MongoDB` such as `{"$numberLong": "5"}` by plain ones.
-fn remove_types(value: &mut Value) {
+impl<R: BufRead> Iterator for Objects<R> {
+    type Item = io::Result<Line>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.read().transpose()
+    }
+}
+
+/// Replaces the typed values that `mongoexport` writes, such as `{"$numberLong": "5"}`, by plain ones.
+fn remove_mongodb_types(value: &mut Value) {
     match value {
-        Value::Array(values) => values.iter_mut().for_each(remove_types),
-        Value::Object(entries) => {
-            entries.values_mut().for_each(remove_types);
-            if entries.len() == 1
-                && let Some(plain) = entries.iter().next().and_then(|(name, value)| plain(name, value))
+        Value::Array(items) => {
+            for item in items {
+                remove_mongodb_types(item);
+            }
+        }
+        Value::Object(object) => {
+            for inner in object.values_mut() {
+                remove_mongodb_types(inner);
+            }
+            if object.len() == 1
+                && let Some(plain) = object.iter().find_map(|(kind, inner)| plain_value(kind, inner))
             {
                 *value = plain;
             }
@@ -87,16 +152,18 @@ fn remove_types(value: &mut Value) {
     }
 }
 
-fn plain(name: &str, value: &Value) -> Option<Value> {
-    match name {
+/// The plain form of `{kind: value}`. `None` if `kind` is an ordinary key.
+fn plain_value(kind: &str, value: &Value) -> Option<Value> {
+    match kind {
         "$numberInt" | "$numberLong" | "$numberDouble" | "$numberDecimal" => {
-            value.as_str().and_then(|text| serde_json::from_str(text).ok()).or_else(|| Some(value.clone()))
+            let number = value.as_str().and_then(|text| serde_json::from_str(text).ok());
+            Some(number.unwrap_or_else(|| value.clone()))
         }
         "$date" | "$oid" | "$uuid" => Some(value.clone()),
         "$binary" => {
-            // A UUID.
             let bytes = STANDARD.decode(value.get("base64")?.as_str()?).ok()?;
-            Some(format!("{:032x}", u128::from_be_bytes(bytes.try_into().ok()?)).into())
+            let uuid = u128::from_be_bytes(bytes.try_into().ok()?);
+            Some(format!("{uuid:032x}").into())
         }
         _ => None,
     }
@@ -108,23 +175,18 @@ mod tests {
 
     use super::*;
 
-    /// The objects of a text, and the numbers of its broken lines.
-    fn read(text: &str) -> (Vec<Value>, Vec<usize>) {
-        let (mut read, mut broken) = (Vec::new(), Vec::new());
-        for line in lines(text.as_bytes()) {
-            let (line, object) = line.unwrap();
-            match object {
-                Ok(object) => read.push(object.into()),
-                Err(_) => broken.push(line),
-            }
-        }
-        (read, broken)
+    /// Each object of a text, or the number of a broken line.
+    fn read(text: &str) -> Vec<Result<Value, usize>> {
+        let lines = Objects::new(text.as_bytes()).map(Result::unwrap);
+        lines.map(|line| line.object.map(Value::Object).map_err(|_| line.number)).collect()
     }
 
     #[test]
     fn objects_may_be_in_an_array_and_on_several_lines() {
-        let (one, other) = (json!({ "a": 1 }), json!({ "a": { "b": [2] } }));
+        let one = json!({ "a": 1 });
+        let other = json!({ "a": { "b": [2] } });
         let pretty = serde_json::to_string_pretty(&json!([one, other])).unwrap();
+
         for text in [
             format!("{one}\n{other}"),
             format!("{one}\r\n\r\n{other}\r\n"),
@@ -133,13 +195,22 @@ mod tests {
             pretty.replace('\n', "\r\n"),
             format!("{one}{other}"),
         ] {
-            assert_eq!(read(&text), (vec![one.clone(), other.clone()], Vec::new()), "{text}");
+            assert_eq!(read(&text), [Ok(one.clone()), Ok(other.clone())], "{text}");
         }
-        // Values that JSON can't express cost only themselves.
-        let invalid = "[\n{\n\"a\": 1e999,\n\"b\": \"\\ud83d\"\n},\n{\"a\": NaN}\n]";
-        assert_eq!(read(invalid), (vec![json!({ "a": 1e308, "b": "\u{fffd}" }), json!({ "a": null })], Vec::new()));
-        // An interrupted program wrote a part of a line.
-        assert_eq!(read(&format!("{one}\n{{\"a\":\"2\n{one}\n{{\"a\":")), (vec![one.clone(), one], vec![2, 4]));
+    }
+
+    #[test]
+    fn a_value_that_json_can_not_express_costs_only_itself() {
+        let text = "[\n{\n\"a\": 1e999,\n\"b\": \"\\ud83d\"\n},\n{\"a\": NaN}\n]";
+
+        assert_eq!(read(text), [Ok(json!({ "a": 1e308, "b": "\u{fffd}" })), Ok(json!({ "a": null }))]);
+    }
+
+    #[test]
+    fn a_line_that_was_cut_off_costs_only_itself() {
+        let text = [r#"{"a":1}"#, r#"{"a":"2"#, r#"{"a":3}"#, r#"{"a":"#].join("\n");
+
+        assert_eq!(read(&text), [Ok(json!({ "a": 1 })), Err(2), Ok(json!({ "a": 3 })), Err(4)]);
     }
 
     #[test]
@@ -157,7 +228,7 @@ mod tests {
             // PostgreSQL's COPY doubles each backslash.
             (r#""{\\"version\\":\\"26.1\\"}""#, json!(r#"{"version":"26.1"}"#)),
         ] {
-            assert_eq!(read(&format!("{{\"a\":{text}}}")), (vec![json!({ "a": expected })], vec![]), "{text}");
+            assert_eq!(read(&format!("{{\"a\":{text}}}")), [Ok(json!({ "a": expected }))], "{text}");
         }
     }
 }

@@ -1,0 +1,185 @@
+//! Finds the flags and counts that a sender leaves out when they are `false` or 0, as Go's `omitempty` does.
+//!
+//! Such a field needs a `default`, or all installations would seem to use it. But a field can also be missing because
+//! heartbeats don't have it, or because older releases didn't. Then a default would make a feature look unused. So a
+//! default is proposed only if the samples offer no other reason for the gaps.
+
+use std::collections::{BTreeSet, HashMap};
+
+use super::survey::{INSTALLATIONS, Senders};
+use super::{Found, Guess};
+
+/// What the samples show about missing flags and counts.
+#[derive(Debug, Default)]
+pub(crate) struct Defaults {
+    /// The paths of the fields that are `false` or 0 where they are missing.
+    pub(crate) shown: BTreeSet<String>,
+    /// The paths of the fields that are never `false` or 0, and may be missing for another reason.
+    pub(crate) unsure: Vec<String>,
+}
+
+impl Defaults {
+    /// `fields` come from a survey whose senders are the indexes of the reports. `installations` has the number of the
+    /// installation for each of these reports.
+    pub(crate) fn find(fields: &[Found<'_>], installations: &[usize]) -> Self {
+        if sends_zeros(fields) {
+            return Self::default();
+        }
+
+        let has_gaps = |field: &Found<'_>| field.survey.senders.len() < installations.len();
+        let has_other_reason = |field: &Found<'_>| {
+            let reports = &field.survey.senders;
+            comes_and_goes(reports, installations)
+                || fields.iter().any(|other| other.predicts(reports, installations.len()))
+        };
+        let flags_and_counts = fields.iter().filter(|field| field.can_be_zero());
+        let (mut unsure, mut shown): (Vec<_>, Vec<_>) =
+            flags_and_counts.partition(|field| has_gaps(field) && has_other_reason(field));
+
+        // One field has to show the sender's habit. A count that is never 1, such as that of bytes of memory, can't:
+        // it is more likely unknown than 0 where it is missing.
+        let is_close_to_zero = |field: &Found<'_>| field.guess == Guess::Flag || field.survey.values.contains_key("1");
+        if !shown.iter().any(|field| has_gaps(field) && is_close_to_zero(field)) {
+            unsure.extend(shown.drain(..).filter(|field| has_gaps(field)));
+        }
+
+        Self {
+            shown: shown.into_iter().map(|field| field.path.clone()).collect(),
+            unsure: unsure.into_iter().map(|field| field.path.clone()).collect(),
+        }
+    }
+}
+
+/// Whether any report has `false` or 0.
+pub(crate) fn sends_zeros(fields: &[Found<'_>]) -> bool {
+    let is_zero = |text: &str| ["false", "f", "0"].iter().any(|zero| zero.eq_ignore_ascii_case(text));
+    fields.iter().filter(|field| field.can_be_zero()).any(|field| field.survey.texts().any(is_zero))
+}
+
+/// Whether most installations with a field also send reports without it. A setting would stay the same.
+fn comes_and_goes(with_field: &Senders, installations: &[usize]) -> bool {
+    #[derive(Default)]
+    struct Reports {
+        with: usize,
+        without: usize,
+    }
+
+    let mut by_installation = HashMap::<usize, Reports>::new();
+    for (report, installation) in installations.iter().enumerate() {
+        let reports = by_installation.entry(*installation).or_default();
+        if with_field.contains(&report) {
+            reports.with += 1;
+        } else {
+            reports.without += 1;
+        }
+    }
+
+    let changing = by_installation.values().filter(|reports| reports.with > 0 && reports.without > 0).count();
+    let steady = by_installation.values().filter(|reports| reports.with > 1 && reports.without == 0).count();
+    let never = by_installation.values().filter(|reports| reports.with == 0).count();
+
+    // One or two installations may have changed a setting that the others leave off.
+    changing > steady && (changing >= INSTALLATIONS || never == 0)
+}
+
+impl Found<'_> {
+    fn can_be_zero(&self) -> bool {
+        self.is_single() && matches!(self.guess, Guess::Flag | Guess::Count)
+    }
+
+    /// Whether this field tells which reports have another one, as `"event": "start"` or a release can.
+    fn predicts(&self, with_other: &Senders, reports: usize) -> bool {
+        // Flags and counts that are left out together are no reason for each other.
+        if !self.is_single() || self.can_be_zero() {
+            return false;
+        }
+
+        let groups: Vec<&Senders> = match self.guess {
+            Guess::Label(_) | Guess::Version => self.survey.values.values().collect(),
+            _ => vec![&self.survey.senders],
+        };
+        if !groups.iter().all(|group| group.is_subset(with_other) || group.is_disjoint(with_other)) {
+            return false;
+        }
+
+        // The reports without this field are a group, too.
+        let only_with_other = with_other.difference(&self.survey.senders).count();
+        only_with_other == 0 || only_with_other == reports - self.survey.senders.len()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::catalogue::guess::find;
+    use crate::catalogue::guess::survey::SurveyedPath;
+    use crate::catalogue::guess::tests::objects;
+
+    /// The defaults of 12 servers that report on so many days. The closure gets the numbers of the server and the day.
+    fn defaults(days: usize, report: impl Fn(usize, usize) -> Value) -> Defaults {
+        let installations: Vec<_> = (0..12 * days).map(|number| number % 12).collect();
+        let reports = objects((0..12 * days).map(|number| report(number % 12, number / 12)));
+        Defaults::find(&find(&SurveyedPath::new(&reports)), &installations)
+    }
+
+    #[test]
+    fn a_setting_that_some_installations_never_send_is_off_there() {
+        let found = defaults(3, |server, _| match server {
+            0..4 => json!({ "os": "linux", "users": 5, "tls": true }),
+            _ => json!({ "os": "linux", "users": 8 }),
+        });
+
+        // This sender would leave out 0 users, too.
+        assert_eq!(Vec::from_iter(found.shown), ["tls", "users"]);
+        assert!(found.unsure.is_empty());
+    }
+
+    #[test]
+    fn one_installation_can_switch_a_setting_on() {
+        let found = defaults(4, |server, day| if server == 0 && day > 0 { json!({ "tls": true }) } else { json!({}) });
+
+        assert_eq!(Vec::from_iter(found.shown), ["tls"]);
+    }
+
+    #[test]
+    fn fields_that_are_never_missing_show_nothing() {
+        let found = defaults(3, |_, _| json!({ "tls": true, "users": 1 }));
+
+        assert!(found.shown.is_empty());
+        assert!(found.unsure.is_empty());
+    }
+
+    #[test]
+    fn a_sender_that_writes_false_leaves_nothing_out() {
+        let found =
+            defaults(3, |server, _| if server < 4 { json!({ "tls": true }) } else { json!({ "ldap": "False" }) });
+
+        assert!(found.shown.is_empty());
+    }
+
+    #[test]
+    fn a_field_that_is_missing_for_another_reason_gets_no_default() {
+        let check = |reason: &str, days: usize, report: fn(usize, usize) -> Value| {
+            let found = defaults(days, report);
+            assert!(found.shown.is_empty(), "{reason}: {found:?}");
+            assert_eq!(found.unsure, ["x"], "{reason}");
+        };
+
+        check("only the first report has it", 3, |_, day| if day == 0 { json!({ "x": true }) } else { json!({}) });
+        check("only one event has it", 1, |server, _| match server {
+            0..4 => json!({ "event": "start", "x": true }),
+            _ => json!({ "event": "heartbeat" }),
+        });
+        check("only full reports have it", 1, |server, _| match server {
+            0..4 => json!({ "load": 0.5, "x": true }),
+            _ => json!({}),
+        });
+        check("only one release has it", 3, |server, _| match server {
+            0..4 => json!({ "version": "2.0.0", "x": true }),
+            _ => json!({ "version": "1.9.0" }),
+        });
+        check("it is never near 0", 3, |server, _| if server < 4 { json!({ "x": 4096 }) } else { json!({}) });
+    }
+}

@@ -1,0 +1,466 @@
+//! Finds the fields that tell installations apart, and the nodes of one installation.
+//!
+//! Values alone can't decide this: three UUIDs in 300 reports can be three installations, or three builds. So the name
+//! picks the best candidate, and the values have to bear it out. If they don't, nothing is chosen, because a wrong
+//! identifier spoils every number on the dashboard without anybody noticing.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value};
+
+use super::names::{
+    IDENTIFIERS, INSTALLATIONS, INSTANCES, MOMENTS, NODES, Name, OTHER_SOFTWARE, PARTS, PRIVATE_NUMBERS, SHARED,
+    SHORT_LIVED, is_one_of,
+};
+use super::survey::{ENOUGH_SENDERS, SurveyedPath};
+use super::{Choice, Found, Guess, Reason, find, patterns};
+use crate::catalogue::Catalogue;
+use crate::values::{identifier, json};
+
+type Report = Map<String, Value>;
+
+/// Words that say nothing about whose identifier a field is, as in `distinct_id`.
+const NEUTRAL: &[&str] = &["analytics", "anon", "anonymous", "client", "distinct", "telemetry", "unique"];
+
+/// The words in the names of an installation's own address, as in `publicUrl`.
+const OWN_ADDRESS: &[&str] = &[
+    "base", "domain", "external", "fqdn", "homeserver", "host", "instance", "name", "public", "root", "server", "site",
+    "url",
+];
+
+/// The words in the names of the time at which a report was made or received.
+const REPORT_TIME: &[&str] =
+    &["at", "created", "date", "day", "received", "reported", "sent", "time", "timestamp", "ts"];
+
+/// Over so many days, an installation would have reported twice.
+const DAYS_FOR_REPEATS: usize = 3;
+
+/// A cluster rarely has more nodes. A field with more values for each value of another one is no node of that.
+const MAX_NODES: usize = 10;
+
+/// Chooses the fields that identify installations. There are several if some reports lack the first one, for example
+/// because a release renamed it. Fields that the `known` catalogue marks come first.
+///
+/// `total` is the number of reports in the files, of which `reports` are a sample.
+pub(crate) fn choose(reports: &[Report], total: usize, known: &Catalogue) -> Choice<Vec<String>> {
+    let marked = known.fields().iter().filter(|field| field.installation == Some(1)).map(|field| &field.path);
+    let is_sent = |path: &&String| reports.iter().any(|report| identifier_at(report, path).is_some());
+    let mut chosen: Vec<String> = marked.filter(is_sent).cloned().collect();
+    let has_marked = !chosen.is_empty();
+
+    let mut doubtful = Vec::new();
+    let mut unidentified: Vec<_> = reports.iter().filter(|report| identify(report, &chosen).is_none()).collect();
+    while !unidentified.is_empty() {
+        let survey = SurveyedPath::new(unidentified.iter().copied());
+        let samples = Samples { reports: &unidentified, fields: find(&survey), total };
+
+        let mut candidates = samples.candidates();
+        candidates.retain(|candidate| candidate.can_stand_in_for(&chosen, reports));
+        match candidates.split_first() {
+            Some((best, others)) if samples.bear_out(best, others) => chosen.push(best.path.clone()),
+            _ => {
+                doubtful = candidates.into_iter().map(|candidate| candidate.path).collect();
+                break;
+            }
+        }
+
+        unidentified.retain(|report| identify(report, &chosen).is_none());
+    }
+
+    // An identifier that most reports lack is that of something else, such as a machine in one cloud.
+    if has_marked || unidentified.len() * 2 < reports.len() {
+        return Choice::Sure(chosen);
+    }
+    chosen.extend(doubtful);
+    if chosen.is_empty() { Choice::Nothing } else { Choice::Unsure(chosen) }
+}
+
+/// The identifier in the first of these fields that a report has.
+pub(crate) fn identify(report: &Report, paths: &[String]) -> Option<String> {
+    paths.iter().find_map(|path| identifier_at(report, path))
+}
+
+/// The field that tells the nodes of an installation apart. It has at least as many values as there are installations.
+pub(crate) fn choose_node<'a>(fields: &'a [Found<'_>], installation_paths: &[String]) -> Option<&'a str> {
+    let installation = fields.iter().find(|field| installation_paths.first() == Some(&field.path))?;
+
+    let is_node = |field: &&Found<'_>| {
+        let name = Name::new(&field.path);
+        field.is_single()
+            && matches!(field.guess, Guess::Identifier | Guess::LeftOut(Reason::Address))
+            && (name.has(NODES) || name.belongs_to(NODES))
+            && !installation_paths.contains(&field.path)
+            && field.survey.values.len() >= installation.survey.values.len()
+    };
+    fields.iter().filter(is_node).max_by_key(|field| field.survey.values.len()).map(|field| field.path.as_str())
+}
+
+/// The identifier at a path, as the receiver would read it.
+fn identifier_at(report: &Report, path: &str) -> Option<String> {
+    let identifier = identifier::from_json(json::find(report, path)?).ok()??;
+    (!identifier::is_placeholder(&identifier)).then_some(identifier)
+}
+
+/// The reports for which an identifier is wanted.
+struct Samples<'a> {
+    reports: &'a [&'a Report],
+    fields: Vec<Found<'a>>,
+    /// The number of reports in the files.
+    total: usize,
+}
+
+impl Samples<'_> {
+    /// All fields that could identify an installation, the most likely first.
+    fn candidates(&self) -> Vec<Candidate> {
+        let mut candidates: Vec<_> = self.fields.iter().filter_map(|field| self.candidate(field)).collect();
+
+        candidates.sort_by_key(|candidate| {
+            let is_weak = candidate.clue >= Clue::OwnAddress;
+            let is_rare = candidate.reports * 2 <= self.reports.len();
+            // A cluster has fewer identifiers than its nodes, and a server fewer than its processes.
+            (is_weak, is_rare, candidate.clue, Reverse(candidate.reports), candidate.values.len(), candidate.path.len())
+        });
+        candidates
+    }
+
+    fn candidate(&self, field: &Found<'_>) -> Option<Candidate> {
+        let clue = Clue::new(field)?;
+        let mut candidate = Candidate { path: field.path.clone(), clue, reports: 0, values: BTreeMap::new() };
+        for identifier in self.reports.iter().filter_map(|report| identifier_at(report, &field.path)) {
+            candidate.reports += 1;
+            *candidate.values.entry(identifier).or_default() += 1;
+        }
+
+        // A key that is built into the product, or the address of its vendor.
+        let is_constant = candidate.values.len() == 1 && candidate.reports > 1;
+        let is_useless = !clue.is_explicit() && (is_constant || candidate.numbers_rows(self.total));
+        (candidate.reports > 0 && !is_useless).then_some(candidate)
+    }
+
+    /// Whether the values confirm that the best candidate identifies installations.
+    fn bear_out(&self, best: &Candidate, others: &[Candidate]) -> bool {
+        let values = best.values.len();
+        let spans_days = self.days() >= DAYS_FOR_REPEATS;
+
+        // It names a group of installations, as `site_id` with the values `eu` and `us` does.
+        let is_group = values < ENOUGH_SENDERS && others.iter().any(|other| other.values.len() > MAX_NODES * values);
+        if is_group || best.is_nearly_constant() {
+            return false;
+        }
+
+        match best.clue {
+            Clue::Installation(_) => true,
+            // An `instance_id` can be new after each start.
+            Clue::Instance | Clue::Node => {
+                !(best.never_repeats() && others.iter().any(|other| other.clue <= Clue::Neutral && other.repeats()))
+            }
+            Clue::Neutral | Clue::Unknown | Clue::OwnAddress => {
+                let is_of_report = best.never_repeats() && (spans_days || others.iter().any(Candidate::repeats));
+                let could_be_a_label = best.clue == Clue::Unknown && values < best.reports.clamp(2, ENOUGH_SENDERS);
+                let is_rival = |other: &Candidate| {
+                    other.clue == best.clue && other.differs_from(best) && !(spans_days && other.never_repeats())
+                };
+                !is_of_report && !could_be_a_label && !others.iter().any(is_rival)
+            }
+            Clue::Shared => false,
+        }
+    }
+
+    /// On how many days the reports were made. 0 if they don't say.
+    fn days(&self) -> usize {
+        let day = |time: &str| match patterns::number(time) {
+            Some(number) => Some(format!("{}", (patterns::unix_seconds(number)? / 86_400.0).floor())),
+            None => time.split(['T', ' ']).find(|part| patterns::has_date(part)).map(str::to_owned),
+        };
+
+        let times =
+            self.fields.iter().filter(|field| field.is_single() && Name::new(&field.path).has_only(REPORT_TIME));
+        let days = times.map(|field| field.survey.texts().filter_map(day).collect::<BTreeSet<_>>().len());
+        days.max().unwrap_or(0)
+    }
+}
+
+/// A field that could identify an installation.
+struct Candidate {
+    path: String,
+    clue: Clue,
+    /// How many reports have an identifier there.
+    reports: usize,
+    /// How many reports have each identifier.
+    values: BTreeMap<String, usize>,
+}
+
+impl Candidate {
+    /// Whether it can identify the reports that lack the chosen fields. An `id` or a host name that is also sent beside
+    /// these means something else.
+    fn can_stand_in_for(&self, chosen: &[String], reports: &[Report]) -> bool {
+        let has_both =
+            |report: &Report| identify(report, chosen).is_some() && identifier_at(report, &self.path).is_some();
+        self.clue.is_explicit() || !reports.iter().any(has_both)
+    }
+
+    /// Whether its values come again, as those of installations do.
+    fn repeats(&self) -> bool {
+        self.values.len() > 1 && self.values.len() * 2 <= self.reports
+    }
+
+    fn never_repeats(&self) -> bool {
+        self.reports >= ENOUGH_SENDERS && self.values.len() == self.reports
+    }
+
+    /// Whether nine in ten reports have the same value. With only a few, that can be a developer's own server.
+    fn is_nearly_constant(&self) -> bool {
+        self.reports >= ENOUGH_SENDERS && self.values.values().any(|reports| reports * 10 >= self.reports * 9)
+    }
+
+    /// Whether the two would count different numbers of installations in the same reports.
+    fn differs_from(&self, other: &Self) -> bool {
+        self.reports == other.reports && self.values.len() != other.values.len()
+    }
+
+    /// Whether it is the primary key of a table with `total` reports: all different, and nearly without gaps.
+    fn numbers_rows(&self, total: usize) -> bool {
+        let numbers: BTreeSet<u64> = self.values.keys().filter_map(|value| value.parse().ok()).collect();
+        let (Some(first), Some(last)) = (numbers.first(), numbers.last()) else { return false };
+
+        self.reports >= ENOUGH_SENDERS && numbers.len() == self.reports && last - first < 2 * total as u64
+    }
+}
+
+/// Why a field could identify an installation, the best reason first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Clue {
+    /// It names the whole installation, with this word of [`INSTALLATIONS`]: `install_id`.
+    Installation(usize),
+    /// It names what can be an installation or one of its nodes: `serverId`.
+    Instance,
+    /// It does not say whose identifier it is: `uuid`.
+    Neutral,
+    /// It names a node or a machine, of which an installation can have several: `nodeId`.
+    Node,
+    /// It names something unknown: `shop_id`.
+    Unknown,
+    /// It has the installation's address: `hostname`.
+    OwnAddress,
+    /// It can be the same for several installations: `license_key` or `email`. It is never chosen, only named.
+    Shared,
+}
+
+impl Clue {
+    fn new(field: &Found<'_>) -> Option<Self> {
+        let name = Name::new(&field.path);
+        match field.guess {
+            _ if !field.is_single() => None,
+            // A number without such a name can be anything.
+            Guess::Identifier if field.survey.has_texts || name.is_identifier() => Self::of_identifier(&name),
+            Guess::LeftOut(Reason::Address) if !field.survey.texts().any(patterns::is_file) => Self::of_address(&name),
+            _ => None,
+        }
+    }
+
+    fn of_identifier(name: &Name) -> Option<Self> {
+        let subject = name.subject(IDENTIFIERS);
+        let names = |list: &[&str]| subject.iter().any(|word| is_one_of(word, list));
+
+        if names(SHORT_LIVED) || names(MOMENTS) {
+            return None;
+        }
+
+        Some(if names(SHARED) || name.has(SHARED) || name.belongs_to(PARTS) {
+            Self::Shared
+        } else if let Some(rank) = INSTALLATIONS.iter().position(|word| names(&[word])) {
+            Self::Installation(rank)
+        } else if names(INSTANCES) {
+            Self::Instance
+        } else if names(NODES) {
+            Self::Node
+        } else if subject.iter().all(|word| is_one_of(word, NEUTRAL)) {
+            Self::Neutral
+        } else if name.is_identifier() {
+            Self::Unknown
+        } else {
+            Self::Shared
+        })
+    }
+
+    fn of_address(name: &Name) -> Option<Self> {
+        // Such as `database.host`, unlike `system.hostname`.
+        let is_of_other_program = name.path_has(OTHER_SOFTWARE) && !name.path_has(&["system"]);
+        if is_of_other_program || name.ends_with(PRIVATE_NUMBERS) {
+            return None;
+        }
+
+        // `name` alone can be that of anything.
+        let is_own = name.has_only(OWN_ADDRESS) && !name.has_only(&["name"]);
+        Some(if is_own { Self::OwnAddress } else { Self::Shared })
+    }
+
+    /// Whether the name says that it identifies an installation or a server.
+    fn is_explicit(self) -> bool {
+        matches!(self, Self::Installation(_) | Self::Instance | Self::Node)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::catalogue::guess::tests::{objects, unsure};
+
+    fn uuid(number: usize) -> String {
+        format!("81e9ca2a-8acc-41ed-b9d0-{number:012x}")
+    }
+
+    fn installations(reports: impl IntoIterator<Item = Value>) -> Choice<Vec<String>> {
+        let reports = objects(reports);
+        choose(&reports, reports.len(), &Catalogue::default())
+    }
+
+    /// The choice for 30 servers that report on 4 days. The closure gets the numbers of the server and of the report.
+    fn installations_of_fleet(report: impl Fn(usize, usize) -> Value) -> Choice<Vec<String>> {
+        installations((0..120).map(|number| report(number % 30, number)))
+    }
+
+    fn sure(paths: &[&str]) -> Choice<Vec<String>> {
+        Choice::Sure(paths.iter().map(ToString::to_string).collect())
+    }
+
+    #[test]
+    fn two_installations_count_as_two() {
+        let check = |expected: &str, report: fn(usize) -> Value| {
+            assert_eq!(installations([report(1), report(2)]), sure(&[expected]));
+        };
+
+        check("machine", |number| json!({ "app_id": uuid(0), "machine": uuid(number) }));
+        check("distinct_id", |number| json!({ "api_key": uuid(0), "distinct_id": uuid(number) }));
+        check("uuid", |number| json!({ "license_id": number, "uuid": uuid(number) }));
+        check("clusterId", |number| json!({ "clusterId": uuid(0), "nodeId": uuid(number) }));
+        check("server", |number| json!({ "server": format!("shop{number}.example"), "python": "/usr" }));
+    }
+
+    #[test]
+    fn what_all_reports_have_in_common_is_no_identifier() {
+        for report in [
+            json!({ "api_key": uuid(1) }),
+            json!({ "tracking_id": "UA-1234-5" }),
+            json!({ "id": uuid(1) }),
+            json!({ "url": "https://updates.example.com" }),
+            json!({ "data": "/var/lib/x" }),
+            json!({ "cpu": "Xeon @ 2.00GHz" }),
+            json!({ "server_id": "unknown" }),
+        ] {
+            for count in [2, 50] {
+                assert_eq!(installations(vec![report.clone(); count]), Choice::Nothing, "{count} times {report}");
+            }
+        }
+    }
+
+    #[test]
+    fn many_reports_with_one_value_are_doubted_whatever_its_name() {
+        assert_eq!(installations_of_fleet(|_, _| json!({ "site_id": uuid(1) })), unsure(&["site_id"]));
+
+        let mostly_unchanged =
+            |server, _| json!({ "instance_id": if server < 2 { uuid(server) } else { "changeme".to_owned() } });
+        assert_eq!(installations_of_fleet(mostly_unchanged), unsure(&["instance_id"]));
+    }
+
+    #[test]
+    fn what_installations_share_is_never_chosen() {
+        assert_eq!(installations([json!({ "api_key": uuid(1) })]), unsure(&["api_key"]));
+
+        for name in ["license_key", "org_id", "channel_id"] {
+            assert_eq!(installations_of_fleet(|server, _| json!({ name: uuid(server % 3 + 1) })), unsure(&[name]));
+        }
+        assert_eq!(installations_of_fleet(|server, _| json!({ "build_id": uuid(server % 3 + 1) })), Choice::Nothing);
+    }
+
+    #[test]
+    fn the_name_decides_between_identifiers() {
+        for (own, other) in
+            [("uuid", "org_id"), ("install_id", "cluster_id"), ("instance.id", "id"), ("shop_id", "email")]
+        {
+            let found =
+                installations_of_fleet(|server, _| json!({ own: uuid(server + 1), other: uuid(server / 2 + 1) }));
+            assert_eq!(found, sure(&[own]));
+        }
+    }
+
+    #[test]
+    fn a_group_of_installations_is_doubted() {
+        let found =
+            installations_of_fleet(|server, _| json!({ "site_id": (["eu", "us"][server % 2]), "uuid": uuid(server) }));
+
+        assert_eq!(found, unsure(&["site_id", "uuid"]));
+    }
+
+    #[test]
+    fn the_identifier_of_a_report_is_doubted() {
+        let with_host = |server, report| json!({ "id": uuid(report), "host": format!("shop{server}.example") });
+        assert_eq!(installations_of_fleet(with_host), unsure(&["id", "host"]));
+
+        let with_date =
+            |_, report| json!({ "id": uuid(report), "sent_at": format!("2026-12-1{}T08:00:00Z", report / 30) });
+        assert_eq!(installations_of_fleet(with_date), unsure(&["id"]));
+
+        let with_seconds = |_, report| json!({ "id": uuid(report), "ts": 1_797_700_000 + report * 3000 });
+        assert_eq!(installations_of_fleet(with_seconds), unsure(&["id"]));
+    }
+
+    #[test]
+    fn an_identifier_that_comes_again_beats_one_that_is_always_new() {
+        let events = |server, report| json!({ "distinct_id": uuid(server), "uuid": uuid(report), "day": format!("2026-12-1{}", report / 30) });
+        assert_eq!(installations_of_fleet(events), sure(&["distinct_id"]));
+
+        let starts = |server, report| json!({ "instance_id": uuid(report), "uuid": uuid(server) });
+        assert_eq!(installations_of_fleet(starts), unsure(&["instance_id", "uuid"]));
+    }
+
+    #[test]
+    fn an_identifier_that_most_reports_lack_is_doubted() {
+        let report = |server, _| if server < 5 { json!({ "ec2": { "instance_id": uuid(server) } }) } else { json!({}) };
+
+        assert_eq!(installations_of_fleet(report), unsure(&["ec2.instance_id"]));
+    }
+
+    #[test]
+    fn releases_can_name_their_identifier_differently() {
+        let reports = [json!({ "uuid": uuid(1), "user_id": "a" }), json!({ "installId": uuid(2), "user_id": "b" })];
+
+        assert_eq!(installations(reports), sure(&["installId", "uuid"]));
+    }
+
+    #[test]
+    fn the_identifier_of_a_report_does_not_replace_a_placeholder() {
+        let found = installations_of_fleet(
+            |server, report| json!({ "server_id": if server == 0 { "UNKNOWN".to_owned() } else { uuid(server) }, "id": uuid(report) }),
+        );
+
+        assert_eq!(found, sure(&["server_id"]));
+    }
+
+    #[test]
+    fn numbers_of_rows_are_no_installations() {
+        // Every fifth report of a table.
+        let reports = objects((0..100).map(|row| json!({ "id": 5 * row, "server": format!("{}.example", row % 7) })));
+
+        assert_eq!(choose(&reports, 500, &Catalogue::default()), sure(&["server"]));
+    }
+
+    #[test]
+    fn nodes_of_a_cluster_have_an_identifier() {
+        for (name, values, expected) in [
+            ("nodeId", [uuid(1), uuid(2)], Some("nodeId")),
+            ("node", ["web@a.internal".to_owned(), "web@b.internal".to_owned()], Some("node")),
+            // It is different after each start.
+            ("sessionId", [uuid(1), uuid(2)], None),
+        ] {
+            let reports = values.map(|value| json!({ "clusterId": uuid(9), name: value }));
+            let survey = SurveyedPath::new(&objects(reports.clone()));
+
+            assert_eq!(installations(reports), sure(&["clusterId"]));
+            assert_eq!(choose_node(&find(&survey), &["clusterId".to_owned()]), expected, "{name}");
+        }
+    }
+}

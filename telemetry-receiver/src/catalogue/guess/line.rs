@@ -1,0 +1,93 @@
+//! Writes the line of a catalogue that describes a field.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use super::{Guess, Reason, names};
+
+/// One field of a catalogue, as people would write it: on one line, with `path` and `type` first.
+#[derive(Clone, Debug)]
+pub(crate) struct Line {
+    path: String,
+    kind: &'static str,
+    /// The other keys, in the order in which they are written.
+    keys: Vec<(&'static str, Value)>,
+}
+
+impl Line {
+    /// Describes a field by what was guessed about it. A field that should not be stored gets the type `ignored`.
+    /// Without any line, its senders would be told again and again that it is unknown.
+    pub(crate) fn new(path: &str, guess: &Guess) -> Self {
+        let of_type = |kind| Self::of_type(path, kind);
+        let ignored = |reason: &str| of_type("ignored").with("meaning", format!("Not stored: {reason}."));
+
+        match guess {
+            Guess::Flag => of_type("flag"),
+            // The dashboard should show the median of bytes or seconds, not how many installations have more than 0.
+            Guess::Count if names::unit(path).is_some() => of_type("count").with_unit().with("feature", false),
+            Guess::Count => of_type("count"),
+            Guess::Integer => of_type("integer").with_unit(),
+            Guess::Number => of_type("number").with_unit(),
+            Guess::Seconds => of_type("time span").with("unit", "s"),
+            Guess::TimeSpan => of_type("time span"),
+            Guess::Version => of_type("version"),
+            Guess::Counts(labels) => of_type("counts").with_labels(labels),
+            Guess::Label(labels) => match path.strip_suffix("[]") {
+                Some(list) => Self::of_type(list, "labels").with_labels(labels),
+                None => of_type("label").with_labels(labels),
+            },
+            Guess::Identifier => ignored("an identifier that is not known to be that of the installation"),
+            Guess::LeftOut(Reason::Address) => ignored("an address, a name or a path can identify someone"),
+            Guess::LeftOut(Reason::Moment) => ignored("a point in time, which is different in each report"),
+            Guess::LeftOut(Reason::Text) => {
+                ignored("a long text, or one that is different in most reports, can identify someone")
+            }
+            Guess::LeftOut(Reason::Empty | Reason::Rare) => ignored("too few installations sent a value"),
+        }
+    }
+
+    pub(crate) fn of_type(path: &str, kind: &'static str) -> Self {
+        Self { path: path.to_owned(), kind, keys: Vec::new() }
+    }
+
+    pub(crate) fn is_ignored(&self) -> bool {
+        self.kind == "ignored"
+    }
+
+    /// Adds a key at the end, and removes an earlier value of it.
+    pub(crate) fn with(mut self, key: &'static str, value: impl Into<Value>) -> Self {
+        self.keys.retain(|(known, _)| *known != key);
+        self.keys.push((key, value.into()));
+        self
+    }
+
+    fn with_unit(self) -> Self {
+        match names::unit(&self.path) {
+            Some(unit) => self.with("unit", unit),
+            None => self,
+        }
+    }
+
+    fn with_labels(self, labels: &[String]) -> Self {
+        if labels.is_empty() { self } else { self.with("labels", labels) }
+    }
+}
+
+impl fmt::Display for Line {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, r#"  {{"path": {}, "type": "{}""#, Value::from(self.path.as_str()), self.kind)?;
+
+        for (key, value) in &self.keys {
+            match value {
+                Value::Array(items) => {
+                    let items: Vec<_> = items.iter().map(Value::to_string).collect();
+                    write!(f, r#", "{key}": [{}]"#, items.join(", "))?;
+                }
+                value => write!(f, r#", "{key}": {value}"#)?,
+            }
+        }
+
+        f.write_str("}")
+    }
+}

@@ -1,0 +1,181 @@
+//! Finds the field with the product's release among the versions in its reports.
+
+use super::names::{Name, OTHER_SOFTWARE, PARTS, VERSIONS, is_one_of};
+use super::survey::ENOUGH_SENDERS;
+use super::{Choice, Found, Guess};
+
+/// Words with which a product speaks of itself.
+const PRODUCT: &[&str] = &["app", "application", "product", "software"];
+
+/// Chooses the release. `product` has words that may be the product's name, such as those of the name of the file.
+pub(crate) fn choose(fields: &[Found<'_>], product: &[String]) -> Choice<String> {
+    let mut candidates: Vec<_> = fields.iter().filter_map(|field| Candidate::new(field, product)).collect();
+
+    // Reports often have the version of their format as `version`. It is a single number, or stands still while the
+    // release changes.
+    let any_varies = candidates.iter().any(|candidate| candidate.field.survey.values.len() > 1);
+    for candidate in &mut candidates {
+        let survey = candidate.field.survey;
+        let is_single_number = survey.texts().all(|text| !text.contains('.'));
+        let stands_still = any_varies && survey.senders.len() >= ENOUGH_SENDERS;
+        if candidate.clue == Clue::Plain && survey.values.len() == 1 && (is_single_number || stands_still) {
+            candidate.clue = Clue::UnknownProgram;
+        }
+    }
+
+    candidates.sort_by_key(|candidate| (candidate.clue, candidate.field.path.len()));
+    let Some(best) = candidates.first() else { return Choice::Nothing };
+
+    // The same release can be in a report twice.
+    let is_rival =
+        |other: &Candidate<'_>| other.clue == best.clue && other.field.survey.values != best.field.survey.values;
+    if best.field.guess == Guess::Version && best.clue != Clue::OnlyValues && !candidates.iter().any(is_rival) {
+        Choice::Sure(best.field.path.clone())
+    } else {
+        Choice::Unsure(candidates.iter().map(|candidate| candidate.field.path.clone()).collect())
+    }
+}
+
+/// A field that could be the release.
+struct Candidate<'a> {
+    field: &'a Found<'a>,
+    clue: Clue,
+}
+
+/// Why a field could be the release, the best reason first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Clue {
+    /// It is named `version`, and nothing else.
+    Plain,
+    /// It names the product: `appVersion`, or `acme_version` in `acme.jsonl`.
+    Product,
+    /// It names a program that is not known as another one: `acme_version`.
+    UnknownProgram,
+    /// It names a part, which can be the product itself: `plugin_version`.
+    Part,
+    /// Only its values look like versions.
+    OnlyValues,
+}
+
+impl<'a> Candidate<'a> {
+    fn new(field: &'a Found<'a>, product: &[String]) -> Option<Self> {
+        if !field.is_single() {
+            return None;
+        }
+
+        let clue = Clue::new(&field.path, product)?;
+
+        // If `version` has commits or code names, it can't be proposed. But it casts doubt on all other versions.
+        let is_named_as_release = clue <= Clue::Product && Name::new(&field.path).is_version();
+        let is_candidate = field.guess == Guess::Version || (is_named_as_release && field.survey.values.len() > 1);
+        is_candidate.then_some(Self { field, clue })
+    }
+}
+
+impl Clue {
+    /// `None` for the version of another program or of a format.
+    fn new(path: &str, product: &[String]) -> Option<Self> {
+        let name = Name::new(path);
+        let subject = name.subject(VERSIONS);
+
+        if path.eq_ignore_ascii_case("version") {
+            return Some(Self::Plain);
+        }
+        if !subject.is_empty() && subject.iter().all(|word| is_one_of(word, PRODUCT)) {
+            return Some(Self::Product);
+        }
+        // This comes before the file's name, which can also be `postgres-export.csv`.
+        if name.path_has(OTHER_SOFTWARE) {
+            return None;
+        }
+
+        Some(if !subject.is_empty() && subject.iter().all(|word| product.iter().any(|own| own == word)) {
+            Self::Product
+        } else if !name.is_version() {
+            Self::OnlyValues
+        } else if name.path_has(PARTS) {
+            Self::Part
+        } else {
+            Self::UnknownProgram
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::catalogue::guess::find;
+    use crate::catalogue::guess::names::words;
+    use crate::catalogue::guess::survey::SurveyedPath;
+    use crate::catalogue::guess::tests::{objects, unsure};
+
+    fn release_in(file: &str, reports: impl IntoIterator<Item = Value>) -> Choice<String> {
+        let survey = SurveyedPath::new(&objects(reports));
+        choose(&find(&survey), &words(file))
+    }
+
+    fn sure(path: &str) -> Choice<String> {
+        Choice::Sure(path.to_owned())
+    }
+
+    #[test]
+    fn the_release_is_the_version_of_the_product() {
+        for (report, expected) in [
+            (json!({ "version": "3.1.0", "mobile_app_version": "7.0.2" }), "version"),
+            (json!({ "versions": { "oss": "8.2.0" }, "info": { "versionOSS": "8.2.0" } }), "versions.oss"),
+            (json!({ "appVersion": "v1.8.0", "kubernetesVersion": "v1.33.0" }), "appVersion"),
+            (json!({ "app": { "version": "1.8.0", "node_version": "22.1.0" } }), "app.version"),
+            (json!({ "softwareVersion": "1.8.0", "hardwareVersion": "2.0.0" }), "softwareVersion"),
+            (json!({ "ghost_version": "5.2.3", "npm_version": "8.11.0" }), "ghost_version"),
+            (json!({ "versions": { "Acme": "4.3.0", "Python": "3.2.0" } }), "versions.Acme"),
+            (json!({ "plugin_version": "1.2.0", "wp_version": "6.8.1" }), "plugin_version"),
+        ] {
+            assert_eq!(release_in("reports", [report]), sure(expected));
+        }
+    }
+
+    #[test]
+    fn the_name_of_the_file_can_tell_the_product() {
+        let report = || json!({ "acme_version": "4.3.0", "pyro_version": "1.2.0" });
+
+        assert_eq!(release_in("reports", [report()]), unsure(&["acme_version", "pyro_version"]));
+        assert_eq!(release_in("acme", [report()]), sure("acme_version"));
+    }
+
+    #[test]
+    fn versions_of_other_programs_are_no_release() {
+        for report in [
+            json!({ "python_version": "3.11.7", "database_server_version": "3.40.1" }),
+            json!({ "os": { "version": "24.04.1" }, "ffmpeg": "6.1.1" }),
+            json!({ "postgres_version": "16.4.0" }),
+        ] {
+            assert_eq!(release_in("postgres-export", [report]), Choice::Nothing);
+        }
+    }
+
+    #[test]
+    fn a_version_without_such_a_name_is_only_a_candidate() {
+        assert_eq!(release_in("reports", [json!({ "scanner": "6.1.1" })]), unsure(&["scanner"]));
+    }
+
+    #[test]
+    fn the_version_of_the_format_is_no_release() {
+        let reports = |format: &'static str, name: &'static str| {
+            (0..20).map(move |number| json!({ "version": format, name: format!("4.{}.0", number % 3) }))
+        };
+
+        assert_eq!(release_in("reports", reports("1.0", "app_version")), sure("app_version"));
+        assert_eq!(release_in("reports", reports("1.0", "acme_version")), unsure(&["version", "acme_version"]));
+        assert_eq!(release_in("reports", [json!({ "version": "2", "app_version": "4.0.0" })]), sure("app_version"));
+        assert_eq!(release_in("reports", [json!({ "version": 2, "acme_version": "4.0.0" })]), sure("acme_version"));
+    }
+
+    #[test]
+    fn another_version_does_not_stand_in_for_an_unreadable_one() {
+        let reports = ["bookworm", "trixie"].map(|name| json!({ "version": name, "pyro_version": "1.2.0" }));
+
+        assert_eq!(release_in("reports", reports), unsure(&["version", "pyro_version"]));
+    }
+}

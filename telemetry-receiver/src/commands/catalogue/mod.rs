@@ -1,0 +1,71 @@
+//! `catalogue`: proposes a catalogue for sample reports. It prints the catalogue on standard output, and what the user
+//! should check on standard error.
+
+mod notes;
+mod proposal;
+mod samples;
+
+use self::proposal::Proposal;
+use self::samples::Samples;
+use crate::catalogue::guess::names::words;
+use crate::catalogue::guess::survey::SurveyedPath;
+use crate::catalogue::guess::{Line, find};
+use crate::catalogue::{Catalogue, file};
+use crate::cli::options::{DescribeOptions, add_catalogue};
+use crate::files::read_text;
+use crate::files::terminal::{Failure, note, print};
+
+/// Reports with so many built-in fields come from KurrentDB. Other products have a few by chance, such as `version`.
+const MIN_KURRENTDB_FIELDS: usize = 10;
+
+pub(crate) fn run(options: &DescribeOptions) -> Result<(), Failure> {
+    let mut known = Catalogue::default();
+    let mut old_text = String::new();
+    if let Some(path) = &options.catalogue {
+        old_text = read_text(path)?;
+        add_catalogue(&mut known, path, &old_text)?;
+    }
+
+    let samples = Samples::read(options, &known)?;
+    note(&notes::samples(&samples));
+    let survey = SurveyedPath::new(&samples.reports);
+    let fields = find(&survey);
+
+    let mut built_in = Catalogue::built_in()?;
+    let built_in_fields = fields.iter().filter(|field| built_in.describes(&field.path).is_some()).count();
+    if built_in_fields >= MIN_KURRENTDB_FIELDS {
+        note(&format!("Left out {built_in_fields} fields of KurrentDB, which are built in."));
+        if options.catalogue.is_some() {
+            built_in.add(&old_text)?;
+        }
+        known = built_in;
+    }
+
+    // A file often has the name of the product.
+    let file_names = options.files.iter().filter_map(|file| file.file_stem()?.to_str());
+    let product: Vec<_> = file_names.flat_map(words).collect();
+
+    let proposal = Proposal::new(&samples, &fields, &product, &known);
+    for line in notes::proposal(&proposal) {
+        note(&line);
+    }
+
+    file::check_size(proposal.lines.len())?;
+    print(&append(&old_text, &proposal.lines))?;
+    Ok(())
+}
+
+/// Adds lines to the text of a catalogue, which can be empty. The rest of the text stays as people wrote it.
+fn append(old_text: &str, lines: &[Line]) -> String {
+    let old_text = old_text.trim_end();
+    if lines.is_empty() && !old_text.is_empty() {
+        return old_text.to_owned();
+    }
+
+    // The text may not end with its bracket: people paste new fields after it.
+    let start = if old_text.is_empty() { "[" } else { old_text.strip_suffix(']').unwrap_or(old_text).trim_end() };
+    let comma = if start.ends_with(['[', ',']) { "" } else { "," };
+
+    let lines: Vec<_> = lines.iter().map(Line::to_string).collect();
+    format!("{start}{comma}\n{}\n]", lines.join(",\n"))
+}

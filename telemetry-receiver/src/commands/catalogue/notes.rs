@@ -1,0 +1,97 @@
+//! What `catalogue` tells the user beside the catalogue.
+
+use super::proposal::Proposal;
+use super::samples::Samples;
+use crate::catalogue::guess::Choice;
+use crate::files::terminal::quantity;
+
+/// A note names at most so many fields or values.
+const MAX_NAMED: usize = 100;
+
+pub(super) fn samples(samples: &Samples) -> String {
+    let total = quantity(samples.total, "report");
+    if samples.reports.len() == samples.total {
+        return format!("Read {total}.");
+    }
+
+    format!(
+        "Read {total}, and chose {} of them at random to describe the fields.\n  \
+        Fields and labels that only a few reports have can be missing.",
+        samples.reports.len()
+    )
+}
+
+pub(super) fn proposal(proposal: &Proposal) -> Vec<String> {
+    let mut notes = vec![installation(&proposal.installation), release(&proposal.release), lines(proposal)];
+
+    if !proposal.left_out.is_empty() {
+        let count = quantity(proposal.left_out.len(), "field");
+        let paths = list(&proposal.left_out);
+        notes.push(format!("Left out {count}, empty or sent by fewer than three installations: {paths}"));
+    }
+    if !proposal.unsure_defaults.is_empty() {
+        notes.push(format!(
+            "Never false or 0, but missing in some reports: {}\n  \
+            If a missing field means false or 0, add \"default\": false or \"default\": 0 to its line.",
+            list(&proposal.unsure_defaults)
+        ));
+    }
+    for (path, values) in &proposal.unlisted {
+        let quoted: Vec<_> = values.iter().map(|value| format!("{value:?}")).collect();
+        notes
+            .push(format!("{path} has values that count as other until you add them to its labels: {}", list(&quoted)));
+    }
+
+    notes
+}
+
+fn installation(choice: &Choice<Vec<String>>) -> String {
+    const FIX: &str = r#"give it "type": "identifier" and "installation": true"#;
+
+    match choice {
+        Choice::Sure(paths) => format!("{} tells installations apart.", paths.join(", or else ")),
+        Choice::Unsure(candidates) => format!(
+            "Can't tell which field identifies an installation, so the dashboard will count reports. Candidates: {}\n  \
+            If one of them differs between installations and stays the same after a restart, {FIX}.",
+            list(candidates)
+        ),
+        Choice::Nothing => format!(
+            "Found no field that tells installations apart, so the dashboard will count reports.\n  \
+            If there is one, {FIX}."
+        ),
+    }
+}
+
+fn release(choice: &Choice<String>) -> String {
+    const FIX: &str = r#"give it "type": "version" and "release": true"#;
+
+    match choice {
+        Choice::Sure(path) => format!("{path} is the release."),
+        Choice::Unsure(candidates) => format!(
+            "Can't tell which field is the release. Candidates: {}\n  \
+            If one of them has your product's version as text, {FIX}.",
+            list(candidates)
+        ),
+        Choice::Nothing => {
+            format!("Found no field with the release.\n  If one has your product's version as text, {FIX}.")
+        }
+    }
+}
+
+fn lines(proposal: &Proposal) -> String {
+    let ignored = proposal.lines.iter().filter(|line| line.is_ignored()).count();
+    let described = quantity(proposal.lines.len(), "new field");
+
+    if ignored == 0 {
+        format!("Described {described}.")
+    } else {
+        format!("Described {described}, {ignored} of them as \"ignored\": the receiver will not store those.")
+    }
+}
+
+fn list(names: &[String]) -> String {
+    match names.split_at_checked(MAX_NAMED) {
+        Some((named, others)) if !others.is_empty() => format!("{} and {} more", named.join(", "), others.len()),
+        _ => names.join(", "),
+    }
+}

@@ -1,0 +1,195 @@
+//! Decides what the catalogue says about each field of the samples.
+
+use std::collections::HashMap;
+
+use serde_json::json;
+
+use super::samples::Samples;
+use crate::catalogue::Catalogue;
+use crate::catalogue::field::Field;
+use crate::catalogue::guess::defaults::{Defaults, sends_zeros};
+use crate::catalogue::guess::names::Name;
+use crate::catalogue::guess::survey::{ENOUGH_SENDERS, SurveyedPath};
+use crate::catalogue::guess::{Choice, Found, Guess, Line, Reason, find, installation, release};
+use crate::catalogue::value::{self, Dropped};
+use crate::commands::report_files::Object;
+
+/// The new lines of a catalogue, and what the user should know about them.
+pub(super) struct Proposal {
+    /// A line for each field that the known catalogue lacks. Ignored fields come last.
+    pub(super) lines: Vec<Line>,
+    pub(super) installation: Choice<Vec<String>>,
+    pub(super) release: Choice<String>,
+    /// The paths of fields with too few values for a guess. They get no line, so that the dashboard can propose one
+    /// when more installations send them.
+    pub(super) left_out: Vec<String>,
+    /// The paths of new fields that may need a default.
+    pub(super) unsure_defaults: Vec<String>,
+    /// The paths of known fields, each with the values that its labels lack.
+    pub(super) unlisted: Vec<(String, Vec<String>)>,
+}
+
+impl Proposal {
+    /// `fields_by_report` come from a survey in which each report is a sender. `product` has words that may name it.
+    pub(super) fn new(
+        samples: &Samples,
+        fields_by_report: &[Found<'_>],
+        product: &[String],
+        known: &Catalogue,
+    ) -> Self {
+        let installation = installation::choose(&samples.reports, samples.total, known);
+        let installation_paths = installation.sure().map_or(&[][..], Vec::as_slice);
+
+        // From here on installations are weighed, so one that reports often makes nothing look common.
+        let senders = number_installations(&samples.reports, installation_paths);
+        let survey = SurveyedPath::with_senders(senders.iter().copied().zip(&samples.reports));
+        let fields = find(&survey);
+
+        let release = match known.field(known.release()) {
+            Some(field) => Choice::Sure(field.path.clone()),
+            None => release::choose(&fields, product),
+        };
+        let defaults = Defaults::find(fields_by_report, &senders);
+        let roles = Roles {
+            installation: installation_paths,
+            node: installation::choose_node(&fields, installation_paths),
+            release: release.sure().map(String::as_str),
+            size: choose_size(&fields, known),
+            defaults: &defaults,
+            sends_zeros: sends_zeros(&fields),
+        };
+
+        let mut new_fields: Vec<_> = fields.iter().filter(|field| known.describes(&field.path).is_none()).collect();
+        new_fields.sort_by_key(|field| roles.order(&field.path));
+
+        let mut lines = Vec::new();
+        let mut left_out = Vec::new();
+        let mut unsure_defaults = Vec::new();
+        for field in new_fields {
+            let Some(line) = roles.describe(field) else {
+                left_out.push(field.path.clone());
+                continue;
+            };
+            if !line.is_ignored() && defaults.unsure.contains(&field.path) {
+                unsure_defaults.push(field.path.clone());
+            }
+            lines.push(line);
+        }
+        lines.sort_by_key(Line::is_ignored);
+
+        let unlisted =
+            fields.iter().filter_map(|found| unlisted_values(found, known.describes(&found.path)?)).collect();
+        Self { lines, installation, release, left_out, unsure_defaults, unlisted }
+    }
+}
+
+/// What some fields mean for the whole report.
+struct Roles<'a> {
+    installation: &'a [String],
+    node: Option<&'a str>,
+    release: Option<&'a str>,
+    /// The count that tells how large an installation is.
+    size: Option<&'a str>,
+    defaults: &'a Defaults,
+    sends_zeros: bool,
+}
+
+impl Roles<'_> {
+    /// Identifiers come first, in the order in which the receiver should try them. The release follows.
+    fn order(&self, path: &str) -> usize {
+        let mut first = self.installation.iter().map(String::as_str).chain(self.release);
+        first.position(|first| first == path).unwrap_or(usize::MAX)
+    }
+
+    /// `None` if the field has too few values for a guess.
+    fn describe(&self, field: &Found<'_>) -> Option<Line> {
+        let path = field.path.as_str();
+        if self.installation.contains(&field.path) {
+            return Some(Line::of_type(path, "identifier").with("installation", true));
+        }
+        if self.node == Some(path) {
+            return Some(
+                Line::of_type(path, "identifier").with("meaning", "Tells the nodes of an installation apart."),
+            );
+        }
+
+        let line = Line::new(path, &field.guess);
+        match field.guess {
+            Guess::LeftOut(Reason::Empty | Reason::Rare) => None,
+            // `version` is the release without a mark.
+            Guess::Version if self.release == Some(path) && path != "version" => Some(line.with("release", true)),
+            Guess::Flag if self.defaults.shown.contains(path) => Some(line.with("default", false)),
+            Guess::Count | Guess::Integer | Guess::Number | Guess::Counts(_) => Some(self.describe_number(field, line)),
+            _ => Some(line),
+        }
+    }
+
+    fn describe_number(&self, field: &Found<'_>, mut line: Line) -> Line {
+        let is_size = self.size == Some(field.path.as_str());
+        let is_percentage = field.survey.texts().any(|text| text.ends_with('%'));
+        if is_percentage {
+            line = line.with("unit", "%");
+        }
+
+        if field.guess == Guess::Count {
+            // As a feature, a count that is above 0 everywhere would always show 100%.
+            let is_never_zero = self.sends_zeros
+                && field.survey.senders.len() >= ENOUGH_SENDERS
+                && !field.survey.values.contains_key("0");
+            if !is_size && (is_percentage || is_never_zero) {
+                line = line.with("feature", false);
+            }
+            if self.defaults.shown.contains(&field.path) {
+                line = line.with("default", 0);
+            }
+        }
+
+        if is_size {
+            line.with("size", true)
+        } else if Name::new(&field.path).is_since_last_report() {
+            line.with("accumulates", true)
+        } else {
+            line
+        }
+    }
+}
+
+/// The number of each report's installation. A report without an identifier gets a number of its own.
+fn number_installations(reports: &[Object], paths: &[String]) -> Vec<usize> {
+    let mut first_reports = HashMap::new();
+    let number = |(index, report)| match installation::identify(report, paths) {
+        Some(identifier) => *first_reports.entry(identifier).or_insert(index),
+        None => index,
+    };
+    reports.iter().enumerate().map(number).collect()
+}
+
+/// The count that best tells how large an installation is, unless the known catalogue has one.
+fn choose_size<'a>(fields: &'a [Found<'_>], known: &Catalogue) -> Option<&'a str> {
+    if known.fields().iter().any(|field| field.is_size) {
+        return None;
+    }
+
+    let counts = fields.iter().filter(|field| field.is_single() && field.guess == Guess::Count);
+    let ranked = counts.filter_map(|field| {
+        let name = Name::new(&field.path);
+        Some((name.rank_as_size()?, name.words.len(), field.path.as_str()))
+    });
+    ranked.min().map(|(.., path)| path)
+}
+
+/// The path of a known field and the values that would count as `other`, if there are any.
+fn unlisted_values(found: &Found<'_>, field: &Field) -> Option<(String, Vec<String>)> {
+    let mut dropped = Dropped::default();
+    for text in found.survey.texts() {
+        value::read(field, &json!(text), &mut dropped);
+    }
+    if found.survey.has_counts() {
+        for label in found.survey.inner.keys() {
+            value::read(field, &json!({ label: 1 }), &mut dropped);
+        }
+    }
+
+    let values: Vec<_> = dropped.words.into_iter().map(|(_, value)| value).collect();
+    (!values.is_empty()).then(|| (field.path.clone(), values))
+}

@@ -1,0 +1,54 @@
+//! Reads the reports from which `catalogue` guesses.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use serde_json::Value;
+
+use crate::catalogue::Catalogue;
+use crate::cli::options::DescribeOptions;
+use crate::commands::report_files::{Files, Format, Object};
+use crate::files::terminal::{Failure, note};
+
+/// More reports would need much memory, and hardly show anything new.
+const MAX_REPORTS: usize = 10_000;
+
+/// The reports in the files, or a random choice of them.
+pub(super) struct Samples {
+    pub(super) reports: Vec<Object>,
+    /// How many reports the files have.
+    pub(super) total: usize,
+}
+
+impl Samples {
+    /// Reads the reports that were made with consent.
+    pub(super) fn read(options: &DescribeOptions, known: &Catalogue) -> Result<Self, Failure> {
+        let files = Files::open(&options.files, Format::Lines { time: None, report: options.report.clone() })?;
+
+        // The reports whose numbers have the lowest hashes are kept. That is a fair choice, and the same in each run.
+        // Every second report would not be: starts and heartbeats can take turns.
+        let hasher = BuildHasherDefault::<DefaultHasher>::default();
+        let mut kept = BTreeMap::new();
+        let mut total = 0;
+        let unreadable = files.each(known, |entry| {
+            if entry.has_consent
+                && let Value::Object(report) = entry.report
+            {
+                total += 1;
+                kept.insert(hasher.hash_one(total), report);
+                if kept.len() > MAX_REPORTS {
+                    kept.pop_last();
+                }
+            }
+            Ok(())
+        })?;
+
+        if let Some(unreadable) = unreadable {
+            note(&unreadable);
+        }
+        if kept.is_empty() {
+            return Err("the files have no report. If it is in a field of each line, name that by --report".into());
+        }
+        Ok(Self { reports: kept.into_values().collect(), total })
+    }
+}

@@ -1,0 +1,107 @@
+//! Finds the header of a table, and what its columns stand for.
+
+use std::collections::HashMap;
+
+use csv::StringRecord;
+
+use crate::catalogue::Catalogue;
+use crate::catalogue::field::Kind;
+use crate::catalogue::guess::names::Name;
+use crate::commands::report_files::Format;
+
+/// The row with the names of the columns.
+pub(super) struct Header {
+    pub(super) names: StringRecord,
+    /// How many rows come before the first report: the header, and titles above it.
+    pub(super) rows_above_reports: usize,
+}
+
+impl Header {
+    /// Finds the header among the first rows. If the options give columns by number, the table has none, and the
+    /// numbers serve as names.
+    pub(super) fn find(rows: &[StringRecord], format: &Format) -> Option<Self> {
+        let required = format.required_fields();
+
+        let numbers: Vec<usize> = required.iter().filter_map(|name| name.parse().ok()).collect();
+        if !required.is_empty() && numbers.len() == required.len() {
+            let width = rows.iter().map(StringRecord::len).max()?;
+            let names = (1..=width).map(|number| number.to_string()).collect();
+            return numbers.iter().all(|number| *number <= width).then_some(Self { names, rows_above_reports: 0 });
+        }
+
+        let index = if required.is_empty() {
+            // A title has fewer cells than the header.
+            let width = rows.iter().map(filled_cells).max()?;
+            rows.iter().position(|row| width > 1 && filled_cells(row) * 2 > width)?
+        } else {
+            rows.iter().position(|row| required.iter().all(|path| has_column(row, path)))?
+        };
+        Some(Self { names: rows[index].clone(), rows_above_reports: index + 1 })
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Column {
+    /// Its name in the table, which can be empty.
+    pub(super) heading: String,
+    /// Its name as the options or the catalogue spell it.
+    pub(super) name: String,
+    /// Whether `--time` or `--report` names it.
+    pub(super) is_required: bool,
+    pub(super) is_identifier: bool,
+}
+
+impl Column {
+    /// The columns of a header. `APP_VERSION` stands for `appVersion` if the catalogue has that field.
+    pub(super) fn all(header: &StringRecord, format: &Format, catalogue: &Catalogue) -> Vec<Self> {
+        let required = format.required_fields();
+        let paths = || required.iter().copied().chain(catalogue.paths());
+
+        // The column `body` can have an object with the field `body.usage`.
+        let objects = paths().filter_map(|path| Some(path.split_once('.')?.0));
+        let mut spellings = HashMap::new();
+        for name in paths().chain(objects) {
+            spellings.entry(simplified(name)).or_insert(name);
+        }
+
+        let column = |heading: &str| {
+            let name = match spellings.get(&simplified(heading)) {
+                Some(spelling) if catalogue.describes(heading).is_none() => *spelling,
+                _ => heading,
+            };
+            let is_identifier = match catalogue.field(name) {
+                Some(field) => field.kind == Kind::Identifier,
+                // Without required fields, these are samples for `catalogue`, which may make it an identifier.
+                None => required.is_empty() && Name::new(name).is_identifier(),
+            };
+            Self {
+                heading: heading.to_owned(),
+                name: name.to_owned(),
+                is_required: required.contains(&name),
+                is_identifier,
+            }
+        };
+        header.iter().map(heading).map(column).collect()
+    }
+}
+
+/// The name in a cell of the header. The second of two joined files can begin with a byte order mark.
+pub(super) fn heading(cell: &str) -> &str {
+    cell.trim().trim_start_matches('\u{feff}').trim_matches('"')
+}
+
+fn filled_cells(row: &StringRecord) -> usize {
+    row.iter().filter(|cell| !cell.trim().is_empty()).count()
+}
+
+/// Whether a row names the field at this path, or the object that it is in.
+fn has_column(row: &StringRecord, path: &str) -> bool {
+    let object = path.split('.').next().unwrap_or_default();
+    row.iter().map(simplified).any(|cell| cell == simplified(path) || cell == simplified(object))
+}
+
+/// A name without what databases and spreadsheets change: case, white space, `_` and `-`.
+fn simplified(name: &str) -> String {
+    let is_kept = |character: &char| !character.is_whitespace() && !['_', '-'].contains(character);
+    name.chars().filter(is_kept).flat_map(char::to_lowercase).collect()
+}

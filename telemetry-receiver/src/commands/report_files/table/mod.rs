@@ -1,0 +1,212 @@
+//! Reads tables as databases and spreadsheets write them. Each row becomes an object, with the columns as its keys.
+//!
+//! Nothing in a file says how its cells are separated. So its first rows are read with each [`Dialect`], and the one
+//! wins with which most rows are as long as the [`Header`].
+
+mod dialect;
+mod header;
+
+use std::cmp::Reverse;
+use std::io::{self, Read, Take};
+
+use csv::StringRecord;
+use serde_json::Value;
+
+use self::dialect::Dialect;
+use self::header::{Column, Header, heading};
+use super::entry::{Format, list};
+use super::{Line, Object};
+use crate::catalogue::Catalogue;
+use crate::values::json;
+
+/// So many rows decide the form of a table.
+const SAMPLE_ROWS: usize = 200;
+
+/// Without this limit, a missing quotation mark would fill the memory with the rest of the file.
+const MAX_ROW_BYTES: u64 = 16 << 20;
+
+/// What programs write for a missing value, and spreadsheets for one that they can't compute.
+const MISSING: [&str; 12] =
+    ["", "\\N", "NULL", "NaN", "nan", "N/A", "n/a", "#N/A", "#DIV/0!", "#REF!", "#VALUE!", "#NUM!"];
+
+/// A table with more columns has whole reports, even if two of them are named `name` and `value`.
+const MAX_KEY_VALUE_COLUMNS: usize = 5;
+
+const FIELD_IN_EACH_ROW: &str = "each row has one field of a report: join them first, such as with \
+    JSON_OBJECTAGG(name, value) in MySQL, or json_object_agg in PostgreSQL";
+
+/// The rows of a table that have reports.
+pub(super) struct Rows<'a, R> {
+    table: Table,
+    reader: csv::Reader<Take<R>>,
+    /// The row that was read last. Its memory is reused.
+    row: StringRecord,
+    rows_read: usize,
+    format: &'a Format,
+    catalogue: &'a Catalogue,
+}
+
+impl<'a, R: Read> Rows<'a, R> {
+    /// `start` is a copy of the beginning of `text`.
+    pub(super) fn new(start: &str, text: R, format: &'a Format, catalogue: &'a Catalogue) -> io::Result<Self> {
+        let table = Table::find(start, format, catalogue).map_err(io::Error::other)?;
+        let reader = table.dialect.reader(text.take(MAX_ROW_BYTES));
+        Ok(Self { table, reader, row: StringRecord::new(), rows_read: 0, format, catalogue })
+    }
+
+    fn read(&mut self) -> io::Result<Option<Line>> {
+        while self.reader.read_record(&mut self.row)? {
+            if self.reader.get_ref().limit() == 0 {
+                return Err(io::Error::other("a row has more than 16 MiB. Is a quotation mark missing?"));
+            }
+            self.reader.get_mut().set_limit(MAX_ROW_BYTES);
+
+            self.rows_read += 1;
+            if self.rows_read <= self.table.rows_above_reports {
+                continue;
+            }
+
+            if self.table.is_another_header(&self.row) {
+                self.table.columns = Column::all(&self.row, self.format, self.catalogue);
+            } else if let Some(object) = self.table.object(&self.row).transpose() {
+                let number = self.row.position().map_or(0, csv::Position::line) as usize;
+                return Ok(Some(Line { number, object }));
+            }
+        }
+        Ok(None)
+    }
+}
+
+impl<R: Read> Iterator for Rows<'_, R> {
+    type Item = io::Result<Line>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.read().transpose()
+    }
+}
+
+/// The form of a table.
+#[derive(Debug)]
+struct Table {
+    dialect: Dialect,
+    rows_above_reports: usize,
+    /// Empty if each row is one JSON object.
+    columns: Vec<Column>,
+}
+
+impl Table {
+    fn find(start: &str, format: &Format, catalogue: &Catalogue) -> Result<Self, String> {
+        let Some(table) = Self::guess(start, format, catalogue) else {
+            let any_columns = Format::Lines { time: None, report: None };
+            let columns = Self::guess(start, &any_columns, catalogue).map(|table| table.columns).unwrap_or_default();
+
+            let required = format.required_fields().join(" and ");
+            let found = list(columns.iter().map(|column| column.heading.as_str()));
+            let help = "if they have no names, write their numbers, such as --time 2";
+            return Err(format!("no columns are named {required}, but {found}: {help}"));
+        };
+
+        let has_column = |names: &[&str]| table.columns.iter().any(|column| names.contains(&column.name.as_str()));
+        let has_keys_and_values = table.columns.len() <= MAX_KEY_VALUE_COLUMNS
+            && has_column(&["field", "key", "name"])
+            && has_column(&["value"]);
+        let has_report_column = matches!(format, Format::Lines { report: Some(_), .. });
+        if has_keys_and_values && !has_report_column {
+            return Err(FIELD_IN_EACH_ROW.to_owned());
+        }
+
+        Ok(table)
+    }
+
+    fn guess(start: &str, format: &Format, catalogue: &Catalogue) -> Option<Self> {
+        let candidates = Dialect::candidates(start).into_iter();
+        let tables = candidates.filter_map(|dialect| Self::try_dialect(dialect, start, format, catalogue));
+        tables.min_by_key(|(_, fitting_rows)| Reverse(*fitting_rows)).map(|(table, _)| table)
+    }
+
+    /// The table in this dialect, and how many of its first rows fit it.
+    fn try_dialect(dialect: Dialect, start: &str, format: &Format, catalogue: &Catalogue) -> Option<(Self, usize)> {
+        let reader = dialect.reader(start.as_bytes());
+        let rows: Vec<_> = reader.into_records().take(SAMPLE_ROWS).map_while(Result::ok).collect();
+
+        let is_one_object = |row: &StringRecord| {
+            row.len() == 1 && dialect.nested_value(row[0].trim()).is_some_and(|value| value.is_object())
+        };
+        let has_objects = rows.iter().any(is_one_object);
+
+        // Without required columns, any row could pass for a header.
+        let header =
+            if has_objects && format.required_fields().is_empty() { None } else { Header::find(&rows, format) };
+        let Some(Header { names, rows_above_reports }) = header else {
+            // No separator splits a row into a valid object by chance, so this beats all others.
+            return has_objects.then_some((Self { dialect, rows_above_reports: 0, columns: Vec::new() }, usize::MAX));
+        };
+
+        let fitting_rows = rows.iter().skip(rows_above_reports).filter(|row| row.len() == names.len()).count();
+        let columns = Column::all(&names, format, catalogue);
+        Some((Self { dialect, rows_above_reports, columns }, fitting_rows))
+    }
+
+    /// Whether a row has most names of the header. Then a second file begins there, which can have other columns.
+    fn is_another_header(&self, row: &StringRecord) -> bool {
+        let headings = || self.columns.iter().map(|column| column.heading.as_str()).filter(|name| !name.is_empty());
+        let repeated = row.iter().filter(|cell| headings().any(|name| name == heading(cell))).count();
+
+        self.rows_above_reports > 0 && repeated * 2 > headings().count()
+    }
+
+    /// The values of a row. `None` for a row without a report: a drawn line, a remark, or the number of rows.
+    fn object(&self, row: &StringRecord) -> Result<Option<Object>, String> {
+        let is_filled = |cell: &&str| cell.chars().any(|character| !"-+: ".contains(character));
+        let mut filled = row.iter().map(str::trim).filter(is_filled);
+        let Some(first) = filled.next() else { return Ok(None) };
+
+        if filled.next().is_none() {
+            if !first.starts_with('{') {
+                return Ok(None);
+            }
+            if !self.columns.iter().any(|column| column.is_required) {
+                let whole_row = json::read(&self.dialect.json_text(first));
+                let whole_row = whole_row.map_err(|cause| format!("{cause}: write reports as JSON"))?;
+                return Ok(whole_row.as_object().cloned());
+            }
+        }
+
+        if row.iter().skip(self.columns.len()).any(|cell| !cell.trim().is_empty()) {
+            let help = "write values that contain the separator in quotation marks";
+            return Err(format!("it has {} values for {} columns: {help}", row.len(), self.columns.len()));
+        }
+
+        let mut object = Object::new();
+        for (column, cell) in self.columns.iter().zip(row) {
+            if !column.name.is_empty()
+                && let Some(value) = self.value(column, cell.trim())?
+            {
+                object.insert(column.name.clone(), value);
+            }
+        }
+        Ok(Some(object))
+    }
+
+    /// The value in a cell. `None` if it is missing.
+    fn value(&self, column: &Column, cell: &str) -> Result<Option<Value>, String> {
+        if MISSING.contains(&cell) {
+            // A required column stays, so that the message is about its value and not about its name.
+            return Ok(column.is_required.then_some(Value::Null));
+        }
+        if column.is_required {
+            return Ok(Some(self.dialect.json_text(cell).into()));
+        }
+        if column.is_identifier && is_rounded(cell) {
+            let help = "Format its column as text before you open or paste the data";
+            return Err(format!("{} is {cell}: a spreadsheet rounded this identifier. {help}", column.name));
+        }
+
+        Ok(Some(self.dialect.nested_value(cell).unwrap_or_else(|| self.dialect.with_decimal_point(cell).into())))
+    }
+}
+
+/// Such as `1.23457E+17`.
+fn is_rounded(cell: &str) -> bool {
+    cell.contains("E+") && cell.chars().all(|character| character.is_ascii_digit() || ".,E+".contains(character))
+}

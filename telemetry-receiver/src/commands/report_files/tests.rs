@@ -1,0 +1,188 @@
+//! Whole files, as programs write them and people save them.
+
+use std::io::Write;
+use std::time::SystemTime;
+
+use serde_json::json;
+
+use super::*;
+
+/// 2025-01-10T00:00:00Z.
+const MIDNIGHT: u64 = 1_736_467_200;
+
+const HOUR: u64 = 3600;
+
+/// The reports of a file as JSON, each with its time in seconds. A skipped line is an error.
+fn read(bytes: &[u8], time: &str, report: Option<&str>) -> Result<Vec<(u64, String)>, String> {
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    file.write_all(bytes).unwrap();
+    let format = Format::Lines { time: Some(time.to_owned()), report: report.map(ToOwned::to_owned) };
+    let files = Files::open(&[file.path().to_owned()], format).unwrap();
+
+    let mut catalogue = Catalogue::default();
+    catalogue.add(r#"[{"path": "id", "type": "identifier"}, {"path": "appVersion", "type": "version"}]"#).unwrap();
+
+    let mut reports = Vec::new();
+    let skipped = files.each(&catalogue, |entry| {
+        let time = entry.time.duration_since(SystemTime::UNIX_EPOCH).unwrap();
+        reports.push((time.as_secs(), entry.report.to_string()));
+        Ok(())
+    });
+    skipped.map_err(|cause| cause.to_string())?.map_or(Ok(reports), Err)
+}
+
+/// A table with two rows. `TIME` stands for their times, and the other words in capitals for one report, escaped in
+/// different ways.
+fn table(header: &str, row: &str, footer: &str) -> String {
+    let json = r#"{"version":"26.1","os":"a \"b\", c"}"#;
+    let escaped = json.replace('\\', r"\\");
+    let rows = ["2025-01-10 08:00:00", "2025-01-10 09:00:00"].map(|time| row.replace("TIME", time)).concat();
+
+    format!("{header}{rows}{footer}")
+        .replace("JSON", json)
+        .replace("DOUBLED", &json.replace('"', "\"\""))
+        .replace("INDENTED", &escaped.replace('{', r"{\n\t"))
+        .replace("RETURNS", &escaped.replace('{', "{\r\\n"))
+        .replace("OUTFILE", &escaped.replace('"', "\\\""))
+        .replace("ESCAPED", &escaped)
+}
+
+/// What [`read`] should find in a [`table`].
+fn reports_of_table() -> Vec<(u64, String)> {
+    [8, 9].map(|hour| (MIDNIGHT + hour * HOUR, r#"{"os":"a \"b\", c","version":"26.1"}"#.to_owned())).into()
+}
+
+/// The values of `name` in a table with the columns `at`, `name` and `size`, whose cells are written as given.
+fn names(separator: char, line_end: &str, cells: &[&str]) -> Vec<String> {
+    let rows = cells.iter().map(|cell| format!("2025-01-10{separator}{cell}{separator}7{line_end}"));
+    let text = format!("at{separator}name{separator}size{line_end}{}", rows.collect::<String>());
+
+    let name = |(_, report): &(u64, String)| {
+        let report: Value = serde_json::from_str(report).unwrap();
+        assert_eq!(report["size"], json!("7"), "{report}");
+        report["name"].as_str().unwrap().to_owned()
+    };
+    read(text.as_bytes(), "at", None).unwrap().iter().map(name).collect()
+}
+
+#[test]
+fn tables_are_read_as_programs_write_them() {
+    for (program, header, row, footer) in [
+        ("psql --csv", "id,at,body\n", "1,TIME,\"DOUBLED\"\n", ""),
+        ("psql", " id | at | body \n----+----+------\n", "  1 | TIME | JSON\n", "(2 rows)\n"),
+        ("psql, with wide columns", "      at     | body \n-------------+------\n", " TIME | JSON\n", "(2 rows)\n"),
+        ("psql --no-align", "id|at|body\n", "1|TIME|JSON\n", "(2 rows)\n"),
+        ("mysql --batch", "id\tat\tbody\n", "1\tTIME\tESCAPED\n", ""),
+        ("mysql --batch, of indented text", "at\tbody\n", "TIME\tINDENTED\n", ""),
+        ("mysql --batch --raw", "id\tat\tbody\n", "NULL\tTIME\tJSON\n", ""),
+        ("mysql --table", "+--+--+--+\n| id | at | body |\n+--+--+--+\n", "| 1 | TIME | JSON |\n", "+--+--+--+\n"),
+        ("INTO OUTFILE", "\"id\",\"at\",\"body\"\n", "\"1\",\"TIME\",\"OUTFILE\"\n", ""),
+        ("a spreadsheet", "sep=;\r\nOur reports;;\r\n;;\r\nid;at;body\r\n", "1;TIME;\"DOUBLED\"\r\n", ""),
+        ("single quotation marks", "at,body\n", "'TIME','JSON'\n", ""),
+        ("an object in each row", "row_to_json\n", "\"{\"\"at\"\":\"\"TIME\"\",\"\"body\"\":DOUBLED}\"\n", ""),
+        ("mysql --batch, of text from Windows", "at\tbody\n", "TIME\tRETURNS\n", ""),
+        ("mysql --batch, on Windows", "at\tbody\r\n", "TIME\tESCAPED\r\n", ""),
+        ("mysql --batch, with a quotation mark", "note\tat\tbody\n", "\"big\tTIME\tESCAPED\n", ""),
+        ("a spreadsheet, with tabs", "at\tbody\r\n", "TIME\t\"DOUBLED\"\r\n", ""),
+    ] {
+        let text = table(header, row, footer);
+        assert_eq!(read(text.as_bytes(), "at", Some("body")), Ok(reports_of_table()), "{program}: {text}");
+    }
+}
+
+#[test]
+fn columns_without_names_are_given_by_number() {
+    let text = table("", "\\N\tTIME\tESCAPED\n", "");
+
+    assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(reports_of_table()));
+}
+
+#[test]
+fn joined_files_can_have_different_columns() {
+    let first = table("\u{feff}AT,Body\n", "TIME,\"DOUBLED\"\n", "");
+    let second = table("\u{feff}\"Body\",id,AT\n", "\"DOUBLED\",7,TIME\n", "");
+
+    let reports = read((first + &second).as_bytes(), "at", Some("body"));
+
+    assert_eq!(reports, Ok([reports_of_table(), reports_of_table()].concat()));
+}
+
+#[test]
+fn an_empty_file_has_no_reports() {
+    assert_eq!(read(b"\n", "at", Some("body")), Ok(Vec::new()));
+}
+
+#[test]
+fn databases_quote_nothing_and_end_rows_with_a_line_feed() {
+    for cells in [
+        &["\"north", "south", "west\"", "east"][..],
+        &["\"north\" hall", "\"south\"", "19\" rack"],
+        &["north\rsouth", "west"],
+        &["north", "\""],
+    ] {
+        assert_eq!(names('\t', "\n", cells), cells);
+        assert_eq!(names('|', "\n", cells), cells);
+    }
+}
+
+#[test]
+fn a_stray_quotation_mark_can_come_late_in_a_file() {
+    let long_name = "north".repeat(1000);
+    let mut cells = vec![long_name.as_str(); 250];
+    cells.extend(["\"south", "west"]);
+
+    assert_eq!(names('\t', "\n", &cells)[250..], ["\"south", "west"]);
+}
+
+#[test]
+fn spreadsheets_quote_cells_between_tabs() {
+    let cells = ["north", "\"19\"\" rack\"", "\"two\nlines\"", "\"a\ttab\""];
+
+    assert_eq!(names('\t', "\r\n", &cells), ["north", "19\" rack", "two\nlines", "a\ttab"]);
+}
+
+#[test]
+fn a_file_without_line_feeds_ends_rows_with_a_carriage_return() {
+    assert_eq!(names('\t', "\r", &["north", "south"]), ["north", "south"]);
+}
+
+#[test]
+fn cells_are_read_as_people_save_them() {
+    for (table, report, expected) in [
+        (&b"at\tbody\n2025-01-10\t{\"path\":\"C:\\\\\\\\data\"}\n"[..], Some("body"), r#"{"path":"C:\\data"}"#),
+        (b"at,version,os,plugins\n2025-01-10,26.1,,\"[\"\"a\"\"]\"\n", None, r#"{"plugins":["a"],"version":"26.1"}"#),
+        (b"AT\tAPP_VERSION\n2025-01-10\t26.1\n", None, r#"{"appVersion":"26.1"}"#),
+        (b"at;city\n2025-01-10;Z\xfcrich\n", None, r#"{"city":"Zürich"}"#),
+        (b"at;load;name\n2025-01-10;0,5;a,b\n", None, r#"{"load":"0.5","name":"a,b"}"#),
+    ] {
+        assert_eq!(read(table, "at", report), Ok(vec![(MIDNIGHT, expected.to_owned())]));
+    }
+}
+
+#[test]
+fn mistakes_are_explained() {
+    for (text, expected) in [
+        ("id,time,body\n1,2,\"{\"\"a\"\":1,\"\"b\"\":2}\"\n", "but id, time, body"),
+        (
+            "at,body\n2025-01-10,{'version': 26.1}\n",
+            r#"body is "{'version': 26.1}" (key must be a string at line 1 column 2): write reports as JSON"#,
+        ),
+        ("at;body\n2025-01-10;{\"a\":\"b;c\"}\n", "it has 3 values for 2 columns"),
+        ("at,body\n,{}\n2025-01-10,{'a': 1}\n", "line 3 of"),
+        ("id,at,body\n1.23457E+17,2025-01-10,{}\n", "id is 1.23457E+17: a spreadsheet rounded this identifier"),
+        ("// Exported today\n[{\"at\":0,\"body\":{}}]\n", "Skipped 1 unreadable line: line 1 of"),
+        ("Exported today\n[{\"at\":0,\"body\":{}}]\n", "no columns are named at and body"),
+        ("/*M!999999*/\n-- MariaDB dump", "write the table with `psql"),
+        ("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", "write its table with `sqlite3"),
+    ] {
+        let message = read(text.as_bytes(), "at", Some("body")).unwrap_err();
+        assert!(message.contains(expected), "{message}");
+    }
+}
+
+#[test]
+fn an_unknown_compression_is_named() {
+    let message = read(b"\x28\xb5\x2f\xfd123", "at", None).unwrap_err();
+
+    assert!(message.ends_with("it is compressed by zstd: unpack it with unzstd"), "{message}");
+}

@@ -1,0 +1,73 @@
+//! Turns a file into UTF-8 text, whether it is compressed or in another encoding.
+
+use std::io::{self, BufRead, BufReader, Cursor, Read};
+
+use encoding_rs::{UTF_8, WINDOWS_1252};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use flate2::bufread::MultiGzDecoder;
+
+use crate::files::{GZIP, packing_problem};
+
+const BUFFER_BYTES: usize = 64 << 10;
+
+/// So much of a file is looked at to find its form.
+const START_BYTES: u64 = 1 << 20;
+
+/// The first bytes of files that can't be read, and what to do with these files.
+const OTHER_FORMATS: [(&[u8], &str); 9] = [
+    (b"PK\x03\x04", "is a workbook or a zip archive: save the sheet as CSV, or unpack the archive"),
+    (b"SQLite format 3\0", SQLITE),
+    (b"PRAGMA foreign_keys", SQLITE),
+    (b"PAR1", "is a Parquet file: write it as CSV, such as with `duckdb -csv -c \"SELECT * FROM 'FILE'\"`"),
+    (b"PGDMP", DUMP),
+    (b"--", DUMP),
+    (b"/*", DUMP),
+    (b"<", "is HTML or XML: write it as CSV"),
+    (b"-[ RECORD", "has a line for each value: write it with `psql --csv`"),
+];
+
+const SQLITE: &str = "is an SQLite database: write its table with `sqlite3 -csv -header FILE 'SELECT * FROM TABLE'`";
+
+const DUMP: &str = "is a dump of a database: write the table with `psql --csv --command 'SELECT * FROM TABLE'`, \
+    or with `mysql --batch --execute 'SELECT * FROM TABLE'`";
+
+/// Reads a file as text. Invalid characters become `U+FFFD`.
+pub(super) fn decode<'a>(file: impl Read + 'a) -> io::Result<impl BufRead + 'a> {
+    let (start, file) = peek(BufReader::with_capacity(BUFFER_BYTES, file))?;
+    let unpacked: Box<dyn BufRead> = if start.starts_with(GZIP) {
+        Box::new(BufReader::with_capacity(BUFFER_BYTES, MultiGzDecoder::new(file)))
+    } else {
+        Box::new(file)
+    };
+
+    let (start, unpacked) = peek(unpacked)?;
+    let other_format = OTHER_FORMATS.iter().find(|(bytes, _)| start.starts_with(bytes)).map(|(_, problem)| *problem);
+    if let Some(problem) = other_format.or_else(|| packing_problem(&start)) {
+        return Err(io::Error::other(format!("it {problem}")));
+    }
+
+    // UTF-16 has a byte order mark, which overrides this guess.
+    let encoding = if is_windows_1252(&start) { WINDOWS_1252 } else { UTF_8 };
+    let decoder = DecodeReaderBytesBuilder::new()
+        .encoding(Some(encoding))
+        .bom_override(true)
+        .build_with_buffer(unpacked, vec![0; BUFFER_BYTES])?;
+    Ok(BufReader::with_capacity(BUFFER_BYTES, decoder))
+}
+
+/// Returns the start of a stream, and the whole stream. It does not seek, because standard input can't.
+pub(super) fn peek<R: BufRead>(mut stream: R) -> io::Result<(Vec<u8>, impl BufRead + use<R>)> {
+    let mut start = Vec::new();
+    stream.by_ref().take(START_BYTES).read_to_end(&mut start)?;
+    Ok((start.clone(), Cursor::new(start).chain(stream)))
+}
+
+/// Whether a text is in the encoding in which spreadsheets save CSV. Damaged UTF-8 would have at least one valid
+/// character beyond ASCII.
+fn is_windows_1252(start: &[u8]) -> bool {
+    // The last character can be cut off.
+    let end = start.iter().rposition(u8::is_ascii).unwrap_or_default();
+    let start = &start[..end];
+
+    str::from_utf8(start).is_err() && start.utf8_chunks().all(|chunk| chunk.valid().is_ascii())
+}
