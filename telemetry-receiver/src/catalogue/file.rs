@@ -1,182 +1,243 @@
 //! Reads a catalogue as people write it, and finds their mistakes.
+//!
+//! A mistake is an error only if it leaves unclear what to store, as a wrong path or type does. Other keys with mistakes
+//! are ignored with a warning, so that a typing error in a title stops no receiver.
 
 use std::collections::HashMap;
 
-use serde_json::Value;
 use serde_json::error::Category;
 use serde_json::value::RawValue;
+use serde_json::{Deserializer, Map, Value};
 
 use super::field::{Field, Kind};
 use super::value::{self, Dropped};
 
-/// More fields would make the page and the database slow.
-const FIELDS: usize = 10_000;
+/// More fields would make the dashboard and the database slow.
+const MAX_FIELDS: usize = 10_000;
 
-/// So many mistakes of a file are listed.
-const MISTAKES: usize = 20;
+/// At most so many mistakes of a file are listed.
+const MAX_MISTAKES: usize = 20;
 
-const NO_ARRAY: &str = "it must be a JSON array of fields, each with path and type. `telemetry-receiver catalogue FILE` writes one from reports";
+const NO_ARRAY: &str = "it must be a JSON array of fields, each with path and type. \
+    `telemetry-receiver catalogue FILE` writes one from reports";
 
-/// Reports of the same day can add to these.
+/// Keys that decide what is stored. A mistake in one of them is an error.
+const ESSENTIAL_KEYS: [&str; 3] = ["path", "type", "labels"];
+
+/// Keys that only people read. `telemetry-agent fields --format json` prints most of them.
+const NOTE_KEYS: [&str; 9] =
+    ["comment", "says", "since", "deprecated", "example", "optional", "version", "reason", "sectionMeaning"];
+
+/// The types whose values can be added up over the reports of a day.
 const ACCUMULATING: [Kind; 7] =
     [Kind::Flag, Kind::Count, Kind::Integer, Kind::Number, Kind::Label, Kind::Labels, Kind::Counts];
 
-/// Keys for people. `telemetry-agent fields --format json` prints most of them.
-const NOTES: [&str; 9] =
-    ["comment", "says", "since", "deprecated", "example", "optional", "version", "reason", "sectionMeaning"];
-
-/// Returns the fields, and what the receiver ignores although its author did not intend that.
+/// Returns the fields of a catalogue, and a warning for each mistake that was ignored.
 pub(crate) fn read(json: &str) -> Result<(Vec<Field>, Vec<String>), String> {
-    let entries = serde_json::from_str(json).or_else(|cause| added_lines(json).ok_or(cause));
+    let entries = serde_json::from_str(json).or_else(|cause| pasted_entries(json).ok_or(cause));
     let entries: Vec<&RawValue> = entries.map_err(|cause| match cause.classify() {
         Category::Data => NO_ARRAY.to_owned(),
         _ => format!("not JSON: {cause}"),
     })?;
-    let mut file = File { json, mistakes: Vec::new() };
-    let (mut fields, mut known) = (Vec::new(), HashMap::<String, &RawValue>::new());
-    for entry in entries {
-        let Some(field) = file.field(entry)? else { continue };
-        if let Some(first) = known.insert(field.path.clone(), entry) {
-            let first = line(json, first);
-            file.note(entry, || format!("line {first} describes {} too: remove one of them", field.path));
-        }
-        fields.push(field);
-    }
-    Ok((fields, file.mistakes))
-}
 
-/// The fields of a file with added lines: commas may be missing or left over, and lines may follow the last bracket.
-fn added_lines(json: &str) -> Option<Vec<&RawValue>> {
-    let (mut fields, mut rest) = (Vec::new(), json);
-    loop {
-        rest = rest.trim_start_matches(|character: char| character.is_whitespace() || "[],".contains(character));
-        if rest.is_empty() {
-            return Some(fields).filter(|fields| !fields.is_empty());
+    let mut reader = Reader { json, mistakes: Vec::new() };
+    let mut fields = Vec::new();
+    let mut entries_by_path = HashMap::new();
+    for entry in entries {
+        let Some(field) = reader.field(entry)? else { continue };
+        if let Some(earlier) = entries_by_path.insert(field.path.clone(), entry) {
+            let earlier = reader.line(earlier);
+            reader.warn(entry, &format!("line {earlier} describes {} too: remove one of them", field.path));
         }
-        let mut values = serde_json::Deserializer::from_str(rest).into_iter::<&RawValue>();
-        let field =
-            values.next()?.ok().filter(|field| field.get().starts_with('{') && field.get().contains("\"path\""))?;
-        rest = &rest[values.byte_offset()..];
         fields.push(field);
     }
+
+    Ok((fields, reader.mistakes))
 }
 
 /// Fails if a catalogue has too many fields.
 pub(crate) fn check_size(fields: usize) -> Result<(), String> {
-    let help = "write data such as months or names in a path as *";
-    if fields <= FIELDS { Ok(()) } else { Err(format!("{fields} fields, and the limit is {FIELDS}: {help}")) }
+    if fields > MAX_FIELDS {
+        let help = "write data such as months or names in a path as *";
+        return Err(format!("{fields} fields, and the limit is {MAX_FIELDS}: {help}"));
+    }
+    Ok(())
 }
 
-struct File<'a> {
+/// The entries of a file into which people pasted lines from the dashboard. Commas can be missing or left over, and lines
+/// can follow the last bracket. `None` if anything else is wrong.
+fn pasted_entries(json: &str) -> Option<Vec<&RawValue>> {
+    let mut entries = Vec::new();
+    let mut rest = json;
+
+    loop {
+        rest = rest.trim_start_matches(|character: char| character.is_whitespace() || "[],".contains(character));
+        if rest.is_empty() {
+            return if entries.is_empty() { None } else { Some(entries) };
+        }
+
+        let mut values = Deserializer::from_str(rest).into_iter::<&RawValue>();
+        let entry = values.next()?.ok()?;
+        // A report that was given in place of a catalogue should get the message for that.
+        if !entry.get().starts_with('{') || !entry.get().contains("\"path\"") {
+            return None;
+        }
+
+        entries.push(entry);
+        rest = &rest[values.byte_offset()..];
+    }
+}
+
+/// Reads the entries of one file.
+struct Reader<'a> {
     json: &'a str,
     mistakes: Vec<String>,
 }
 
-impl<'a> File<'a> {
-    fn note(&mut self, value: &RawValue, text: impl FnOnce() -> String) {
-        if self.mistakes.len() < MISTAKES {
-            self.mistakes.push(format!("line {}: {}", line(self.json, value), text()));
-        }
-    }
+impl Reader<'_> {
+    /// `None` if the field must not be stored until a mistake is fixed.
+    fn field(&mut self, entry: &RawValue) -> Result<Option<Field>, String> {
+        let Ok(Value::Object(mut keys)) = serde_json::from_str(entry.get()) else {
+            return Err(self.locate(entry, "a field must be a JSON object"));
+        };
+        keys.retain(|key, value| !NOTE_KEYS.contains(&key.as_str()) && !value.is_null());
 
-    /// `None` if the receiver must not store the field.
-    fn field(&mut self, json: &'a RawValue) -> Result<Option<Field>, String> {
-        let text = self.json;
-        let error = |cause: &str| format!("line {}: {cause}", line(text, json));
-        let Ok(Value::Object(mut values)) = serde_json::from_str(json.get()) else {
-            return Err(error("a field must be a JSON object"));
-        };
-        values.retain(|key, value| !NOTES.contains(&key.as_str()) && !value.is_null());
-        let mut has_unknown_list = false;
-        let mut field: Field = loop {
-            let cause = match serde_path_to_error::deserialize(Value::Object(values.clone())) {
-                Ok(field) => break field,
-                Err(cause) => cause,
-            };
-            let key = cause.path().iter().next().map(ToString::to_string).unwrap_or_default();
-            let is_required = ["path", "type", "labels"].contains(&key.as_str());
-            let Some(value) = values.remove(&key).filter(|_| !is_required) else {
-                return Err(error(&cause.to_string()));
-            };
-            has_unknown_list |= value.is_array();
-            self.note(json, || format!("{key:?} is ignored: {}", cause.inner()));
-        };
+        let (mut field, ignored_values) = self.deserialize(entry, keys)?;
         if !is_path(&field.path) {
-            let text = "write names with dots between them, such as imports.csvCount or addons[].name";
-            return Err(error(&format!("invalid path {:?}: {text}", field.path)));
+            let help = "write names with dots between them, such as imports.csvCount or addons[].name";
+            return Err(self.locate(entry, &format!("invalid path {:?}: {help}", field.path)));
         }
-        // The list can be the labels. Without them, the field would accept any word.
-        if has_unknown_list && field.kind.has_labels() && field.labels.is_empty() {
-            self.note(json, || format!("{} is not stored until \"labels\" has its words", field.path));
+
+        // An ignored list may be the labels under a wrong key. Without them, the field would store any text.
+        if field.kind.has_labels() && field.labels.is_empty() && ignored_values.iter().any(Value::is_array) {
+            self.warn(entry, &format!("{} is not stored until \"labels\" has its values", field.path));
             return Ok(None);
         }
-        self.check_type(json, &field);
-        field.kind = match field.kind {
-            Kind::Label if field.path.ends_with(".*") => Kind::Map,
-            Kind::Label if field.path.contains("[]") || field.path.contains("*.") => Kind::Labels,
-            kind => kind,
-        };
-        field.labels.retain(|_| field.kind.has_labels());
-        field.labels.iter_mut().for_each(|label| *label = label.trim().to_owned());
-        if let Some(default) = field.default.take() {
-            let mut dropped = Dropped::default();
-            let value = value::read(&field, &default, &mut dropped).filter(|_| dropped.fields.is_empty());
-            if value.is_none() {
-                self.note(json, || format!("\"default\" must be a value of the field's type, not {default}"));
-            }
-            field.default = value.map(|value| value::join(&field, None, value));
-        }
+
+        self.check_keys_fit_type(entry, &field);
+        normalize(&mut field);
+        field.default = field.default.take().and_then(|default| self.stored_default(entry, &field, &default));
         Ok(Some(field))
     }
 
-    /// Notes keys that only other types have.
-    fn check_type(&mut self, json: &RawValue, field: &Field) {
-        let keys: [(_, _, &[_]); 4] = [
-            ("installation", field.installation.is_some(), &[Kind::Identifier]),
-            ("release", field.is_release, &[Kind::Version, Kind::Tag]),
-            ("accumulates", field.accumulates, &ACCUMULATING),
-            ("size", field.is_size, &[Kind::Count, Kind::Integer, Kind::Number]),
-        ];
-        for (key, _, kinds) in keys.into_iter().filter(|(_, is_set, kinds)| *is_set && !kinds.contains(&field.kind)) {
-            let kinds: Vec<_> = kinds.iter().map(|kind| format!("{kind:?}").to_lowercase()).collect();
-            self.note(json, || format!("{key:?} of {} needs the type {}", field.path, kinds.join(" or ")));
+    /// Deserializes a field, and tries again without each key that fails. Also returns the values of these keys.
+    fn deserialize(&mut self, entry: &RawValue, mut keys: Map<String, Value>) -> Result<(Field, Vec<Value>), String> {
+        let mut ignored_values = Vec::new();
+
+        loop {
+            let cause = match serde_path_to_error::deserialize(Value::Object(keys.clone())) {
+                Ok(field) => return Ok((field, ignored_values)),
+                Err(cause) => cause,
+            };
+
+            let key = cause.path().iter().next().map(ToString::to_string).unwrap_or_default();
+            match keys.remove(&key) {
+                Some(value) if !ESSENTIAL_KEYS.contains(&key.as_str()) => ignored_values.push(value),
+                _ => return Err(self.locate(entry, &cause.to_string())),
+            }
+            self.warn(entry, &format!("{key:?} is ignored: {}", cause.inner()));
         }
+    }
+
+    fn check_keys_fit_type(&mut self, entry: &RawValue, field: &Field) {
+        let mut require = |key: &str, kinds: &[Kind]| {
+            if !kinds.contains(&field.kind) {
+                let names: Vec<_> = kinds.iter().map(|kind| format!("{kind:?}").to_lowercase()).collect();
+                self.warn(entry, &format!("{key:?} of {} needs the type {}", field.path, names.join(" or ")));
+            }
+        };
+
+        if field.installation.is_some() {
+            require("installation", &[Kind::Identifier]);
+        }
+        if field.is_release {
+            require("release", &[Kind::Version, Kind::Tag]);
+        }
+        if field.accumulates {
+            require("accumulates", &ACCUMULATING);
+        }
+        if field.is_size {
+            require("size", &[Kind::Count, Kind::Integer, Kind::Number]);
+        }
+    }
+
+    /// The stored form of a default, as if a report had this value.
+    fn stored_default(&mut self, entry: &RawValue, field: &Field, default: &Value) -> Option<Value> {
+        let mut dropped = Dropped::default();
+        match value::read(field, default, &mut dropped) {
+            Some(stored) if dropped.fields.is_empty() => Some(value::join(field, None, stored)),
+            _ => {
+                self.warn(entry, &format!("\"default\" must be a value of the field's type, not {default}"));
+                None
+            }
+        }
+    }
+
+    fn warn(&mut self, entry: &RawValue, mistake: &str) {
+        if self.mistakes.len() < MAX_MISTAKES {
+            self.mistakes.push(self.locate(entry, mistake));
+        }
+    }
+
+    fn locate(&self, entry: &RawValue, mistake: &str) -> String {
+        format!("line {}: {mistake}", self.line(entry))
+    }
+
+    /// The line on which an entry begins. An entry borrows from the file's text, so its address tells where it is.
+    fn line(&self, entry: &RawValue) -> usize {
+        let offset = entry.get().as_ptr().addr().saturating_sub(self.json.as_ptr().addr());
+        self.json.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1
     }
 }
 
-/// The line of a text on which one of its values begins.
-fn line(text: &str, value: &RawValue) -> usize {
-    let offset = value.get().as_ptr().addr().saturating_sub(text.as_ptr().addr());
-    text.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1
+/// Brings a field into the form that the rest of the receiver expects.
+fn normalize(field: &mut Field) {
+    // People write `label` also where a report can have several.
+    if field.kind == Kind::Label {
+        if field.path.ends_with(".*") {
+            field.kind = Kind::Map;
+        } else if field.path.contains("[]") || field.path.contains("*.") {
+            field.kind = Kind::Labels;
+        }
+    }
+
+    if !field.kind.has_labels() {
+        field.labels.clear();
+    }
+    for label in &mut field.labels {
+        *label = label.trim().to_owned();
+    }
 }
 
 fn is_path(path: &str) -> bool {
-    let is_name = |name: &str| {
-        let name = name.trim_end_matches("[]");
+    let is_name = |part: &str| {
+        let name = part.trim_end_matches("[]");
         !name.is_empty() && !name.contains("[]") && !name.contains("[*]")
     };
-    path.split('.').all(is_name) && !path.chars().any(char::is_control)
+    path.split('.').all(is_name) && !path.contains(char::is_control)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::catalogue::Catalogue;
 
-    #[track_caller]
-    fn check(field: &str, expected: &str) {
-        let json = format!("[\n  {{\"path\": \"a.b\", \"type\": \"flag\"}},\n  {field}\n]");
-        let found = match read(&json) {
-            Ok((_, mistakes)) => mistakes.join("\n"),
-            Err(cause) => cause,
-        };
-        assert!(found.contains(expected) && !found.contains('\n'), "{field}\n{found}");
-        assert_eq!(found.contains("line 3"), !found.is_empty(), "{found}");
+    /// The error or the warnings about a catalogue that has this entry on line 3.
+    fn mistakes(entry: &str) -> Vec<String> {
+        let json = format!("[\n  {{\"path\": \"a.b\", \"type\": \"flag\"}},\n  {entry}\n]");
+        read(&json).map_or_else(|error| vec![error], |(_, warnings)| warnings)
+    }
+
+    #[test]
+    fn notes_and_null_are_no_mistakes() {
+        let entry = r#"{"path": "x", "type": "flag", "comment": "", "says": "counts", "labels": null}"#;
+
+        assert_eq!(mistakes(entry), [""; 0]);
     }
 
     #[test]
     fn each_mistake_has_its_line_and_its_fix() {
-        for (field, expected) in [
-            (r#"{"path": "x", "type": "flag", "comment": "", "says": "counts", "labels": null}"#, ""),
+        for (entry, expected) in [
             (r#"{"path": "x", "type": "count", "acumulate": true}"#, "`accumulates`"),
             (r#"{"path": "x", "type": "count", "accumulates": "yes"}"#, r#""accumulates" is ignored: invalid type"#),
             (
@@ -193,22 +254,31 @@ mod tests {
             ("5", "must be a JSON object"),
             (r#"{"path": "x" "type": "flag"}"#, "expected `,`"),
         ] {
-            check(field, expected);
+            let mistakes = mistakes(entry);
+            let [mistake] = mistakes.as_slice() else { panic!("{entry}: {mistakes:?}") };
+
+            assert!(mistake.contains(expected), "{entry}: {mistake}");
+            assert!(mistake.contains("line 3"), "{entry}: {mistake}");
+            assert_eq!(mistake.lines().count(), 1, "{entry}: {mistake}");
         }
     }
 
-    /// Otherwise, the receiver would store any word that senders write.
+    /// Otherwise, the receiver would store any text that senders write.
     #[test]
     fn a_field_is_not_stored_if_its_labels_have_another_key() {
         for key in ["label", "values"] {
             let (fields, mistakes) = read(&format!(r#"[{{"path": "x", "type": "label", "{key}": ["a"]}}]"#)).unwrap();
-            assert!(fields.is_empty() && mistakes[1].contains("not stored"), "{mistakes:?}");
+
+            assert!(fields.is_empty());
+            assert!(mistakes[1].contains("not stored"), "{mistakes:?}");
         }
     }
 
     #[test]
-    fn lines_can_be_added_anywhere() {
-        let (one, other) = (r#"{"path": "a", "type": "flag"}"#, r#"{"path": "b", "type": "count"}"#);
+    fn lines_can_be_pasted_anywhere() {
+        let one = r#"{"path": "a", "type": "flag"}"#;
+        let other = r#"{"path": "b", "type": "count"}"#;
+
         for json in [
             format!("[\n{one},\n{other},\n]\n"),
             format!("[\n{one}\n{other}\n]"),
@@ -217,21 +287,26 @@ mod tests {
             format!("{one}\n{other}"),
         ] {
             let (fields, mistakes) = read(&json).unwrap();
-            assert_eq!((fields.len(), mistakes.len()), (2, 0), "{json}");
+
+            assert_eq!(fields.len(), 2, "{json}");
+            assert_eq!(mistakes, [""; 0], "{json}");
         }
-        // A report, and text after the fields.
+    }
+
+    #[test]
+    fn other_json_is_no_catalogue() {
         assert_eq!(read(r#"{"version": "1.2"}"#).unwrap_err(), NO_ARRAY);
-        assert!(read(&format!("[{one}] x")).unwrap_err().contains("trailing characters"));
+        assert!(read(r#"[{"path": "a", "type": "flag"}] x"#).unwrap_err().contains("trailing characters"));
     }
 
     #[test]
     fn large_catalogues_have_a_limit() {
-        let fields = |count: usize| {
-            let fields: Vec<_> =
-                (0..count).map(|number| format!("{{\"path\":\"a{number}\",\"type\":\"flag\"}}")).collect();
-            crate::catalogue::Catalogue::default().add(&format!("[{}]", fields.join(",")))
+        let add_fields = |count: usize| {
+            let fields: Vec<_> = (0..count).map(|number| format!(r#"{{"path":"a{number}","type":"flag"}}"#)).collect();
+            Catalogue::default().add(&format!("[{}]", fields.join(",")))
         };
-        assert!(fields(FIELDS).is_ok());
-        assert!(fields(FIELDS + 1).unwrap_err().contains("the limit is 10000"));
+
+        assert!(add_fields(10_000).is_ok());
+        assert!(add_fields(10_001).unwrap_err().contains("the limit is 10000"));
     }
 }

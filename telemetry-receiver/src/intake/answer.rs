@@ -1,4 +1,4 @@
-//! What senders are answered.
+//! The responses that senders get instead of the usual one: refusals, and the file of `--answer`.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -15,33 +15,26 @@ use crate::catalogue::value::Dropped;
 use crate::files::read_text;
 use crate::files::terminal::Failure;
 
-pub(super) fn with(mut response: Response, name: HeaderName, value: &str) -> Response {
-    response.headers_mut().extend(HeaderValue::from_str(value).map(|value| (name, value)));
-    response
-}
-
 /// Why a request is not taken.
 #[derive(Debug)]
 pub(crate) struct Refusal {
     status: StatusCode,
     body: Value,
-    /// The reports of the request, if one of them has no field of the catalogue. With `--answer`, such requests are no mistake.
-    pub(super) unknown_reports: u64,
 }
 
 impl Refusal {
     pub(super) fn new(status: StatusCode, text: impl Into<String>) -> Self {
-        Self { status, body: json!({ "error": text.into() }), unknown_reports: 0 }
+        Self { status, body: json!({ "error": text.into() }) }
     }
 
-    /// For a request with so many reports. The one with this number in the list has no valid field.
-    pub(super) fn without_fields(dropped: &Dropped, number: Option<usize>, reports: usize) -> Self {
+    /// Refuses a report all of whose fields were dropped, and names them.
+    pub(super) fn no_valid_field(dropped: &Dropped, number_in_list: Option<usize>) -> Self {
         let mut body = dropped.json();
-        body["error"] = match number {
+        body["error"] = match number_in_list {
             Some(number) => format!("no field of report {number} in the list is valid by the catalogue").into(),
             None => "no field of the report is valid by the catalogue".into(),
         };
-        Self { status: StatusCode::UNPROCESSABLE_ENTITY, body, unknown_reports: reports as u64 }
+        Self { status: StatusCode::UNPROCESSABLE_ENTITY, body }
     }
 }
 
@@ -58,24 +51,19 @@ impl From<NotStored> for Refusal {
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
         let response = (self.status, Json(self.body)).into_response();
+
         match self.status {
-            StatusCode::UNAUTHORIZED => with(response, WWW_AUTHENTICATE, "Bearer"),
-            StatusCode::METHOD_NOT_ALLOWED => with(response, ALLOW, "GET, HEAD, POST, PUT"),
+            StatusCode::UNAUTHORIZED => with_header(response, WWW_AUTHENTICATE, "Bearer"),
+            StatusCode::METHOD_NOT_ALLOWED => with_header(response, ALLOW, "GET, HEAD, POST, PUT"),
             StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => {
-                with(response, RETRY_AFTER, &retry_after())
+                with_header(response, RETRY_AFTER, &seconds_until_retry().to_string())
             }
             _ => response,
         }
     }
 }
 
-/// From 10 to 40 seconds, so that senders that were refused together do not return together.
-fn retry_after() -> String {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    (10 + now.subsec_micros() % 31).to_string()
-}
-
-/// The text of a file, with its type.
+/// The response that senders of another collector expect, such as the number of the newest release.
 pub(crate) struct FixedAnswer {
     text: Bytes,
     content_type: &'static str,
@@ -85,13 +73,24 @@ impl FixedAnswer {
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text = read_text(path)?;
         let is_json = serde_json::from_str::<Value>(&text).is_ok();
-        Ok(Self {
-            text: text.into(),
-            content_type: if is_json { "application/json" } else { "text/plain; charset=utf-8" },
-        })
+        let content_type = if is_json { "application/json" } else { "text/plain; charset=utf-8" };
+        Ok(Self { text: text.into(), content_type })
     }
 
     pub(super) fn response(&self) -> Response {
         ([(CONTENT_TYPE, self.content_type)], self.text.clone()).into_response()
     }
+}
+
+pub(super) fn with_header(mut response: Response, name: HeaderName, value: &str) -> Response {
+    if let Ok(value) = HeaderValue::from_str(value) {
+        response.headers_mut().insert(name, value);
+    }
+    response
+}
+
+/// From 10 to 40, so that senders that were refused together don't return together. The clock is random enough.
+fn seconds_until_retry() -> u32 {
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    10 + now.subsec_micros() % 31
 }

@@ -1,8 +1,8 @@
-//! Reads the product, and the country of the sender, from the headers of a report.
+//! What the headers of a request say: the product, the key of the report, and the sender's country.
 
 use std::collections::BTreeMap;
 
-use axum::http::{HeaderMap, HeaderName, StatusCode};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use tokio::sync::OnceCell;
@@ -12,72 +12,10 @@ use super::writer::NotStored;
 use crate::store::database::error::{StoreError, UNAVAILABLE};
 use crate::store::database::{PRODUCT, Store};
 
-/// How the header `ce-source` begins.
-const SOURCE: &str = "urn:telemetry-product:";
-
-/// One product, or the first that a report names.
-pub(crate) struct Product {
-    store: Store,
-    wanted: Option<String>,
-    name: OnceCell<String>,
-}
-
-impl Product {
-    /// The product that the database knows, or else this one. If the database can't be reached yet, the first report asks.
-    pub(crate) async fn open(store: Store, wanted: Option<&str>) -> Result<Self, StoreError> {
-        let name = match wanted {
-            _ if !store.is_ready() => None,
-            Some(wanted) => Some(store.setting_or_insert(PRODUCT, wanted).await?),
-            None => store.setting(PRODUCT).await?,
-        };
-        if let (Some(name), Some(wanted)) = (&name, wanted)
-            && name != wanted
-        {
-            return Err(StoreError::OtherProduct(name.clone()));
-        }
-        Ok(Self { store, wanted: wanted.map(ToOwned::to_owned), name: OnceCell::new_with(name) })
-    }
-
-    /// Refuses a report that names another product. The first one that a report names is stored.
-    pub(crate) async fn check(&self, headers: &HeaderMap) -> Result<(), Refusal> {
-        let Some(source) = source(headers) else { return Ok(()) };
-        let wanted = self.wanted.as_deref().unwrap_or(&source);
-        // Only the first report needs this large future.
-        let ask = || Box::pin(self.store.setting_or_insert(PRODUCT, wanted));
-        let name = self.name.get_or_try_init(ask).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?;
-        compare(name, &source)
-    }
-
-    /// Whether `check` would succeed now.
-    pub(super) async fn would_accept(&self, headers: &HeaderMap) -> Result<(), Refusal> {
-        let Some(source) = source(headers) else { return Ok(()) };
-        let name = match self.name.get().or(self.wanted.as_ref()) {
-            Some(name) => Some(name.clone()),
-            None => self.store.setting(PRODUCT).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?,
-        };
-        name.map_or(Ok(()), |name| compare(&name, &source))
-    }
-}
-
-/// The product that the sender names.
-fn source(headers: &HeaderMap) -> Option<String> {
-    let source = headers.get("ce-source")?.to_str().ok()?.strip_prefix(SOURCE)?;
-    // CloudEvents encodes the URN once more for its header. Older senders did not.
-    let source = percent_decode_str(source).decode_utf8_lossy();
-    let source = percent_decode_str(&source).decode_utf8_lossy().into_owned();
-    Some(source).filter(|source| !source.is_empty())
-}
-
-fn compare(name: &str, source: &str) -> Result<(), Refusal> {
-    let refusal =
-        || Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, format!("this receiver takes reports of {name} only"));
-    if name == source { Ok(()) } else { Err(refusal()) }
-}
-
-/// The field with the country of a sender, as a proxy in front of the receiver says it.
+/// The path of the field with the sender's country, which a proxy in front of the receiver tells.
 pub(crate) const COUNTRY: &str = "country";
 
-/// A catalogue with the field.
+/// A catalogue with only that field.
 pub(crate) const COUNTRY_CATALOGUE: &str = r#"[{
     "path": "country",
     "type": "label",
@@ -85,20 +23,98 @@ pub(crate) const COUNTRY_CATALOGUE: &str = r#"[{
     "reason": "A proxy in front of the receiver finds it. The address is not stored."
 }]"#;
 
-/// What proxies say if they do not know the country.
+/// What proxies say if they don't know the country.
 const UNKNOWN_COUNTRY: &str = "XX";
 
-/// Replaces whatever the sender says itself.
-pub(super) fn set_country(fields: &mut BTreeMap<&str, Value>, headers: &HeaderMap, name: &HeaderName) {
-    fields.remove(COUNTRY);
-    // A proxy may add its header after one that the sender made up.
-    let country = headers.get_all(name).iter().next_back().and_then(|country| country.to_str().ok());
-    fields.extend(country.and_then(read_country).map(|country| (COUNTRY, Value::String(country))));
+/// What stands before the product's name in the header `ce-source`.
+const SOURCE_PREFIX: &str = "urn:telemetry-product:";
+
+/// The one product whose reports a database takes: that of `--product`, or else the first that a report names.
+pub(crate) struct Product {
+    store: Store,
+    /// The name of `--product`.
+    configured: Option<String>,
+    /// The name in the database, once it is known. It never changes.
+    stored: OnceCell<String>,
 }
 
-/// Such as `DE`. `T1` stands for Tor, and is no country.
+impl Product {
+    /// Fails if the database has another product than the configured one. If the database can't be reached yet, the
+    /// first report asks it.
+    pub(crate) async fn open(store: Store, configured: Option<&str>) -> Result<Self, StoreError> {
+        let stored = match configured {
+            _ if !store.is_ready() => None,
+            Some(name) => Some(store.setting_or_insert(PRODUCT, name).await?),
+            None => store.setting(PRODUCT).await?,
+        };
+
+        if let (Some(stored), Some(configured)) = (&stored, configured)
+            && stored != configured
+        {
+            return Err(StoreError::OtherProduct(stored.clone()));
+        }
+        Ok(Self { store, configured: configured.map(str::to_owned), stored: OnceCell::new_with(stored) })
+    }
+
+    /// Refuses a report that names another product. If the database has none yet, it gets this one.
+    pub(crate) async fn check(&self, headers: &HeaderMap) -> Result<(), Refusal> {
+        let Some(named) = named_product(headers) else { return Ok(()) };
+        let first = self.configured.as_deref().unwrap_or(&named);
+
+        // Unboxed, this large future would slow down every request, although only the first needs it.
+        let read_or_insert = || Box::pin(self.store.setting_or_insert(PRODUCT, first));
+        let own = self.stored.get_or_try_init(read_or_insert).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?;
+        require_same(own, &named)
+    }
+
+    /// Does the same as [`check`](Self::check), but stores nothing.
+    pub(super) async fn would_accept(&self, headers: &HeaderMap) -> Result<(), Refusal> {
+        let Some(named) = named_product(headers) else { return Ok(()) };
+
+        let own = match self.stored.get().or(self.configured.as_ref()) {
+            Some(name) => Some(name.clone()),
+            None => self.store.setting(PRODUCT).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?,
+        };
+        own.map_or(Ok(()), |own| require_same(&own, &named))
+    }
+}
+
+/// Reads a code such as `de` as `DE`. `T1`, which stands for Tor, is no country.
 pub(crate) fn read_country(code: &str) -> Option<String> {
     let code = code.to_ascii_uppercase();
     let is_country = code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_alphabetic()) && code != UNKNOWN_COUNTRY;
     is_country.then_some(code)
+}
+
+/// Sets the country from the header of this name. What the report itself says is removed.
+pub(super) fn set_country(fields: &mut BTreeMap<&str, Value>, headers: &HeaderMap, name: &HeaderName) {
+    fields.remove(COUNTRY);
+
+    // The last header counts: a proxy may add its own after one that the sender made up.
+    let code = headers.get_all(name).iter().next_back().and_then(|code| code.to_str().ok());
+    if let Some(country) = code.and_then(read_country) {
+        fields.insert(COUNTRY, country.into());
+    }
+}
+
+/// The key with which a sender marks all attempts to send one report. An empty one is none.
+pub(super) fn idempotency_key(headers: &HeaderMap) -> Option<&[u8]> {
+    headers.get("idempotency-key").map(HeaderValue::as_bytes).filter(|key| !key.is_empty())
+}
+
+fn named_product(headers: &HeaderMap) -> Option<String> {
+    let encoded = headers.get("ce-source")?.to_str().ok()?.strip_prefix(SOURCE_PREFIX)?;
+
+    // The name is encoded for the URN, and CloudEvents encodes the URN again for its header. Some senders skip that.
+    let decoded_once = percent_decode_str(encoded).decode_utf8_lossy();
+    let name = percent_decode_str(&decoded_once).decode_utf8_lossy();
+    (!name.is_empty()).then(|| name.into_owned())
+}
+
+fn require_same(own: &str, named: &str) -> Result<(), Refusal> {
+    if own == named {
+        Ok(())
+    } else {
+        Err(Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, format!("this receiver takes reports of {own} only")))
+    }
 }

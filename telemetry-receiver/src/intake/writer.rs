@@ -1,7 +1,11 @@
-//! The one task that stores reports: whatever waits is committed together.
+//! The one task that stores reports.
+//!
+//! A commit waits for the disk, however few reports it has. So all reports that arrive during one commit go into the
+//! next one together, and the receiver gets more efficient the busier it is.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use std::{mem, slice};
 
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -15,32 +19,22 @@ use crate::store::fields::NotedFields;
 use crate::store::report::{NewReport, Taken};
 use crate::values::day::Day;
 
-/// The most reports in one transaction.
-const BATCH: usize = 512;
+/// The most requests in one transaction.
+const MAX_BATCH: usize = 512;
 
-/// So many reports may wait for their transaction.
-const WAITING: usize = 4096;
+/// So many requests may wait for their transaction. Further ones are refused.
+const MAX_WAITING: usize = 4096;
 
-/// A sender gets an answer within 5 seconds.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
+/// With this limit, a sender has its response within 5 seconds.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// After a transaction, the database counts as writable for so long.
-const WRITABLE: Duration = Duration::from_secs(5);
+/// For so long after a transaction, a probe needs none of its own.
+const RECENT_WRITE: Duration = Duration::from_secs(5);
 
 /// Hands reports to the writing task.
 #[derive(Clone, Debug)]
 pub(crate) struct Writer {
     jobs: mpsc::Sender<Job>,
-}
-
-type Answer<T> = oneshot::Sender<Result<T, &'static str>>;
-
-#[derive(Debug)]
-enum Job {
-    /// All of them or none.
-    Store(Vec<NewReport>, Answer<Vec<Taken>>),
-    Probe(Answer<()>),
-    Stop,
 }
 
 /// Why a report was not stored. The sender can try again later.
@@ -56,106 +50,139 @@ pub(crate) enum NotStored {
 impl Writer {
     /// Starts the task.
     pub(crate) fn start(store: Store, catalogue: Arc<Live<Catalogue>>) -> (Self, JoinHandle<()>) {
-        let (jobs, waiting) = mpsc::channel(WAITING);
+        let (sender, receiver) = mpsc::channel(MAX_WAITING);
         let task = WritingTask { store, fields: NotedFields::new(catalogue), last_write: None, is_failing: false };
-        (Self { jobs }, tokio::spawn(task.run(waiting)))
+        (Self { jobs: sender }, tokio::spawn(task.run(receiver)))
     }
 
-    /// Stores all of these reports or none. Returns after they are on disk.
+    /// Stores all of these reports or none. Returns when they are on disk.
     pub(crate) async fn store(&self, reports: Vec<NewReport>) -> Result<Vec<Taken>, NotStored> {
-        self.ask(|answer| Job::Store(reports, answer)).await
+        self.ask(|reply| Job::Store(reports, reply)).await
     }
 
-    /// Whether a report could be stored now.
+    /// Succeeds if a report could be stored now.
     pub(crate) async fn probe(&self) -> Result<(), NotStored> {
         self.ask(Job::Probe).await
     }
 
-    async fn ask<T>(&self, job: impl FnOnce(Answer<T>) -> Job) -> Result<T, NotStored> {
-        // Days that never were would stay in the totals.
-        Day::check_clock().map_err(|_| NotStored::Failed("the clock of the receiver is wrong"))?;
-        let (answer, answered) = oneshot::channel();
-        self.jobs.try_send(job(answer)).map_err(|_| NotStored::Busy)?;
-        answered.await.unwrap_or(Err("the receiver is stopping")).map_err(NotStored::Failed)
-    }
-
-    /// Ends the task after it has stored what waits.
+    /// Ends the task after it has stored the reports that wait.
     pub(crate) async fn stop(&self) {
         let _ = self.jobs.send(Job::Stop).await;
     }
+
+    async fn ask<T>(&self, job: impl FnOnce(Reply<T>) -> Job) -> Result<T, NotStored> {
+        // Reports with a wrong day would stay in the totals for ever.
+        Day::check_clock().map_err(|_| NotStored::Failed("the clock of the receiver is wrong"))?;
+
+        let (reply, result) = oneshot::channel();
+        self.jobs.try_send(job(reply)).map_err(|_| NotStored::Busy)?;
+        result.await.unwrap_or(Err(NotStored::Failed("the receiver is stopping")))
+    }
 }
 
-/// Gives up in time for an answer.
+/// Gives up on work with the database while the sender still waits for a response.
 pub(crate) async fn in_time<T, E: From<NotStored>>(work: impl Future<Output = Result<T, E>>) -> Result<T, E> {
-    let late = |_| Err(NotStored::Failed(UNAVAILABLE).into());
-    time::timeout(ANSWER_TIMEOUT, work).await.unwrap_or_else(late)
+    let too_late = |_| Err(NotStored::Failed(UNAVAILABLE).into());
+    time::timeout(RESPONSE_TIMEOUT, work).await.unwrap_or_else(too_late)
+}
+
+/// Takes the result of a job. Sending fails if the request has given up, which needs no handling.
+type Reply<T> = oneshot::Sender<Result<T, NotStored>>;
+
+#[derive(Debug)]
+enum Job {
+    /// The reports of one request.
+    Store(Vec<NewReport>, Reply<Vec<Taken>>),
+    Probe(Reply<()>),
+    Stop,
 }
 
 struct WritingTask {
     store: Store,
     fields: NotedFields,
+    /// When the last transaction ended, if it succeeded.
     last_write: Option<Instant>,
     is_failing: bool,
 }
 
 impl WritingTask {
     async fn run(mut self, mut jobs: mpsc::Receiver<Job>) {
-        let mut waiting = Vec::with_capacity(BATCH);
-        while jobs.recv_many(&mut waiting, BATCH).await > 0 {
-            let (mut requests, mut answers, mut probes) = (Vec::new(), Vec::new(), Vec::new());
-            for job in waiting.drain(..) {
+        let mut batch = Vec::with_capacity(MAX_BATCH);
+        while jobs.recv_many(&mut batch, MAX_BATCH).await > 0 {
+            let mut requests = Vec::new();
+            let mut replies = Vec::new();
+            let mut probes = Vec::new();
+            for job in batch.drain(..) {
                 match job {
-                    Job::Store(reports, answer) => {
+                    Job::Store(reports, reply) => {
                         requests.push(reports);
-                        answers.push(answer);
+                        replies.push(reply);
                     }
-                    Job::Probe(answer) => probes.push(answer),
+                    Job::Probe(reply) => probes.push(reply),
+                    // The jobs that wait are still received.
                     Job::Stop => jobs.close(),
                 }
             }
+
             if !requests.is_empty() {
-                self.write(&requests, answers).await;
+                self.write(&requests, replies).await;
             }
             if !probes.is_empty() {
                 let result = self.probe().await;
-                probes.into_iter().for_each(|answer| _ = answer.send(result));
+                for reply in probes {
+                    let _ = reply.send(result);
+                }
             }
         }
     }
 
-    async fn write(&mut self, requests: &[Vec<NewReport>], answers: Vec<Answer<Vec<Taken>>>) {
-        // Otherwise, another process could count the reports before it knows which fields add up.
+    /// Stores the reports of these requests in one transaction, and replies to each request.
+    async fn write(&mut self, requests: &[Vec<NewReport>], replies: Vec<Reply<Vec<Taken>>>) {
+        // The catalogue goes first. Otherwise, another process could count the reports before it knows which fields
+        // are added up.
         let result = match self.fields.note(&self.store).await {
             Ok(()) => self.store.take(requests).await,
             Err(cause) => Err(cause),
         };
-        if requests.len() > 1 && result.as_ref().is_err_and(|cause| !matches!(Problem::new(cause), Problem::Outage(_)))
-        {
-            // The database may refuse only one of them.
-            for (request, answer) in requests.chunks(1).zip(answers) {
-                let taken = self.store.take(request).await.map(|taken| taken.into_iter().flatten().collect());
-                let _ = answer.send(self.note(taken));
+
+        // If the database is up, it may refuse only one request. That must not cost the others.
+        let is_refused = result.as_ref().is_err_and(|cause| !matches!(Problem::new(cause), Problem::Outage(_)));
+        if is_refused && requests.len() > 1 {
+            for (request, reply) in requests.iter().zip(replies) {
+                let result = self.store.take(slice::from_ref(request)).await;
+                let _ = reply.send(self.track_health(result).map(|taken| taken.concat()));
             }
             return;
         }
-        match self.note(result) {
-            Ok(taken) => answers.into_iter().zip(taken).for_each(|(answer, taken)| _ = answer.send(Ok(taken))),
-            Err(reason) => answers.into_iter().for_each(|answer| _ = answer.send(Err(reason))),
+
+        match self.track_health(result) {
+            Ok(taken) => {
+                for (reply, taken) in replies.into_iter().zip(taken) {
+                    let _ = reply.send(Ok(taken));
+                }
+            }
+            Err(cause) => {
+                for reply in replies {
+                    let _ = reply.send(Err(cause));
+                }
+            }
         }
     }
 
-    async fn probe(&mut self) -> Result<(), &'static str> {
-        if self.last_write.is_some_and(|time| time.elapsed() < WRITABLE) {
+    async fn probe(&mut self) -> Result<(), NotStored> {
+        if self.last_write.is_some_and(|time| time.elapsed() < RECENT_WRITE) {
             return Ok(());
         }
+
         let result = self.store.probe().await;
-        self.note(result)
+        self.track_health(result)
     }
 
-    /// Logs when the database can't be written any more, and when it can be again.
-    fn note<T>(&mut self, result: sqlx::Result<T>) -> Result<T, &'static str> {
-        let was_failing = std::mem::replace(&mut self.is_failing, result.is_err());
+    /// Notes the result of a transaction. Logs only when failures begin and when they end.
+    fn track_health<T>(&mut self, result: sqlx::Result<T>) -> Result<T, NotStored> {
+        let was_failing = mem::replace(&mut self.is_failing, result.is_err());
         self.last_write = result.is_ok().then(Instant::now);
+
         match &result {
             Err(cause) if !was_failing => {
                 tracing::error!("Can't store reports; senders try again later: {}", Problem::new(cause));
@@ -163,6 +190,6 @@ impl WritingTask {
             Ok(_) if was_failing => tracing::info!("Reports are stored again"),
             _ => {}
         }
-        result.map_err(|_| UNAVAILABLE)
+        result.map_err(|_| NotStored::Failed(UNAVAILABLE))
     }
 }

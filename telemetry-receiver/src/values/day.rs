@@ -8,12 +8,15 @@ use jiff::ToSpan as _;
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
-const FIRST: Date = Date::constant(1970, 1, 1);
+/// The date of `Day(0)`.
+const EPOCH: Date = Date::constant(1970, 1, 1);
+
+const SECONDS_PER_DAY: u64 = 86_400;
 
 /// 2026-12-01. There was no receiver before, so a clock that shows an earlier day is wrong.
 const FIRST_RECEIVER: Day = Day(20_788);
 
-/// 2000-01-01. Reports of earlier days come from machines without a clock, or from files with other numbers than times.
+/// 2000-01-01. An earlier report comes from a machine without a clock, or from a column that has no times.
 const FIRST_REPORT: Day = Day(10_957);
 
 /// A day in UTC, as the number of days since 1970-01-01.
@@ -32,7 +35,7 @@ impl Day {
     }
 
     pub(crate) fn date(self) -> Date {
-        FIRST.saturating_add(self.0.days())
+        EPOCH.saturating_add(self.0.days())
     }
 
     pub(crate) fn first_of_month(self) -> Self {
@@ -40,7 +43,32 @@ impl Day {
     }
 }
 
-/// All days from one to another.
+impl From<SystemTime> for Day {
+    fn from(time: SystemTime) -> Self {
+        match time.duration_since(SystemTime::UNIX_EPOCH) {
+            Ok(time) => Self((time.as_secs() / SECONDS_PER_DAY) as i64),
+            Err(before) => Self(-(before.duration().as_secs().div_ceil(SECONDS_PER_DAY) as i64)),
+        }
+    }
+}
+
+impl FromStr for Day {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let date: Date = text.parse().map_err(|_| "write it as 2026-11-28")?;
+        Ok(Self(date.duration_since(EPOCH).as_hours() / 24))
+    }
+}
+
+/// Writes the date, such as `2026-11-28`.
+impl fmt::Display for Day {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.date().to_string())
+    }
+}
+
+/// All days from one to another, both included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Days {
     pub(crate) first: Day,
@@ -48,7 +76,7 @@ pub(crate) struct Days {
 }
 
 impl Days {
-    /// The days on which a report can have been made. The clock of its machine may be ahead by some hours.
+    /// The days on which a report can have been made. They include tomorrow, because clocks can be some hours ahead.
     pub(crate) fn of_reports() -> Self {
         Self { first: FIRST_REPORT, last: Day(Day::today().0 + 1) }
     }
@@ -66,30 +94,5 @@ impl FromStr for Days {
         let (first, last) = text.split_once("..").unwrap_or((text, text));
         let days = Self { first: first.parse()?, last: last.parse()? };
         if days.first <= days.last { Ok(days) } else { Err("the earlier day comes first") }
-    }
-}
-
-impl From<SystemTime> for Day {
-    fn from(time: SystemTime) -> Self {
-        match time.duration_since(SystemTime::UNIX_EPOCH) {
-            Ok(time) => Self((time.as_secs() / 86_400) as i64),
-            Err(before) => Self(-(before.duration().as_secs().div_ceil(86_400) as i64)),
-        }
-    }
-}
-
-impl FromStr for Day {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let date: Date = text.parse().map_err(|_| "write it as 2026-11-28")?;
-        Ok(Self(date.duration_since(FIRST).as_hours() / 24))
-    }
-}
-
-/// Writes the date, such as `2026-11-28`.
-impl fmt::Display for Day {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&self.date().to_string())
     }
 }

@@ -1,4 +1,4 @@
-//! What tells installations and nodes apart, and the secret key with which it is hashed.
+//! The identifiers of installations and nodes, and the secret key with which they are hashed.
 
 use std::fs;
 use std::io::{self, ErrorKind, Write};
@@ -12,23 +12,31 @@ use telemetry_core::{Identifier, hex};
 use crate::files::terminal::Failure;
 use crate::files::{NewFile, directory, read_text};
 
-/// The longest identifier.
-const LENGTH: usize = 200;
+/// The most characters of an identifier.
+const MAX_LENGTH: usize = 200;
+
+/// The random bytes of a key. Its file has two hexadecimal digits for each.
+const KEY_BYTES: usize = 32;
+
+/// So many bytes of a hash are kept.
+const HASH_BYTES: usize = 16;
 
 /// What programs send when they could not find their identifier. Many installations would count as one.
 const PLACEHOLDERS: [&str; 8] =
     ["localhost", "localhost.localdomain", "n/a", "nil", "none", "null", "undefined", "unknown"];
 
-/// Reads an identifier, such as a UUID or the name of a machine. `None` means that the sender does not know it: it is empty, or has only
-/// zeros.
+/// Reads an identifier, such as a UUID or the name of a machine. All forms of a UUID give the same text.
+///
+/// `None` means that the sender does not know it: it is empty, or has only zeros.
 pub(crate) fn read(text: &str) -> Result<Option<String>, &'static str> {
     let text = text.trim();
     if text.chars().all(|character| matches!(character, '0' | '-')) {
         return Ok(None);
     }
+
     match uuid(text) {
         Some(identifier) => Ok(Some(identifier.to_string())),
-        None if text.chars().count() > LENGTH => Err("longer than 200 characters"),
+        None if text.chars().count() > MAX_LENGTH => Err("longer than 200 characters"),
         None => Ok(Some(text.to_owned())),
     }
 }
@@ -54,16 +62,7 @@ pub(crate) fn installation(text: &str) -> Result<String, &'static str> {
     read(text)?.ok_or("no installation has this identifier")
 }
 
-/// Reads 32 hexadecimal digits with or without hyphens, braces and `urn:uuid:`.
-fn uuid(text: &str) -> Option<Identifier> {
-    let text = text.strip_prefix("urn:uuid:").unwrap_or(text);
-    let text = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')).unwrap_or(text);
-    let digits: String = text.chars().filter(|character| *character != '-').collect();
-    let is_uuid = digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    u128::from_str_radix(&digits, 16).ok().filter(|_| is_uuid).map(Identifier::from)
-}
-
-/// The secret of one database.
+/// The secret of one database. Without it, nobody can test whether a hash there belongs to a guessed identifier.
 pub(crate) struct Key(Hmac<Sha256>);
 
 impl Key {
@@ -71,10 +70,12 @@ impl Key {
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text =
             read_text(path).map_err(|cause| format!("{cause}. Give the key file of this database as --key-file"))?;
+
         let secret = text.trim();
-        if secret.len() != 64 || !secret.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        if secret.len() != 2 * KEY_BYTES || !secret.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(format!("{} is not a key file: it must have 64 hexadecimal digits", path.display()).into());
         }
+
         // HMAC takes keys of any length.
         Ok(Self(Hmac::new_from_slice(secret.as_bytes()).unwrap_or_else(|_| unreachable!())))
     }
@@ -90,7 +91,7 @@ impl Key {
         }
     }
 
-    /// The hash of these parts, as 32 hexadecimal digits.
+    /// The hash of these parts, as 32 hexadecimal digits. Equal parts have different hashes for different purposes.
     pub(crate) fn hash(&self, purpose: &str, parts: &[&[u8]]) -> String {
         let mut mac = self.0.clone();
         mac.update(purpose.as_bytes());
@@ -98,7 +99,7 @@ impl Key {
             mac.update(b"\0");
             mac.update(part);
         }
-        hex::encode(&mac.finalize().into_bytes()[..16])
+        hex::encode(&mac.finalize().into_bytes()[..HASH_BYTES])
     }
 
     /// The hash of a text that [`identifier::read`](read) returned.
@@ -111,7 +112,7 @@ impl Key {
         self.hash("content", &[report.as_bytes()])
     }
 
-    /// Stored in the database, to recognise its key.
+    /// What the database stores to recognize its key.
     pub(crate) fn fingerprint(&self) -> String {
         self.hash("fingerprint", &[])
     }
@@ -121,16 +122,29 @@ impl Key {
 pub(crate) fn create_key_file(path: &Path) -> io::Result<()> {
     let mut new = NewFile::create(path)?;
     writeln!(new.file, "{}", new_secret()?)?;
+
     // The command may run as root, and the service as another user.
     telemetry_files::give_to_owner(new.file.as_file(), &fs::metadata(directory(path))?);
     new.finish()
 }
 
-/// The text of a key file.
+/// The text of a new key file.
 pub(crate) fn new_secret() -> io::Result<String> {
-    let mut secret = [0; 32];
+    let mut secret = [0; KEY_BYTES];
     getrandom::fill(&mut secret).map_err(|cause| io::Error::other(cause.to_string()))?;
     Ok(hex::encode(&secret))
+}
+
+/// Reads 32 hexadecimal digits with or without hyphens, braces and `urn:uuid:`.
+fn uuid(text: &str) -> Option<Identifier> {
+    let text = text.strip_prefix("urn:uuid:").unwrap_or(text);
+    let text = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')).unwrap_or(text);
+
+    let digits = text.replace('-', "");
+    if digits.len() != 32 || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+        return None;
+    }
+    u128::from_str_radix(&digits, 16).ok().map(Identifier::from)
 }
 
 #[cfg(test)]
@@ -162,6 +176,10 @@ mod tests {
     fn an_identifier_can_be_any_text() {
         assert_eq!(read("shop.example.com"), Ok(Some("shop.example.com".to_owned())));
         assert_eq!(read(&"x".repeat(201)), Err("longer than 200 characters"));
+    }
+
+    #[test]
+    fn zeros_are_no_identifier() {
         for unknown in ["", " ", "0", "00000000-0000-0000-0000-000000000000"] {
             assert_eq!(read(unknown), Ok(None), "{unknown}");
         }

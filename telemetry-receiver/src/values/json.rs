@@ -1,92 +1,121 @@
 //! JSON as other programs write it.
+//!
+//! Python writes `NaN`, and JavaScript writes half a character when it cuts a text. `serde_json` refuses such a report
+//! as a whole. Here, such a value costs only itself.
+
+use std::ops::Range;
 
 use serde_json::{Map, Value};
 
-/// Reads one value. Half a character becomes `U+FFFD`, a number beyond all limits `1e308`, and `NaN` is missing.
+/// Enough for the text of most reports.
+const USUAL_BYTES: usize = 4096;
+
+/// The length of an escape such as `\ud83d`.
+const ESCAPE_LENGTH: usize = 6;
+
+/// UTF-16 writes some characters as a pair of these: a high surrogate, and then a low one.
+const HIGH_SURROGATES: Range<u32> = 0xd800..0xdc00;
+const LOW_SURROGATES: Range<u32> = 0xdc00..0xe000;
+
+/// What stands between the values of JSON.
+const PUNCTUATION: [char; 10] = [',', ':', '[', ']', '{', '}', ' ', '\t', '\r', '\n'];
+
+/// Reads one value, after a [`repair`] if it needs one.
 pub(crate) fn read(text: &str) -> serde_json::Result<Value> {
     serde_json::from_str(text).or_else(|_| serde_json::from_str(&repair(text)))
 }
 
-/// The value at a path such as `body` or `request.body`. Names can have dots, too.
+/// The value at a path such as `body` or `request.body`. A key can have dots, too.
 pub(crate) fn find<'a>(object: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
-    let inner = |(first, rest): (&str, &str)| find(object.get(first)?.as_object()?, rest);
-    object.get(path).or_else(|| inner(path.split_once('.')?))
+    object.get(path).or_else(|| {
+        let (first, rest) = path.split_once('.')?;
+        find(object.get(first)?.as_object()?, rest)
+    })
 }
 
-/// Writes one value. Its fields are sorted, so equal values have equal texts.
+/// Writes one value. Keys are sorted, so equal values have equal texts.
 pub(crate) fn write(value: &Value) -> String {
-    // Without this capacity, the text would be moved again and again.
-    let mut text = Vec::with_capacity(4096);
+    // This runs for every report. With enough capacity, the text is not moved as it grows.
+    let mut text = Vec::with_capacity(USUAL_BYTES);
     let _ = serde_json::to_writer(&mut text, value);
     String::from_utf8(text).unwrap_or_default()
 }
 
-/// Replaces invalid texts and numbers.
+/// Replaces half a character by `U+FFFD`, a number beyond all limits by `1e308`, and `NaN` or `Infinity` by `null`, and
+/// escapes control characters. Valid JSON stays as it is.
 pub(crate) fn repair(text: &str) -> String {
     let mut repaired = String::with_capacity(text.len());
+
     let mut rest = text;
     while let Some(start) = rest.find('"') {
-        repair_numbers(&rest[..start], &mut repaired);
-        let (string, after) = rest[start..].split_at(string_length(&rest[start..]));
+        let (before, from_string) = rest.split_at(start);
+        let (string, after) = from_string.split_at(string_length(from_string));
+        repair_numbers(before, &mut repaired);
         repair_string(string, &mut repaired);
         rest = after;
     }
     repair_numbers(rest, &mut repaired);
+
     repaired
 }
 
-/// The length of the string at the beginning, with both quotation marks.
+/// The length of the string that a text begins with, both quotation marks included.
 fn string_length(text: &str) -> usize {
     let mut is_escaped = false;
-    let end = text.bytes().skip(1).position(|byte| {
-        let is_end = byte == b'"' && !is_escaped;
+    for (index, byte) in text.bytes().enumerate().skip(1) {
+        if byte == b'"' && !is_escaped {
+            return index + 1;
+        }
         is_escaped = byte == b'\\' && !is_escaped;
-        is_end
-    });
-    end.map_or(text.len(), |end| end + 2)
+    }
+    text.len()
 }
 
 fn repair_string(mut text: &str, repaired: &mut String) {
     while let Some(first) = text.chars().next() {
-        let is_high = |unit| (0xd800..0xdc00).contains(&unit);
-        let is_low = |unit| (0xdc00..0xe000).contains(&unit);
-        let length = match (unit(text), text.get(6..).and_then(unit)) {
-            (Some(high), Some(low)) if is_high(high) && is_low(low) => 12,
-            (Some(half), _) if is_high(half) || is_low(half) => {
-                repaired.push('\u{fffd}');
-                text = &text[6..];
-                continue;
-            }
-            // Two characters, so that the second backslash begins nothing.
-            _ if text.starts_with(r"\\") => 2,
-            _ if first.is_ascii_control() => {
-                repaired.push_str(&format!("\\u{:04x}", u32::from(first)));
-                text = &text[1..];
-                continue;
-            }
-            _ => first.len_utf8(),
+        let is_high = begins_with_escape(text, &HIGH_SURROGATES);
+
+        let length = if is_high && begins_with_escape(&text[ESCAPE_LENGTH..], &LOW_SURROGATES) {
+            repaired.push_str(&text[..2 * ESCAPE_LENGTH]);
+            2 * ESCAPE_LENGTH
+        } else if is_high || begins_with_escape(text, &LOW_SURROGATES) {
+            repaired.push(char::REPLACEMENT_CHARACTER);
+            ESCAPE_LENGTH
+        } else if text.starts_with(r"\\") {
+            // Both are taken at once, so that the second one begins no escape.
+            repaired.push_str(r"\\");
+            2
+        } else if first.is_ascii_control() {
+            repaired.push_str(&format!("\\u{:04x}", u32::from(first)));
+            1
+        } else {
+            repaired.push(first);
+            first.len_utf8()
         };
-        repaired.push_str(&text[..length]);
+
         text = &text[length..];
     }
 }
 
-/// The number of an escape such as `\ud83d`.
-fn unit(text: &str) -> Option<u32> {
-    let digits = text.strip_prefix("\\u")?.get(..4)?;
-    u32::from_str_radix(digits, 16).ok()
+/// Whether a text begins with an escape such as `\ud83d` whose number is in this range.
+fn begins_with_escape(text: &str, range: &Range<u32>) -> bool {
+    let digits = text.strip_prefix("\\u").and_then(|rest| rest.get(..4));
+    digits.is_some_and(|digits| u32::from_str_radix(digits, 16).is_ok_and(|number| range.contains(&number)))
 }
 
-/// Between strings are numbers, names and punctuation.
+/// Repairs the text between two strings.
 fn repair_numbers(text: &str, repaired: &mut String) {
-    for word in text.split_inclusive([',', ':', '[', ']', '{', '}', ' ', '\t', '\r', '\n']) {
-        let value = word.trim_end_matches([',', ':', '[', ']', '{', '}', ' ', '\t', '\r', '\n']);
-        match value.parse::<f64>() {
-            Ok(number) if number.is_nan() || value.ends_with(char::is_alphabetic) => repaired.push_str("null"),
-            Ok(number) if number.is_infinite() => repaired.push_str(if number > 0.0 { "1e308" } else { "-1e308" }),
-            _ => repaired.push_str(value),
-        }
-        repaired.push_str(&word[value.len()..]);
+    for piece in text.split_inclusive(PUNCTUATION) {
+        let (value, punctuation) = piece.split_at(piece.trim_end_matches(PUNCTUATION).len());
+
+        repaired.push_str(match value.parse::<f64>() {
+            // `NaN` and `Infinity`.
+            Ok(_) if value.ends_with(char::is_alphabetic) => "null",
+            Ok(f64::INFINITY) => "1e308",
+            Ok(f64::NEG_INFINITY) => "-1e308",
+            _ => value,
+        });
+        repaired.push_str(punctuation);
     }
 }
 
@@ -112,9 +141,17 @@ mod tests {
             let text = format!("{{\"a\": {text},\"b\":[1e999, 2.50]}}");
             assert_eq!(read(&text).unwrap(), json!({ "a": expected, "b": [1e308, 2.5] }), "{text}");
         }
+    }
+
+    #[test]
+    fn valid_json_stays_as_it_is() {
         for valid in [r#"{"a\\":"\"\u00e9\\",  "b":[1E5,-0.0, null ,true],"":{}}"#, "[]", "\"\\\\\""] {
             assert_eq!(repair(valid), valid);
         }
+    }
+
+    #[test]
+    fn other_mistakes_stay_errors() {
         for text in ["", "{", "{\"a\":\"", "{\"a\":\"\\", "{\"a\":\"\\u", "{\"a\":'b'}", "{\"\\ud83d\"", "nan nan"] {
             assert!(read(text).is_err(), "{text}");
         }
@@ -122,7 +159,7 @@ mod tests {
 
     /// Hashes of reports depend on it. The feature `preserve_order` of `serde_json` would change it.
     #[test]
-    fn names_are_sorted() {
+    fn keys_are_sorted() {
         let json = read(r#"{"b":{"z":1,"y":2},"a":3,"b":{"z":4,"y":5}}"#).unwrap();
         assert_eq!(json.to_string(), r#"{"a":3,"b":{"y":5,"z":4}}"#);
     }

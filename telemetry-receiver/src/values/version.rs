@@ -1,82 +1,134 @@
 //! Versions as senders write them, such as `v1.29.2`, `24.04`, `2026.12.0b4` or `15.18 (Debian 15.18-0+deb12u1)`.
+//!
+//! Few of them follow semantic versioning. So a version is any text with numbers: what comes before the first digit is
+//! ignored, and what follows the last number is a suffix, which may mark a prerelease.
 
 use std::cmp::Ordering;
 
-/// Words after the numbers of a version that is older than its release.
-const BETAS: [&str; 16] = [
+/// The first words of suffixes that make a version older than its release.
+const PRERELEASES: [&str; 16] = [
     "a", "alpha", "b", "beta", "canary", "dev", "ea", "m", "milestone", "next", "nightly", "pre", "prerelease",
     "preview", "rc", "snapshot",
 ];
 
+/// The characters that can stand between the numbers of a version.
+const SEPARATORS: [char; 6] = ['.', '-', '_', ',', ':', '/'];
+
 /// The first two numbers, such as `24.04`. A text without a number is its own release.
 pub(crate) fn release(version: &str) -> String {
-    let (numbers, _) = split(version);
+    let numbers = Parts::new(version).numbers;
     if numbers.is_empty() { version.to_owned() } else { numbers[..numbers.len().min(2)].join(".") }
 }
 
-/// Compares all numbers. A beta is older than its release, and a text without a number older than any version.
+/// Compares by all numbers. A prerelease is older than its release, and a text without a number is older than any version.
 pub(crate) fn compare_versions(one: &str, other: &str) -> Ordering {
-    if one == other { Ordering::Equal } else { sort_key(one).cmp(&sort_key(other)).then_with(|| one.cmp(other)) }
+    if one == other {
+        return Ordering::Equal;
+    }
+
+    // Different texts are never equal, so sorting gives the same order each time.
+    SortKey::new(one).cmp(&SortKey::new(other)).then_with(|| one.cmp(other))
 }
 
-/// All numbers and the mark of a beta, such as `15.18` or `2026.12.0b4`. `None` if the text is no version.
+/// The numbers and the mark of a prerelease, such as `15.18` or `2026.12.0b4`. `None` if the text is no version.
 pub(crate) fn without_remarks(version: &str) -> Option<String> {
-    let (numbers, rest) = split(version);
-    // 2c5bb1e is a commit.
-    if numbers.is_empty() || (numbers.len() == 1 && rest.starts_with(char::is_alphabetic)) {
+    let parts = Parts::new(version);
+    // Such as `2c5bb1e`.
+    let is_commit = parts.numbers.len() == 1 && parts.suffix.starts_with(char::is_alphabetic);
+    if parts.numbers.is_empty() || is_commit {
         return None;
     }
-    let (mut text, word) = (numbers.join("."), first_word(rest));
-    if is_beta(word) {
-        let (beta, after) = rest.split_at(rest.find(word).unwrap_or_default() + word.len());
-        text.push_str(beta);
-        let number = after.trim_start_matches(['.', '-']);
-        if number.starts_with(|character: char| character.is_ascii_digit()) {
-            let rest = number.trim_start_matches(|character: char| character.is_ascii_digit());
-            text.push_str(&after[..after.len() - rest.len()]);
+
+    Some(parts.numbers.join(".") + parts.prerelease().unwrap_or_default())
+}
+
+/// `v1.10.0-rc.2-5-gabc` has the numbers 1, 10 and 0, and the suffix `-rc.2-5-gabc`.
+struct Parts<'a> {
+    /// As digits, because the 0 in `24.04` has to stay.
+    numbers: Vec<&'a str>,
+    suffix: &'a str,
+}
+
+impl<'a> Parts<'a> {
+    fn new(version: &'a str) -> Self {
+        let (first, mut suffix) = split_digits(version.trim_start_matches(|character| !is_digit(character)));
+        if first.is_empty() {
+            return Self { numbers: Vec::new(), suffix };
+        }
+
+        // One separator joins all numbers, so the last 1 in `8.3.26-1` belongs to the suffix.
+        let separator = suffix.chars().next().filter(|next| SEPARATORS.contains(next));
+        let mut numbers = vec![first];
+        while let Some(rest) = separator.and_then(|separator| suffix.strip_prefix(separator))
+            && rest.starts_with(is_digit)
+        {
+            let (number, after) = split_digits(rest);
+            numbers.push(number);
+            suffix = after;
+        }
+
+        Self { numbers, suffix }
+    }
+
+    /// The word that the suffix begins with, such as `rc`. It can be empty.
+    fn first_word(&self) -> &'a str {
+        let text = self.suffix.trim_start_matches(|character: char| !character.is_alphanumeric());
+        text.split(|character: char| !character.is_alphabetic()).next().unwrap_or_default()
+    }
+
+    /// The start of the suffix, if it marks a prerelease: its word, and the number after it, as in `-rc.2`.
+    fn prerelease(&self) -> Option<&'a str> {
+        let word = self.first_word();
+        if !PRERELEASES.iter().any(|prerelease| prerelease.eq_ignore_ascii_case(word)) {
+            return None;
+        }
+
+        let (_, after_word) = self.suffix.split_once(word)?;
+        let (number, after_number) = split_digits(after_word.trim_start_matches(['.', '-']));
+        let remarks = if number.is_empty() { after_word } else { after_number };
+        self.suffix.strip_suffix(remarks)
+    }
+}
+
+/// Versions are compared by these fields, in this order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SortKey {
+    has_numbers: bool,
+    /// Without zeros at the end, because 1.0 is as new as 1.0.0.
+    numbers: Vec<u64>,
+    is_final: bool,
+    suffix_word: String,
+    suffix_numbers: Vec<u64>,
+}
+
+impl SortKey {
+    fn new(version: &str) -> Self {
+        let parts = Parts::new(version);
+        let parse = |digits: &str| digits.parse().unwrap_or(u64::MAX);
+
+        let mut numbers: Vec<_> = parts.numbers.iter().copied().map(parse).collect();
+        while numbers.last() == Some(&0) {
+            numbers.pop();
+        }
+        let suffix_numbers = parts.suffix.split(|character| !is_digit(character)).filter(|digits| !digits.is_empty());
+
+        Self {
+            has_numbers: !parts.numbers.is_empty(),
+            numbers,
+            is_final: parts.prerelease().is_none(),
+            suffix_word: parts.first_word().to_lowercase(),
+            suffix_numbers: suffix_numbers.map(parse).collect(),
         }
     }
-    Some(text)
 }
 
-fn is_beta(word: &str) -> bool {
-    BETAS.iter().any(|beta| beta.eq_ignore_ascii_case(word))
+/// The digits that a text begins with, and the rest.
+fn split_digits(text: &str) -> (&str, &str) {
+    text.split_at(text.find(|character| !is_digit(character)).unwrap_or(text.len()))
 }
 
-fn first_word(text: &str) -> &str {
-    let text = text.trim_start_matches(|character: char| !character.is_alphanumeric());
-    text.split(|character: char| !character.is_alphabetic()).next().unwrap_or_default()
-}
-
-fn sort_key(version: &str) -> impl Ord {
-    let (numbers, rest) = split(version);
-    let number = |digits: &str| digits.parse().unwrap_or(u64::MAX);
-    let mut values: Vec<_> = numbers.iter().copied().map(number).collect();
-    // 1.0 is as new as 1.0.0.
-    values.truncate(values.iter().rposition(|value| *value != 0).map_or(0, |last| last + 1));
-    let word = first_word(rest);
-    let others = rest.split(|character: char| !character.is_ascii_digit()).filter(|digits| !digits.is_empty());
-    let others: Vec<_> = others.map(number).collect();
-    (!numbers.is_empty(), values, !is_beta(word), word.to_lowercase(), others)
-}
-
-/// The numbers of a version, as digits, and the text after them. The same character joins them all, such as the dots in `26.1.0`.
-fn split(version: &str) -> (Vec<&str>, &str) {
-    let is_digit = |character: char| character.is_ascii_digit();
-    let (mut numbers, mut separator) = (Vec::new(), None);
-    let mut rest = version.trim_start_matches(|character| !is_digit(character));
-    while rest.starts_with(is_digit) {
-        let (digits, after) = rest.split_at(rest.find(|character| !is_digit(character)).unwrap_or(rest.len()));
-        numbers.push(digits);
-        rest = after;
-        let next = after.chars().next().filter(|next| ".-_,:/".contains(*next));
-        let is_joined = next == *separator.get_or_insert(next) && next.is_some();
-        match after.get(1..).filter(|joined| is_joined && joined.starts_with(is_digit)) {
-            Some(joined) => rest = joined,
-            None => break,
-        }
-    }
-    (numbers, rest)
+fn is_digit(character: char) -> bool {
+    character.is_ascii_digit()
 }
 
 #[cfg(test)]
@@ -102,7 +154,7 @@ mod tests {
             ("other", "other"),
         ] {
             assert_eq!(release(version), expected, "{version}");
-            assert_eq!(release(&release(version)), expected, "{version}");
+            assert_eq!(release(expected), expected, "a release is its own release");
         }
     }
 
@@ -134,6 +186,7 @@ mod tests {
             "2026.12.0-rc.1", "2026.12", "2026.12.0", "2026.12.0-1", "2026.12.0+k3s1", "2026.12.1-SNAPSHOT",
             "2026.12.1",
         ];
+
         for (index, one) in sorted.iter().enumerate() {
             for (other_index, other) in sorted.iter().enumerate() {
                 assert_eq!(compare_versions(one, other), index.cmp(&other_index), "{one} {other}");

@@ -1,0 +1,177 @@
+//! Walks through a report and the tree of the catalogue side by side, and collects the valid values.
+
+use std::slice;
+
+use serde_json::{Map, Value};
+
+use super::{Report, UnknownField};
+use crate::catalogue::field::{Field, Kind};
+use crate::catalogue::{Catalogue, Node, value};
+use crate::values::identifier;
+
+/// So many items of a list count.
+const MAX_LIST_ITEMS: usize = 1000;
+
+/// The values that a report has itself, without defaults and without its release.
+pub(super) fn read_values<'a>(json: &'a Value, catalogue: &'a Catalogue) -> Report<'a> {
+    let mut reader = Reader {
+        catalogue,
+        path: String::new(),
+        fields: Vec::new(),
+        installation: None,
+        cluster: None,
+        node: None,
+        report: Report::default(),
+    };
+    if let Value::Object(object) = json {
+        reader.read_object(&catalogue.root, object);
+    }
+
+    Report {
+        fields: reader.fields.into_iter().collect(),
+        installation: reader.installation.map(|identifier| identifier.text),
+        cluster: reader.cluster.map(|identifier| identifier.text),
+        node: reader.node.map(|identifier| identifier.text),
+        ..reader.report
+    }
+}
+
+struct Reader<'a> {
+    catalogue: &'a Catalogue,
+    /// The path of the current value, with the keys that the report has.
+    path: String,
+    /// In the order of the report, which is mostly that of their paths. Sorting them at the end is faster than inserting
+    /// each into a map.
+    fields: Vec<(&'a str, Value)>,
+    installation: Option<Identifier>,
+    cluster: Option<Identifier>,
+    node: Option<Identifier>,
+    /// All other results.
+    report: Report<'a>,
+}
+
+/// The best identifier of its kind so far.
+struct Identifier {
+    text: String,
+    /// The rank of its field, and then the field's index in the catalogue. The lowest wins.
+    priority: (Option<u64>, usize),
+}
+
+impl<'a> Reader<'a> {
+    fn read_object(&mut self, node: &'a Node, object: &'a Map<String, Value>) {
+        let outer_length = self.path.len();
+
+        for (name, value) in object {
+            if outer_length > 0 {
+                self.path.push('.');
+            }
+            self.path.push_str(name);
+
+            if let Some(inner) = node.named(name) {
+                self.read_value(inner, value);
+            } else if !is_missing(value) {
+                self.report.dropped.add(&self.path, value::UNKNOWN);
+                self.report.unknown.push(UnknownField { object_path: &node.path, name, value });
+            }
+
+            self.path.truncate(outer_length);
+        }
+    }
+
+    fn read_value(&mut self, node: &'a Node, value: &'a Value) {
+        // An ignored field has an index, but is not among these fields.
+        let field = node.field.and_then(|index| Some((index, self.catalogue.fields().get(index)?)));
+        let takes_counts = field.is_some_and(|(_, field)| field.kind == Kind::Counts);
+
+        if let (Value::Array(items), Some(item_node)) = (value, node.item()) {
+            self.read_list(item_node, items);
+        } else if is_missing(value) && !value.is_object() {
+            // An empty object is not skipped here, because as counts it says that there are none.
+        } else if let Value::Object(object) = value
+            && node.is_object()
+            && !takes_counts
+        {
+            self.read_object(node, object);
+        } else if let Some((index, field)) = field {
+            self.read_field(index, field, value);
+        } else if node.field.is_some() {
+            // The catalogue ignores it.
+        } else if let Some(item_node) = node.item() {
+            // Some programs write a list of one item as that item.
+            self.read_list(item_node, slice::from_ref(value));
+        } else {
+            self.report.dropped.add(&self.path, "not an object");
+        }
+    }
+
+    fn read_list(&mut self, item_node: &'a Node, items: &'a [Value]) {
+        // An empty list is stored, too. It says "none", while a missing list says nothing.
+        for field in item_node.fields().into_iter().filter_map(|index| self.catalogue.fields().get(index)) {
+            if field.is_list() && self.position(field).is_none() {
+                self.fields.push((&field.path, Value::Array(Vec::new())));
+            }
+        }
+
+        let outer_length = self.path.len();
+        self.path.push_str("[]");
+        for item in items.iter().take(MAX_LIST_ITEMS) {
+            self.read_value(item_node, item);
+        }
+        self.path.truncate(outer_length);
+
+        if items.len() > MAX_LIST_ITEMS {
+            self.report.dropped.add(&self.path, "more than 1000 values");
+        }
+    }
+
+    fn read_field(&mut self, index: usize, field: &'a Field, value: &Value) {
+        if field.kind == Kind::Identifier {
+            return self.read_identifier(index, field, value);
+        }
+
+        let Some(mut stored) = value::read(field, value, &mut self.report.dropped) else { return };
+        if field.is_repeated() {
+            let earlier = self.position(field).map(|position| self.fields.remove(position));
+            stored = value::join(field, earlier.map(|(_, value)| value), stored);
+        }
+        self.fields.push((&field.path, stored));
+    }
+
+    fn read_identifier(&mut self, index: usize, field: &Field, value: &Value) {
+        let text = match identifier::from_json(value) {
+            Ok(Some(text)) => text,
+            Ok(None) => return,
+            Err(reason) => return self.report.dropped.add(&field.path, reason),
+        };
+        if identifier::is_placeholder(&text) {
+            self.report.has_placeholder = true;
+            return;
+        }
+
+        let best = match field.installation {
+            Some(1) => &mut self.installation,
+            Some(_) => &mut self.cluster,
+            None => &mut self.node,
+        };
+        let priority = (field.installation, index);
+        if best.as_ref().is_none_or(|best| priority < best.priority) {
+            *best = Some(Identifier { text, priority });
+        }
+    }
+
+    /// Where the field is among those that were read. The search starts at the end, where a list's fields are.
+    fn position(&self, field: &Field) -> Option<usize> {
+        self.fields.iter().rposition(|(path, _)| *path == field.path)
+    }
+}
+
+/// Whether a value is one of those that senders write for "no value".
+fn is_missing(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::String(text) => text.trim().is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(object) => object.is_empty(),
+        Value::Bool(_) | Value::Number(_) => false,
+    }
+}
