@@ -1,17 +1,15 @@
 //! Files and directories that no other user can replace, and those that systemd supplies.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File, Metadata, OpenOptions, TryLockError};
+use std::fs::{self, File, Metadata, TryLockError};
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use std::{env, process, thread};
 
-use rustix::fs::{CWD, Mode};
-use rustix::process::geteuid;
+use crate::system::{self, USE_ALL_RIGHTS};
 
 /// Opens a file for reading.
 fn read(path: &Path) -> io::Result<File> {
@@ -43,13 +41,13 @@ pub(crate) fn append(path: &Path) -> io::Result<File> {
 /// Replaces the text of a file in its place. A reader can see a part of it.
 pub(crate) fn overwrite(path: &Path, text: &str) -> io::Result<()> {
     let mut file = append(path)?;
-    file.set_len(0)?;
+    system::truncate(&file, path)?;
     file.write_all(text.as_bytes())
 }
 
 /// Creates a file that only this user can read. Fails if the path exists.
 pub(crate) fn create_new(path: &Path) -> io::Result<File> {
-    OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)
+    telemetry_files::create_private(path)
 }
 
 /// Gives a file created by root to the owner of its directory.
@@ -60,7 +58,7 @@ fn give_to_owner(file: &File, path: &Path) {
 }
 
 fn open(path: &Path, access: telemetry_files::Access) -> io::Result<File> {
-    let file = telemetry_files::open(CWD, path, access)?;
+    let file = telemetry_files::open_path(path, access)?;
     telemetry_files::check_owner(&file, &directory(path)?).map(|()| file)
 }
 
@@ -70,17 +68,17 @@ fn directory(path: &Path) -> io::Result<Metadata> {
 }
 
 /// The mode of a file that only its owner can read.
-pub(crate) const OWNER_ONLY: Mode = Mode::RUSR.union(Mode::WUSR);
+pub(crate) const OWNER_ONLY: u32 = 0o600;
 
 /// Replaces a file with this text and mode.
-pub(crate) fn replace(path: &Path, text: &str, mode: Mode) -> io::Result<()> {
+pub(crate) fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
     // `run` and `send` may write the same file at once. In containers, both can have the process ID 1.
     let mut new = path.as_os_str().to_owned();
     new.push(format!(".new-{:016x}", RandomState::new().hash_one(())));
     let new = Path::new(&new);
     let mut file = create_new(new)?;
     // Set the mode explicitly; the process umask is 077.
-    let written = rustix::fs::fchmod(&file, mode).map_err(io::Error::from);
+    let written = system::set_mode(&file, mode);
     give_to_owner(&file, path);
     let written = written.and_then(|()| file.write_all(text.as_bytes())).and_then(|()| file.sync_all());
     written.and_then(|()| fs::rename(new, path)).inspect_err(|_| drop(fs::remove_file(new)))
@@ -114,16 +112,16 @@ impl DirectoryError {
 
 fn remedy(cause: &io::Error) -> &'static str {
     match cause.kind() {
-        io::ErrorKind::PermissionDenied => "run this command with sudo",
+        io::ErrorKind::PermissionDenied => USE_ALL_RIGHTS,
         _ => "fix that",
     }
 }
 
 /// The end of a message about a file that can't be read.
-pub(crate) fn sudo_hint(cause: &io::Error) -> &'static str {
+pub(crate) fn rights_hint(cause: &io::Error) -> String {
     match cause.kind() {
-        io::ErrorKind::PermissionDenied => "; run this command with sudo",
-        _ => "",
+        io::ErrorKind::PermissionDenied => format!("; {USE_ALL_RIGHTS}"),
+        _ => String::new(),
     }
 }
 
@@ -131,9 +129,7 @@ pub(crate) fn sudo_hint(cause: &io::Error) -> &'static str {
 pub(crate) fn create(path: &Path) -> io::Result<()> {
     let missing: Vec<_> = path.ancestors().take_while(|part| !part.as_os_str().is_empty() && !part.exists()).collect();
     for part in missing.into_iter().rev() {
-        // Another process may create it at the same time.
-        DirBuilder::new().recursive(true).mode(0o700).create(part)?;
-        give_to_owner(&File::open(part)?, part);
+        system::create_private_directory(part, &directory(part)?)?;
     }
     if path.is_dir() { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
 }
@@ -161,13 +157,6 @@ fn write_test_file(path: &Path, content: &[u8]) -> io::Result<()> {
     let written = append(&file)?.write_all(content);
     let _ = fs::remove_file(file);
     written
-}
-
-/// The user who owns this file or directory, if it is not this user. That user's agent could not write files created
-/// by this process, unless root creates them.
-pub(crate) fn other_owner(own: &Path) -> Option<u32> {
-    let owner = fs::metadata(own).ok()?.uid();
-    (!geteuid().is_root() && owner != geteuid().as_raw()).then_some(owner)
 }
 
 /// Locks a directory with a file of this name while the file is open; `None` if another process holds the lock. Always succeeds
@@ -250,8 +239,6 @@ pub(crate) fn exposure(what: &str, path: &Path) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::symlink;
-
     use super::*;
 
     #[test]
@@ -269,11 +256,23 @@ mod tests {
     }
 
     #[test]
+    fn overwriting_leaves_nothing_of_a_longer_text() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("file");
+
+        overwrite(&file, "the old text").unwrap();
+        overwrite(&file, "new").unwrap();
+
+        assert_eq!(text(&file).unwrap(), "new");
+    }
+
+    #[test]
+    #[cfg(unix)]
     fn links_are_replaced_and_directories_are_left_alone() {
         let directory = tempfile::tempdir().unwrap();
         let [file, victim] = ["file", "victim"].map(|name| directory.path().join(name));
         fs::write(&victim, "victim").unwrap();
-        symlink(&victim, &file).unwrap();
+        std::os::unix::fs::symlink(&victim, &file).unwrap();
         assert!(text(&file).is_err(), "a link is not followed");
         replace(&file, "new", OWNER_ONLY).unwrap();
         assert_eq!([&file, &victim].map(|path| text(path).unwrap()), ["new", "victim"]);

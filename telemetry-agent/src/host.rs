@@ -2,18 +2,12 @@
 
 use std::error::Error;
 use std::future::pending;
-use std::io::{self, Read};
-use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use rustix::fs::Mode;
-use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2, SIGXFSZ};
-use signal_hook::iterator::backend::SignalDelivery;
-use signal_hook::iterator::exfiltrator::SignalOnly;
 use telemetry_core::{
     Builder, Consent, DeliveryStatus, LogEvent, NotSent, OptOutVariable, Outcome, Preview, Schedule, Telemetry,
 };
@@ -23,6 +17,7 @@ use crate::log::{self, Log};
 use crate::options::{Options, PRODUCT, Reports};
 use crate::state::{self, StateDir, folders};
 use crate::status::{self, StatusFiles};
+use crate::system::{self, Signals, USE_ALL_RIGHTS};
 use crate::{files, node, output};
 
 /// The host for `check` and `preview`. Applies the same rules as `run`, but writes no state.
@@ -65,8 +60,7 @@ pub(crate) struct Prepared {
 
 /// Prepares `run` or `send`. Fails if a file or directory can't be used.
 pub(crate) fn prepare(options: &Options, reports: Reports) -> Result<Prepared, Box<dyn Error>> {
-    // Create log and state files for this user only, whatever the umask is.
-    rustix::process::umask(Mode::RWXG | Mode::RWXO);
+    system::make_new_files_private();
     let state_dir = state::folder(options)?.map(|folder| StateDir::open(&folder, reports)).transpose()?;
     let folder = state_dir.as_ref().map(StateDir::path);
     let log = Log::open(&options.log, reports)?;
@@ -99,9 +93,9 @@ pub(crate) fn prepare(options: &Options, reports: Reports) -> Result<Prepared, B
 fn check_owner(options: &Options) -> Result<(), Box<dyn Error>> {
     let log = options.log.directory.as_deref().map(log::lock);
     for path in [state::folder(options)?, log].into_iter().flatten() {
-        if let Some(user) = files::other_owner(&path) {
+        if let Some(user) = system::other_owner(&path) {
             let path = path.display();
-            return Err(format!("{path} belongs to the agent of user {user}: run this command with sudo").into());
+            return Err(format!("{path} belongs to the agent of user {user}: {USE_ALL_RIGHTS}").into());
         }
     }
     Ok(())
@@ -175,7 +169,7 @@ fn headline(options: &Options) -> String {
     format!(
         "{} runs as user {}; node: {}; endpoint: {endpoint}; state directory: {}; log directory: {}",
         output::program_with_version(),
-        rustix::process::geteuid().as_raw(),
+        system::user(),
         options.node.described(),
         shown(options.times.state_dir.as_deref()),
         shown(options.log.directory.as_deref()),
@@ -205,42 +199,31 @@ fn is_in_log(outcome: &Outcome) -> bool {
 }
 
 /// The signals, caught from now on.
-pub(crate) struct StopSignals(SignalDelivery<UnixStream, SignalOnly>);
+pub(crate) struct StopSignals(Signals);
 
 /// How often [`StopSignals::wait`] calls its function.
 const WAKE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 impl StopSignals {
     pub(crate) fn catch() -> Result<Self, String> {
-        Self::try_catch().map_err(|error| format!("can't handle signals: {error}"))
+        Signals::catch(WAKE_INTERVAL).map(Self).map_err(|error| format!("can't handle signals: {error}"))
     }
 
-    fn try_catch() -> io::Result<Self> {
-        let (read, write) = UnixStream::pair()?;
-        read.set_read_timeout(Some(WAKE_INTERVAL))?;
-        // A full log file (SIGXFSZ) is a write error. A closed terminal (SIGHUP) or a signal to reload (SIGHUP,
-        // SIGUSR1, SIGUSR2) must not end the agent.
-        let signals = [SIGINT, SIGTERM, SIGXFSZ, SIGHUP, SIGUSR1, SIGUSR2];
-        SignalDelivery::with_pipe(read, write, SignalOnly, signals).map(Self)
-    }
-
-    /// Waits for SIGINT or SIGTERM, and logs it. Calls `regularly` after every other signal and every 15 minutes.
+    /// Waits for a signal to stop, and logs it. Calls `regularly` after every other signal and every 15 minutes.
     pub(crate) fn wait(mut self, regularly: impl Fn()) {
         let signal = loop {
-            // Ends with a signal or the timeout.
-            let _ = self.0.get_read().read(&mut [0]);
-            match self.0.pending().find(|signal| [SIGINT, SIGTERM].contains(signal)) {
-                Some(SIGINT) => break "SIGINT",
-                Some(_) => break "SIGTERM",
+            match self.0.wait() {
+                Some(signal) => break signal,
                 None => regularly(),
             }
         };
+
         log::log_with_timeout(
             move || tracing::info!(target: "telemetry", "Received {signal}, {} stops", output::program()),
         );
     }
 
-    /// Completes after SIGINT or SIGTERM. Never completes if there is no thread to wait for them.
+    /// Completes after a signal to stop. Never completes if there is no thread to wait for it.
     async fn received(self) {
         let (sender, receiver) = oneshot::channel();
         // This thread ends with the process.

@@ -29,6 +29,7 @@ mod output;
 mod service;
 mod state;
 mod status;
+mod system;
 mod threads;
 
 use std::error::Error;

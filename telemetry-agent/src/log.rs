@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 use std::fs::{self, DirEntry, File};
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -23,7 +23,7 @@ use tracing_subscriber::{Layer, Registry};
 use crate::files::{self, BrokenFiles, DirectoryError};
 use crate::options::{LogFormat, LogLevel, LogOptions, Reports};
 use crate::output::{self, Journal, escaped};
-use crate::{service, threads};
+use crate::{service, system, threads};
 
 #[cfg(feature = "log-sink")]
 telemetry_core::link!(telemetry_log_sink);
@@ -65,7 +65,7 @@ impl Log {
     pub(crate) fn start(self, options: &LogOptions) {
         let errors = if self.file.is_some() { WriteErrors::default() } else { self.errors.clone() };
         let mut layers =
-            vec![if output::is_connected() { journal_layer(errors) } else { console(options.format, errors) }];
+            vec![if system::writes_to_journal() { journal_layer(errors) } else { console(options.format, errors) }];
         let file = self.file.map(|file| Noting(Arc::new(file), self.errors));
         layers.extend(file.map(|file| layer(options.format, fmt::layer().with_ansi(false), file)));
         // Fails only if there is a subscriber already. Nothing else sets one.
@@ -105,7 +105,7 @@ fn journal_layer(errors: WriteErrors) -> AnyLayer {
 /// The service's format is for its files, and not for the terminal of `send`.
 fn console(format: LogFormat, errors: WriteErrors) -> AnyLayer {
     let format = if service::is_in_use() { LogFormat::Text } else { format };
-    let console = fmt::layer().with_target(false).with_ansi(io::stderr().is_terminal());
+    let console = fmt::layer().with_target(false).with_ansi(system::has_colours());
     layer(format, console, Noting(io::stderr, errors))
 }
 
@@ -256,9 +256,6 @@ fn has_date(entry: &DirEntry) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::symlink;
-    use std::process::Command;
-
     use tempfile::TempDir;
 
     use super::*;
@@ -333,12 +330,20 @@ mod tests {
     }
 
     #[test]
+    fn a_directory_in_place_of_the_file_is_refused() {
+        check_refused(|path| fs::create_dir(path).unwrap(), "it is not a regular file: remove it");
+    }
+
+    #[test]
+    #[cfg(unix)]
     fn only_regular_files_without_hard_links_are_written() {
+        use std::os::unix::fs::symlink;
+        use std::process::Command;
+
         let victim = tempfile::NamedTempFile::new().unwrap();
         let refused = "it is not a regular file: remove it";
         check_refused(|path| symlink(victim.path(), path).unwrap(), refused);
         check_refused(|path| symlink("gone", path).unwrap(), refused);
-        check_refused(|path| fs::create_dir(path).unwrap(), refused);
         check_refused(|path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()), refused);
         let second = |path: &Path| fs::hard_link(victim.path(), path).unwrap();
         check_refused(second, "it has a hard link: remove it");

@@ -9,13 +9,18 @@ use jiff::{SignedDuration, Timestamp};
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
+use crate::system;
+
 /// The name of the agent in this project.
 pub(crate) const AGENT: &str = "telemetry-agent";
 
 /// The name of this program. Others build an agent of their own.
 pub(crate) fn program() -> String {
     let path = env::args_os().next().unwrap_or_default();
-    Path::new(&path).file_name().map_or_else(|| AGENT.to_owned(), |name| name.to_string_lossy().into_owned())
+    let Some(name) = Path::new(&path).file_name() else { return AGENT.to_owned() };
+
+    let name = name.to_string_lossy();
+    name.strip_suffix(env::consts::EXE_SUFFIX).unwrap_or(&name).to_owned()
 }
 
 /// Such as `telemetry-agent 1.0.0`, or `acme-agent (telemetry-agent 1.0.0)`.
@@ -45,7 +50,7 @@ pub(crate) fn escaped(text: &str) -> String {
 
 /// Prints a line. Ignores errors, because there is no other place to report them.
 pub(crate) fn print_error(line: impl fmt::Display) {
-    let level = if is_connected() { ERROR } else { "" };
+    let level = if system::writes_to_journal() { ERROR } else { "" };
     // A path can contain line feeds.
     let line = escaped(&line.to_string()).replace('\n', "\\n");
     let _ = writeln!(io::stderr(), "{level}{}: {line}", program());
@@ -58,12 +63,6 @@ pub(crate) fn warn(warnings: &[String]) {
 
 /// The prefix of an error that ends the agent.
 const ERROR: &str = "<3>";
-
-/// Whether the journal reads standard error. systemd names the device and the inode of its socket.
-pub(crate) fn is_connected() -> bool {
-    let socket = rustix::fs::fstat(io::stderr()).map(|file| format!("{}:{}", file.st_dev, file.st_ino));
-    socket.is_ok_and(|socket| env::var_os("JOURNAL_STREAM").is_some_and(|named| named == *socket))
-}
 
 /// Writes each event with its level.
 pub(crate) struct Journal;

@@ -2,7 +2,6 @@
 //! variable.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::str::Chars;
@@ -13,10 +12,10 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use crate::cli::variables::{self, PASSWORD_VARIABLE, is_opt_out};
-use crate::files::{CREDENTIALS, found, sudo_hint};
+use crate::files::{CREDENTIALS, found, rights_hint};
 use crate::findings::Problem;
 use crate::options::PRODUCT;
-use crate::{output, threads};
+use crate::{output, system, threads};
 
 /// Marks a process with the service's variables. The value names the settings that a restart would change.
 pub(crate) const SERVICE_VARIABLE: &str = "TELEMETRY_AGENT_INSTALLED_SERVICE";
@@ -119,13 +118,9 @@ fn run_again(variables: &Variables, changes: &str) -> io::Error {
     let path = env::var_os("PATH").map(|path| ("PATH", path));
     let run = |program| {
         let mut command = Command::new(program);
-        command
-            .args(env::args_os().skip(1))
-            .env_clear()
-            .envs(path)
-            .envs(variables)
-            .env(SERVICE_VARIABLE, changes)
-            .exec()
+        command.args(env::args_os().skip(1));
+        command.env_clear().envs(path).envs(variables).env(SERVICE_VARIABLE, changes);
+        system::replace_process(&mut command)
     };
     env::current_exe().map_or_else(|error| error, run)
 }
@@ -328,7 +323,7 @@ fn output(program: &'static str, arguments: &[&str]) -> Option<String> {
 /// `None` if there is no such file.
 fn read(path: &Path) -> io::Result<Option<String>> {
     let unreadable =
-        |cause| io::Error::other(format!("{} can't be read: {cause}{}", path.display(), sudo_hint(&cause)));
+        |cause| io::Error::other(format!("{} can't be read: {cause}{}", path.display(), rights_hint(&cause)));
     Ok(found(fs::read(path)).map_err(unreadable)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
 }
 

@@ -6,9 +6,10 @@ use std::{fs, io};
 
 use serde_json::{Map, Value, json};
 
-use crate::files::{self, OWNER_ONLY, found, sudo_hint};
+use crate::files::{self, OWNER_ONLY, found, rights_hint};
 use crate::options::Options;
 use crate::output;
+use crate::system;
 
 /// The lock file of a running agent.
 pub(crate) const LOCK: &str = "lock";
@@ -16,7 +17,7 @@ pub(crate) const LOCK: &str = "lock";
 /// Why a state directory can't be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UnreadableError {
-    #[error("the state directory {} can't be read: {cause}{}", path.display(), sudo_hint(cause))]
+    #[error("the state directory {} can't be read: {cause}{}", path.display(), rights_hint(cause))]
     System { path: PathBuf, cause: io::Error },
     #[error(transparent)]
     NewerFormat(#[from] NewerFormatError),
@@ -120,10 +121,7 @@ pub(crate) fn write(folder: &Path) -> io::Result<()> {
     }
 }
 
-/// The machine's identity and the node's address. Containers of one image share the machine ID, but not the host
-/// name.
+/// The machine's identity and the node's address.
 pub(crate) fn identity(options: &Options) -> Vec<u8> {
-    let read = |path| fs::read(path).unwrap_or_default();
-    let machine = [read("/etc/machine-id"), read("/proc/sys/kernel/hostname")].concat();
-    [machine, options.node.identity()].concat()
+    [system::machine_identity(), options.node.identity()].concat()
 }

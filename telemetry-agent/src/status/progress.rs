@@ -6,15 +6,13 @@ use std::process;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-use rustix::fs::Mode;
-use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 use telemetry_core::{Absence, DeliverError, DeliveryStatus, Line, LogEvent, NotSent, Notice, Outcome};
 
 use crate::files::{self, BrokenFiles};
 use crate::options::node::NodeOptions;
 use crate::options::{Options, Reports};
-use crate::output;
+use crate::{output, system};
 
 /// The status file of the running agent.
 pub(super) const STATUS: &str = "status.json";
@@ -27,9 +25,10 @@ pub(super) fn read(path: &Path) -> io::Result<Value> {
     Ok(serde_json::from_slice(&files::bytes(path)?).unwrap_or_default())
 }
 
-/// A clock in seconds that all processes share. It stops while the machine sleeps, and can't be set.
+/// A clock in seconds that all processes share. Where the system has none that follows the timer of the next report, it
+/// is the wall clock.
 pub(super) fn monotonic() -> i64 {
-    clock_gettime(ClockId::Monotonic).tv_sec
+    system::monotonic_seconds().unwrap_or_else(|| jiff::Timestamp::now().as_second())
 }
 
 /// By how much the time of the next report can be wrong. Clocks are corrected a little all the time.
@@ -92,10 +91,10 @@ impl StatusFiles {
             progress.clone()
         };
         self.replace(self.status.as_deref(), files::OWNER_ONLY, || progress.json());
-        self.replace(self.metrics.as_deref(), Mode::from_raw_mode(0o644), || metrics(&progress));
+        self.replace(self.metrics.as_deref(), 0o644, || metrics(&progress));
     }
 
-    fn replace(&self, path: Option<&Path>, mode: Mode, text: impl FnOnce() -> String) {
+    fn replace(&self, path: Option<&Path>, mode: u32, text: impl FnOnce() -> String) {
         if let Some(path) = path {
             let text = text();
             let written = files::replace(path, &text, mode);

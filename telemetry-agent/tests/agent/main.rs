@@ -1,14 +1,21 @@
 //! Tests that run the agent. `cargo test --test agent NAME` runs those with this word in their name.
 #![allow(clippy::panic, clippy::unwrap_used, reason = "tests")]
 
-mod canaries;
-mod machine;
-mod matrix;
 mod node;
 mod released;
 mod report;
 mod schema;
+
+// These need Linux: its control groups and Unix sockets, the GNU tools, and a clock that `LD_PRELOAD` stops.
+#[cfg(target_os = "linux")]
+mod canaries;
+#[cfg(target_os = "linux")]
+mod machine;
+#[cfg(target_os = "linux")]
+mod matrix;
+#[cfg(target_os = "linux")]
 mod session;
+#[cfg(target_os = "linux")]
 mod sessions;
 
 use std::time::Duration;

@@ -4,14 +4,12 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Command;
 use std::{env, fs};
 
 use serde_json::{Value, json};
 use telemetry_testkit::{Answer, Collector, Node};
 
 use crate::agent;
-use crate::session::Session;
 
 /// Compares names and types with the released ones in `names/SOURCE.txt`. `UPDATE_EXPECT=1` adds new ones.
 #[track_caller]
@@ -100,6 +98,7 @@ fn names_in_output_for_programs() {
 }
 
 /// The name of a node's directory, by FNV-1a.
+#[cfg(target_os = "linux")]
 fn folder(node: &str) -> String {
     let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
     format!("{:016x}", format!("Some(NodeAddress({node}))").bytes().fold(0xcbf2_9ce4_8422_2325, step))
@@ -107,7 +106,12 @@ fn folder(node: &str) -> String {
 
 /// The archives have READMEs.
 #[test]
+#[cfg(target_os = "linux")]
 fn state_directory() {
+    use std::process::Command;
+
+    use crate::session::Session;
+
     let (node, receiver) = (Node::recorded("specified").start().unwrap(), Collector::start().unwrap());
     let session = Session::new().stopped().set("NODE", node.url()).set("ENDPOINT", receiver.url());
     let releases = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/agent");

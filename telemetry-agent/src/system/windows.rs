@@ -1,0 +1,99 @@
+//! Windows, where files inherit the access rights of their directory. `unix.rs` says what each item is for.
+
+use std::ffi::OsString;
+use std::fs::{self, File, Metadata};
+use std::path::Path;
+use std::process::Command;
+use std::sync::mpsc;
+use std::time::Duration;
+use std::{env, io, thread};
+
+use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
+
+pub(crate) const USE_ALL_RIGHTS: &str = "run this command as an administrator";
+
+pub(crate) fn user() -> String {
+    env::var_os("USERNAME").map_or_else(|| "unknown".to_owned(), |name| name.to_string_lossy().into_owned())
+}
+
+pub(crate) fn machine_identity() -> Vec<u8> {
+    env::var_os("COMPUTERNAME").map(OsString::into_encoded_bytes).unwrap_or_default()
+}
+
+pub(crate) fn monotonic_seconds() -> Option<i64> {
+    None
+}
+
+/// The console of Windows Server would print the codes of the colours.
+pub(crate) fn has_colours() -> bool {
+    false
+}
+
+pub(crate) fn writes_to_journal() -> bool {
+    false
+}
+
+/// Only the service of systemd needs this.
+pub(crate) fn replace_process(_command: &mut Command) -> io::Error {
+    io::ErrorKind::Unsupported.into()
+}
+
+pub(crate) fn make_new_files_private() {}
+
+pub(crate) fn set_mode(_file: &File, _mode: u32) -> io::Result<()> {
+    Ok(())
+}
+
+/// A handle for appending has no right to shorten its file, so this opens another one.
+pub(crate) fn truncate(_file: &File, path: &Path) -> io::Result<()> {
+    File::options().write(true).open(path)?.set_len(0)
+}
+
+pub(crate) fn create_private_directory(path: &Path, _parent: &Metadata) -> io::Result<()> {
+    fs::create_dir_all(path)
+}
+
+pub(crate) fn other_owner(_path: &Path) -> Option<u32> {
+    None
+}
+
+/// The events of the console, which a thread waits for.
+pub(crate) struct Signals {
+    stop_requests: mpsc::Receiver<&'static str>,
+    timeout: Duration,
+}
+
+impl Signals {
+    pub(crate) fn catch(timeout: Duration) -> io::Result<Self> {
+        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+        let stop_request = {
+            let _inside = runtime.enter();
+            catch_stop_request()?
+        };
+
+        let (sender, stop_requests) = mpsc::channel();
+        thread::Builder::new().name("console".to_owned()).spawn(move || sender.send(runtime.block_on(stop_request)))?;
+        Ok(Self { stop_requests, timeout })
+    }
+
+    pub(crate) fn wait(&mut self) -> Option<&'static str> {
+        self.stop_requests.recv_timeout(self.timeout).ok()
+    }
+}
+
+/// The future completes with the name of the first request to stop.
+fn catch_stop_request() -> io::Result<impl Future<Output = &'static str>> {
+    let mut interrupt = ctrl_c()?;
+    let mut break_key = ctrl_break()?;
+    let mut close = ctrl_close()?;
+    let mut shutdown = ctrl_shutdown()?;
+
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => "Ctrl+C",
+            _ = break_key.recv() => "Ctrl+Break",
+            _ = close.recv() => "the closing of the console",
+            _ = shutdown.recv() => "the shutdown of the machine",
+        }
+    })
+}
