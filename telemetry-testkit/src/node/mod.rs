@@ -20,7 +20,9 @@ use self::users::{Access, User};
 use crate::peers::answer::{Answer, Answers, OPTIONS, Pace, STATISTICS};
 use crate::peers::certificate::Certificate;
 use crate::peers::collector::{HttpServer, ReservedPort};
-use crate::peers::serving::{BindAddress, Request, Script};
+use crate::peers::request::Request;
+use crate::peers::script::Script;
+use crate::peers::serving::BindAddress;
 
 /// A running node. Dropping it stops it.
 #[derive(Debug)]
@@ -105,8 +107,11 @@ impl NodeBuilder {
             let now = Timestamp::from_second(Timestamp::now().as_second())?;
             let start = now.checked_sub(time)?;
             answers.edit(STATISTICS, |statistics| statistics["proc-startTime"] = node_time(start))?;
-            let dated = |answer: Answer| answer.with_header("date", &now.strftime("%a, %d %b %Y %T GMT").to_string());
-            answers.get(STATISTICS).map(dated).into_iter().for_each(|answer| answers.set(STATISTICS, answer));
+
+            // Agents take the node's clock from this header.
+            if let Some(answer) = answers.get(STATISTICS) {
+                answers.set(STATISTICS, answer.with_header("date", &now.strftime("%a, %d %b %Y %T GMT").to_string()));
+            }
             Ok(())
         })
     }
@@ -119,13 +124,7 @@ impl NodeBuilder {
         }
 
         self.changed(|answers| {
-            let read = |name| fs::read_to_string(name).with_context(|| format!("can't read {name}"));
-            // See proc(5): the seconds since the system's start, and when the process started, in hundredths of a second.
-            let start =
-                read("/proc/self/stat")?.rsplit(") ").next().and_then(|stat| stat.split(' ').nth(19)?.parse().ok());
-            let uptime = read("/proc/uptime")?.split(' ').next().and_then(|seconds| seconds.parse::<f64>().ok());
-            let (uptime, start): (f64, f64) = uptime.zip(start).context("unknown form of /proc")?;
-            let start = Timestamp::now().checked_sub(Duration::from_secs_f64(uptime - start / 100.0))?;
+            let start = start_of_this_process()?;
             answers.edit(STATISTICS, |statistics| {
                 statistics["proc-startTime"] = node_time(start);
                 statistics["proc-id"] = std::process::id().into();
@@ -135,7 +134,9 @@ impl NodeBuilder {
 
     /// Changes an option's value.
     pub fn option(self, name: &str, value: &str) -> Self {
-        let (name, value) = (name.to_owned(), value.to_owned());
+        let name = name.to_owned();
+        let value = value.to_owned();
+
         self.changed(move |answers| {
             let mut is_known = false;
             answers.edit(OPTIONS, |options| {
@@ -195,20 +196,57 @@ impl NodeBuilder {
         let recorded_users = recording.is_secured()?.then(User::defaults);
         let address = self.bind_address.unwrap_or(BindAddress::Port(0));
         let access = self.users.or(recorded_users).map(|users| Access::new(users, &address));
+
         let mut answers = recording.answers()?;
-        self.changes.into_iter().try_for_each(|change| change(&mut answers))?;
-        let (scripts, pace) = (self.scripts, self.pace);
-        let answer = move |request: &Request| {
-            let known =
-                || match scripts.get(&request.path).and_then(Script::next).or_else(|| answers.get(&request.path)) {
-                    Some(_) if request.method != "GET" => Answer::status(405),
-                    known => known.unwrap_or_else(|| Answer::status(404)),
-                };
-            let refusal = access.as_ref().and_then(|access| access.refusal(request));
-            refusal.unwrap_or_else(known).after(pace.next())
-        };
-        Ok(Node(HttpServer::start(&address, self.certificate, answer)?))
+        for change in self.changes {
+            change(&mut answers)?;
+        }
+
+        let responder = Responder { access, scripts: self.scripts, answers, pace: self.pace };
+        let respond = move |request: &Request| responder.answer(request).after(responder.pace.next());
+        Ok(Node(HttpServer::start(&address, self.certificate, respond)?))
     }
+}
+
+/// What a running node knows to respond.
+struct Responder {
+    /// `None` if the node has no users.
+    access: Option<Access>,
+    /// They take precedence over `answers`.
+    scripts: HashMap<String, Script<Answer>>,
+    answers: Answers,
+    pace: Pace,
+}
+
+impl Responder {
+    fn answer(&self, request: &Request) -> Answer {
+        if let Some(refusal) = self.access.as_ref().and_then(|access| access.refusal(request)) {
+            return refusal;
+        }
+
+        let scripted = self.scripts.get(&request.path).and_then(Script::next);
+        match scripted.or_else(|| self.answers.get(&request.path)) {
+            Some(answer) if request.method == "GET" => answer,
+            Some(_) => Answer::status(405),
+            None => Answer::status(404),
+        }
+    }
+}
+
+/// Reads it from `/proc`, so it works on Linux only. See proc(5).
+fn start_of_this_process() -> Result<Timestamp> {
+    /// The index of `starttime` among the fields after the program's name. It counts hundredths of a second since boot.
+    const START_TIME: usize = 19;
+
+    let stat = fs::read_to_string("/proc/self/stat")?;
+    let (_, fields) = stat.rsplit_once(") ").context("/proc/self/stat has no fields")?;
+    let ticks_until_start: f64 = fields.split(' ').nth(START_TIME).context("/proc/self/stat is too short")?.parse()?;
+
+    let uptime = fs::read_to_string("/proc/uptime")?;
+    let seconds_since_boot: f64 = uptime.split(' ').next().unwrap_or_default().parse()?;
+
+    let age = Duration::from_secs_f64(seconds_since_boot - ticks_until_start / 100.0);
+    Ok(Timestamp::now().checked_sub(age)?)
 }
 
 /// A time as nodes write it.

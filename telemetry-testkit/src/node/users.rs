@@ -3,7 +3,8 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 
 use crate::peers::answer::Answer;
-use crate::peers::serving::{BindAddress, Request};
+use crate::peers::request::Request;
+use crate::peers::serving::BindAddress;
 
 /// The response status for each path and user, recorded from release 23.10.
 const TABLE: &str = include_str!("../../recorded/23.10/access.tsv");
@@ -70,6 +71,7 @@ impl Access {
     pub(crate) fn new(users: Vec<User>, bind_address: &BindAddress) -> Self {
         // A node trusts whoever can open its Unix socket.
         let anonymous = match bind_address {
+            #[cfg(unix)]
             BindAddress::Socket(_) => Rights::Admins.column(),
             BindAddress::Port(_) => NOBODY,
         };

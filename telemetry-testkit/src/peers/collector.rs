@@ -15,7 +15,11 @@ use tokio_rustls::TlsAcceptor;
 
 use super::answer::Answer;
 use super::certificate::Certificate;
-use super::serving::{BindAddress, Connection, FirstBytes, Request, Script, Serving, Step, Stream, Watched};
+use super::request::Request;
+use super::script::Script;
+use super::serving::{BindAddress, Serving, Stream};
+use super::steps::{Connection, FirstBytes, Step};
+use super::watched::Watched;
 
 /// A running collector on a free loopback port. It responds with status 200 by default. Dropping it stops it.
 #[derive(Debug)]

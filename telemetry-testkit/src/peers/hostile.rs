@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use self::Expected::{Answered, Closed, Invalid, Lost, Reset, Unanswered};
-use super::serving::{ENDLESS, Step};
+use super::steps::{ENDLESS, Step};
 
 /// Servers that close the connection without a complete response.
 pub fn broken() -> Vec<HostilePeer> {

@@ -5,4 +5,8 @@ pub(crate) mod certificate;
 pub(crate) mod collector;
 pub mod hostile;
 pub(crate) mod proxy;
+pub(crate) mod request;
+pub(crate) mod script;
 pub(crate) mod serving;
+pub(crate) mod steps;
+mod watched;

@@ -8,7 +8,8 @@ use anyhow::Result;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::TcpStream;
 
-use super::serving::{BindAddress, Serving, Stream, Watched};
+use super::serving::{BindAddress, Serving, Stream};
+use super::watched::Watched;
 
 /// A running proxy for encrypted connections. It only connects to loopback addresses, and rejects all others. Dropping it stops
 /// it.
