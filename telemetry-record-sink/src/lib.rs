@@ -1,4 +1,4 @@
-//! The local channel that records every report: lines of JSON, each with the hash of the line before it.
+//! The local sink that records every report: lines of JSON, each with the hash of the line before it.
 //!
 //! A host adds the setting [`RecordDirectory`]. [`Record`] reads a record.
 //!
@@ -37,6 +37,7 @@
 //! On systems other than Unix, the record relies on the access rights of its parent directory.
 
 mod directory;
+mod drafts;
 mod line;
 mod record;
 #[cfg(test)]
@@ -52,11 +53,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::time::SystemTime;
 
-use line::Draft;
-use serde_json::{Map, Value, json};
 use telemetry_core::{
-    Attempt, DeliverError, Delivery, DeliveryResult, Destination, Disposition, Line, Local, LocalSink, LogEvent,
-    OpenError, Outcome, Receipt, ReportEvent, Setting, Sink, SinkContext, Sinks, register_sink,
+    Attempt, DeliverError, Delivery, Line, Local, LocalSink, LogEvent, OpenError, Receipt, Setting, Sink, SinkContext,
+    Sinks, register_sink,
 };
 use writer::Writer;
 
@@ -64,9 +63,13 @@ use writer::Writer;
 ///
 /// The directory is created if it is missing. Several processes can write there at the same time.
 #[derive(Clone, Debug)]
-pub struct RecordDirectory(Arc<Mutex<Writer>>, PathBuf);
+pub struct RecordDirectory {
+    /// Locked during a write. Clones share it, so that a write that hangs is noticed by the next report.
+    writer: Arc<Mutex<Writer>>,
+    path: PathBuf,
+}
 
-/// The record channel.
+/// The sink that writes to the record.
 #[derive(Debug)]
 pub struct RecordSink {
     directory: RecordDirectory,
@@ -80,7 +83,7 @@ impl RecordDirectory {
     pub fn new(path: impl Into<PathBuf>) -> Self {
         // Remove a trailing slash, because it would follow a link.
         let path: PathBuf = path.into().components().collect();
-        Self(Arc::new(Mutex::new(Writer::at(path.clone()))), path)
+        Self { writer: Arc::new(Mutex::new(Writer::at(path.clone()))), path }
     }
 
     /// Checks whether this release can continue the record. Changes nothing.
@@ -94,10 +97,10 @@ impl RecordDirectory {
 
     /// The writer, except if an earlier line still waits for the disk.
     fn writer(&self) -> Result<MutexGuard<'_, Writer>, RecordError> {
-        match self.0.try_lock() {
+        match self.writer.try_lock() {
             Ok(writer) => Ok(writer),
             Err(TryLockError::Poisoned(poisoned)) => Ok(poisoned.into_inner()),
-            Err(TryLockError::WouldBlock) => Err(RecordError::Stuck(self.1.clone())),
+            Err(TryLockError::WouldBlock) => Err(RecordError::Stuck(self.path.clone())),
         }
     }
 }
@@ -113,6 +116,7 @@ impl Sink for RecordSink {
 
     fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
         let Some(directory) = cx.setting::<RecordDirectory>().cloned() else { return Ok(None) };
+
         directory.writer().and_then(|writer| writer.open().map(drop)).map_err(OpenError::new)?;
         Ok(Some(Self { directory, attempts: Vec::new() }))
     }
@@ -133,83 +137,16 @@ impl LocalSink for RecordSink {
         if let LogEvent::Attempt(attempt) = event {
             self.attempts.push(attempt.clone());
         }
+
         let now = SystemTime::now();
-        let Some(draft) = draft(event, &self.attempts, now) else {
+        let Some(draft) = drafts::draft(event, &self.attempts, now) else {
             return Err(DeliverError::Refused("it keeps the notice, reports and outcomes".into()));
         };
+
         let appended = self.directory.writer().and_then(|writer| writer.append(&draft, now));
         let hash = appended.map_err(|error| DeliverError::Unreachable(Line::new(error)))?;
         Ok(Receipt::new("recorded").with_sha256(hash.bytes()))
     }
-}
-
-/// The line for an event; `None` for events without a line. Failed attempts are part of the outcome's line.
-fn draft(event: &LogEvent, attempts: &[Attempt], now: SystemTime) -> Option<Draft> {
-    match event {
-        LogEvent::Notice(notice) => Some(Draft::new(LineKind::Notice, now).with("text", notice.to_string())),
-        LogEvent::Report(report) => Some(draft_report(report, now)),
-        LogEvent::Outcome(outcome) => Some(draft_outcome(outcome, attempts, now)),
-        _ => None,
-    }
-}
-
-fn draft_report(event: &ReportEvent, now: SystemTime) -> Draft {
-    let text = event.report().text();
-    Draft::new(LineKind::Report, now)
-        .with("heading", event.disposition().to_string())
-        .with("destinations", destinations(event.disposition()))
-        .with("idempotencyKey", event.report().idempotency_key().map(|key| key.to_string()))
-        .with("sha256", Sha256::of(text.as_bytes()).to_string())
-        .with("text", text)
-        .with("consent", event.has_consent())
-}
-
-fn destinations(disposition: &Disposition) -> Vec<String> {
-    match disposition {
-        Disposition::Sending(destinations) => destinations.iter().map(Destination::to_string).collect(),
-        _ => Vec::new(),
-    }
-}
-
-fn draft_outcome(outcome: &Outcome, attempts: &[Attempt], now: SystemTime) -> Draft {
-    let status = outcome.status();
-    let results: Vec<_> = status.results().iter().map(|result| describe(result, attempts)).collect();
-    Draft::new(LineKind::Outcome, now)
-        .with("outcome", outcome.to_string())
-        .with("idempotencyKey", outcome.idempotency_key().map(|key| key.to_string()))
-        .with("results", results)
-        .with("notSent", status.not_sent().map(ToString::to_string))
-}
-
-/// One destination with its attempts and their results.
-fn describe(result: &DeliveryResult, attempts: &[Attempt]) -> Value {
-    let earlier = attempts.iter().filter(|attempt| attempt.destination() == result.destination());
-    let mut made: Vec<_> = earlier.map(describe_attempt).collect();
-    let last = answer(result);
-    // If a delivery was interrupted while waiting, the outcome repeats the last attempt.
-    if (made.len() as u64) < u64::from(result.attempts()) {
-        let mut attempt = Map::from_iter([("number".to_owned(), json!(result.attempts()))]);
-        attempt.extend(last.clone());
-        made.push(attempt.into());
-    }
-    let mut described = Map::from_iter([("destination".to_owned(), json!(result.destination().to_string()))]);
-    described.insert("attempts".to_owned(), made.into());
-    described.extend(last);
-    described.into()
-}
-
-fn describe_attempt(attempt: &Attempt) -> Value {
-    let wait = u64::try_from(attempt.wait().as_millis()).unwrap_or(u64::MAX);
-    json!({ "number": attempt.number(), "error": attempt.error().to_string(), "waitMs": wait })
-}
-
-/// The receiver's status, or the error.
-fn answer(result: &DeliveryResult) -> Map<String, Value> {
-    let (name, words) = match result.result() {
-        Ok(receipt) => ("answer", receipt.to_string()),
-        Err(error) => ("error", error.to_string()),
-    };
-    Map::from_iter([(name.to_owned(), words.into())])
 }
 
 /// The examples of the README compile.

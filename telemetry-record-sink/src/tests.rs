@@ -103,7 +103,7 @@ fn nothing_is_written_while_an_earlier_write_waits() {
     let directory = RecordDirectory::new(temp.path().join("record"));
     let record = || deliver::<RecordSink>(Telemetry::builder(PRODUCT).setting(directory.clone()));
 
-    let under_way = directory.0.lock().unwrap();
+    let under_way = directory.writer.lock().unwrap();
     let message = record().unwrap_err().to_string();
     assert!(message.ends_with(" still waits for the disk: check that disk"), "{message}");
     assert!(!temp.path().join("record").exists());

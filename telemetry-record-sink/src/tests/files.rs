@@ -5,7 +5,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::Command;
 
-use super::Fixture;
+use super::{Fixture, NO_DAMAGE};
 use crate::{Record, RecordDirectory, RecordError};
 
 const NAME: &str = "2026-01.jsonl";
@@ -31,6 +31,7 @@ fn only_regular_files_without_hard_links_are_written() {
         check(name, |path| symlink(path, path).unwrap(), NOT_REGULAR);
         check(name, |path| fs::create_dir(path).unwrap(), NOT_REGULAR);
         check(name, |path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()), NOT_REGULAR);
+
         let twice = |path: &Path| {
             fs::write(path, "").unwrap();
             fs::hard_link(path, path.with_extension("second")).unwrap();
@@ -54,6 +55,7 @@ fn a_check_finds_a_directory_that_can_not_be_written() {
     let fixture = Fixture::new();
     fixture.writer.check_access().unwrap();
     assert!(!fixture.directory().exists(), "it changes nothing");
+
     fs::write(fixture.directory(), "").unwrap();
     let message = fixture.writer.check_access().unwrap_err().to_string();
     assert!(message.ends_with(" can't be written: it is not a directory: remove it"), "{message}");
@@ -71,12 +73,16 @@ fn the_mode_of_a_readable_file_is_corrected() {
 #[test]
 fn a_deleted_record_starts_again() {
     let mut fixture = Fixture::with_days(2, 20);
+
     fs::remove_file(fixture.directory().join(NAME)).unwrap();
     fixture.report(2, 20).unwrap();
-    assert_eq!((fixture.kinds(), fixture.damages()), (vec!["begin", "report"], vec![]));
+    assert_eq!(fixture.kinds(), ["begin", "report"]);
+    assert_eq!(fixture.damages(), NO_DAMAGE);
+
     fs::remove_dir_all(fixture.directory()).unwrap();
     fixture.report(3, 20).unwrap();
-    assert_eq!((fixture.kinds(), fixture.damages()), (vec!["begin", "report"], vec![]));
+    assert_eq!(fixture.kinds(), ["begin", "report"]);
+    assert_eq!(fixture.damages(), NO_DAMAGE);
 }
 
 #[test]
@@ -93,6 +99,7 @@ fn a_file_that_is_too_large_is_not_read() {
     let mut fixture = Fixture::with_days(1, 20);
     let file = fs::OpenOptions::new().write(true).open(fixture.directory().join(NAME)).unwrap();
     file.set_len(1 << 40).unwrap();
+
     let message = fixture.report(1, 20).unwrap_err().to_string();
     assert!(message.ends_with("can't be written: a file there is larger than any record: remove it"), "{message}");
     let read = Record::open(&fixture.directory()).unwrap_err().to_string();
@@ -103,9 +110,11 @@ fn a_file_that_is_too_large_is_not_read() {
 fn a_newer_format_is_neither_read_nor_changed() {
     let mut fixture = Fixture::with_days(1, 20);
     assert!(RecordDirectory::new(fixture.directory()).check().is_ok());
+
     let (path, bytes) = fixture.files().remove(0);
     let newer = String::from_utf8(bytes).unwrap().replacen("\"format\":1", "\"format\":2", 1) + "{ truncated";
     fs::write(&path, &newer).unwrap();
+
     let expected = format!(
         "the record {} has format 2, but this release reads formats up to 1: use a newer release",
         path.display()

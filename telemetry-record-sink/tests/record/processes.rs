@@ -15,12 +15,20 @@ use telemetry_record_sink::{Record, RecordDirectory, RecordSink, Sha256};
 /// The variable with the record's directory. It marks a child process.
 const CHILD: &str = "TELEMETRY_RECORD_TEST_DIRECTORY";
 
-/// The command that runs this test in a child process, after a shell command if `setup` is not empty. In the child, returns
-/// the record's directory.
-fn child(setup: &str, directory: &Path) -> Result<Command, PathBuf> {
+/// Which of its two processes a test is in.
+enum Role {
+    /// The test as it was started, with the command that starts it again as a child.
+    Parent(Command),
+    /// That child, with the directory of the record.
+    Child(PathBuf),
+}
+
+/// Finds the role of this process. If `setup` is not empty, the child starts after these shell commands.
+fn role(setup: &str, directory: &Path) -> Role {
     if let Some(directory) = env::var_os(CHILD) {
-        return Err(directory.into());
+        return Role::Child(directory.into());
     }
+
     // A test runs in a thread with its name.
     let test = thread::current().name().unwrap().to_owned();
     let program = env::current_exe().unwrap();
@@ -32,7 +40,7 @@ fn child(setup: &str, directory: &Path) -> Result<Command, PathBuf> {
         shell
     };
     command.args(["--exact", &test, "--test-threads=1", "--nocapture"]).env(CHILD, directory).stdout(Stdio::piped());
-    Ok(command)
+    Role::Parent(command)
 }
 
 /// Records a sample report.
@@ -55,10 +63,11 @@ fn only_this_user_can_read_the_files_whatever_the_umask() {
 
     let temp = tempfile::tempdir().unwrap();
     let directory = temp.path().join("telemetry/record");
-    match child("umask 000;", &directory) {
-        Err(directory) => return drop(record(&directory).unwrap()),
-        Ok(mut child) => assert!(child.status().unwrap().success()),
+    match role("umask 000;", &directory) {
+        Role::Child(directory) => return drop(record(&directory).unwrap()),
+        Role::Parent(mut child) => assert!(child.status().unwrap().success()),
     }
+
     for entry in fs::read_dir(&directory).unwrap().map(Result::unwrap) {
         assert_eq!(entry.metadata().unwrap().permissions().mode() & 0o7777, 0o600, "{entry:?}");
     }
@@ -69,14 +78,20 @@ fn only_this_user_can_read_the_files_whatever_the_umask() {
 fn parallel_processes_write_one_chain() {
     const LINES: usize = 50;
     let temp = tempfile::tempdir().unwrap();
-    let record = |directory: &Path| (0..LINES).for_each(|_| drop(record(directory).unwrap()));
-    let mut children = match child("", temp.path()) {
-        Err(directory) => return record(&directory),
-        Ok(mut child) => [(); 3].map(|()| child.spawn().unwrap()),
+    let record = |directory: &Path| {
+        for _ in 0..LINES {
+            record(directory).unwrap();
+        }
+    };
+
+    let mut children = match role("", temp.path()) {
+        Role::Child(directory) => return record(&directory),
+        Role::Parent(mut child) => [(); 3].map(|()| child.spawn().unwrap()),
     };
     record(temp.path());
     assert!(children.iter_mut().all(|child| child.wait().unwrap().success()));
     assert_eq!(check(temp.path()), 1 + 4 * LINES);
+
     fs::remove_file(temp.path().join("lock")).unwrap();
     record(temp.path());
     assert_eq!(check(temp.path()), 1 + 5 * LINES);
@@ -87,15 +102,16 @@ fn parallel_processes_write_one_chain() {
 fn a_line_without_disk_space_leaves_nothing() {
     let temp = tempfile::tempdir().unwrap();
     // A file can have 4 KiB. Further writes fail in the middle of a line, as on a full disk.
-    match child("trap '' XFSZ; ulimit -f 8;", temp.path()) {
-        Err(directory) => {
+    match role("trap '' XFSZ; ulimit -f 8;", temp.path()) {
+        Role::Child(directory) => {
             let taken = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
             assert!((1..100).contains(&taken), "{taken}");
             assert!(matches!(record(&directory), Err(DeliverError::Unreachable(_))));
             return;
         }
-        Ok(mut child) => assert!(child.status().unwrap().success()),
+        Role::Parent(mut child) => assert!(child.status().unwrap().success()),
     }
+
     let lines = check(temp.path());
     record(temp.path()).unwrap();
     assert_eq!(check(temp.path()), lines + 1);
@@ -106,26 +122,33 @@ fn a_line_without_disk_space_leaves_nothing() {
 fn no_recorded_line_is_lost_after_a_kill() {
     let kills = env::var_os("TELEMETRY_TEST_KILLS").map_or(25, |kills| kills.to_str().unwrap().parse().unwrap());
     let mut temp = tempfile::tempdir().unwrap();
+
     for kill in 0..kills {
         if kill % 25 == 0 {
             temp = tempfile::tempdir().unwrap();
         }
-        let mut child = match child("", temp.path()) {
-            Err(directory) => record_without_end(&directory),
-            Ok(mut child) => child.spawn().unwrap(),
+        let mut child = match role("", temp.path()) {
+            Role::Child(directory) => record_without_end(&directory),
+            Role::Parent(mut child) => child.spawn().unwrap(),
         };
+
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
         let hash = |line: String| line.rsplit_once("taken ")?.1.strip_suffix('.')?.parse::<Sha256>().ok();
         let first = lines.by_ref().find_map(hash).unwrap();
+
         // Different times, so that the kill hits each part of a write.
         sleep(Duration::from_micros(kill * 7_919 % 2_500));
         child.kill().unwrap();
         child.wait().unwrap();
+
+        // The next line mends what the kill has left.
         record(temp.path()).unwrap();
         check(temp.path());
         let opened = Record::open(temp.path()).unwrap();
         let recorded: HashSet<_> = opened.events().map(|event| event.hash()).collect();
-        assert!([first].into_iter().chain(lines.filter_map(hash)).all(|hash| recorded.contains(&hash)), "kill {kill}");
+        for confirmed in [first].into_iter().chain(lines.filter_map(hash)) {
+            assert!(recorded.contains(&confirmed), "kill {kill} lost a line");
+        }
     }
 }
 

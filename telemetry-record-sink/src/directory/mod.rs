@@ -1,0 +1,119 @@
+//! The directory of a record, and the names of its files. Opens only files that a record could have created.
+
+#[cfg(any(not(unix), test))]
+mod elsewhere;
+#[cfg(unix)]
+mod unix;
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::SystemTime;
+
+use jiff::civil::Date;
+
+#[cfg(not(unix))]
+pub(crate) use self::elsewhere::Directory;
+#[cfg(unix)]
+pub(crate) use self::unix::Directory;
+use crate::line::date_time;
+
+/// The name of a file. There is one for each month, and more if a month exceeds the size limit. Sorts by age.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FileName {
+    month: String,
+    number: u32,
+}
+
+const SUFFIX: &str = ".jsonl";
+
+/// The length of `2026-11`.
+const MONTH: usize = 7;
+
+impl FileName {
+    /// The first file of the month of a moment.
+    pub(crate) fn first_at(now: SystemTime) -> Self {
+        Self { month: date_time(now).chars().take(MONTH).collect(), number: 1 }
+    }
+
+    /// The next file of the same month.
+    pub(crate) fn next(&self) -> Self {
+        Self { month: self.month.clone(), number: self.number.saturating_add(1) }
+    }
+
+    pub(crate) fn is_of_month_before(&self, other: &Self) -> bool {
+        self.month < other.month
+    }
+
+    pub(crate) fn is_same_month(&self, other: &Self) -> bool {
+        self.month == other.month
+    }
+}
+
+impl fmt::Display for FileName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.number {
+            1 => write!(f, "{}{SUFFIX}", self.month),
+            number => write!(f, "{}.{number}{SUFFIX}", self.month),
+        }
+    }
+}
+
+/// Other files in the directory are ignored.
+impl FromStr for FileName {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let stem = text.strip_suffix(SUFFIX).ok_or(())?;
+        let (month, number) = stem.split_once('.').unwrap_or((stem, "1"));
+        let name = Self { month: month.to_owned(), number: number.parse().map_err(drop)? };
+
+        let is_month = month.len() == MONTH && format!("{month}-01").parse::<Date>().is_ok();
+        // Another spelling, such as `2026-01.02.jsonl`, would be opened under a name that does not exist.
+        let is_own_spelling = name.to_string() == text;
+        if is_month && is_own_spelling { Ok(name) } else { Err(()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{self, Write};
+
+    use super::elsewhere::Directory;
+    use super::*;
+
+    #[test]
+    fn other_names_are_ignored() {
+        for text in
+            ["lock", ".jsonl", "2026-13.jsonl", "2026-1.jsonl", "2026-01.1.jsonl", "2026-01.02.jsonl", "2026-01.jsonl~"]
+        {
+            assert_eq!(text.parse::<FileName>(), Err(()), "{text}");
+        }
+    }
+
+    /// Tests the directory of Windows on every system.
+    #[test]
+    fn files_are_written_at_their_end_and_listed_by_age() {
+        let temp = tempfile::tempdir().unwrap();
+        assert!(Directory::open(&temp.path().join("record")).is_err());
+        Directory::check_access(&temp.path().join("record")).unwrap();
+
+        let directory = Directory::make(&temp.path().join("record")).unwrap();
+        for name in ["2026-01.10.jsonl", "2026-01.9.jsonl", "lock"] {
+            directory.append(name).unwrap().write_all(b"one\ntorn").unwrap();
+            directory.append(name).unwrap().set_len(4).unwrap();
+            directory.append(name).unwrap().write_all(b"two\n").unwrap();
+        }
+
+        let names = directory.names().unwrap();
+        assert_eq!(names.iter().map(FileName::to_string).collect::<Vec<_>>(), ["2026-01.9.jsonl", "2026-01.10.jsonl"]);
+        assert_eq!(directory.size(&names[0]).unwrap(), 8);
+        assert_eq!(io::read_to_string(directory.read(&names[0]).unwrap()).unwrap(), "one\ntwo\n");
+
+        directory.lock("lock").unwrap();
+        Directory::check_access(&temp.path().join("record/lock")).unwrap_err();
+        directory.sync().unwrap();
+
+        directory.remove(&names[0]).unwrap();
+        assert_eq!(directory.names().unwrap(), names[1..]);
+    }
+}

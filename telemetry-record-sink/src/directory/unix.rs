@@ -1,0 +1,113 @@
+//! The directory on Unix, where only its owner can read the record, and no link leads a write elsewhere.
+
+use std::fs::{DirBuilder, File};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
+use std::path::Path;
+
+use rustix::fs::{AtFlags, Dir, FlockOperation, Mode, OFlags};
+use rustix::io::Errno;
+use telemetry_files::{Access, check_owner, give_to_owner};
+
+use super::FileName;
+
+/// An open directory, so that replacing it at its path has no effect.
+#[derive(Debug)]
+pub(crate) struct Directory(File);
+
+impl Directory {
+    /// Opens the directory. Creates it with mode 0700 if it is missing.
+    pub(crate) fn make(path: &Path) -> io::Result<Self> {
+        if let Ok(directory) = Self::open(path) {
+            return Ok(directory);
+        }
+
+        DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+        let directory = Self::open(path)?;
+
+        // Sync the parent, so that the new directory survives a power failure.
+        if let Ok(parent) = File::open(path.join("..")) {
+            give_to_owner(&directory.0, &parent.metadata()?);
+            parent.sync_all()?;
+        }
+        Ok(directory)
+    }
+
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+        let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        let opened = rustix::fs::open(path, flags, Mode::empty()).map_err(|cause| match cause {
+            Errno::LOOP | Errno::NOTDIR => io::Error::other("it is not a directory: remove it"),
+            cause => cause.into(),
+        })?;
+        Ok(Self(opened.into()))
+    }
+
+    /// Fails if the directory can't be written, or is missing and can't be created.
+    pub(crate) fn check_access(path: &Path) -> io::Result<()> {
+        let nearest_existing = path.ancestors().find(|path| path.symlink_metadata().is_ok());
+        if nearest_existing == Some(path) {
+            Self::open(path)?;
+        }
+
+        // A relative path may have no existing part. It then depends on the working directory.
+        let directory = nearest_existing.unwrap_or(Path::new("")).join(".");
+        Ok(rustix::fs::access(directory, rustix::fs::Access::WRITE_OK | rustix::fs::Access::EXEC_OK)?)
+    }
+
+    /// The files of the record, oldest first.
+    pub(crate) fn names(&self) -> io::Result<Vec<FileName>> {
+        let mut names = Vec::new();
+        for entry in Dir::read_from(&self.0)? {
+            names.extend(entry?.file_name().to_str().ok().and_then(|name| name.parse().ok()));
+        }
+        names.sort();
+        Ok(names)
+    }
+
+    /// Opens a file for reading. Links to it are allowed, because backups can share files.
+    pub(crate) fn read(&self, name: &FileName) -> io::Result<File> {
+        let name = name.to_string();
+        telemetry_files::open(&self.0, Path::new(&name), Access::Read).map_err(|cause| named(&name, cause))
+    }
+
+    /// Opens a file for reading and appending. Creates it with mode 0600 if it is missing.
+    pub(crate) fn append(&self, name: &str) -> io::Result<File> {
+        let directory = self.0.metadata()?;
+        let file =
+            telemetry_files::open(&self.0, Path::new(name), Access::Append).map_err(|cause| named(name, cause))?;
+        check_owner(&file, &directory).map_err(|cause| named(name, cause))?;
+
+        give_to_owner(&file, &directory);
+        if file.metadata()?.mode() & 0o777 != 0o600 {
+            file.set_permissions(PermissionsExt::from_mode(0o600))?;
+        }
+        Ok(file)
+    }
+
+    pub(crate) fn remove(&self, name: &FileName) -> io::Result<()> {
+        Ok(rustix::fs::unlinkat(&self.0, name.to_string(), AtFlags::empty())?)
+    }
+
+    /// The size of a file. Does not follow links.
+    pub(crate) fn size(&self, name: &FileName) -> io::Result<u64> {
+        let found = rustix::fs::statat(&self.0, name.to_string(), AtFlags::SYMLINK_NOFOLLOW)?;
+        Ok(u64::try_from(found.st_size).unwrap_or_default())
+    }
+
+    /// Waits until no other process has locked the file with this name. Closing the returned file unlocks it.
+    pub(crate) fn lock(&self, name: &str) -> io::Result<File> {
+        let file = self.append(name)?;
+        rustix::io::retry_on_intr(|| rustix::fs::flock(&file, FlockOperation::LockExclusive))?;
+        Ok(file)
+    }
+
+    /// Syncs the directory, so that new files survive a power failure.
+    pub(crate) fn sync(&self) -> io::Result<()> {
+        self.0.sync_all()
+    }
+}
+
+/// Adds the file's name, except to errors of the system.
+fn named(name: &str, cause: io::Error) -> io::Error {
+    if cause.raw_os_error().is_some() { cause } else { io::Error::other(format!("{name} there: {cause}")) }
+}
