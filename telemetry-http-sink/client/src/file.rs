@@ -31,11 +31,14 @@ pub fn read_value(path: &Path, largest: u64) -> io::Result<String> {
 /// If the file is missing or larger than `largest`, or if the path is something else.
 pub fn read_bytes(path: &Path, largest: u64) -> io::Result<Vec<u8>> {
     let file = open(path, largest)?;
+
     // Without room for the whole file, it would be read in many small steps.
     let mut bytes = Vec::with_capacity(file.metadata()?.len() as usize + 1);
+
     // The file may have grown since its size was checked.
     let length = file.take(largest + 1).read_to_end(&mut bytes)?;
-    check_size(length as u64, largest).map(|()| bytes)
+    check_size(length as u64, largest)?;
+    Ok(bytes)
 }
 
 /// Whether every user of this machine can read the file, and its owner can change that.
@@ -69,20 +72,27 @@ pub fn open(path: &Path, largest: u64) -> io::Result<File> {
     if !fs::metadata(path)?.is_file() {
         return Err(io::Error::other("it is not a regular file"));
     }
+
     let file = File::open(path)?;
-    check_size(file.metadata()?.len(), largest).map(|()| file)
+    check_size(file.metadata()?.len(), largest)?;
+    Ok(file)
 }
 
 fn check_size(bytes: u64, largest: u64) -> io::Result<()> {
-    let too_large = || io::Error::other(format!("it is larger than {}", size(largest)));
-    if bytes <= largest { Ok(()) } else { Err(too_large()) }
+    if bytes > largest {
+        return Err(io::Error::other(format!("it is larger than {}", size(largest))));
+    }
+    Ok(())
 }
 
 /// Formats a size that is a whole number of bytes, KiB, MiB or GiB.
 fn size(bytes: u64) -> String {
     const UNITS: [(u64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
-    let unit = UNITS.iter().find(|(unit, _)| bytes >= *unit && bytes % *unit == 0);
-    unit.map_or_else(|| format!("{bytes} bytes"), |(unit, name)| format!("{} {name}", bytes / unit))
+
+    match UNITS.iter().find(|(unit, _)| bytes >= *unit && bytes % *unit == 0) {
+        Some((unit, name)) => format!("{} {name}", bytes / unit),
+        None => format!("{bytes} bytes"),
+    }
 }
 
 #[cfg(test)]

@@ -14,11 +14,11 @@ use webpki::anchor_from_trusted_cert;
 
 use crate::certificates::{RootsError, certificates, read_bytes, without_certificates};
 
-/// The variables that replace the system's roots.
-const VARIABLES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
+/// The variable that names a file to trust instead of the system's roots.
+const FILE_VARIABLE: &str = "SSL_CERT_FILE";
 
-/// The values of [`VARIABLES`], if they are set.
-type Places = [Option<OsString>; 2];
+/// The variable that names directories to trust instead of the system's roots.
+const DIRECTORY_VARIABLE: &str = "SSL_CERT_DIR";
 
 /// Returns the roots of this system, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`.
 ///
@@ -29,8 +29,19 @@ type Places = [Option<OsString>; 2];
 /// If there are no roots. The error names the variable, if one is set.
 pub fn roots_of_system() -> Result<Arc<RootCertStore>, RootsError> {
     static LAST: Mutex<Option<Roots>> = Mutex::new(None);
-    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-    current(&mut last, VARIABLES.map(|name| env::var_os(name).filter(|value| !value.is_empty())))
+
+    let variable = |name| env::var_os(name).filter(|value| !value.is_empty());
+    let places = Places { file: variable(FILE_VARIABLE).map(PathBuf::from), directories: variable(DIRECTORY_VARIABLE) };
+
+    current(&mut LAST.lock().unwrap_or_else(PoisonError::into_inner), places)
+}
+
+/// The values of the two variables. Without either, the system's own places count.
+#[derive(PartialEq, Eq)]
+struct Places {
+    file: Option<PathBuf>,
+    /// A list, like `PATH`.
+    directories: Option<OsString>,
 }
 
 /// Returns the last roots, or reads them again.
@@ -47,11 +58,16 @@ struct Roots {
     store: Arc<RootCertStore>,
     places: Places,
     /// Also the directories, which change with each new and each removed file. Empty if changes can't be seen.
-    files: Vec<(PathBuf, Version)>,
+    files: Vec<(PathBuf, Option<Version>)>,
 }
 
-/// When a file was changed and created, and its size.
-type Version = Option<(SystemTime, Option<SystemTime>, u64)>;
+/// What shows that a file was changed or replaced.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Version {
+    modified: SystemTime,
+    created: Option<SystemTime>,
+    size: u64,
+}
 
 /// Some file systems have times of whole seconds. A later change could have the same time.
 const SMALLEST_AGE: Duration = Duration::from_secs(2);
@@ -60,29 +76,38 @@ impl Roots {
     fn read(places: Places) -> Result<Self, RootsError> {
         let now = SystemTime::now();
         let paths = files(&places);
-        // A change while they are read counts as a later one.
+
+        // The versions are taken before the files are read, so that a change in between counts as a later one.
         let mut files: Vec<_> = paths.iter().map(|path| (path.clone(), version(path))).collect();
-        let is_old = |time: SystemTime| now.duration_since(time).is_ok_and(|age| age >= SMALLEST_AGE);
-        if files.iter().any(|(_, version)| version.is_some_and(|(changed, ..)| !is_old(changed))) {
-            files = Vec::new();
+        let is_old = |version: &Version| now.duration_since(version.modified).is_ok_and(|age| age >= SMALLEST_AGE);
+        if !files.iter().filter_map(|(_, version)| version.as_ref()).all(is_old) {
+            files.clear();
         }
+
         Ok(Self { store: Arc::new(load(&places, &paths)?), places, files })
     }
 
-    /// All clients of one report share the roots without another look at the files.
     fn are_current(&self, places: &Places) -> bool {
-        let are_unchanged = || !self.files.is_empty() && self.files.iter().all(|(path, known)| version(path) == *known);
-        self.places == *places && (Arc::strong_count(&self.store) > 1 || are_unchanged())
+        if self.places != *places {
+            return false;
+        }
+
+        // Another client of the same report holds the roots, and has just looked at the files.
+        if Arc::strong_count(&self.store) > 1 {
+            return true;
+        }
+
+        !self.files.is_empty() && self.files.iter().all(|(path, known)| version(path) == *known)
     }
 }
 
-fn version(path: &Path) -> Version {
+fn version(path: &Path) -> Option<Version> {
     let file = fs::metadata(path).ok()?;
-    Some((file.modified().ok()?, file.created().ok(), file.len()))
+    Some(Version { modified: file.modified().ok()?, created: file.created().ok(), size: file.len() })
 }
 
 /// The files with certificates, and their directories.
-fn files([file, directories]: &Places) -> Vec<PathBuf> {
+fn files(Places { file, directories }: &Places) -> Vec<PathBuf> {
     let (file, directories) = match (file, directories) {
         // `load_native_certs` reads the same.
         #[cfg(all(unix, not(target_os = "macos")))]
@@ -90,8 +115,9 @@ fn files([file, directories]: &Places) -> Vec<PathBuf> {
             let found = openssl_probe::probe();
             (found.cert_file, found.cert_dir)
         }
-        _ => (file.as_ref().map(PathBuf::from), directories.iter().flat_map(env::split_paths).collect::<Vec<_>>()),
+        _ => (file.clone(), directories.iter().flat_map(env::split_paths).collect::<Vec<_>>()),
     };
+
     let entries = directories.iter().filter_map(|directory| fs::read_dir(directory).ok()).flatten().flatten();
     let entries = entries.map(|entry| entry.path()).filter(|path| !is_second_name(path));
     file.into_iter().chain(entries).chain(directories.iter().cloned()).collect()
@@ -102,32 +128,41 @@ fn is_second_name(path: &Path) -> bool {
     fs::read_link(path).is_ok_and(|file| file.components().count() == 1)
 }
 
-fn load([file, directories]: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError> {
-    let [file_variable, directory_variable] = VARIABLES;
-    let in_variable = |variable, path, cause| RootsError::InVariable { variable, path, cause: Box::new(cause) };
+/// Decodes the roots. One usable certificate is enough, because systems have some that are not.
+fn load(places: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError> {
     let mut roots = RootCertStore::empty();
-    // If nothing else is wrong with the file, but there are no roots, its certificates are damaged.
-    let damaged = |file| in_variable(file_variable, PathBuf::from(file), RootsError::Damaged { number: 1 });
-    let mut error = file.as_ref().map(damaged);
-    if file.is_none() && directories.is_none() {
-        load_native_certs().certs.iter().for_each(|certificate| add(&mut roots, certificate));
+    let mut problem_of_file = None;
+
+    if places.file.is_none() && places.directories.is_none() {
+        for certificate in load_native_certs().certs {
+            add(&mut roots, &certificate);
+        }
     } else {
         for path in files {
-            // Directories can have other files, too.
-            if let (Err(cause), true) = (add_file(&mut roots, path), file.as_ref().is_some_and(|file| path == file)) {
-                error = Some(in_variable(file_variable, path.clone(), cause));
+            let result = add_file(&mut roots, path);
+            // Directories can have other files, too, so only the file in the variable can be at fault.
+            if places.file.as_ref() == Some(path) {
+                problem_of_file = result.err();
             }
         }
     }
-    match (error, directories) {
-        _ if !roots.is_empty() => Ok(roots),
-        (Some(error), _) => Err(error),
-        (None, Some(list)) => {
-            let cause = fs::read_dir(list).map_or_else(RootsError::Unreadable, |_| RootsError::Invalid);
-            Err(in_variable(directory_variable, list.into(), cause))
-        }
-        (None, None) => Err(RootsError::NotInstalled),
+
+    if roots.is_empty() { Err(why_empty(places, problem_of_file)) } else { Ok(roots) }
+}
+
+fn why_empty(places: &Places, problem_of_file: Option<RootsError>) -> RootsError {
+    if let Some(file) = &places.file {
+        // If nothing else is wrong with the file, its certificates are damaged.
+        let cause = problem_of_file.unwrap_or(RootsError::Damaged { number: 1 });
+        return RootsError::InVariable { variable: FILE_VARIABLE, path: file.clone(), cause: Box::new(cause) };
     }
+
+    if let Some(list) = &places.directories {
+        let cause = fs::read_dir(list).map_or_else(RootsError::Unreadable, |_| RootsError::Invalid);
+        return RootsError::InVariable { variable: DIRECTORY_VARIABLE, path: list.into(), cause: Box::new(cause) };
+    }
+
+    RootsError::NotInstalled
 }
 
 fn add_file(roots: &mut RootCertStore, path: &Path) -> Result<(), RootsError> {
@@ -136,14 +171,19 @@ fn add_file(roots: &mut RootCertStore, path: &Path) -> Result<(), RootsError> {
     if found.is_empty() {
         return Err(without_certificates(&file));
     }
-    found.iter().flatten().for_each(|certificate| add(roots, certificate));
+
+    for certificate in found.iter().flatten() {
+        add(roots, certificate);
+    }
     Ok(())
 }
 
 /// Systems have most certificates in several files, and some that `rustls` does not support.
 fn add(roots: &mut RootCertStore, certificate: &CertificateDer<'_>) {
-    let root = anchor_from_trusted_cert(certificate).ok().filter(|root| !roots.roots.contains(root));
-    roots.roots.extend(root.map(|root| root.to_owned()));
+    let Ok(root) = anchor_from_trusted_cert(certificate) else { return };
+    if !roots.roots.contains(&root) {
+        roots.roots.push(root.to_owned());
+    }
 }
 
 #[cfg(test)]
@@ -163,9 +203,12 @@ mod tests {
     #[test]
     #[cfg(unix)] // Windows can't open a directory to change its time.
     fn certificates_count_as_soon_as_their_files_change() {
-        let (mut last, temp) = (None, tempfile::tempdir().unwrap());
+        let temp = tempfile::tempdir().unwrap();
         let [one, other] = ["one.pem", "other.pem"].map(|name| temp.path().join(name));
-        let places = || [None, Some(temp.path().into())];
+        let places = || Places { file: None, directories: Some(temp.path().into()) };
+
+        // Reads the roots. Then makes their files old, so that they stay in memory until the next change.
+        let mut last = None;
         let mut check = |expected: usize| {
             let roots = current(&mut last, places()).unwrap().roots.clone();
             assert_eq!(roots.len(), expected);
@@ -177,21 +220,25 @@ mod tests {
             assert!(last.as_ref().unwrap().are_current(&places()));
             roots
         };
+
         write_authority(&one);
         let first = check(1);
         write_authority(&other);
         check(2);
+
         fs::remove_file(&one).unwrap();
         let second = check(1);
         assert_ne!(first, second);
         write_authority(&other);
         assert_ne!(check(1), second);
+
         let damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         for (text, problem) in
             [("hello", "no certificates in PEM form"), (damaged, "a damaged certificate, number 1: copy it again")]
         {
             fs::write(&other, text).unwrap();
-            let error = current(&mut last, [Some(other.clone().into()), None]).unwrap_err().to_string();
+            let places = Places { file: Some(other.clone()), directories: None };
+            let error = current(&mut last, places).unwrap_err().to_string();
             assert_eq!(error, format!("SSL_CERT_FILE names {}, which has {problem}", other.display()));
         }
     }
@@ -200,7 +247,12 @@ mod tests {
     #[cfg(unix)]
     #[track_caller]
     fn check(variable: &str, path: &Path, expected: &str) {
-        let error = load(&VARIABLES.map(|name| (name == variable).then(|| path.as_os_str().to_owned()))).unwrap_err();
+        let places = match variable {
+            FILE_VARIABLE => Places { file: Some(path.into()), directories: None },
+            _ => Places { file: None, directories: Some(path.into()) },
+        };
+        let error = load(&places).unwrap_err();
+
         let expected = expected.replace("PATH", &path.display().to_string());
         assert!(error.to_string().starts_with(&format!("{variable} names {expected}")), "{error}");
     }
@@ -210,10 +262,13 @@ mod tests {
     fn variables_name_small_regular_files() {
         let temp = tempfile::tempdir().unwrap();
         let [sparse, pipe] = ["sparse", "pipe"].map(|name| temp.path().join(name));
-        let (file, directory) = ("SSL_CERT_FILE", "SSL_CERT_DIR");
+        let file = "SSL_CERT_FILE";
+        let directory = "SSL_CERT_DIR";
+
         check(file, Path::new("/no/such.pem"), "PATH, which can't be read: No such file");
         check(directory, Path::new("/no/such"), "PATH, which can't be read: No such file");
         check(directory, temp.path(), "PATH, which has no certificates in PEM form");
+
         fs::File::create(&sparse).unwrap().set_len(8 << 30).unwrap();
         assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
         check(file, &sparse, "PATH, which can't be read: it is larger than 1 MiB");
@@ -232,7 +287,8 @@ mod tests {
             fs::write(place.path().join("README"), "hello").unwrap();
             place
         });
+
         let list = env::join_paths(places.iter().map(tempfile::TempDir::path)).unwrap();
-        assert_eq!(load(&[None, Some(list)]).unwrap().len(), 2);
+        assert_eq!(load(&Places { file: None, directories: Some(list) }).unwrap().len(), 2);
     }
 }

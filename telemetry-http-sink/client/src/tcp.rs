@@ -33,6 +33,7 @@ where
     if addresses.is_empty() {
         return Err(io::Error::other("it has no address"));
     }
+
     let port = url.port_or_known_default().unwrap_or_default();
     Ok(addresses.into_iter().map(|address| SocketAddr::new(address, port)).collect())
 }
@@ -58,19 +59,21 @@ pub async fn lookup(name: String) -> io::Result<Vec<IpAddr>> {
 ///
 /// Why the first address failed, if all did.
 pub async fn connect(addresses: &[SocketAddr], deadline: Instant) -> io::Result<TcpStream> {
-    let mut failure = None;
-    for (address, remaining) in addresses.iter().zip((1..=addresses.len()).rev()) {
-        let left = deadline.saturating_duration_since(Instant::now());
-        let share = left / u32::try_from(remaining).unwrap_or(u32::MAX);
-        match timeout(share, open(*address))
-            .await
-            .unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::TimedOut, "no answer in time")))
-        {
-            Ok(stream) => return Ok(stream),
-            Err(error) => drop(failure.get_or_insert(error)),
-        }
+    let mut first_error = None;
+
+    for (tried, address) in addresses.iter().enumerate() {
+        let addresses_left = u32::try_from(addresses.len() - tried).unwrap_or(u32::MAX);
+        let share = deadline.saturating_duration_since(Instant::now()) / addresses_left;
+
+        let error = match timeout(share, open(*address)).await {
+            Ok(Ok(stream)) => return Ok(stream),
+            Ok(Err(error)) => error,
+            Err(_elapsed) => io::Error::new(io::ErrorKind::TimedOut, "no answer in time"),
+        };
+        first_error.get_or_insert(error);
     }
-    Err(failure.unwrap_or_else(|| io::Error::other("it has no address")))
+
+    Err(first_error.unwrap_or_else(|| io::Error::other("it has no address")))
 }
 
 /// The same as [`connect`].
@@ -113,8 +116,11 @@ mod tests {
 
     #[test]
     fn the_next_address_is_tried_if_one_refuses_or_is_silent() {
-        let (closed, open) = (ReservedPort::new().unwrap(), Listener::start().unwrap());
-        let (closed, open) = (address(&closed.url()), address(&open.url()));
+        let reserved = ReservedPort::new().unwrap();
+        let closed = address(&reserved.url());
+        let listener = Listener::start().unwrap();
+        let open = address(&listener.url());
+
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let full = runtime.block_on(async {
             let socket = TcpSocket::new_v4().unwrap();
@@ -125,6 +131,7 @@ mod tests {
         // Nobody accepts these connections, so the system drops further ones.
         let wait = Duration::from_millis(100);
         let _waiting: Vec<_> = iter::from_fn(|| std::net::TcpStream::connect_timeout(&silent, wait).ok()).collect();
+
         assert_eq!(connected(&[closed, open]), Ok(open));
         thread::scope(|scope| {
             scope.spawn(|| assert_eq!(connected(&[silent, open]), Ok(open)));
