@@ -1,5 +1,6 @@
 //! The host's own `reqwest` client, with its proxy, certificates and tracing.
 
+use std::io;
 use std::sync::Arc;
 
 use hyper::Response;
@@ -64,6 +65,10 @@ impl HostClient {
 
         match client.post(url.clone()).headers(headers).body(body).send().await {
             Ok(response) => Ok(Response::from(response)),
+            // `reqwest` has its own type for a timeout, which `Failure` would not recognize.
+            Err(error) if error.is_timeout() => {
+                Err(Failure::new(failed_step(&error), &io::Error::from(io::ErrorKind::TimedOut), None))
+            }
             Err(error) => Err(Failure::new(failed_step(&error), &error, None)),
         }
     }

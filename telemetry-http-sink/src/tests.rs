@@ -2,6 +2,7 @@
 
 mod encryption;
 mod proxies;
+mod transports;
 
 use std::future::pending;
 use std::io;
@@ -68,18 +69,26 @@ fn attempt_by(client: Result<Client, OpenError>, deadline: Duration, body: &str)
         Ok(client) => client,
         Err(error) => return format!("not opened: {error}"),
     };
-    let (sink, runtime) = (HttpSink::new(client), runtime());
+    let sink = HttpSink::new(client);
     let event = CloudEvent { data: body, id: Identifier::from(7), product: "Acme Server", data_schema: "urn:acme" };
+
+    let runtime = runtime();
     let answer = runtime.block_on(async { timeout(deadline, sink.client.post(&event)).await });
-    let result = answer.map(|answer| sink.verdict(answer, Attempt::First));
     runtime.shutdown_background();
-    match result {
-        Err(_) => CUT_OFF.to_owned(),
-        Ok(Ok(receipt)) => format!("sent: {receipt}"),
-        Ok(Err(error @ DeliverError::Unreachable(_))) => format!("unreachable: {error}"),
-        Ok(Err(error @ DeliverError::Unanswered(_))) => format!("unanswered: {error}"),
-        Ok(Err(error @ DeliverError::Refused(_))) => format!("refused: {error}"),
-        Ok(Err(error)) => format!("{error:?}"),
+    let Ok(answer) = answer else { return CUT_OFF.to_owned() };
+
+    match sink.verdict(answer, Attempt::First) {
+        Ok(receipt) => format!("sent: {receipt}"),
+        Err(DeliverError::Unreachable(reason)) => format!("unreachable: {reason}"),
+        Err(DeliverError::Unanswered(reason)) => format!("unanswered: {reason}"),
+        Err(DeliverError::Refused(reason)) => format!("refused: {reason}"),
+        Err(DeliverError::Gone(reason)) => format!("gone: {reason}"),
+        Err(DeliverError::TooLarge(reason)) => format!("too large: {reason}"),
+        Err(DeliverError::Busy { reason, retry_after: None }) => format!("busy: {reason}"),
+        Err(DeliverError::Busy { reason, retry_after: Some(wait) }) => {
+            format!("busy for {} s: {reason}", wait.as_secs())
+        }
+        Err(other) => format!("{other:?}"),
     }
 }
 
@@ -99,8 +108,10 @@ fn check(steps: Vec<Step>, expected: &str) {
     let script = format!("{steps:?}");
     let listener = Listener::scripted(steps).unwrap();
     let deadlines = if expected == CUT_OFF { SHORT_ATTEMPT } else { LONG_DEADLINES };
+
     let result = attempt_within(deadlines, &endpoint(&listener.url()));
     assert!(result.starts_with(expected), "{result} instead of {expected}: {script:.200}");
+
     // The listener can accept the connection after the attempt has ended.
     listener.wait_for(1, LONG_TIMEOUT).unwrap();
     assert_eq!(listener.connections(), 1, "{script:.200}");
@@ -122,19 +133,26 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
         };
         check(peer.steps, &expected);
     };
+
     thread::scope(|scope| {
         for peer in hostile::broken().into_iter().chain(hostile::endless()) {
             scope.spawn(|| check_peer(peer));
         }
     });
+}
+
+#[test]
+fn the_head_of_a_response_has_limits_and_its_body_may_be_endless() {
     let interim = Step::Send(b"HTTP/1.1 103 Early Hints\r\n\r\n".to_vec());
     let accepted = Step::Send(b"HTTP/1.1 202 Accepted\r\n\r\n".to_vec());
     check(vec![Step::Read, Step::Repeat(20, vec![interim]), accepted], "sent: HTTP 202");
     check(hostile::status("101", "Upgrade: x\r\nConnection: upgrade\r\n"), "refused: HTTP 101");
+
     check(hostile::status("200", &"X: y\r\n".repeat(500)), "sent: HTTP 200");
     for large in ["X: y\r\n".repeat(600), format!("X: {}\r\n", "y".repeat(1 << 20))] {
         check(hostile::status("200", &large), &format!("refused: {NOT_HTTP}"));
     }
+
     let body = Step::Repeat(ENDLESS, vec![Step::Send(vec![b'x'; 4096])]);
     let head = Step::Send(b"HTTP/1.1 200 OK\r\nContent-Length: 1152921504606846976\r\n\r\n".to_vec());
     check(vec![Step::Read, head, body], "sent: HTTP 200");
@@ -144,12 +162,14 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
 fn no_text_of_a_collector_is_repeated() {
     let secrets = format!("{} {BODY} {}", hostile::FORGERY, CANARIES.concat());
     let collector = Collector::start().unwrap();
+
     for status in [200, 302, 400, 410, 413, 503] {
         let answer = Answer::status(status).with_body(&*secrets).with_header("location", "https://b.example/canary");
         let answer = answer.with_header("telemetry-receipt", "canary").with_header("x-canary", "canary");
         collector.answering_with(vec![answer]);
         check_result(&attempt(&endpoint(&collector.url())));
     }
+
     for place in [format!("HTTP/1.1 400 {secrets}"), format!("HTTP/1.1 200 OK\r\nLocation: {secrets}"), secrets] {
         let listener = Listener::scripted(hostile::answer(&format!("{place}\r\n\r\n"))).unwrap();
         check_result(&attempt(&endpoint(&listener.url())));
@@ -158,9 +178,11 @@ fn no_text_of_a_collector_is_repeated() {
 
 #[track_caller]
 fn check_result(result: &str) {
-    let is_clean = result.bytes().all(|byte| matches!(byte, b' '..=b'~')) && result.len() < 200;
-    let is_silent = ["canary", "uptime", "all is well"].iter().all(|said| !result.contains(said));
-    assert!(is_clean && is_silent, "{result:?} instead of a short line of the sink's own words");
+    assert!(result.bytes().all(|byte| matches!(byte, b' '..=b'~')), "{result:?} is not one printable line");
+    assert!(result.len() < 200, "{result:?} is too long");
+    for word in ["canary", "uptime", "all is well"] {
+        assert!(!result.contains(word), "{result:?} repeats what the collector said");
+    }
 }
 
 #[test]
@@ -174,9 +196,12 @@ fn servers_that_do_not_answer_end_in_a_connection_timeout() {
     let address = full.local_addr().unwrap();
     // Nobody accepts these connections, so the system drops further ones.
     let waiting: Vec<_> = std::iter::from_fn(|| TcpStream::connect_timeout(&address, SHORT_TIMEOUT).ok()).collect();
+
     let result = attempt_within(SHORT_CONNECTION, &endpoint(&format!("http://{address}")));
     assert_eq!(result, format!("unreachable: no answer in time{START}"), "after {}", waiting.len());
-    let (silent, authority) = (Listener::start().unwrap(), telemetry_testkit::Authority::new().unwrap());
+
+    let silent = Listener::start().unwrap();
+    let authority = telemetry_testkit::Authority::new().unwrap();
     let encrypted = endpoint(&silent.url().replace("http:", "https:")).ca_file(authority.file());
     let result = attempt_within(SHORT_CONNECTION, &encrypted);
     assert_eq!(result, "unreachable: no answer in time: look at the server's log");
@@ -190,6 +215,7 @@ fn a_failed_lookup_can_be_retried() {
     let unknown: fn(String) -> Found = |_| Box::pin(async { Err(io::Error::other("no such name")) });
     let closed = ReservedPort::new().unwrap();
     let localhost = closed.url().replace("127.0.0.1", "localhost");
+
     for (url, lookup, connect_timeout, expected) in [
         ("https://telemetry.example.com:1", silent, SHORT_TIMEOUT, unresolved("no answer in time")),
         ("https://telemetry.example.com:1", unknown, LONG_TIMEOUT, unresolved("no such name")),
@@ -214,8 +240,10 @@ fn the_hosts_client_says_that_a_lookup_failed() {
             Box::pin(async { Err("no such name".into()) })
         }
     }
+
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = reqwest::Client::builder().dns_resolver(std::sync::Arc::new(Unknown));
+
     let result = attempt(&endpoint("https://telemetry.example.com").client(builder));
     assert!(result.starts_with("unreachable: its name can't be resolved (no such name): "), "{result}");
 }

@@ -16,7 +16,9 @@ fn check_trusting(authority: &Authority, collector: &Collector, expected: &str) 
     let before = collector.received().len();
     let result = attempt(&endpoint(&collector.url()).ca_file(authority.file()));
     assert_eq!(result, expected);
-    assert_eq!(collector.received().len() - before, usize::from(expected.starts_with("sent")), "{expected}");
+
+    let expected_reports = if expected.starts_with("sent") { 1 } else { 0 };
+    assert_eq!(collector.received().len() - before, expected_reports, "{expected}");
 }
 
 #[test]
@@ -24,6 +26,7 @@ fn a_collector_with_an_invalid_certificate_gets_no_report() {
     let fix = "correct the address, or create a certificate for it";
     let other_name = |names| format!("refused: the certificate is for {names}, and not for 127.0.0.1: {fix}");
     let authority = Authority::new().unwrap();
+
     for (flaw, expected) in [
         (Flaw::None, "sent: HTTP 200"),
         (Flaw::Expired, "refused: the certificate has expired: renew it"),
@@ -59,6 +62,7 @@ fn a_server_that_wants_a_client_certificate_is_named_as_the_cause() {
     let certificate = authority.certificate(Flaw::None).unwrap().requiring_client_certificates(&authority).unwrap();
     let collector = Collector::encrypted(certificate).unwrap();
     let endpoint = endpoint(&collector.url()).ca_file(authority.file());
+
     assert_eq!(endpoint.reach().unwrap(), Reached::WantsCertificate);
     let result = attempt(&endpoint);
     assert!(result.contains("a client certificate, which telemetry does not have"), "{result}");
@@ -67,13 +71,17 @@ fn a_server_that_wants_a_client_certificate_is_named_as_the_cause() {
 
 #[test]
 fn each_report_reads_the_ca_file() {
-    let [old, new] = [(); 2].map(|()| Authority::new().unwrap());
+    let old = Authority::new().unwrap();
+    let new = Authority::new().unwrap();
     let collector = Collector::encrypted(old.certificate(Flaw::None).unwrap()).unwrap();
     check_trusting(&old, &collector, "sent: HTTP 200");
+
     collector.use_certificate(new.certificate(Flaw::None).unwrap());
     check_trusting(&old, &collector, UNKNOWN);
+
     fs::copy(new.file(), old.file()).unwrap();
     check_trusting(&old, &collector, "sent: HTTP 200");
+
     fs::write(old.file(), "hello").unwrap();
     let name = old.file().display();
     check_trusting(&old, &collector, &format!("not opened: the CA file {name} has no certificates in PEM form"));
@@ -88,18 +96,22 @@ fn a_collector_without_tls_gets_no_report() {
         assert_eq!(attempt_within(deadlines, &address), expected);
         assert!(!has_received_the_report(&listener), "{expected}");
     };
+
     let http = Step::Send(b"HTTP/1.1 200 OK\r\n\r\n".to_vec());
     check(
         vec![Step::ReadSome, http],
         LONG_DEADLINES,
         "refused: this port does not speak TLS: correct the port, or turn on TLS there",
     );
+
     let alert = Step::Send(b"\x15\x03\x03\0\x02\x02\x28".to_vec());
     let refused = "refused: the server has no cipher or key that telemetry supports: enable ECDHE ciphers there, with an RSA, \
                    P-256 or P-384 key";
     check(vec![Step::ReadSome, alert], LONG_DEADLINES, refused);
+
     let closed = "unreachable: the server closed the connection: look at the server's log";
     check(vec![Step::ReadSome], LONG_DEADLINES, closed);
+
     let silent = "unreachable: no answer in time: look at the server's log";
     check(vec![Step::ReadSome, Step::Wait], SHORT_CONNECTION, silent);
 }

@@ -17,22 +17,24 @@ fn encrypted() -> (Authority, Collector) {
 /// Sends a report through a proxy that takes these steps, and checks what the proxy receives.
 #[track_caller]
 fn check(steps: Vec<Step>, deadlines: Deadlines, expected: &str) {
-    let ((authority, collector), listener) = (encrypted(), Listener::scripted(steps).unwrap());
-    let (url, headers) = (listener.url().replace("//", "//acme:s3cret%40home@"), NamedTempFile::new().unwrap());
+    let (authority, collector) = encrypted();
+    let collector_address = collector.url().replace("https://", "");
+    let headers = NamedTempFile::new().unwrap();
     fs::write(&headers, "Authorization: Bearer of the endpoint\n").unwrap();
+
+    let proxy = Listener::scripted(steps).unwrap();
+    let proxy_with_login = HttpProxy::parse(&proxy.url().replace("//", "//acme:s3cret%40home@")).unwrap();
     let endpoint = endpoint(&collector.url()).ca_file(authority.file()).header_file(headers.path());
-    let result = attempt_within(deadlines, &endpoint.proxy(HttpProxy::parse(&url).unwrap()));
-    assert_eq!(
-        result,
-        expected.replace("PROXY", &listener.url()).replace("ENDPOINT", &collector.url()["https://".len()..])
-    );
-    assert!(!has_received_the_report(&listener) && collector.connections() == 0, "{expected}");
-    let request = listener.first_bytes().concat();
-    let request = String::from_utf8_lossy(&request);
-    let address = collector.url().replace("https://", "");
-    let expected_request =
-        [&format!("CONNECT {address} HTTP/1.1\r\nhost: {address}"), USER_AGENT, USER, "\r\n"].join("\r\n");
+
+    let result = attempt_within(deadlines, &endpoint.proxy(proxy_with_login));
+    assert_eq!(result, expected.replace("PROXY", &proxy.url()).replace("ENDPOINT", &collector_address));
+    assert!(!has_received_the_report(&proxy), "{expected}");
+    assert_eq!(collector.connections(), 0, "{expected}");
+
     // What follows the blank line is for the endpoint, and encrypted.
+    let request = String::from_utf8_lossy(&proxy.first_bytes().concat()).into_owned();
+    let expected_request =
+        format!("CONNECT {collector_address} HTTP/1.1\r\nhost: {collector_address}\r\n{USER_AGENT}\r\n{USER}\r\n\r\n");
     assert!(request.is_empty() || request.starts_with(&expected_request), "{request} instead of {expected_request}");
 }
 
@@ -47,6 +49,7 @@ fn errors_of_a_proxy_hide_its_password() {
         SHORT_CONNECTION,
         "unreachable: through the proxy PROXY: no answer in time: look at the proxy's log",
     );
+
     let closing = [hostile::answer("HTTP/1.1 200 OK\r\n\r\n"), vec![Step::ReadSome]].concat();
     let closed = "unreachable: through the proxy PROXY: the server closed the connection: look at the";
     check(closing, LONG_DEADLINES, &format!("{closed} server's log"));
@@ -70,28 +73,38 @@ fn a_refusal_of_the_proxy_is_final_and_not_the_endpoints() {
 
 #[test]
 fn a_report_passes_a_proxy_only_encrypted() {
-    let ((authority, collector), proxy) = (encrypted(), Proxy::start().unwrap());
-    let through = |collector: &Collector| {
+    let (authority, encrypted_collector) = encrypted();
+    let unencrypted_collector = Collector::start().unwrap();
+    let proxy = Proxy::start().unwrap();
+
+    for collector in [&unencrypted_collector, &encrypted_collector] {
         let endpoint = endpoint(&collector.url()).ca_file(authority.file());
         assert_eq!(attempt(&endpoint.proxy(HttpProxy::parse(&proxy.url()).unwrap())), "sent: HTTP 200");
+
         let request = collector.received().remove(0);
-        assert_eq!((&*request.body, request.header("proxy-authorization")), (BODY.as_bytes(), None));
-    };
-    through(&Collector::start().unwrap());
-    through(&collector);
-    assert_eq!(proxy.asked(), [format!("CONNECT {} HTTP/1.1", collector.url().replace("https://", ""))]);
+        assert_eq!(request.body, BODY.as_bytes());
+        assert_eq!(request.header("proxy-authorization"), None);
+    }
+
+    // The unencrypted report went straight to its collector.
+    let encrypted_address = encrypted_collector.url().replace("https://", "");
+    assert_eq!(proxy.asked(), [format!("CONNECT {encrypted_address} HTTP/1.1")]);
 }
 
 #[test]
 fn each_report_reads_the_header_file() {
-    let (collector, file) = (Collector::start().unwrap(), NamedTempFile::new().unwrap());
+    let collector = Collector::start().unwrap();
+    let file = NamedTempFile::new().unwrap();
     let endpoint = endpoint(&collector.url()).header_file(file.path());
+
     for token in ["Bearer one", "Bearer two"] {
         fs::write(&file, format!("Authorization: {token}\nX-Tenant: acme\n")).unwrap();
         assert_eq!(attempt(&endpoint), "sent: HTTP 200");
         let request = collector.received().pop().unwrap();
-        assert_eq!((request.header("authorization"), request.header("x-tenant")), (Some(token), Some("acme")));
+        assert_eq!(request.header("authorization"), Some(token));
+        assert_eq!(request.header("x-tenant"), Some("acme"));
     }
+
     fs::write(&file, "s3cret").unwrap();
     let invalid = "has an invalid line 1: write it like Authorization: Bearer TOKEN";
     assert_eq!(attempt(&endpoint), format!("not opened: the header file {} {invalid}", file.path().display()));
@@ -105,6 +118,7 @@ fn debug_hides_secrets() {
     let proxy = HttpProxy::parse("http://s3cret:s3cret@127.0.0.1:1").unwrap();
     let endpoint = endpoint("https://127.0.0.1:1/s3cret?s3cret").header_file(file.path()).proxy(proxy);
     let sink = HttpSink::new(Client::new(&endpoint.ca_file(Authority::new().unwrap().file())).unwrap());
+
     let endpoint = &sink.client.endpoint;
     let shown = format!("{sink:?} {endpoint:?} {endpoint:#?} {:?}", endpoint.proxy_in_use());
     assert!(!shown.contains("s3cret"), "{shown}");

@@ -28,7 +28,9 @@ impl Reporter {
         command.args(["--exact", "environment::child_process", "--ignored", "--nocapture"]);
         command.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, "1").envs(variables);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let (stdin, answers) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
+
+        let stdin = child.stdin.take().unwrap();
+        let answers = child.stdout.take().unwrap();
         Self { child, stdin, answers: BufReader::new(answers).lines() }
     }
 
@@ -53,7 +55,7 @@ impl Drop for Reporter {
 fn child_process() {
     if env::var_os(CHILD).is_some() {
         for url in io::stdin().lines().map(Result::unwrap) {
-            println!("{PREFIX}{}", report(HttpEndpoint::parse(&url).unwrap()).0);
+            println!("{PREFIX}{}", report(HttpEndpoint::parse(&url).unwrap()).outcome);
         }
     }
 }
@@ -64,10 +66,13 @@ fn encrypted(authority: &Authority) -> Collector {
 
 #[test]
 fn each_report_reads_ssl_cert_file() {
-    let [old, new] = [(); 2].map(|()| Authority::new().unwrap());
-    let (collector, temp) = (encrypted(&new), tempfile::tempdir().unwrap());
+    let old = Authority::new().unwrap();
+    let new = Authority::new().unwrap();
+    let collector = encrypted(&new);
+    let temp = tempfile::tempdir().unwrap();
     let file = temp.path().join("roots.pem");
     let mut reporter = Reporter::with([("SSL_CERT_FILE", file.clone().into_os_string())]);
+
     let missing = format!(
         "Telemetry report not delivered to {}: SSL_CERT_FILE names {}, which can't be read: {}",
         collector.url(),
@@ -76,24 +81,32 @@ fn each_report_reads_ssl_cert_file() {
     );
     assert_eq!(reporter.report(&collector.url()), missing);
     assert!(reporter.report(&Collector::start().unwrap().url()).ends_with("HTTP 200"), "http needs no certificates");
+
     fs::copy(old.file(), &file).unwrap();
     let outcome = reporter.report(&collector.url());
-    assert!(outcome.contains("not signed by a trusted authority") && collector.received().is_empty(), "{outcome}");
+    assert!(outcome.contains("not signed by a trusted authority"), "{outcome}");
+    assert_eq!(collector.received(), []);
+
     fs::copy(new.file(), &file).unwrap();
     assert!(reporter.report(&collector.url()).ends_with("HTTP 200"));
 }
 
 #[test]
 fn variables_of_other_http_clients_are_ignored() {
-    let (authority, proxy, temp) =
-        (Authority::new().unwrap(), Listener::start().unwrap(), tempfile::tempdir().unwrap());
+    let authority = Authority::new().unwrap();
+    let proxy = Listener::start().unwrap();
+    let temp = tempfile::tempdir().unwrap();
     let keys = temp.path().join("keys");
+
     let proxies = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "http_proxy", "https_proxy", "all_proxy"];
     let variables = proxies.map(|name| (name, OsString::from(proxy.url())));
     let files = [("SSL_CERT_FILE", authority.file().into()), ("SSLKEYLOGFILE", keys.clone().into_os_string())];
     let mut reporter = Reporter::with(variables.into_iter().chain(files));
+
     for collector in [Collector::start().unwrap(), encrypted(&authority)] {
         assert!(reporter.report(&collector.url()).ends_with("HTTP 200"));
     }
-    assert!(proxy.connections() == 0 && !keys.exists());
+
+    assert_eq!(proxy.connections(), 0);
+    assert!(!keys.exists(), "the keys of TLS were logged");
 }

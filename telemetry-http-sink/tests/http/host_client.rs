@@ -3,7 +3,7 @@
 use std::fs;
 
 use telemetry_http_sink::{HttpEndpoint, HttpProxy, Reached, ReceiverAnswer};
-use telemetry_testkit::{Answer, Authority, Collector, Flaw, Listener, ReservedPort, Step};
+use telemetry_testkit::{Authority, Collector, Flaw, Listener, ReservedPort, Step};
 
 use crate::sending::report;
 
@@ -16,42 +16,51 @@ fn endpoint(url: &str, builder: reqwest::ClientBuilder) -> HttpEndpoint {
 #[test]
 fn the_hosts_client_sends_the_same_report() {
     let collector = Collector::start().unwrap();
-    let (own, _) = report(HttpEndpoint::parse(&collector.url()).unwrap());
-    let builder = reqwest::Client::builder().user_agent("of the host");
-    let (outcome, logged) = report(endpoint(&collector.url(), builder));
-    assert_eq!(outcome, own);
-    let [mut first, mut second] = <[_; 2]>::try_from(collector.received()).unwrap();
-    assert_eq!(String::from_utf8(second.body).unwrap(), logged);
-    for request in [&mut first.headers, &mut second.headers] {
-        request.retain(|(name, _)| !matches!(name.as_str(), "idempotency-key" | "ce-id"));
-        request.sort();
+
+    let by_own_client = report(HttpEndpoint::parse(&collector.url()).unwrap());
+    let by_host = report(endpoint(&collector.url(), reqwest::Client::builder().user_agent("of the host")));
+    assert_eq!(by_host.outcome, by_own_client.outcome);
+
+    let [mut own_request, mut hosts_request] = <[_; 2]>::try_from(collector.received()).unwrap();
+    assert_eq!(String::from_utf8(hosts_request.body).unwrap(), by_host.logged);
+
+    // Each report has its own key.
+    for headers in [&mut own_request.headers, &mut hosts_request.headers] {
+        headers.retain(|(name, _)| !matches!(name.as_str(), "idempotency-key" | "ce-id"));
+        headers.sort();
     }
-    assert_eq!(first.headers, second.headers);
+    assert_eq!(hosts_request.headers, own_request.headers);
 }
 
 #[test]
-fn the_hosts_client_follows_no_redirect_and_uses_no_proxy_on_this_machine() {
-    let (collector, elsewhere) = (Collector::start().unwrap(), Listener::start().unwrap());
-    collector.answering_with(vec![Answer::status(307).with_header("location", &elsewhere.url())]);
-    let proxy = reqwest::Proxy::all(elsewhere.url()).unwrap();
-    let (outcome, _) = report(endpoint(&collector.url(), reqwest::Client::builder().proxy(proxy)));
-    assert!(outcome.contains(&format!("HTTP 307 redirects to {}", elsewhere.url())), "{outcome}");
-    assert_eq!((collector.received().len(), elsewhere.connections()), (1, 0));
+fn the_hosts_proxy_never_gets_an_unencrypted_report() {
+    let collector = Collector::start().unwrap();
+    let proxy = Listener::start().unwrap();
+    let builder = reqwest::Client::builder().proxy(reqwest::Proxy::all(proxy.url()).unwrap());
+
+    let outcome = report(endpoint(&collector.url(), builder)).outcome;
+
+    assert!(outcome.ends_with("HTTP 200"), "{outcome}");
+    assert_eq!(proxy.connections(), 0);
 }
 
 #[test]
 fn failures_of_the_hosts_client_have_the_same_reasons() {
-    let (closed, closing) = (ReservedPort::new().unwrap(), Listener::scripted(vec![Step::ReadSome]).unwrap());
+    let closed = ReservedPort::new().unwrap();
+    let closing = Listener::scripted(vec![Step::ReadSome]).unwrap();
     let greeting = Step::Send(b"220 mail.example.com ready\r\n".to_vec());
     let other_protocol = Listener::scripted(vec![Step::ReadSome, greeting]).unwrap();
+
     for url in [closed.url(), closing.url(), other_protocol.url()] {
-        let (own, _) = report(HttpEndpoint::parse(&url).unwrap());
-        assert_eq!(report(endpoint(&url, reqwest::Client::builder())).0, own);
+        let by_own_client = report(HttpEndpoint::parse(&url).unwrap());
+        let by_host = report(endpoint(&url, reqwest::Client::builder()));
+        assert_eq!(by_host.outcome, by_own_client.outcome);
     }
+
     let authority = Authority::new().unwrap();
     let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
     let trusted = reqwest::Certificate::from_pem(&fs::read(authority.file()).unwrap()).unwrap();
-    let (outcome, _) = report(endpoint(&expired.url(), reqwest::Client::builder().tls_certs_only([trusted])));
+    let outcome = report(endpoint(&expired.url(), reqwest::Client::builder().tls_certs_only([trusted]))).outcome;
     assert!(outcome.ends_with(": the certificate has expired: renew it"), "{outcome}");
 }
 
@@ -59,8 +68,11 @@ fn failures_of_the_hosts_client_have_the_same_reasons() {
 fn only_the_hosts_client_connects() {
     let listener = Listener::start().unwrap();
     let endpoint = endpoint(&listener.url().replace("http:", "https:"), reqwest::Client::builder());
-    assert_eq!((endpoint.reach().unwrap(), endpoint.ask().unwrap()), (Reached::HostClient, ReceiverAnswer::Unknown));
+
+    assert_eq!(endpoint.reach().unwrap(), Reached::HostClient);
+    assert_eq!(endpoint.ask().unwrap(), ReceiverAnswer::Unknown);
+
     let proxied = endpoint.proxy(HttpProxy::parse(&listener.url()).unwrap());
-    assert!(report(proxied).0.ends_with("has its own CA file and proxy: set them there"));
+    assert!(report(proxied).outcome.ends_with("has its own CA file and proxy: set them there"));
     assert_eq!(listener.connections(), 0);
 }

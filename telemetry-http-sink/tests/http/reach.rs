@@ -23,6 +23,7 @@ fn an_unreachable_server_is_an_error() {
     let plain = Step::Send(b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec());
     let plain = Listener::scripted(vec![Step::ReadSome, plain]).unwrap();
     let encrypted = |url: String| url.replace("http:", "https:");
+
     for (url, expected) in [
         (closed.url(), "Connection refused"),
         (encrypted(closed.url()), "Connection refused"),
@@ -37,32 +38,42 @@ fn an_unreachable_server_is_an_error() {
 
 #[test]
 fn the_check_trusts_the_same_authority_as_a_report() {
-    let [known, other] = [(); 2].map(|()| Authority::new().unwrap());
+    let known = Authority::new().unwrap();
+    let other = Authority::new().unwrap();
     let collector = Collector::encrypted(known.certificate(Flaw::None).unwrap()).unwrap();
     let endpoint = HttpEndpoint::parse(&collector.url()).unwrap();
+
     assert_eq!(endpoint.clone().ca_file(known.file()).reach().unwrap(), Reached::Encrypted);
+
     let error = endpoint.clone().ca_file(other.file()).reach().unwrap_err();
     assert!(error.is_unknown_authority(), "{error}");
+
     let unnamed = Collector::encrypted(known.certificate(Flaw::NoName).unwrap()).unwrap();
     let error = HttpEndpoint::parse(&unnamed.url()).unwrap().ca_file(known.file()).reach().unwrap_err();
-    assert!(matches!(error, ReachError::Untrusted(_)) && !error.is_unknown_authority(), "{error}");
+    assert!(matches!(error, ReachError::Untrusted(_)), "{error}");
+    assert!(!error.is_unknown_authority(), "{error}");
+
     let error = endpoint.ca_file(known.file()).header_file("/nowhere").reach().unwrap_err().to_string();
     assert!(error.starts_with("the header file /nowhere can't be read"), "{error}");
+
     assert!(collector.received().is_empty());
 }
 
 #[test]
 fn a_proxy_gets_no_request() {
-    let (authority, proxy, closed) =
-        (Authority::new().unwrap(), Listener::start().unwrap(), ReservedPort::new().unwrap());
+    let authority = Authority::new().unwrap();
+    let proxy = Listener::start().unwrap();
+    let closed = ReservedPort::new().unwrap();
     let endpoint = HttpEndpoint::parse("https://telemetry.example.com/v1").unwrap().ca_file(authority.file());
     let through =
         |url: String| endpoint.clone().proxy(HttpProxy::parse(&url.replace("//", "//acme:s3cret@")).unwrap()).reach();
+
     assert_eq!(through(proxy.url()).unwrap(), Reached::Proxy);
     proxy.wait_for(1, Duration::from_secs(30)).unwrap();
     assert_eq!(proxy.first_bytes(), [b""]);
-    let (error, shown) = (through(closed.url()).unwrap_err().to_string(), closed.url());
+
+    let error = through(closed.url()).unwrap_err().to_string();
     let fix = "start the server, open the firewall, or correct the address";
     let refused = telemetry_testkit::system_errors::connection_refused();
-    assert_eq!(error, format!("through the proxy {shown}: {refused}: {fix}"));
+    assert_eq!(error, format!("through the proxy {}: {refused}: {fix}", closed.url()));
 }

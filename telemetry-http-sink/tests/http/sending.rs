@@ -34,32 +34,46 @@ fn host(endpoint: HttpEndpoint, transcript: &Transcript) -> Builder {
         .sink::<HttpSink>()
 }
 
-/// Makes one report without waits between attempts. Returns its outcome and the logged text.
-pub(crate) fn report(endpoint: HttpEndpoint) -> (String, String) {
+/// What became of a report.
+pub(crate) struct Reported {
+    pub(crate) outcome: String,
+    /// The text of the report in the log.
+    pub(crate) logged: String,
+}
+
+/// Makes one report, without waits between attempts.
+pub(crate) fn report(endpoint: HttpEndpoint) -> Reported {
     let transcript = Transcript::new();
     let telemetry = without_waits(host(endpoint, &transcript)).start();
     let outcome = telemetry.report_now().wait(REPORT_TIMEOUT).unwrap().to_string();
+
     let logged = transcript.written().into_iter().find_map(|entry| match entry {
         Written::Report { text, .. } => Some(text),
         _ => None,
     });
-    (outcome, logged.unwrap_or_default())
+    Reported { outcome, logged: logged.unwrap_or_default() }
 }
 
 #[test]
 fn the_logged_text_is_sent_as_an_event() {
-    let (collector, headers) = (Collector::start().unwrap(), tempfile::NamedTempFile::new().unwrap());
+    let collector = Collector::start().unwrap();
+    let headers = tempfile::NamedTempFile::new().unwrap();
     fs::write(&headers, "Authorization: Bearer s3cret\nX-Fleet: north\n").unwrap();
+
     // The output of `sha256sum` for the report of this host.
     let hash = "81bba7a5945591efe14095befcb0051383b9ead75eb1956f369b3fa6ef82e26c";
     let receipt = format!("sha256={hash}");
     collector.answering_with(vec![Answer::status(202).with_header("telemetry-receipt", &receipt)]);
+
     let endpoint = endpoint(&format!("{}/v1?key=secret", collector.url())).header_file(headers.path());
-    let (outcome, logged) = report(endpoint.clone());
+    let Reported { outcome, logged } = report(endpoint.clone());
     assert_eq!(outcome, format!("Telemetry report sent to {}: HTTP 202, receipt matches", collector.url()));
+
     let request = collector.received().remove(0);
     assert_eq!(String::from_utf8(request.body.clone()).unwrap(), logged);
-    assert_eq!((request.method.as_str(), request.path.as_str()), ("POST", "/v1?key=secret"));
+    assert_eq!(request.method, "POST");
+    assert_eq!(request.path, "/v1?key=secret");
+
     let key = request.header("idempotency-key").unwrap();
     let schema = host(endpoint.clone(), &Transcript::new()).catalogue().schema_id();
     let expected = [
@@ -75,10 +89,11 @@ fn the_logged_text_is_sent_as_an_event() {
         ("authorization", "Bearer s3cret"),
         ("x-fleet", "north"),
     ];
-    assert_eq!(
-        (key.len(), expected.map(|(name, _)| request.header(name))),
-        (36, expected.map(|(_, value)| Some(value)))
-    );
+    assert_eq!(key.len(), 36, "the key is a UUID");
+    for (name, value) in expected {
+        assert_eq!(request.header(name), Some(value), "{name}");
+    }
+
     assert_eq!(endpoint.header_names().unwrap(), expected.map(|(name, _)| name));
     // HTTP itself needs three more.
     assert_eq!(request.headers.len(), expected.len() + 3, "{:?}", request.headers);
@@ -88,6 +103,7 @@ fn the_logged_text_is_sent_as_an_event() {
 fn an_outcome_has_the_reason_and_the_dropped_fields() {
     let collector = Collector::start().unwrap();
     let dropped = r#""dropped": [{"field": "sales.licenceCount", "reason": "not a flag"}], "droppedCount": 1"#;
+
     for (status, error, expected) in [
         (202, "", "HTTP 202 (it dropped 1 field: sales.licenceCount: not a flag)"),
         (
@@ -97,7 +113,7 @@ fn an_outcome_has_the_reason_and_the_dropped_fields() {
         ),
     ] {
         collector.answering_with(vec![Answer::json(format!("{{{error}{dropped}}}")).with_status(status)]);
-        let (outcome, _) = report(endpoint(&collector.url()));
+        let Reported { outcome, .. } = report(endpoint(&collector.url()));
         assert!(outcome.ends_with(expected), "{outcome}");
     }
 }
@@ -109,11 +125,12 @@ fn a_conflict_is_a_reason_to_wait_after_the_first_attempt_only() {
     let [conflict, taken] = ["409", "200"].map(|status| hostile::status(status, ""));
     let listener =
         Listener::scripted(vec![vec![Step::Read, Step::Reset], vec![Step::ReadSome], conflict, taken]).unwrap();
-    let (outcome, _) = report(endpoint(&listener.url()));
+    let Reported { outcome, .. } = report(endpoint(&listener.url()));
     assert!(outcome.ends_with("HTTP 200 (3 attempts)"), "{outcome}");
+
     let collector = Collector::start().unwrap();
     collector.answering_with(vec![Answer::status(409)]);
-    let (outcome, _) = report(endpoint(&collector.url()));
+    let Reported { outcome, .. } = report(endpoint(&collector.url()));
     assert!(outcome.ends_with("HTTP 409: look at the server's log"), "{outcome}");
 }
 
@@ -121,23 +138,12 @@ fn a_conflict_is_a_reason_to_wait_after_the_first_attempt_only() {
 fn a_port_with_tls_is_named() {
     let authority = Authority::new().unwrap();
     let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
-    let (outcome, _) = report(endpoint(&collector.url().replace("https:", "http:")));
+    let Reported { outcome, .. } = report(endpoint(&collector.url().replace("https:", "http:")));
     assert!(outcome.ends_with(": this port speaks TLS: begin the endpoint with https://"), "{outcome}");
+
     let plain = Collector::start().unwrap();
     plain.answering_with(vec![Answer::status(400)]);
-    assert!(report(endpoint(&plain.url())).0.ends_with(": HTTP 400: look at the server's log"));
-}
-
-#[test]
-fn redirects_are_not_followed() {
-    for status in [301, 302, 303, 307, 308] {
-        let (collector, elsewhere) = (Collector::start().unwrap(), Listener::start().unwrap());
-        collector.answering_with(vec![Answer::status(status).with_header("location", &elsewhere.url())]);
-        let (outcome, _) = report(endpoint(&collector.url()));
-        let redirected = format!("HTTP {status} redirects to {}, which is not followed", elsewhere.url());
-        assert!(outcome.contains(&redirected), "{outcome}");
-        assert_eq!((collector.received().len(), elsewhere.connections()), (1, 0), "{status}");
-    }
+    assert!(report(endpoint(&plain.url())).outcome.ends_with(": HTTP 400: look at the server's log"));
 }
 
 #[test]
@@ -145,10 +151,12 @@ fn a_retry_is_the_same_request() {
     // The sink uses the second connection to find out whether the port speaks TLS.
     let steps = vec![vec![Step::Read, Step::Reset], vec![Step::ReadSome], hostile::status("202", "")];
     let listener = Listener::scripted(steps).unwrap();
-    let (outcome, logged) = report(endpoint(&listener.url()));
+    let Reported { outcome, logged } = report(endpoint(&listener.url()));
     assert!(outcome.ends_with("HTTP 202 (2 attempts)"), "{outcome}");
+
     let requests: Vec<_> =
         listener.first_bytes().into_iter().filter_map(|bytes| String::from_utf8(bytes).ok()).collect();
-    assert_eq!((requests.len(), &requests[0]), (2, &requests[1]));
+    assert_eq!(requests.len(), 2);
+    assert_eq!(requests[0], requests[1]);
     assert!(requests[0].ends_with(&format!("\r\n\r\n{logged}")), "{requests:?}");
 }

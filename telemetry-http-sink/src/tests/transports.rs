@@ -1,0 +1,122 @@
+//! Statuses, redirects and time limits mean the same with the sink's own client and with a `reqwest` client of the host.
+
+use telemetry_testkit::Authority;
+
+use super::*;
+
+#[derive(Clone, Copy, Debug)]
+enum Transport {
+    Own,
+    #[cfg(feature = "reqwest")]
+    Reqwest,
+}
+
+const TRANSPORTS: &[Transport] = &[
+    Transport::Own,
+    #[cfg(feature = "reqwest")]
+    Transport::Reqwest,
+];
+
+impl Transport {
+    /// An endpoint that is reached with this transport, and trusts a new authority.
+    fn to(self, url: &str, authority: &Authority) -> HttpEndpoint {
+        match self {
+            Self::Own => endpoint(url).ca_file(authority.file()),
+            #[cfg(feature = "reqwest")]
+            Self::Reqwest => {
+                // `reqwest` leaves the choice of the cryptography to the host.
+                let _ = rustls::crypto::ring::default_provider().install_default();
+                let root = reqwest::Certificate::from_pem(&std::fs::read(authority.file()).unwrap()).unwrap();
+                endpoint(url).client(reqwest::Client::builder().no_proxy().tls_certs_only([root]))
+            }
+        }
+    }
+}
+
+#[test]
+fn statuses_mean_the_same() {
+    let authority = Authority::new().unwrap();
+    let collector = Collector::start().unwrap();
+    let cases = [
+        (Answer::status(200), "sent: HTTP 200"),
+        (Answer::status(204), "sent: HTTP 204"),
+        (Answer::status(400), "refused: HTTP 400: look at the server's log"),
+        (Answer::status(401), "refused: HTTP 401: the endpoint's header file may need a valid token"),
+        (Answer::status(404), "refused: HTTP 404: correct the path of the endpoint, which is /"),
+        (Answer::status(410), "gone: HTTP 410"),
+        (Answer::status(413), "too large: HTTP 413"),
+        (Answer::json(r#"{"error": "no valid field"}"#).with_status(422), "refused: HTTP 422: no valid field"),
+        (Answer::status(429).with_header("retry-after", "7"), "busy for 7 s: HTTP 429: look at the server's log"),
+        (Answer::status(503), "busy: HTTP 503: look at the server's log"),
+    ];
+
+    for transport in TRANSPORTS {
+        let endpoint = transport.to(&collector.url(), &authority);
+        for (answer, expected) in &cases {
+            collector.answering_with(vec![answer.clone()]);
+            assert_eq!(attempt(&endpoint), *expected, "{transport:?}");
+        }
+    }
+
+    // Retries are up to the core, which counts them and waits in between.
+    assert_eq!(collector.received().len(), TRANSPORTS.len() * cases.len());
+}
+
+#[test]
+fn no_redirect_is_followed() {
+    let authority = Authority::new().unwrap();
+    let collector = Collector::start().unwrap();
+    let elsewhere = Collector::start().unwrap();
+
+    for transport in TRANSPORTS {
+        let endpoint = transport.to(&collector.url(), &authority);
+        for status in [301, 302, 303, 307, 308] {
+            collector.answering_with(vec![Answer::status(status).with_header("location", &elsewhere.url())]);
+
+            let expected = format!(
+                "refused: HTTP {status} redirects to {}, which is not followed: set that endpoint if it is right",
+                elsewhere.url()
+            );
+            assert_eq!(attempt(&endpoint), expected, "{transport:?}");
+        }
+    }
+
+    assert_eq!(elsewhere.connections(), 0);
+}
+
+#[test]
+fn connecting_has_a_time_limit() {
+    let authority = Authority::new().unwrap();
+    // It accepts connections, but never takes part in a TLS handshake.
+    let silent = Listener::start().unwrap();
+
+    for transport in TRANSPORTS {
+        let endpoint = transport.to(&silent.url().replace("http:", "https:"), &authority);
+
+        // The fix differs, because `reqwest` does not say which step of connecting took too long.
+        let result = attempt_within(SHORT_CONNECTION, &endpoint);
+        assert!(result.starts_with("unreachable: no answer in time: "), "{transport:?}: {result}");
+    }
+}
+
+#[test]
+fn the_core_can_cut_off_an_attempt_without_a_response() {
+    let authority = Authority::new().unwrap();
+    let silent = Listener::scripted(vec![Step::Read, Step::Wait]).unwrap();
+
+    for transport in TRANSPORTS {
+        let endpoint = transport.to(&silent.url(), &authority);
+        assert_eq!(attempt_within(SHORT_ATTEMPT, &endpoint), CUT_OFF, "{transport:?}");
+    }
+}
+
+#[test]
+fn a_status_counts_although_its_body_never_ends() {
+    let authority = Authority::new().unwrap();
+    let head = "HTTP/1.1 202 Accepted\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
+    let stalling = Listener::scripted([hostile::answer(head), vec![Step::Wait]].concat()).unwrap();
+
+    for transport in TRANSPORTS {
+        assert_eq!(attempt(&transport.to(&stalling.url(), &authority)), "sent: HTTP 202", "{transport:?}");
+    }
+}
