@@ -59,7 +59,8 @@ fn give_to_owner(file: &File, path: &Path) {
 
 fn open(path: &Path, access: telemetry_files::Access) -> io::Result<File> {
     let file = telemetry_files::open_path(path, access)?;
-    telemetry_files::check_owner(&file, &directory(path)?).map(|()| file)
+    telemetry_files::check_owner(&file, &directory(path)?)?;
+    Ok(file)
 }
 
 /// The directory of a file.
@@ -70,18 +71,28 @@ fn directory(path: &Path) -> io::Result<Metadata> {
 /// The mode of a file that only its owner can read.
 pub(crate) const OWNER_ONLY: u32 = 0o600;
 
-/// Replaces a file with this text and mode.
+/// Replaces a file with this text and mode. A reader sees the old text or the new one, also after a crash.
 pub(crate) fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
-    // `run` and `send` may write the same file at once. In containers, both can have the process ID 1.
-    let mut new = path.as_os_str().to_owned();
-    new.push(format!(".new-{:016x}", RandomState::new().hash_one(())));
-    let new = Path::new(&new);
-    let mut file = create_new(new)?;
-    // Set the mode explicitly; the process umask is 077.
-    let written = system::set_mode(&file, mode);
-    give_to_owner(&file, path);
-    let written = written.and_then(|()| file.write_all(text.as_bytes())).and_then(|()| file.sync_all());
-    written.and_then(|()| fs::rename(new, path)).inspect_err(|_| drop(fs::remove_file(new)))
+    // `run` and `send` may write the same file at once. The name is random, because in containers both can have the ID 1.
+    let mut temporary = path.as_os_str().to_owned();
+    temporary.push(format!(".new-{:016x}", RandomState::new().hash_one(())));
+    let temporary = Path::new(&temporary);
+
+    let mut file = create_new(temporary)?;
+    let mut write_and_rename = || {
+        // The process has the umask 077, so a wider mode has to be set afterwards.
+        system::set_mode(&file, mode)?;
+        give_to_owner(&file, path);
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
+        fs::rename(temporary, path)
+    };
+
+    let result = write_and_rename();
+    if result.is_err() {
+        let _ = fs::remove_file(temporary);
+    }
+    result
 }
 
 /// Why a directory for logs or for the state can't be used. Its name is `log` or `state`.
@@ -101,6 +112,7 @@ impl DirectoryError {
     /// Whether the directory may be usable later, such as after a full disk has space again.
     pub(crate) fn is_temporary(&self) -> bool {
         use io::ErrorKind::{AlreadyExists, InvalidFilename, NotADirectory, NotFound, Other, PermissionDenied};
+
         let Self::Unwritable { cause, .. } = self else { return true };
         let is_lasting = matches!(
             cause.kind(),
@@ -131,16 +143,20 @@ pub(crate) fn create(path: &Path) -> io::Result<()> {
     for part in missing.into_iter().rev() {
         system::create_private_directory(part, &directory(part)?)?;
     }
+
     if path.is_dir() { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
 }
 
 /// Checks whether files can be written there, with room for a report. Leaves everything as it was, and ignores locks.
 pub(crate) fn probe(name: &'static str, path: &Path) -> Result<(), DirectoryError> {
     let missing: Vec<PathBuf> = path.ancestors().take_while(|part| !part.exists()).map(Path::to_owned).collect();
-    let found = create(path).and_then(|()| write_test_file(path, &[0; ROOM]));
-    // Only removes empty directories, in case another process has added files.
-    missing.iter().for_each(|made| drop(fs::remove_dir(made)));
-    found.map_err(DirectoryError::unwritable(name, path))
+    let result = create(path).and_then(|()| write_test_file(path, &[0; ROOM]));
+
+    // This removes only empty directories, in case another process has added files.
+    for created in missing {
+        let _ = fs::remove_dir(created);
+    }
+    result.map_err(DirectoryError::unwritable(name, path))
 }
 
 /// More bytes than a usual report needs.
@@ -163,7 +179,8 @@ fn write_test_file(path: &Path, content: &[u8]) -> io::Result<()> {
 /// on file systems without locks.
 pub(crate) fn lock(path: &Path, name: &str) -> io::Result<Option<File>> {
     let file = append(&path.join(name))?;
-    // `is_locked` locks the file for a moment, too.
+
+    // `is_locked` takes the lock for a moment, too, so one failure does not show that another agent runs.
     for _ in 0..ATTEMPTS {
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => thread::sleep(PAUSE),
@@ -183,10 +200,10 @@ pub(crate) fn is_locked(path: &Path, name: &str) -> io::Result<bool> {
 }
 
 /// `None` if nothing is there; other errors are returned.
-pub(crate) fn found<T>(looked: io::Result<T>) -> io::Result<Option<T>> {
-    match looked {
+pub(crate) fn found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
         Err(cause) if matches!(cause.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(None),
-        looked => looked.map(Some),
+        result => result.map(Some),
     }
 }
 
@@ -286,17 +303,18 @@ mod tests {
     #[test]
     fn a_file_that_stays_unwritable_is_reported_once() {
         let files = BrokenFiles::default();
-        let check = |name: &str, is_written: bool, is_new: bool| {
-            let written = is_written.then_some(()).ok_or_else(|| io::Error::other("no space left"));
-            assert_eq!(files.new_failure(Path::new(name), &written).is_some(), is_new, "{name}");
-        };
-        check("a", false, true);
-        check("a", false, false);
-        // Each file counts on its own.
-        check("b", true, false);
-        check("a", false, false);
-        check("b", false, true);
-        check("a", true, false);
-        check("a", false, true);
+        let is_reported =
+            |name: &str| files.new_failure(Path::new(name), &Err(io::Error::other("no space left"))).is_some();
+        let succeeds = |name: &str| assert!(files.new_failure(Path::new(name), &Ok(())).is_none());
+
+        assert!(is_reported("a"), "the first failure is reported");
+        assert!(!is_reported("a"), "the second is not");
+
+        succeeds("b");
+        assert!(!is_reported("a"), "the success of another file changes nothing");
+        assert!(is_reported("b"));
+
+        succeeds("a");
+        assert!(is_reported("a"), "after a success, a failure is reported again");
     }
 }

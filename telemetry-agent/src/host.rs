@@ -1,23 +1,20 @@
 //! Turns the options into a configured telemetry host.
 
 use std::error::Error;
-use std::future::pending;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::thread;
-use std::time::Duration;
 
 use telemetry_core::{
     Builder, Consent, DeliveryStatus, LogEvent, NotSent, OptOutVariable, Outcome, Preview, Schedule, Telemetry,
 };
-use tokio::sync::oneshot;
 
 use crate::log::{self, Log};
-use crate::options::{Options, PRODUCT, Reports};
+use crate::options::{Options, PRODUCT, Reports, Times};
+use crate::signals::StopSignals;
 use crate::state::{self, StateDir, folders};
 use crate::status::{self, StatusFiles};
-use crate::system::{self, Signals, USE_ALL_RIGHTS};
+use crate::system::{self, USE_ALL_RIGHTS};
 use crate::{files, node, output};
 
 /// The host for `check` and `preview`. Applies the same rules as `run`, but writes no state.
@@ -33,21 +30,25 @@ pub(crate) fn preview(builder: Builder) -> Result<Preview, Box<dyn Error>> {
 
 /// The host without a node.
 fn without_node(options: &Options) -> Result<Builder, Box<dyn Error>> {
-    let builder = Telemetry::builder(options.endpoint.with_company(PRODUCT)).discover();
-    let builder = match state::folder(options)? {
-        Some(folder) => builder.state_dir(folder),
-        None => builder,
-    };
-    Ok(options.report.configure(options.machine.configure(options.endpoint.configure(builder))))
+    let mut builder = Telemetry::builder(options.endpoint.with_company(PRODUCT)).discover();
+    if let Some(folder) = state::folder(options)? {
+        builder = builder.state_dir(folder);
+    }
+
+    builder = options.endpoint.configure(builder);
+    builder = options.machine.configure(builder);
+    Ok(options.report.configure(builder))
 }
 
 fn schedule(options: &Options) -> Result<Schedule, Box<dyn Error>> {
-    let (spread, interval) = (options.times.spread, options.times.interval);
+    let Times { first_report, interval, spread, .. } = options.times;
     if spread > interval {
-        let [spread, interval] = [spread, interval].map(output::span);
+        let spread = output::span(spread);
+        let interval = output::span(interval);
         return Err(format!("--spread {spread} is longer than --interval {interval}: give a shorter one").into());
     }
-    let schedule = Schedule::new(options.times.first_report, interval)?;
+
+    let schedule = Schedule::new(first_report, interval)?;
     Ok(if spread.is_zero() { schedule } else { schedule.spread(spread, &folders::identity(options)) })
 }
 
@@ -63,27 +64,35 @@ pub(crate) fn prepare(options: &Options, reports: Reports) -> Result<Prepared, B
     system::make_new_files_private();
     let state_dir = state::folder(options)?.map(|folder| StateDir::open(&folder, reports)).transpose()?;
     let folder = state_dir.as_ref().map(StateDir::path);
+
     let log = Log::open(&options.log, reports)?;
-    let builder = log.configure(without_node(options)?);
-    // Without a log there is no record, because a record alone would allow sending.
+    let mut builder = log.configure(without_node(options)?);
+
+    // With the log off there is no record either, because a record alone would allow sending.
     #[cfg(feature = "record-sink")]
-    let builder = state::record::keep(builder, folder.filter(|_| options.log.level.has_reports()));
+    if options.log.level.has_reports() {
+        builder = state::record::keep(builder, folder);
+    }
+
     let status = Arc::new(StatusFiles::new(options, folder, reports));
     let observer = Arc::clone(&status);
-    let builder = builder.observe(move |event| observer.observe(event));
-    let builder = match reports {
+    builder = builder.observe(move |event| observer.observe(event));
+
+    builder = match reports {
         Reports::Scheduled => builder.schedule(schedule(options)?),
-        // At most one report an hour goes to a receiver on another machine.
+        // With the time of the last report, the core lets at most one report an hour go to another machine.
         Reports::One => {
             let since_last = state_dir.as_ref().and_then(StateDir::since_posted);
             let schedule = since_last.map_or_else(Schedule::default, |since| Schedule::default().resumed(since));
             builder.schedule(schedule).observe(log_for_user)
         }
     };
-    let builder = match state_dir {
-        Some(state_dir) => builder.observe(move |event| state_dir.observe(event)),
-        None => builder,
-    };
+
+    // The observer keeps the state directory, and with it the lock, as long as telemetry runs.
+    if let Some(state_dir) = state_dir {
+        builder = builder.observe(move |event| state_dir.observe(event));
+    }
+
     let builder = node::add(builder, options, reports)?;
     check(options, &builder)?;
     Ok(Prepared { builder, log, status })
@@ -109,7 +118,9 @@ fn log_for_user(event: &LogEvent) {
             tracing::info!(target: "telemetry", "{attempt}");
         }
         LogEvent::Outcome(outcome) => {
-            status::fix(outcome).iter().for_each(|fix| tracing::warn!(target: "telemetry", "Fix: {fix}"));
+            if let Some(fix) = status::fix(outcome) {
+                tracing::warn!(target: "telemetry", "Fix: {fix}");
+            }
         }
         _ => {}
     }
@@ -117,16 +128,20 @@ fn log_for_user(event: &LogEvent) {
 
 impl Prepared {
     /// Starts the log with a summary and all warnings.
-    pub(crate) fn begin_log(self, options: &Options, more: Vec<String>) -> Builder {
+    pub(crate) fn begin_log(self, options: &Options, earlier_warnings: Vec<String>) -> Builder {
         let headline = headline(options);
-        let warnings: Vec<_> = more.into_iter().chain(warnings(options)).collect();
+        let warnings = [earlier_warnings, warnings(options)].concat();
+
         if !options.log.level.has_reports() {
             output::warn(&[UNLOGGED.to_owned()]);
         }
+
         self.log.start(&options.log);
         log::log_with_timeout(move || {
             tracing::info!(target: "telemetry", "{headline}");
-            warnings.iter().for_each(|warning| tracing::warn!(target: "telemetry", "{warning}"));
+            for warning in warnings {
+                tracing::warn!(target: "telemetry", "{warning}");
+            }
         });
         self.builder
     }
@@ -146,8 +161,14 @@ fn check(options: &Options, builder: &Builder) -> Result<(), Box<dyn Error>> {
 /// Checks whether `run` would start. Creates nothing.
 pub(crate) fn dry_run(options: &Options, builder: &Builder) -> Result<(), Box<dyn Error>> {
     check(options, builder)?;
-    options.times.state_dir.as_deref().map_or(Ok(()), |directory| files::probe("state", directory))?;
-    Ok(options.log.directory.as_deref().map_or(Ok(()), log::probe)?)
+
+    if let Some(directory) = &options.times.state_dir {
+        files::probe("state", directory)?;
+    }
+    if let Some(directory) = &options.log.directory {
+        log::probe(directory)?;
+    }
+    Ok(())
 }
 
 /// The warnings of read-only commands. A running agent logs those about variables itself.
@@ -181,12 +202,16 @@ pub(crate) fn send(options: &Options, mut warnings: Vec<String>) -> Result<ExitC
     let signals = StopSignals::catch()?;
     check_owner(options)?;
     let prepared = prepare(options, Reports::One)?;
-    warnings.extend(options.times.state_dir.is_none().then(|| NO_STATE.to_owned()));
+    if options.times.state_dir.is_none() {
+        warnings.push(NO_STATE.to_owned());
+    }
+
     let outcome = prepared.begin_log(options, warnings).report_once(signals.received());
     if !is_in_log(&outcome) {
         output::print_error(&outcome);
     }
-    Ok(ExitCode::from(u8::from(!outcome.is_delivered())))
+
+    Ok(if outcome.is_delivered() { ExitCode::SUCCESS } else { ExitCode::from(1) })
 }
 
 const NO_STATE: &str =
@@ -196,43 +221,4 @@ const NO_STATE: &str =
 fn is_in_log(outcome: &Outcome) -> bool {
     let is_unlogged = matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::NotLogged(_)));
     outcome.idempotency_key().is_some() && !is_unlogged
-}
-
-/// The signals, caught from now on.
-pub(crate) struct StopSignals(Signals);
-
-/// How often [`StopSignals::wait`] calls its function.
-const WAKE_INTERVAL: Duration = Duration::from_secs(15 * 60);
-
-impl StopSignals {
-    pub(crate) fn catch() -> Result<Self, String> {
-        Signals::catch(WAKE_INTERVAL).map(Self).map_err(|error| format!("can't handle signals: {error}"))
-    }
-
-    /// Waits for a signal to stop, and logs it. Calls `regularly` after every other signal and every 15 minutes.
-    pub(crate) fn wait(mut self, regularly: impl Fn()) {
-        let signal = loop {
-            match self.0.wait() {
-                Some(signal) => break signal,
-                None => regularly(),
-            }
-        };
-
-        log::log_with_timeout(
-            move || tracing::info!(target: "telemetry", "Received {signal}, {} stops", output::program()),
-        );
-    }
-
-    /// Completes after a signal to stop. Never completes if there is no thread to wait for it.
-    async fn received(self) {
-        let (sender, receiver) = oneshot::channel();
-        // This thread ends with the process.
-        let waiting = thread::Builder::new().name("signals".to_owned()).spawn(move || {
-            self.wait(|| ());
-            sender.send(())
-        });
-        if waiting.is_err() || receiver.await.is_err() {
-            pending::<()>().await;
-        }
-    }
 }

@@ -1,6 +1,6 @@
 //! Usage telemetry beside a KurrentDB or EventStoreDB node.
 //!
-//! With this library, you build your own agent. It has all commands of `telemetry-agent`, and also the sections and channels of
+//! With this library, you build your own agent. It has all commands of `telemetry-agent`, and also the sections and sinks of
 //! the crates that you name:
 //!
 //! ```no_run
@@ -12,7 +12,7 @@
 //! }
 //! ```
 //!
-//! Each section and channel of the agent is a Cargo feature.
+//! Each section and sink of the agent is a Cargo feature.
 
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
 
@@ -27,6 +27,7 @@ mod node;
 mod options;
 mod output;
 mod service;
+mod signals;
 mod state;
 mod status;
 mod system;
@@ -40,11 +41,11 @@ use std::time::Duration;
 
 use cli::{Command, Format, variables};
 use files::DirectoryError;
-use host::StopSignals;
 use options::{Options, Reports};
-use telemetry_core::{Catalogue, Stopped};
+use signals::StopSignals;
+use telemetry_core::{Catalogue, Stopped, Telemetry};
 
-// Modules of optional channels link their own crates.
+// Modules of optional sinks link their own crates.
 telemetry_core::link!(telemetry_providers);
 
 /// The longest time between a signal and the end, even if the log and the state directory hang.
@@ -56,10 +57,12 @@ pub fn main() -> ExitCode {
     if let Some(exit_code) = variables::run() {
         return exit_code;
     }
+
     let (command, warnings) = match Command::read() {
         Ok(read) => read,
         Err(usage) => return usage.report(),
     };
+
     dispatch(command, warnings).unwrap_or_else(|error| {
         output::print_error(error);
         ExitCode::from(2)
@@ -71,19 +74,19 @@ fn dispatch(command: Command, warnings: Vec<String>) -> Result<ExitCode, Box<dyn
     if !matches!(command, Command::Run(_) | Command::Send(_)) {
         output::warn(&warnings);
     }
+
     match command {
-        Command::Run(options) => return run(&options, warnings),
-        Command::Send(options) => return host::send(&options, warnings),
-        Command::Preview(options) => return preview(&options),
-        Command::Check(options) => return options.run(),
+        Command::Run(options) => run(&options, warnings),
+        Command::Send(options) => host::send(&options, warnings),
+        Command::Preview(options) => preview(&options),
+        Command::Check(options) => options.run(),
         #[cfg(feature = "kurrentdb")]
-        Command::Compare { node_log, options } => return node::compare::compare(&options, &node_log),
+        Command::Compare { node_log, options } => node::compare::compare(&options, &node_log),
         #[cfg(feature = "record-sink")]
-        Command::Record(command) => return command.run(),
-        Command::Status(options) => return options.run(),
-        Command::Fields { format } => fields(format)?,
+        Command::Record(command) => command.run(),
+        Command::Status(options) => options.run(),
+        Command::Fields { format } => fields(format),
     }
-    Ok(ExitCode::SUCCESS)
 }
 
 /// Sends reports on the schedule until a signal stops it. The exit code is 1 if a later start can succeed, so that systemd tries.
@@ -96,9 +99,12 @@ fn run(options: &Options, warnings: Vec<String>) -> Result<ExitCode, Box<dyn Err
         }
         prepared => prepared?,
     };
+
     let status = Arc::clone(&prepared.status);
     let builder = prepared.begin_log(options, warnings);
-    let telemetry = threads::are_available().then(|| builder.start());
+
+    // An agent that can't run telemetry keeps waiting. If it ended, its service manager would start it again and again.
+    let telemetry = if threads::are_available() { Some(builder.start()) } else { None };
     if !telemetry.as_ref().is_some_and(|telemetry| telemetry.status().is_running()) {
         log::log_with_timeout(|| {
             tracing::warn!(
@@ -107,21 +113,30 @@ fn run(options: &Options, warnings: Vec<String>) -> Result<ExitCode, Box<dyn Err
             );
         });
     }
+
     signals.wait(|| {
-        if let Some(telemetry) = &telemetry {
-            let (status, next_due) = (Arc::clone(&status), telemetry.status().next_due());
-            // A signal can't wait for a disk that hangs.
-            threads::with_timeout(log::LOG_TIMEOUT, move || status.follow_clock(next_due));
-        }
+        let Some(telemetry) = &telemetry else { return };
+        let status = Arc::clone(&status);
+        let next_due = telemetry.status().next_due();
+        // This writes files, and a signal can't wait for a disk that hangs.
+        threads::with_timeout(log::LOG_TIMEOUT, move || status.follow_clock(next_due));
     });
-    // The last two log messages take the rest.
-    let bound = STOP_TIMEOUT - 2 * log::LOG_TIMEOUT;
-    if telemetry.is_some_and(|telemetry| telemetry.stop(bound) == Stopped::Abandoned) {
+
+    if let Some(telemetry) = telemetry {
+        stop(&telemetry);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn stop(telemetry: &Telemetry) {
+    // The message about the signal and the warning below need the rest of the time.
+    let limit = STOP_TIMEOUT - 2 * log::LOG_TIMEOUT;
+
+    if telemetry.stop(limit) == Stopped::Abandoned {
         log::log_with_timeout(
             || tracing::warn!(target: "telemetry", "Telemetry did not stop within {} s", STOP_TIMEOUT.as_secs()),
         );
     }
-    Ok(ExitCode::SUCCESS)
 }
 
 /// Prints the text that would be sent now, with a line feed on a terminal. The exit code is 1 if the node can't be
@@ -132,19 +147,26 @@ fn preview(options: &Options) -> Result<ExitCode, Box<dyn Error>> {
     let preview = host::preview(builder)?;
     output::warn(&warnings);
     let report = preview.report();
-    // The report comes last. It may have no line feed at its end.
-    report.absent_by_cause().for_each(|absent| output::print_error(format_args!("absent: {absent}")));
-    let unread = node.unread();
-    unread.iter().for_each(output::print_error);
+
+    for absent in report.absent_by_cause() {
+        output::print_error(format_args!("absent: {absent}"));
+    }
+    let why_unread = node.unread();
+    if let Some(problem) = &why_unread {
+        output::print_error(problem);
+    }
+
+    // The report comes last, because it has no line feed at its end: in a file, it is the exact text that would be sent.
     output::print(report.text())?;
     if io::stdout().is_terminal() {
         output::print("\n")?;
     }
-    Ok(ExitCode::from(u8::from(unread.is_some())))
+
+    Ok(if why_unread.is_some() { ExitCode::from(1) } else { ExitCode::SUCCESS })
 }
 
 /// Prints the fields that this build can send.
-fn fields(format: Format) -> Result<(), Box<dyn Error>> {
+fn fields(format: Format) -> Result<ExitCode, Box<dyn Error>> {
     let catalogue = Catalogue::of_linked();
     output::print(&match format {
         Format::Table => catalogue.table(),
@@ -152,5 +174,5 @@ fn fields(format: Format) -> Result<(), Box<dyn Error>> {
         Format::Json => catalogue.json(),
         Format::JsonSchema => catalogue.json_schema(),
     })?;
-    Ok(())
+    Ok(ExitCode::SUCCESS)
 }

@@ -25,7 +25,8 @@ pub(crate) fn program() -> String {
 
 /// Such as `telemetry-agent 1.0.0`, or `acme-agent (telemetry-agent 1.0.0)`.
 pub(crate) fn program_with_version() -> String {
-    let (program, version) = (program(), env!("CARGO_PKG_VERSION"));
+    let program = program();
+    let version = env!("CARGO_PKG_VERSION");
     if program == AGENT { format!("{AGENT} {version}") } else { format!("{program} ({AGENT} {version})") }
 }
 
@@ -41,11 +42,15 @@ pub(crate) fn print(text: &str) -> io::Result<()> {
 
 /// Escapes control characters except line feeds.
 pub(crate) fn escaped(text: &str) -> String {
-    let escape = |character: char| match character {
-        character if character.is_control() && character != '\n' => character.escape_default().to_string(),
-        character => character.to_string(),
-    };
-    text.chars().map(escape).collect()
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_control() && character != '\n' {
+            escaped.extend(character.escape_default());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
 }
 
 /// Prints a line. Ignores errors, because there is no other place to report them.
@@ -58,13 +63,15 @@ pub(crate) fn print_error(line: impl fmt::Display) {
 
 /// Prints warnings of commands without a log.
 pub(crate) fn warn(warnings: &[String]) {
-    warnings.iter().for_each(|warning| print_error(format_args!("warning: {warning}")));
+    for warning in warnings {
+        print_error(format_args!("warning: {warning}"));
+    }
 }
 
-/// The prefix of an error that ends the agent.
+/// The prefix with which the journal of systemd takes a line as an error.
 const ERROR: &str = "<3>";
 
-/// Writes each event with its level.
+/// Writes each event to standard error, with the prefix from which the journal takes its level.
 pub(crate) struct Journal;
 
 impl MakeWriter<'_> for Journal {
@@ -81,8 +88,9 @@ impl MakeWriter<'_> for Journal {
             Level::INFO => "<6>",
             _ => "<7>",
         };
+
         let mut stderr = self.make_writer();
-        // The event itself fails, too.
+        // If this fails, writing the event fails, too, and that is noticed.
         let _ = stderr.write_all(prefix.as_bytes());
         stderr
     }
@@ -94,6 +102,7 @@ pub(crate) fn aligned<const N: usize>(heading: [&str; N], rows: impl IntoIterato
     let widths: [usize; N] = std::array::from_fn(|column| {
         rows.iter().filter_map(|row| Some(row.get(column)?.chars().count())).max().unwrap_or(0)
     });
+
     let line = |row: &[String; N]| {
         let cells: String = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}  ")).collect();
         format!("{}\n", cells.trim_end())
@@ -107,6 +116,7 @@ pub(crate) fn format(time: SystemTime) -> Option<String> {
     Some(time.strftime("%FT%TZ").to_string())
 }
 
+/// Reads a time such as `2026-11-28T12:00:00Z`.
 pub(crate) fn parse(text: &str) -> Option<SystemTime> {
     Some(text.trim().parse::<Timestamp>().ok()?.into())
 }
@@ -133,6 +143,7 @@ mod tests {
         let noon = at(1_795_867_200) + Duration::from_millis(999);
         assert_eq!(format(noon).as_deref(), Some("2026-11-28T12:00:00Z"));
         assert_eq!(format(at(0)).as_deref(), Some("1970-01-01T00:00:00Z"));
-        assert_eq!([at(0) - Duration::from_secs(1), at(1 << 40)].map(format), [None, None]);
+        assert_eq!(format(at(0) - Duration::from_secs(1)), None);
+        assert_eq!(format(at(1 << 40)), None);
     }
 }

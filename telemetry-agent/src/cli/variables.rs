@@ -25,7 +25,9 @@ pub(crate) fn unknown(mut names: Vec<String>, known: &[String]) -> Result<Vec<St
     names.sort();
 
     for name in &names {
-        if let Some(meant) = is_opt_out(name).then_some(PRODUCT.opt_out).or_else(|| closest(name, known)) {
+        // An opt-out that is ignored would send reports against the operator's will, however far its name is from the right one.
+        let meant = if is_opt_out(name) { Some(PRODUCT.opt_out) } else { closest(name, known) };
+        if let Some(meant) = meant {
             return Err(format!("the variable {name} is unknown: did you mean {meant}?"));
         }
     }
@@ -67,7 +69,10 @@ fn is_injected(name: &str) -> bool {
 /// has another command. The parser does not know this one, because it must also work while an option is wrong.
 pub(crate) fn run() -> Option<ExitCode> {
     let mut words = env::args_os().skip(1);
-    let path = words.next().filter(|word| word == "check-environment").and_then(|_| words.next())?;
+    if words.next()? != "check-environment" {
+        return None;
+    }
+    let path = words.next()?;
     let is_set = |name: &str| env::var_os(name).is_some();
 
     for warning in ignored_options(path.as_ref()) {

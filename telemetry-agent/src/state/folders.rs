@@ -28,7 +28,10 @@ pub(crate) enum UnreadableError {
 pub(crate) fn with_file(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, UnreadableError> {
     let folders =
         find(state_dir, name).map_err(|cause| UnreadableError::System { path: state_dir.to_owned(), cause })?;
-    folders.iter().try_for_each(|folder| check(folder))?;
+
+    for folder in &folders {
+        check(folder)?;
+    }
     Ok(folders)
 }
 
@@ -40,7 +43,9 @@ fn find(state_dir: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
     if has(state_dir)? {
         return Ok(vec![state_dir.to_owned()]);
     }
-    let (mut folders, mut denied) = (Vec::new(), None);
+
+    let mut folders = Vec::new();
+    let mut denied = None;
     for entry in found(fs::read_dir(state_dir))?.into_iter().flatten() {
         let folder = entry?.path();
         match has(&folder) {
@@ -49,12 +54,17 @@ fn find(state_dir: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
             Err(cause) => denied = Some(cause),
         }
     }
-    denied.filter(|_| folders.is_empty()).map_or(Ok(folders), Err)
+
+    match denied {
+        Some(cause) if folders.is_empty() => Err(cause),
+        _ => Ok(folders),
+    }
 }
 
 /// The core's state file.
 const STATE: &str = "telemetry.json";
 
+// The files in which earlier releases kept what the core's file has.
 const LAST_REPORT: &str = "last-report";
 const SEEN_FIELDS: &str = "seen-fields";
 const NOTICE: &str = "notice";
@@ -67,13 +77,18 @@ pub(crate) fn adopt(root: &Path, folder: &Path) -> io::Result<()> {
     if !root.join(LOCK).exists() && of_root.exists() {
         fs::rename(of_root, folder.join(LAST_REPORT))?;
     }
-    let [last_report, fields] = [LAST_REPORT, SEEN_FIELDS].map(|name| files::text(&folder.join(name)).ok());
+
+    let last_report = files::text(&folder.join(LAST_REPORT)).ok();
+    let fields = files::text(&folder.join(SEEN_FIELDS)).ok();
     if !folder.join(STATE).exists() && (last_report.is_some() || fields.is_some()) {
         let fields: Option<Map<_, _>> = fields.map(|text| text.lines().map(field).collect());
         let state = json!({ "fields": fields, "lastReport": last_report.as_deref().and_then(seconds) });
         files::replace(&folder.join(STATE), &state.to_string(), OWNER_ONLY)?;
     }
-    [LAST_REPORT, SEEN_FIELDS, NOTICE].iter().for_each(|name| drop(fs::remove_file(folder.join(name))));
+
+    for name in [LAST_REPORT, SEEN_FIELDS, NOTICE] {
+        let _ = fs::remove_file(folder.join(name));
+    }
     Ok(())
 }
 
@@ -88,7 +103,8 @@ fn seconds(time: &str) -> Option<u64> {
     Some(time.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs())
 }
 
-const FILE: &str = "format";
+/// The file with the version of the folder's format.
+const FORMAT_FILE: &str = "format";
 
 /// Older releases refuse a higher version. Without the file, the version is 1.
 const VERSION: u32 = 1;
@@ -106,7 +122,7 @@ pub(crate) struct NewerFormatError {
 
 /// Fails if a newer release wrote the folder.
 pub(crate) fn check(folder: &Path) -> Result<(), NewerFormatError> {
-    let file = folder.join(FILE);
+    let file = folder.join(FORMAT_FILE);
     let text = files::text(&file).unwrap_or_default();
     let found = text.trim().parse().unwrap_or(1);
     if found > VERSION { Err(NewerFormatError { file, found }) } else { Ok(()) }
@@ -114,7 +130,9 @@ pub(crate) fn check(folder: &Path) -> Result<(), NewerFormatError> {
 
 /// Writes the version if it changed.
 pub(crate) fn write(folder: &Path) -> io::Result<()> {
-    let (file, text) = (folder.join(FILE), format!("{VERSION}\n"));
+    let file = folder.join(FORMAT_FILE);
+    let text = format!("{VERSION}\n");
+
     match files::text(&file) {
         Ok(found) if found == text => Ok(()),
         _ => files::replace(&file, &text, OWNER_ONLY),

@@ -1,5 +1,6 @@
 //! The command `status`. It reads the file that a running agent keeps in the state directory, which `progress` writes.
 
+mod metrics;
 mod progress;
 
 use std::error::Error;

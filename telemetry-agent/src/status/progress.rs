@@ -9,6 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 use serde_json::{Value, json};
 use telemetry_core::{Absence, DeliverError, DeliveryStatus, Line, LogEvent, NotSent, Notice, Outcome};
 
+use super::metrics;
 use crate::files::{self, BrokenFiles};
 use crate::options::node::NodeOptions;
 use crate::options::{Options, Reports};
@@ -52,6 +53,7 @@ impl StatusFiles {
             Reports::One => (SEND_STATUS, None),
         };
         let status = folder.map(|folder| folder.join(name));
+
         let previous = status.as_deref().and_then(|status| read(status).ok()).unwrap_or_default();
         let progress = Mutex::new(Progress::starting(&options.node, &previous, SystemTime::now()));
         Self { progress, status, metrics, broken: BrokenFiles::default() }
@@ -61,7 +63,7 @@ impl StatusFiles {
         match event {
             LogEvent::Notice(notice) => self.write(|progress| progress.notice(notice)),
             LogEvent::Outcome(outcome) => self.write(|progress| progress.report(outcome, SystemTime::now())),
-            LogEvent::Delay(delay) => self.write(|progress| progress.wait(delay.next_due())),
+            LogEvent::Delay(delay) => self.write(|progress| progress.set_next_due(delay.next_due())),
             _ => {}
         }
     }
@@ -69,13 +71,13 @@ impl StatusFiles {
     /// Corrects the time of the next report. It changes if the machine sleeps or its clock is set.
     pub(crate) fn follow_clock(&self, next_due: Option<Instant>) {
         // A report in progress has no time left, and its outcome sets the next one.
-        let left = next_due.and_then(|due| due.checked_duration_since(Instant::now()));
-        let due = left.and_then(|left| SystemTime::now().checked_add(left));
-        let known = self.progress().next_due();
-        if let (Some(due), Some(known)) = (due, known)
-            && due.duration_since(known).unwrap_or_else(|early| early.duration()) > CLOCK_TOLERANCE
-        {
-            self.write(|progress| progress.wait(Some(due)));
+        let Some(left) = next_due.and_then(|due| due.checked_duration_since(Instant::now())) else { return };
+        let Some(due) = SystemTime::now().checked_add(left) else { return };
+        let Some(written) = self.progress().next_due() else { return };
+
+        let difference = due.duration_since(written).unwrap_or_else(|earlier| earlier.duration());
+        if difference > CLOCK_TOLERANCE {
+            self.write(|progress| progress.set_next_due(Some(due)));
         }
     }
 
@@ -83,25 +85,27 @@ impl StatusFiles {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Release the lock before writing files.
+    /// Changes the progress, and writes both files.
     fn write(&self, change: impl FnOnce(&mut Progress)) {
+        // The lock is released before the files are written, because a disk can hang.
         let progress = {
             let mut progress = self.progress();
             change(&mut progress);
             progress.clone()
         };
+
         self.replace(self.status.as_deref(), files::OWNER_ONLY, || progress.json());
-        self.replace(self.metrics.as_deref(), 0o644, || metrics(&progress));
+        // The collector of Prometheus runs as another user.
+        self.replace(self.metrics.as_deref(), 0o644, || metrics::render(&progress));
     }
 
     fn replace(&self, path: Option<&Path>, mode: u32, text: impl FnOnce() -> String) {
-        if let Some(path) = path {
-            let text = text();
-            let written = files::replace(path, &text, mode);
-            // On a full disk, the new text fits in place of the old one.
-            let written = written.or_else(|_| files::overwrite(path, &text));
-            self.broken.note(path, &written, "it is out of date");
-        }
+        let Some(path) = path else { return };
+        let text = text();
+
+        // On a full disk there is no room for a second file, but the new text fits in place of the old one.
+        let written = files::replace(path, &text, mode).or_else(|_| files::overwrite(path, &text));
+        self.broken.note(path, &written, "it is out of date");
     }
 }
 
@@ -109,11 +113,11 @@ impl StatusFiles {
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
     /// The status file. It begins with the reports of the previous process.
-    status: Value,
+    pub(super) status: Value,
     /// The last outcome of this process.
-    last: Option<Outcome>,
+    pub(super) last: Option<Outcome>,
     /// The node's address, which tells several agents on one machine apart.
-    node_address: String,
+    pub(super) node_address: String,
 }
 
 impl Progress {
@@ -145,11 +149,11 @@ impl Progress {
         let starts = ["You ", "No telemetry is sent", "Telemetry reports go ", "Telemetry reports would "];
         let is_shown = |line: &&Line| starts.iter().any(|start| line.as_str().starts_with(start));
         self.status["notice"] = notice.lines().filter(is_shown).map(Line::as_str).collect();
-        self.wait(notice.next_due());
+        self.set_next_due(notice.next_due());
     }
 
-    /// Sets when the next report is due.
-    fn wait(&mut self, until: Option<SystemTime>) {
+    /// Stores the time by both clocks, so that `status` can correct it after the wall clock was set.
+    fn set_next_due(&mut self, until: Option<SystemTime>) {
         let left = until.map(|until| until.duration_since(SystemTime::now()).unwrap_or_default().as_secs());
         self.status["nextDue"] = json!(until.and_then(output::format));
         self.status["nextDueMonotonic"] = json!(left.map(|left| monotonic().saturating_add_unsigned(left)));
@@ -163,10 +167,12 @@ impl Progress {
             DeliveryStatus::NotSent(_) => ("not_sent", "notSent"),
             _ => ("not_delivered", "notDelivered"),
         };
+
         if let Some(due) = outcome.next_due() {
-            self.wait(Some(due));
+            self.set_next_due(Some(due));
         }
-        let (has_failed, status) = (has_failed(outcome), &mut self.status);
+
+        let has_failed = has_failed(outcome);
         let report = json!({
             "fix": fix(outcome),
             "idempotencyKey": outcome.idempotency_key().map(|key| key.to_string()),
@@ -176,6 +182,8 @@ impl Progress {
             "result": result,
             "time": output::format(now),
         });
+
+        let status = &mut self.status;
         let failures = status["failuresInRow"].as_u64().unwrap_or(0);
         status["failuresInRow"] = json!(if has_failed { failures + 1 } else { 0 });
         status["reports"][counter] = json!(status["reports"][counter].as_u64().unwrap_or(0) + 1);
@@ -185,6 +193,7 @@ impl Progress {
         if result == "sent" {
             status["lastSuccess"] = report["time"].clone();
         }
+
         status["isGone"] = json!(is_gone(outcome));
         status["lastReport"] = report;
         status["absent"] = outcome.absent().iter().map(absence).collect();
@@ -192,7 +201,7 @@ impl Progress {
     }
 
     /// When the next report is due.
-    fn next_due(&self) -> Option<SystemTime> {
+    pub(super) fn next_due(&self) -> Option<SystemTime> {
         output::parse(self.status["nextDue"].as_str()?)
     }
 
@@ -202,11 +211,15 @@ impl Progress {
     }
 }
 
-/// The time in a status. Earlier releases have only the last report's.
+/// When a receiver last took a report. The status of an earlier release lacks this key, but its last report may tell.
 fn last_success(status: &Value) -> Option<&str> {
     let last = &status["lastReport"];
-    let time = status["lastSuccess"].as_str().or_else(|| last["time"].as_str().filter(|_| last["result"] == "sent"));
-    time.filter(|time| output::parse(time).is_some())
+    let time = match status["lastSuccess"].as_str() {
+        Some(time) => time,
+        None if last["result"] == "sent" => last["time"].as_str()?,
+        None => return None,
+    };
+    output::parse(time).is_some().then_some(time)
 }
 
 /// Whether the operator has to fix something. This includes unknown consent, and a receiver that gets no more reports.
@@ -225,6 +238,7 @@ fn error(outcome: &Outcome) -> Option<&DeliverError> {
     outcome.status().results().iter().find_map(|delivery| delivery.result().err())
 }
 
+/// The fix after status 410.
 pub(super) const GONE: &str = "restart the agent when the receiver takes reports again";
 
 /// How to fix a failed delivery. The other reasons have their fixes.
@@ -238,63 +252,6 @@ pub(crate) fn fix(outcome: &Outcome) -> Option<&'static str> {
 
 fn absence(absence: &Absence) -> Value {
     json!({ "cause": absence.cause().to_string(), "path": absence.path() })
-}
-
-/// All metrics of this process. Each time series has the label `node_address`, because `node_exporter` drops equal series
-/// of two agents on one machine.
-fn metrics(progress: &Progress) -> String {
-    let Progress { status, last, node_address } = progress;
-    let last = last.as_ref();
-    let is_section = |absence: &&Absence| !absence.path().contains('.');
-    let absent = last.map_or(0, |last| last.absent().iter().filter(is_section).count());
-    let count = |value: &Value| value.as_u64().unwrap_or(0);
-    let [sent, not_delivered, not_sent] =
-        ["sent", "notDelivered", "notSent"].map(|result| count(&status["reports"][result]));
-    let failures = count(&status["failuresInRow"]);
-    let last_success = status["lastSuccess"].as_str().and_then(output::parse).map_or(0, seconds);
-    // Without a schedule, the next report is never overdue.
-    let next_report = progress.next_due().map_or_else(|| "+Inf".to_owned(), |due| seconds(due).to_string());
-    let (reason, is_sending) = match last.map(Outcome::status) {
-        None => ("nothing_due_yet", 0),
-        Some(DeliveryStatus::NotSent(why)) => (why.name(), 0),
-        Some(_) => ("granted", 1),
-    };
-    let (node, version) = (format!("node_address=\"{}\"", escaped(node_address)), env!("CARGO_PKG_VERSION"));
-    format!(
-        r#"# HELP telemetry_build_info The version of the agent.
-# TYPE telemetry_build_info gauge
-telemetry_build_info{{{node},version="{version}"}} 1
-# HELP telemetry_reports_total The reports of this process by result.
-# TYPE telemetry_reports_total counter
-telemetry_reports_total{{{node},outcome="sent"}} {sent}
-telemetry_reports_total{{{node},outcome="not_delivered"}} {not_delivered}
-telemetry_reports_total{{{node},outcome="not_sent"}} {not_sent}
-# HELP telemetry_failures_in_row The failed reports since the last success, also of earlier processes.
-# TYPE telemetry_failures_in_row gauge
-telemetry_failures_in_row{{{node}}} {failures}
-# HELP telemetry_last_success_timestamp_seconds When a receiver last accepted a report; 0 if never.
-# TYPE telemetry_last_success_timestamp_seconds gauge
-telemetry_last_success_timestamp_seconds{{{node}}} {last_success}
-# HELP telemetry_next_report_timestamp_seconds When the next report is due.
-# TYPE telemetry_next_report_timestamp_seconds gauge
-telemetry_next_report_timestamp_seconds{{{node}}} {next_report}
-# HELP telemetry_absent_sections The sections and top-level fields that the last report lacks.
-# TYPE telemetry_absent_sections gauge
-telemetry_absent_sections{{{node}}} {absent}
-# HELP telemetry_sending 1 if the last report was sent to a receiver, otherwise 0 with the reason.
-# TYPE telemetry_sending gauge
-telemetry_sending{{{node},reason="{reason}"}} {is_sending}
-"#
-    )
-}
-
-/// Escapes the value of a label.
-fn escaped(value: &str) -> String {
-    value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n")
-}
-
-fn seconds(time: SystemTime) -> u64 {
-    time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
 #[cfg(test)]
@@ -318,11 +275,13 @@ mod tests {
                 metrics.lines().find(|line| line.starts_with("telemetry_next_report_timestamp_seconds")).unwrap();
             line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()
         };
+
         let hour = Duration::from_secs(3600);
-        files.write(|progress| progress.wait(Some(SystemTime::now() - 10 * hour)));
+        files.write(|progress| progress.set_next_due(Some(SystemTime::now() - 10 * hour)));
         let before = shown();
         files.follow_clock(Some(Instant::now() + hour));
         assert_eq!((shown() - before + 60) / 3600, 11);
+
         // A report that is overdue stays overdue.
         let before = shown();
         files.follow_clock(Some(Instant::now()));

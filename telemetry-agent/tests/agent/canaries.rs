@@ -4,7 +4,7 @@ use std::sync::Mutex;
 use std::thread;
 
 use telemetry_testkit::{
-    Agent, Answer, Authority, ClusterState, Flaw, Listener, Node, Release, Request, hostile, wrong_answers,
+    Agent, Answer, Authority, ClusterState, Flaw, Listener, Node, Release, Request, Step, hostile, wrong_answers,
 };
 
 use crate::agent;
@@ -34,42 +34,74 @@ fn telling_answers() -> [Answer; 4] {
 
 #[test]
 fn no_output_has_a_secret() {
-    let [authority, other] = [(); 2].map(|()| Authority::new().unwrap());
-    let node = || Node::release(Release::V26_2, ClusterState::Leader).users(users()).canaries();
-    let encrypted = |authority: &Authority, flaw| node().encrypted(authority.certificate(flaw).unwrap());
-    let answers = wrong_answers().into_iter().chain(telling_answers());
-    let answering = answers.map(|answer| PATHS.iter().fold(node(), |node, path| node.answering(path, answer.clone())));
-    let oldest = Node::release(Release::V20_10, ClusterState::Single).users(users()).canaries();
-    let nodes = [node(), oldest, encrypted(&authority, Flaw::None), encrypted(&authority, Flaw::WrongName)];
-    let nodes = nodes.into_iter().chain([encrypted(&authority, Flaw::Expired), encrypted(&other, Flaw::None)]);
-    let nodes: Vec<Node> = nodes.chain(answering).map(|node| node.start().unwrap()).collect();
-    let reported = "Telemetry report not sent";
-    let quoting = ["HTTP/1.1 200 canary\r\ncanary user: a\r\n\r\n", "HTTP/canary 200 OK\r\n\r\n"].map(hostile::answer);
-    let broken = hostile::broken().into_iter().map(|peer| peer.steps).chain(quoting).map(|steps| (steps, reported));
-    // Their reports take 15 s, and the previews say the same.
+    let authority = Authority::new().unwrap();
+    let nodes = nodes(&authority);
+    let broken_peers = listeners(broken_scripts());
     let silent = hostile::endless().into_iter().filter(|peer| peer.name.starts_with("silence"));
-    let silent = silent.map(|peer| (peer.steps, "Telemetry reports are made"));
-    let peers = silent.chain(broken).map(|(steps, end)| (Listener::scripted(steps).unwrap(), end));
-    let peers: Vec<_> = peers.collect();
+    let silent_peers = listeners(silent.map(|peer| peer.steps).collect());
 
-    let reading = |url: String, (_, user, password): (&str, &str, &str)| {
-        let agent = agent().option("--node", url).option("--ca-file", authority.file().display());
+    let reading = |node: &Node, (_, user, password): (&str, &str, &str)| {
+        let agent = agent().option("--node", node.url()).option("--ca-file", authority.file().display());
         agent.variable("TELEMETRY_AGENT_USER", user).variable("TELEMETRY_AGENT_PASSWORD", password)
     };
-    let with_user = |peer: &Listener| peer.url().replace("//", "//canary-admin:canary-password@");
-    let mut agents: Vec<_> = nodes.iter().map(|node| reading(node.url(), ACCESS[0])).collect();
-    agents.extend(nodes[..3].iter().flat_map(|node| ACCESS[2..].iter().map(|access| reading(node.url(), *access))));
-    let agents = agents.into_iter().map(|agent| (agent, reported));
-    let of_peers = peers.iter().map(|(peer, end)| (agent().option("--node", with_user(peer)), *end));
-    // Many of them wait for a node. All at once would leave no time for other tests.
-    let agents = Mutex::new(of_peers.chain(agents));
-    let next = || agents.lock().unwrap().next();
+    let with_user_in_url =
+        |peer: &Listener| agent().option("--node", peer.url().replace("//", "//canary-admin:canary-password@"));
+
+    // Each case is an agent, and the text up to which its log is checked. A report on a silent peer takes 15 s, and its
+    // preview says the same, so that log is checked only up to the start.
+    let reported = "Telemetry report not sent";
+    let mut cases = Vec::new();
+    cases.extend(silent_peers.iter().map(|peer| (with_user_in_url(peer), "Telemetry reports are made")));
+    cases.extend(broken_peers.iter().map(|peer| (with_user_in_url(peer), reported)));
+    cases.extend(nodes.iter().map(|node| (reading(node, ACCESS[0]), reported)));
+    for working_node in &nodes[..3] {
+        cases.extend(ACCESS[2..].iter().map(|fewer_rights| (reading(working_node, *fewer_rights), reported)));
+    }
+
+    // Many of the agents wait for a node. All at once would leave no time for other tests.
+    let cases = Mutex::new(cases.into_iter());
+    let next_case = || cases.lock().unwrap().next();
     thread::scope(|scope| {
         for _ in 0..16 {
-            scope.spawn(|| std::iter::from_fn(next).for_each(|(agent, end)| check(&agent, end)));
+            scope.spawn(|| {
+                while let Some((agent, end)) = next_case() {
+                    check(&agent, end);
+                }
+            });
         }
     });
+
     assert!(nodes[0].requests().iter().any(Request::has_credentials), "there was no secret");
+}
+
+/// Nodes full of secrets. The first three work; the others have a wrong certificate or wrong responses.
+fn nodes(authority: &Authority) -> Vec<Node> {
+    let node = || Node::release(Release::V26_2, ClusterState::Leader).users(users()).canaries();
+    let encrypted = |authority: &Authority, flaw| node().encrypted(authority.certificate(flaw).unwrap());
+
+    let mut nodes = vec![
+        node(),
+        Node::release(Release::V20_10, ClusterState::Single).users(users()).canaries(),
+        encrypted(authority, Flaw::None),
+        encrypted(authority, Flaw::WrongName),
+        encrypted(authority, Flaw::Expired),
+        encrypted(&Authority::new().unwrap(), Flaw::None),
+    ];
+    for answer in wrong_answers().into_iter().chain(telling_answers()) {
+        nodes.push(PATHS.iter().fold(node(), |node, path| node.answering(path, answer.clone())));
+    }
+
+    nodes.into_iter().map(|node| node.start().unwrap()).collect()
+}
+
+/// Servers that break HTTP, two of them with a secret where a parser might quote it.
+fn broken_scripts() -> Vec<Vec<Step>> {
+    let quotable = ["HTTP/1.1 200 canary\r\ncanary user: a\r\n\r\n", "HTTP/canary 200 OK\r\n\r\n"].map(hostile::answer);
+    hostile::broken().into_iter().map(|peer| peer.steps).chain(quotable).collect()
+}
+
+fn listeners(scripts: Vec<Vec<Step>>) -> Vec<Listener> {
+    scripts.into_iter().map(|steps| Listener::scripted(steps).unwrap()).collect()
 }
 
 /// Checks the log until this text, and a preview.
@@ -77,6 +109,7 @@ fn check(agent: &Agent, end: &str) {
     let running = agent.clone().option("--first-report", "0s").option("--log-level", "debug").start().unwrap();
     let preview = agent.to_its_end(&["preview"]).unwrap();
     let log = running.wait_for(end).unwrap();
+
     for output in [log, String::from_utf8([preview.stdout, preview.stderr].concat()).unwrap()] {
         check_silent(&output);
         assert!(!output.contains("panicked"), "{output}");

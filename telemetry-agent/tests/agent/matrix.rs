@@ -73,10 +73,12 @@ fn reports(release: Release, state: ClusterState, authority: &Authority) -> [Fin
             _ => node,
         }
     };
+
     let directory = tempfile::tempdir().unwrap();
     let socket = directory.path().join("kurrent.sock");
     let _at_socket = node().canaries().at_socket(&socket).start().unwrap();
     let encrypted = node().encrypted(authority.certificate(Flaw::None).unwrap()).start().unwrap();
+
     ACCESS.map(|(access, user, password)| {
         let url = if access == "Socket" { format!("unix:{}", socket.display()) } else { encrypted.url() };
         let agent = agent().option("--node", url).option("--ca-file", authority.file().display());
@@ -96,23 +98,28 @@ fn findings(preview: &Output) -> Findings {
     check_silent(report);
     check_silent(messages);
     report::valid(report);
+
     let mut found = Findings::new();
     for (name, value) in report::read(&without_added_fields(report)).as_object().unwrap() {
-        match value.as_object() {
-            Some(section) => section.iter().for_each(|(field, value)| {
-                let is_own = name == "environment" && OF_THIS_MACHINE.contains(&field.as_str());
-                let value = if is_own { "<this machine>".to_owned() } else { value.to_string() };
-                found.insert(format!("{name}.{field}"), format!("= {value}"));
-            }),
-            None => drop(found.insert(name.clone(), format!("= {value}"))),
+        let Some(section) = value.as_object() else {
+            found.insert(name.clone(), format!("= {value}"));
+            continue;
+        };
+
+        for (field, value) in section {
+            let is_of_this_machine = name == "environment" && OF_THIS_MACHINE.contains(&field.as_str());
+            let value = if is_of_this_machine { "<this machine>".to_owned() } else { value.to_string() };
+            found.insert(format!("{name}.{field}"), format!("= {value}"));
         }
     }
+
     for line in messages.lines().filter_map(|line| line.strip_prefix("telemetry-agent: absent: ")) {
         let (paths, cause) = line.strip_suffix(')').and_then(|line| line.split_once(" (")).unwrap();
         for path in paths.split(", ") {
             assert_eq!(found.insert(path.to_owned(), format!("absent: {cause}")), None, "{path}");
         }
     }
+
     for field in NOT_IN_CONTAINERS {
         found.entry(format!("environment.{field}")).and_modify(|found| "= <this machine>".clone_into(found));
     }
@@ -122,9 +129,11 @@ fn findings(preview: &Output) -> Findings {
 /// One report in full, and the differences of the others. States with the same differences share a part.
 fn page(release: Release, reports: &[[Findings; 6]]) -> String {
     let mut page = format!("Reports on a node of release {}\n", release.version());
+
     for (access, (name, ..)) in ACCESS.iter().enumerate() {
         let mut parts: Vec<(String, Vec<String>)> = Vec::new();
         for (state, own) in STATES.iter().zip(reports) {
+            // The first access is the administrator's. Its report on a single node is the one that is shown in full.
             let (other, unlike) = match (access, state) {
                 (0, ClusterState::Single) => (&Findings::new(), ""),
                 (0, _) => (&reports[0][0], ", where unlike Single"),
@@ -136,6 +145,7 @@ fn page(release: Release, reports: &[[Findings; 6]]) -> String {
                 None => parts.push((part, vec![format!("{state:?}")])),
             }
         }
+
         for (part, states) in parts {
             let is_all = states.len() == STATES.len();
             page += &format!("\n{} / {part}", if is_all { "every state".to_owned() } else { states.join(", ") });
@@ -151,6 +161,7 @@ fn differences(own: &Findings, other: &Findings) -> String {
     let is_near =
         |path: &String| own.keys().any(|own| own.starts_with(path.as_str()) || path.starts_with(own.as_str()));
     let gone = other.keys().filter(|path| !is_near(path)).map(|path| format!("  {path} is not there\n"));
+
     let lines: String = changed.map(|(path, found)| format!("  {path} {found}\n")).chain(gone).collect();
     if lines.is_empty() { "  (nowhere)\n".to_owned() } else { lines }
 }

@@ -16,32 +16,38 @@ fn leader(release: Release) -> NodeBuilder {
 /// No report is sent without the node, and none has a value of an earlier one. There is one warning.
 #[track_caller]
 fn check_absent_node(optout: &str) {
-    let (port, receiver) = (ReservedPort::new().unwrap(), Collector::start().unwrap());
+    let port = ReservedPort::new().unwrap();
+    let receiver = Collector::start().unwrap();
     let agent =
         agent().option("--node", port.url()).option("--endpoint", receiver.url()).option("--node-optout", optout);
     let agent = agent.option("--first-report", "0s").option("--interval", "1s").start().unwrap();
-    let unsent = |log: &str| log.matches("Telemetry report not sent").nth(1).map(drop);
-    agent.wait_until("two reports", unsent).unwrap();
-    let next = || {
+
+    let second_unsent_report = |log: &str| log.matches("Telemetry report not sent").nth(1).map(drop);
+    agent.wait_until("two reports", second_unsent_report).unwrap();
+
+    let next_report = || {
         let body = receiver.wait_for(receiver.received().len() + 1, AGENT_TIMEOUT).unwrap().pop().unwrap().body;
         String::from_utf8(body).unwrap()
     };
 
     let first = leader(Release::V25_0).at_port(&port).start().unwrap();
-    let report = next();
-    assert!(report.contains(r#""version": "25.0.0""#) && report.contains(r#""authorizationType""#), "{report}");
+    let report = next_report();
+    assert!(report.contains(r#""version": "25.0.0""#), "{report}");
+    assert!(report.contains(r#""authorizationType""#), "{report}");
     let log = agent.wait_for("can be read again; unsent reports: ").unwrap();
     assert_eq!(log.matches(" WARN ").count(), 1, "{log}");
     drop(first);
 
+    // This one stops in the middle of a report.
     let second = leader(Release::V24_10).hanging("/stats?group=false").at_port(&port).start().unwrap();
     second.wait_for(7, AGENT_TIMEOUT).unwrap();
     drop(second);
 
     let _third = leader(Release::V23_10).at_port(&port).start().unwrap();
     let has_third = |report: &String| report.contains(r#""version": "23.10.0.0""#);
-    let report = std::iter::repeat_with(next).find(has_third).unwrap();
-    assert!(report.contains(r#""nodeState": "Leader""#) && !report.contains(r#""authorizationType""#), "{report}");
+    let report = std::iter::repeat_with(next_report).find(has_third).unwrap();
+    assert!(report.contains(r#""nodeState": "Leader""#), "{report}");
+    assert!(!report.contains(r#""authorizationType""#), "only the first node had this value: {report}");
     assert!(receiver.received().iter().all(|request| request.body.starts_with(b"{\n  \"version\": ")));
 }
 
@@ -58,9 +64,11 @@ fn a_node_whose_opt_out_is_ignored_can_start_and_stop_at_any_time() {
 /// After a boot, the agent can be the first to start.
 #[test]
 fn a_node_that_starts_later_is_found_without_a_warning() {
-    let (port, receiver) = (ReservedPort::new().unwrap(), Collector::start().unwrap());
+    let port = ReservedPort::new().unwrap();
+    let receiver = Collector::start().unwrap();
     let agent = agent().option("--node", port.url()).option("--endpoint", receiver.url()).start().unwrap();
     agent.wait_for("Telemetry reports are made").unwrap();
+
     let _node = leader(Release::V25_0).at_port(&port).start().unwrap();
     let log = agent.wait_for(" is of release 25.0.0").unwrap();
     assert!(!log.contains(" WARN "), "{log}");
@@ -74,6 +82,7 @@ fn a_wrong_password_is_sent_once_at_the_start() {
     let receiver = Collector::start().unwrap();
     let agent = agent().option("--node", proxy.url()).option("--endpoint", receiver.url()).option("--user", "ops");
     let agent = agent.variable("TELEMETRY_AGENT_PASSWORD", "wrong").start().unwrap();
+
     agent.wait_for("No report is sent: ").unwrap();
     assert_eq!(proxy.requests().len(), 1);
 }
@@ -81,14 +90,17 @@ fn a_wrong_password_is_sent_once_at_the_start() {
 /// Waits 10 s for the next question to the node.
 #[test]
 fn a_renewed_certificate_is_noticed_before_the_next_day() {
-    let (port, receiver, authority) =
-        (ReservedPort::new().unwrap(), Collector::start().unwrap(), Authority::new().unwrap());
+    let port = ReservedPort::new().unwrap();
+    let receiver = Collector::start().unwrap();
+    let authority = Authority::new().unwrap();
     let node =
         |flaw| leader(Release::V25_0).encrypted(authority.certificate(flaw).unwrap()).at_port(&port).start().unwrap();
+
     let expired = node(Flaw::Expired);
     let agent = agent().option("--node", expired.url()).option("--ca-file", authority.file().display());
     let agent = agent.option("--endpoint", receiver.url()).option("--first-report", "0s").start().unwrap();
     agent.wait_for("Telemetry report not sent").unwrap();
+
     drop(expired);
     let _renewed = node(Flaw::None);
     receiver.wait_for(1, AGENT_TIMEOUT).unwrap();
@@ -99,6 +111,7 @@ fn a_renewed_certificate_is_noticed_before_the_next_day() {
 fn a_slow_node_is_read_in_time() {
     let node = Node::recorded("23.10/single-fresh").late(Duration::from_millis(2_500)).start().unwrap();
     let preview = agent().option("--node", node.url()).to_its_end(&["preview"]).unwrap();
+
     let report = report::read(str::from_utf8(&preview.stdout).unwrap());
     for section in ["version", "configuration", "projections", "persistentSubscriptions"] {
         assert!(report.get(section).is_some(), "{section} is absent: {preview:?}");
@@ -134,10 +147,13 @@ fn a_node_that_has_just_started_is_not_reported() {
     let statistics = Answer::json(r#"{"proc-startTime": "2026-12-01T00:00:00Z"}"#);
     let statistics = statistics.with_header("date", "Tue, 01 Dec 2026 00:00:01 GMT");
     let node = leader(Release::V25_0).answering("/stats?group=false", statistics).start().unwrap();
-    let (receiver, state) = (Collector::start().unwrap(), tempfile::tempdir().unwrap());
+
+    let receiver = Collector::start().unwrap();
+    let state = tempfile::tempdir().unwrap();
     let status = agent().option("--state-dir", state.path().display());
     let agent = status.clone().option("--node", node.url()).option("--endpoint", receiver.url());
     let agent = agent.option("--first-report", "3s").start().unwrap();
+
     let is_alive = |log: &str| {
         let (_, until) = log.rsplit_once("Telemetry report waits until ")?;
         let due = format!("The next report is due at {}", until.split_once(": the server started 1 s ago")?.0);

@@ -20,18 +20,23 @@ const OWN: [&str; 4] = ["\"uptime\"", "\"coreCount\"", "\"isContainer\"", "\"pro
 
 #[test]
 fn the_logged_and_sent_report_equals_the_specified_message() {
-    let (node, receiver) = (specified_node(), Collector::start().unwrap());
+    let node = specified_node();
+    let receiver = Collector::start().unwrap();
     let agent = beside(&node, &receiver).option("--tag", "oss-v23.10.0").start().unwrap();
+
     let body = String::from_utf8(receiver.wait_for(1, AGENT_TIMEOUT).unwrap().remove(0).body).unwrap();
     let log = agent.wait_for("Telemetry report sent to").unwrap();
     assert_eq!(logged_report(&log, "Sending telemetry data to").unwrap(), body);
     valid(&body);
+
+    // The lines of this run and this machine are taken from the report itself.
     let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();
     let expected = specified.lines().filter_map(|line| match OWN.iter().find(|field| line.contains(**field)) {
         Some(field) => body.lines().find(|own| own.contains(*field)),
         None => Some(line),
     });
-    let (found, expected) = (without_added_fields(&body), expected.collect::<Vec<_>>().join("\n"));
+    let expected = expected.collect::<Vec<_>>().join("\n");
+    let found = without_added_fields(&body);
     assert!(
         found == expected,
         "found:\n{found}\nexpected:\n{expected}\n\
@@ -43,6 +48,7 @@ fn the_logged_and_sent_report_equals_the_specified_message() {
 fn the_schema_rejects_other_fields() {
     let specified = read(&Recording::open("specified").unwrap().own_telemetry().unwrap());
     valid(&specified.to_string());
+
     let sections = specified.as_object().unwrap().iter().filter(|(_, value)| value.is_object());
     for section in sections.map(|(name, _)| format!("/{name}")).chain([String::new()]) {
         for value in [Value::from("orders-7"), Value::from(7), Value::Null] {

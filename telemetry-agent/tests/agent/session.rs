@@ -50,8 +50,10 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) fn new() -> Self {
-        let (directory, closed) = (tempfile::tempdir().unwrap(), ReservedPort::new().unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let closed = ReservedPort::new().unwrap();
         let address = closed.url().replace("http://", "");
+
         let session = Self { directory, variables: Vec::new(), _closed: closed };
         let path = session.path("").display().to_string();
         session.set("CLOSED", address).set("PWD", path.trim_end_matches('/'))
@@ -80,36 +82,55 @@ impl Session {
     pub(crate) fn check(&self, name: &str) {
         let file = format!("{}/tests/agent/sessions/{name}.txt", env!("CARGO_MANIFEST_DIR"));
         let text = fs::read_to_string(&file).unwrap();
-        let lines: Vec<_> = text.lines().filter(|line| !line.starts_with("  ")).collect();
-        let output = self.run(lines.iter().filter_map(|line| line.strip_prefix("$ ")));
-        let (mut output, mut found) = (output.as_str(), String::new());
-        for line in lines {
-            found += &format!("{line}\n");
-            if line.starts_with("$ ") {
-                let (own, rest) =
-                    output.split_once(END).unwrap_or_else(|| panic!("{line} did not end. Before it:\n{found}"));
-                let (code, rest) = rest.split_once('\n').unwrap();
-                found.extend(own.lines().filter(|line| !line.is_empty()).map(|line| format!("  {line}\n")));
-                found += &if code == "0" { String::new() } else { format!("  [{code}]\n") };
-                output = rest;
-            }
-        }
-        // UPDATE_EXPECT writes the results of new commands only.
-        let mut new = found.lines();
-        if name == "released"
-            && env::var_os("UPDATE_EXPECT").is_some()
-            && !text.lines().all(|old| new.any(|line| line == old))
-        {
-            panic!(
+        let transcript = self.transcript(&text);
+
+        let is_updating = env::var_os("UPDATE_EXPECT").is_some();
+        if name == "released" && is_updating {
+            let mut new_lines = transcript.lines();
+            let has_only_grown = text.lines().all(|old| new_lines.any(|new| new == old));
+            assert!(
+                has_only_grown,
                 "a released result has changed, and UPDATE_EXPECT does not write it: run the test without it to see which"
             );
         }
-        expect_file![file].assert_eq(&found);
+
+        expect_file![file].assert_eq(&transcript);
+    }
+
+    /// Runs the commands in the text of a session, and returns that text with their present output.
+    #[track_caller]
+    fn transcript(&self, text: &str) -> String {
+        let lines: Vec<_> = text.lines().filter(|line| !line.starts_with("  ")).collect();
+        let all_output = self.run(lines.iter().filter_map(|line| line.strip_prefix("$ ")));
+
+        let mut transcript = String::new();
+        let mut unread = all_output.as_str();
+        for line in lines {
+            transcript += &format!("{line}\n");
+            if !line.starts_with("$ ") {
+                continue;
+            }
+
+            let Some((output, rest)) = unread.split_once(END) else {
+                panic!("{line} did not end. Before it:\n{transcript}");
+            };
+            let (exit_code, rest) = rest.split_once('\n').unwrap();
+            unread = rest;
+
+            for line in output.lines().filter(|line| !line.is_empty()) {
+                transcript += &format!("  {line}\n");
+            }
+            if exit_code != "0" {
+                transcript += &format!("  [{exit_code}]\n");
+            }
+        }
+        transcript
     }
 
     fn run<'a>(&self, commands: impl Iterator<Item = &'a str>) -> String {
         let script: String = commands.map(|command| format!("{command}\necho \"{END}$?\"\n")).collect();
         let programs = Path::new(env!("CARGO_BIN_EXE_telemetry-agent")).parent().unwrap();
+
         let mut shell = Command::new("timeout");
         shell.args(["--kill-after=1", "100", "bash", "-c", &format!("{PRELUDE}{script}")]).current_dir(&self.directory);
         shell.env_clear().envs(self.variables.iter().map(|(name, value)| (name, value)));
@@ -117,11 +138,18 @@ impl Session {
             "PATH",
             format!("{}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", programs.display()),
         );
-        let output = String::from_utf8_lossy(&shell.output().unwrap().stdout).into_owned();
-        assert!(!output.contains("s3cret") && !output.contains("changeit"), "a password is shown: {output}");
-        let output = self.variables.iter().fold(output, |text, (name, value)| text.replace(value, &format!("${name}")));
-        CHANGING.iter().fold(output, |text, (changing, replacement)| {
-            Regex::new(changing).unwrap().replace_all(&text, *replacement).into_owned()
-        })
+
+        let mut output = String::from_utf8_lossy(&shell.output().unwrap().stdout).into_owned();
+        for password in ["s3cret", "changeit"] {
+            assert!(!output.contains(password), "a password is shown: {output}");
+        }
+
+        for (name, value) in &self.variables {
+            output = output.replace(value, &format!("${name}"));
+        }
+        for (changing, replacement) in CHANGING {
+            output = Regex::new(changing).unwrap().replace_all(&output, replacement).into_owned();
+        }
+        output
     }
 }

@@ -1,0 +1,64 @@
+//! The findings for programs. The keys and the fixed values are released, and stay.
+
+use serde_json::{Value, json};
+use telemetry_core::{Absence, Consent};
+
+use super::Findings;
+use crate::findings::EndpointSummary;
+
+/// One object, with its keys in alphabetical order.
+pub(super) fn render(findings: &Findings) -> String {
+    let node = findings.node.as_ref();
+    let receiver = &findings.receiver;
+    let problem = findings.obstacle().map(|obstacle| obstacle.problem);
+
+    let (consent, consent_reason) = consent(findings.consent);
+    let opt_out = if matches!(findings.consent, Consent::OptedOut(_)) { consent_reason.clone() } else { None };
+
+    let inputs = findings.settings.iter().enumerate().map(
+        |(index, setting)| json!({ "decides": findings.decides(index), "name": setting.name, "value": setting.value }),
+    );
+
+    let object = json!({
+        "absent": findings.report.absent().iter().map(absence).collect::<Vec<_>>(),
+        "consent": consent,
+        "consentReason": consent_reason,
+        "fix": problem.map(|problem| &problem.fix),
+        "inputs": inputs.collect::<Vec<_>>(),
+        "lastFailure": findings.last_reports.failure,
+        "logged": findings.is_logged,
+        "missing": findings.missing(),
+        "nextDue": findings.last_reports.next_due,
+        "node": node.map(|node| node.endpoints.iter().map(endpoint).collect::<Vec<_>>()),
+        "nodeError": node.and_then(|node| node.error.as_ref()),
+        "nodeMessages": node.map_or(&[][..], |node| &node.messages),
+        "optOut": opt_out,
+        "reason": problem.map(|problem| &problem.reason),
+        "receiver": {
+            "address": receiver.address,
+            "headers": receiver.headers,
+            "reason": receiver.problem.as_ref().map(|problem| &problem.reason),
+            "state": receiver.state,
+        },
+        "willBeSent": problem.is_none(),
+    });
+    format!("{object:#}\n")
+}
+
+/// The consent as a word, and why reports are not sent.
+fn consent(consent: Consent) -> (&'static str, Option<String>) {
+    match consent {
+        Consent::Granted => ("granted", None),
+        Consent::OptedOut(how) => ("opted out", Some(how.to_string())),
+        Consent::Unknown(why) => ("unknown", Some(why.to_string())),
+    }
+}
+
+fn endpoint(endpoint: &EndpointSummary) -> Value {
+    let EndpointSummary { path, feeds, state, reason } = endpoint;
+    json!({ "endpoint": path, "feeds": feeds, "reason": reason, "state": state })
+}
+
+fn absence(absence: &Absence) -> Value {
+    json!({ "path": absence.path(), "reason": absence.cause().to_string() })
+}

@@ -1,0 +1,150 @@
+//! The settings that bear on sending, each with its problem if it has one.
+
+use std::collections::BTreeSet;
+use std::env;
+
+use telemetry_core::{Builder, Consent, Doubt, OptOutVariable};
+
+use super::receiver::Receiver;
+use crate::cli::usage;
+use crate::findings::{Effect, Problem, Setting};
+use crate::options::{Options, word};
+use crate::output;
+use crate::service::{self, RESTART, UNIT};
+
+/// The problem that prevents sending.
+#[derive(Clone, Copy)]
+pub(super) struct Obstacle<'a> {
+    /// The index of its setting.
+    pub(super) index: usize,
+    pub(super) effect: Effect,
+    pub(super) problem: &'a Problem,
+}
+
+/// The most serious problem, and among equal ones the first.
+pub(super) fn obstacle(settings: &[Setting]) -> Option<Obstacle<'_>> {
+    let obstacles = settings.iter().enumerate().filter_map(|(index, setting)| {
+        let (effect, problem) = setting.problem.as_ref()?;
+        Some(Obstacle { index, effect: *effect, problem })
+    });
+
+    // Among equals, `max_by_key` takes the last.
+    obstacles.rev().max_by_key(|obstacle| obstacle.effect)
+}
+
+/// Makes sure that `check` never promises reports without consent, also if no setting explains why that is missing.
+pub(super) fn explain_unknown_consent(settings: &mut Vec<Setting>, consent: Consent) {
+    if !consent.is_granted() && obstacle(settings).is_none() {
+        let fix = format!("run `{} check` again", output::program());
+        let problem = Problem::new("it is unknown whether you consent", fix);
+        settings.push(Setting::new("consent", "unknown").with(Effect::ConsentUnknown, problem));
+    }
+}
+
+/// If the service's settings have changed since its start, the operator may have fixed a problem already.
+pub(super) fn advise_pending_restart(settings: &mut [Setting]) {
+    let Some(restart) = service::pending_restart() else { return };
+
+    for (_, problem) in settings.iter_mut().filter_map(|setting| setting.problem.as_mut()) {
+        problem.fix = format!("{restart}. If that is not enough, {}", problem.fix);
+    }
+}
+
+/// Where the other settings come from: this command, or the service and its files.
+pub(super) fn configuration() -> Vec<Setting> {
+    let Some(unit) = service::in_use() else {
+        return vec![Setting::new("configuration", "options and variables of this command")];
+    };
+
+    let state = if unit.is_running() {
+        Setting::new("configuration", UNIT)
+    } else {
+        let problem = unit.obstacle(|name| env::var_os(name).is_some()).unwrap_or_else(|| {
+            Problem::new(format!("{UNIT} is not running"), format!("run `systemctl enable --now {UNIT}`"))
+        });
+        Setting::new("configuration", format!("{UNIT}, not running")).with(Effect::NotRunning, problem)
+    };
+
+    let mut settings = vec![state];
+    settings.extend(unit.files().map(|(path, time)| Setting::new(format!("changed {time}"), path)));
+    settings
+}
+
+pub(super) fn opt_out_variable(variable: &OptOutVariable) -> Setting {
+    let name = variable.name();
+    let value = variable.value().map(ToString::to_string);
+    let setting = Setting::new(name.to_string(), value.as_deref().unwrap_or("not set"));
+
+    match variable.consent() {
+        Consent::Granted => setting,
+        Consent::OptedOut(_) => {
+            let reason = format!("{name} is {}", value.unwrap_or_default());
+            let fix = match service::in_use().and_then(|unit| unit.source(name.as_str())) {
+                Some(source) => format!("if you want to send reports, remove it from {source}, and {RESTART}"),
+                None => "unset it if you want to send reports".to_owned(),
+            };
+            setting.with(Effect::OptOut, Problem::new(reason, fix))
+        }
+        Consent::Unknown(Doubt::Mistyped { meant }) => {
+            let reason = format!("{name} looks like a mistyped {meant}");
+            setting.with(Effect::ConsentUnknown, Problem::new(reason, format!("set {meant}, and unset the other")))
+        }
+        Consent::Unknown(_) => {
+            let reason = format!("{name} is neither true nor false");
+            setting.with(Effect::ConsentUnknown, Problem::new(reason, "set it to one of them"))
+        }
+    }
+}
+
+pub(super) fn endpoint(receiver: &Receiver) -> Setting {
+    let setting = Setting::new("--endpoint", receiver.address.as_deref().unwrap_or("none"));
+
+    match (&receiver.address, &receiver.problem) {
+        (Some(_), None) => setting,
+        (Some(_), Some(problem)) => setting.with(Effect::NoReceiver, problem.clone()),
+        (None, _) => {
+            let fix = usage::fix_missing("--endpoint");
+            let fix = fix.unwrap_or_else(|| "set --endpoint URL if you want to send them".to_owned());
+            setting.with(Effect::NoEndpoint, Problem::new("no endpoint is set, reports are only logged", fix))
+        }
+    }
+}
+
+pub(super) fn log_level(options: &Options) -> Setting {
+    let setting = Setting::new("--log-level", word(&options.log.level));
+    if options.log.level.has_reports() {
+        return setting;
+    }
+
+    let problem = Problem::new("what is not logged is not sent", "set another --log-level than off");
+    setting.with(Effect::NotLogged, problem)
+}
+
+/// The sections and sinks that third parties have added to this program.
+pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
+    // A part is shown with its crate in parentheses.
+    let is_third_party = |part: &String| !part.contains("(telemetry-");
+
+    let mut sections = BTreeSet::new();
+    for field in builder.catalogue().fields() {
+        let section = field.path.split('.').next().unwrap_or_default();
+        sections.insert(format!("{section} ({})", field.origin));
+    }
+    let sections = sections.into_iter().filter(is_third_party).map(|section| Setting::new("section", section));
+
+    // The name `channel` is in the released JSON.
+    let sinks = builder.channels().map(|sink| sink.to_string()).filter(is_third_party);
+    sections.chain(sinks.map(|sink| Setting::new("channel", sink))).collect()
+}
+
+/// The optional sinks and sources of this build.
+pub(super) fn features() -> Setting {
+    let features = [
+        ("http-sink", cfg!(feature = "http-sink")),
+        ("kurrentdb", cfg!(feature = "kurrentdb")),
+        ("log-sink", cfg!(feature = "log-sink")),
+        ("record-sink", cfg!(feature = "record-sink")),
+    ];
+    let built: Vec<_> = features.iter().filter(|(_, is_built)| *is_built).map(|(name, _)| *name).collect();
+    Setting::new("features of this build", built.join(", "))
+}

@@ -1,0 +1,80 @@
+//! The findings for people: the answer in the first line, then details, and two tables.
+
+use super::Findings;
+use crate::findings::NodeSummary;
+use crate::output::aligned;
+
+pub(super) fn render(findings: &Findings) -> String {
+    let mut text = match findings.obstacle() {
+        Some(obstacle) => format!("Reports will not be sent: {}\n", obstacle.problem),
+        None => format!("Reports will be sent to {}\n", findings.receiver.address.as_deref().unwrap_or_default()),
+    };
+
+    let details = details(findings);
+    if !details.is_empty() {
+        text += &format!("\n{}\n", details.join("\n"));
+    }
+
+    if let Some(node) = &findings.node
+        && node.unread.is_none()
+    {
+        text += &format!("\n{}", endpoint_table(node));
+    }
+
+    text + &format!("\n{}", settings_table(findings))
+}
+
+fn details(findings: &Findings) -> Vec<String> {
+    let mut lines = Vec::new();
+    let obstacle = findings.obstacle();
+    let why_node_is_unread = findings.node.as_ref().and_then(|node| node.unread.as_ref());
+
+    if let Some(due) = &findings.last_reports.next_due
+        && obstacle.is_none()
+    {
+        lines.push(format!("The running agent makes its next report at {due}"));
+    }
+    lines.extend(findings.last_reports.failure.clone());
+
+    // The answer may name a more serious reason, such as a missing endpoint.
+    if let Some(problem) = why_node_is_unread
+        && obstacle.is_none_or(|obstacle| obstacle.problem.reason != problem.reason)
+    {
+        lines.push(format!("Another problem: {problem}"));
+    }
+
+    lines.extend(findings.receiver.description.clone());
+    if let Some(headers) = &findings.receiver.headers {
+        lines.push(format!("The receiver sees this machine's address and the headers {}", headers.join(", ")));
+    }
+
+    match &findings.node {
+        Some(node) => lines.extend(node.notes.iter().cloned()),
+        None => lines.push("No node is set: a report describes this machine only".to_owned()),
+    }
+
+    // If the node can't be read, one line has said so, and a line for each of its sections would only repeat that.
+    if why_node_is_unread.is_none() {
+        for absent in findings.report.absent_by_cause() {
+            lines.push(format!("Absent from a report now: {absent}"));
+        }
+    }
+
+    lines
+}
+
+fn endpoint_table(node: &NodeSummary) -> String {
+    let rows = node
+        .endpoints
+        .iter()
+        .map(|endpoint| [endpoint.path.to_owned(), endpoint.state.to_owned(), endpoint.feeds.join(", ")]);
+    aligned(["NODE ENDPOINT", "STATE", "FIELDS"], rows)
+}
+
+fn settings_table(findings: &Findings) -> String {
+    let rows = findings.settings.iter().enumerate().map(|(index, setting)| {
+        let mark = if findings.decides(index) { "  <- decides" } else { "" };
+        [setting.name.clone(), format!("{}{mark}", setting.value)]
+    });
+    aligned(["SETTING", "VALUE"], rows)
+}

@@ -1,0 +1,164 @@
+//! Writes the log to the console, and to one file per day. Telemetry's own thread writes it directly, so no queue can lose lines.
+
+mod daily_file;
+
+use std::fmt::Debug;
+use std::io::{self, Write};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use telemetry_core::Builder;
+#[cfg(feature = "log-sink")]
+use telemetry_log_sink::WriteErrors;
+use tracing::field::Field;
+use tracing::{Level, Metadata};
+use tracing_subscriber::filter::{FilterFn, LevelFilter, filter_fn};
+use tracing_subscriber::fmt::format::{Writer, debug_fn};
+use tracing_subscriber::fmt::{self, MakeWriter};
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{Layer, Registry};
+
+use self::daily_file::DailyFile;
+pub(crate) use self::daily_file::{lock, probe};
+use crate::files::DirectoryError;
+use crate::options::{LogFormat, LogLevel, LogOptions, Reports};
+use crate::output::{Journal, escaped};
+use crate::{service, system, threads};
+
+#[cfg(feature = "log-sink")]
+telemetry_core::link!(telemetry_log_sink);
+
+/// Nothing is sent without the log sink.
+#[cfg(not(feature = "log-sink"))]
+#[derive(Clone, Debug, Default)]
+struct WriteErrors;
+
+#[cfg(not(feature = "log-sink"))]
+impl WriteErrors {
+    fn note(&self, _: &io::Error) {}
+}
+
+/// The time limit for log messages of the main thread.
+pub(crate) const LOG_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// The log before its first line.
+pub(crate) struct Log {
+    file: Option<DailyFile>,
+    /// The errors of the file, or without a file those of the console. A report is not sent after one.
+    errors: WriteErrors,
+}
+
+impl Log {
+    pub(crate) fn open(options: &LogOptions, reports: Reports) -> Result<Self, DirectoryError> {
+        let file = match &options.directory {
+            Some(directory) => Some(DailyFile::open(directory, SystemTime::now(), reports)?),
+            None => None,
+        };
+        Ok(Self { file, errors: WriteErrors::default() })
+    }
+
+    /// Tells the log sink about write errors, so that an unlogged report is not sent.
+    pub(crate) fn configure(&self, builder: Builder) -> Builder {
+        #[cfg(feature = "log-sink")]
+        let builder = builder.setting(self.errors.clone());
+        builder
+    }
+
+    /// Installs the `tracing` subscriber.
+    pub(crate) fn start(self, options: &LogOptions) {
+        // With a file, a closed console does not keep reports from being sent, so nobody reads its errors.
+        let console_errors = if self.file.is_some() { WriteErrors::default() } else { self.errors.clone() };
+        let console = if system::writes_to_journal() {
+            journal_layer(console_errors)
+        } else {
+            console_layer(options.format, console_errors)
+        };
+
+        let mut layers = vec![console];
+        if let Some(file) = self.file {
+            let writer = NotingErrors { writer: Arc::new(file), errors: self.errors };
+            layers.push(layer(options.format, fmt::layer().with_ansi(false), writer));
+        }
+
+        // This fails only if there is a subscriber already, and nothing else sets one.
+        let _ = Registry::default().with(layers).with(filter(options.level)).try_init();
+    }
+}
+
+/// Always logs the events that the log sink writes at INFO, because unlogged reports are not sent. They have the
+/// field `kind`.
+fn filter(level: LogLevel) -> FilterFn<impl Fn(&Metadata<'_>) -> bool> {
+    let most = LevelFilter::from(level);
+    let is_needed = move |event: &Metadata<'_>| level.has_reports() && event.fields().field("kind").is_some();
+    filter_fn(move |event| *event.level() <= most || (*event.level() <= Level::INFO && is_needed(event)))
+}
+
+type AnyLayer = Box<dyn Layer<Registry> + Send + Sync>;
+
+/// Text with levels that the journal knows. It has the time already.
+fn journal_layer(errors: WriteErrors) -> AnyLayer {
+    let layer = fmt::layer().with_target(false).with_level(false).without_time().with_ansi(false);
+    layer
+        .fmt_fields(debug_fn(write_message))
+        .with_writer(NotingErrors { writer: Journal, errors })
+        .log_internal_errors(false)
+        .boxed()
+}
+
+fn console_layer(format: LogFormat, errors: WriteErrors) -> AnyLayer {
+    // The service's format is meant for its files, and not for the terminal of a user who runs `send`.
+    let format = if service::is_in_use() { LogFormat::Text } else { format };
+    let console = fmt::layer().with_target(false).with_ansi(system::has_colours());
+    layer(format, console, NotingErrors { writer: io::stderr, errors })
+}
+
+/// A writer that tells the log sink about its errors, which `tracing` would swallow.
+struct NotingErrors<W> {
+    writer: W,
+    errors: WriteErrors,
+}
+
+impl<'a, W: MakeWriter<'a>> MakeWriter<'a> for NotingErrors<W> {
+    type Writer = NotingErrors<W::Writer>;
+
+    fn make_writer(&'a self) -> Self::Writer {
+        NotingErrors { writer: self.writer.make_writer(), errors: self.errors.clone() }
+    }
+
+    fn make_writer_for(&'a self, event: &Metadata<'_>) -> Self::Writer {
+        NotingErrors { writer: self.writer.make_writer_for(event), errors: self.errors.clone() }
+    }
+}
+
+impl<W: Write> Write for NotingErrors<W> {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        self.writer.write(line).inspect_err(|error| self.errors.note(error))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.writer.flush()
+    }
+}
+
+/// Drops a line that can't be written. Otherwise the formatter prints an error, and panics if that fails, too.
+fn layer<W>(format: LogFormat, layer: fmt::Layer<Registry>, writer: W) -> AnyLayer
+where
+    W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
+{
+    let layer = layer.with_writer(writer).log_internal_errors(false);
+    match format {
+        LogFormat::Text => layer.fmt_fields(debug_fn(write_message)).boxed(),
+        LogFormat::Json => layer.json().flatten_event(true).with_current_span(false).with_span_list(false).boxed(),
+    }
+}
+
+/// Writes only the message of an event, because its other fields repeat the message for programs.
+fn write_message(writer: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> std::fmt::Result {
+    if field.name() == "message" { writer.write_str(&escaped(&format!("{value:?}"))) } else { Ok(()) }
+}
+
+/// Logs a message of the main thread, and continues after a timeout if the log is blocked.
+pub(crate) fn log_with_timeout(log: impl FnOnce() + Clone + Send + 'static) {
+    threads::with_timeout(LOG_TIMEOUT, log);
+}

@@ -1,0 +1,86 @@
+//! Reads variables as systemd does. Its rules for quotes and backslashes are not quite those of a shell.
+
+use std::iter;
+use std::str::Chars;
+
+use crate::cli::variables;
+
+/// Splits `NAME=value`, without any rules for quotes.
+pub(super) fn pair(text: &str) -> Option<(String, String)> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
+}
+
+/// Reads a line such as `NAME="value"`. systemd ignores lines with an invalid name.
+pub(super) fn assignment(line: &str) -> Option<(String, String)> {
+    let (name, value) = line.split_once('=').map(|(name, value)| (name.trim(), value.trim()))?;
+    variables::is_name(name).then(|| (name.to_owned(), unquoted(&mut value.chars(), None)))
+}
+
+/// Reads assignments such as `A=1 "B=2 \"3\""`, as `systemctl show` prints them.
+pub(super) fn assignments(line: &str) -> impl Iterator<Item = (String, String)> {
+    let mut rest = line.chars();
+    let words = iter::from_fn(move || Some(unquoted(&mut rest, Some(' '))).filter(|word| !word.is_empty()));
+    words.filter_map(|word| pair(&word))
+}
+
+/// Reads a value up to `end` by systemd's rules for quotes and backslashes.
+fn unquoted(text: &mut Chars<'_>, end: Option<char>) -> String {
+    let mut value = String::new();
+    let mut quote = None;
+    // After text without quotes has begun, quotes and blanks are part of it.
+    let mut is_plain = false;
+
+    while let Some(character) = text.next() {
+        match (quote, character) {
+            (None, _) if Some(character) == end => break,
+            (None, '"' | '\'') if !is_plain => quote = Some(character),
+            (Some(open), _) if character == open => quote = None,
+            (Some('"'), '\\') => {
+                let escaped = text.next();
+                // In double quotes, a backslash escapes only these. Before others it stays.
+                if !matches!(escaped, Some('"' | '\\' | '$' | '`')) {
+                    value.push('\\');
+                }
+                value.extend(escaped);
+            }
+            (None, '\\') => {
+                is_plain = true;
+                value.extend(text.next());
+            }
+            (None, ' ' | '\t') if !is_plain => {}
+            _ => {
+                is_plain = quote.is_none();
+                value.push(character);
+            }
+        }
+    }
+    value
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The values are those that services of systemd 252 and 257 got.
+    #[test]
+    fn values_are_read_as_systemd_reads_them() {
+        for (line, expected) in [
+            (r#"A="a \"b\" c\\d \t e""#, r#"a "b" c\d \t e"#),
+            (r#"A='a \"b\" c\\d'"#, r#"a \"b\" c\\d"#),
+            (r#"A=a "b" c\\d \t \"e\"   "#, r#"a "b" c\d t "e""#),
+            (r#"A="x" "y""#, "xy"),
+            (r#"A= spaced value"#, "spaced value"),
+            (r#"A=it's"#, "it's"),
+            (r#"A='a'"b"c"d""#, r#"abc"d""#),
+            (r#"A="$HOME""#, "$HOME"),
+            (r#"A="a"  tail "#, "atail"),
+            ("A=", ""),
+        ] {
+            assert_eq!(assignment(line), Some(("A".to_owned(), expected.to_owned())), "{line}");
+        }
+
+        let shown = r#"A=1 "B=ac\"me" "C=a \"b\" c\\d" "D=it's \$HOME 100%" E=ü"#;
+        let values: Vec<_> = assignments(shown).map(|(_, value)| value).collect();
+        assert_eq!(values, ["1", r#"ac"me"#, r#"a "b" c\d"#, "it's $HOME 100%", "ü"]);
+    }
+}

@@ -1,0 +1,174 @@
+//! The installed systemd service. Commands such as `check` use its configuration, unless the user sets an option or variable.
+//!
+//! Libraries read their own variables, such as `SSL_CERT_FILE`. So the configuration is not passed around: the command
+//! starts itself again with the service's variables, and [`SERVICE_VARIABLE`] tells the second process that it has them.
+
+mod assignments;
+mod unit;
+
+use std::process::Command;
+use std::{env, io};
+
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+
+use self::unit::{Process, Unit, Variables};
+use crate::cli::variables::{self, PASSWORD_VARIABLE, is_opt_out};
+use crate::options::PRODUCT;
+use crate::{output, system};
+
+/// The name of the unit in the package.
+pub(crate) const UNIT: &str = "telemetry-agent.service";
+
+/// Works after every change of the service's settings.
+pub(crate) const RESTART: &str = "run `systemctl daemon-reload` and `systemctl restart telemetry-agent.service`";
+
+/// Marks a process with the service's variables. The value names the settings that a restart would change.
+pub(crate) const SERVICE_VARIABLE: &str = "TELEMETRY_AGENT_INSTALLED_SERVICE";
+
+/// Whether this process has the service's variables.
+pub(crate) fn is_in_use() -> bool {
+    env::var_os(SERVICE_VARIABLE).is_some()
+}
+
+/// The service whose variables this process has.
+pub(crate) fn in_use() -> Option<Unit> {
+    if is_in_use() { Unit::show() } else { None }
+}
+
+/// How to make the running service use settings that have changed since its start, if there are any.
+pub(crate) fn pending_restart() -> Option<String> {
+    let changes = env::var_os(SERVICE_VARIABLE).filter(|changes| !changes.is_empty())?;
+    Some(format!("{RESTART}, since the running agent still uses its earlier {}", changes.display()))
+}
+
+/// Lets a command use the configuration of the installed service. Returns if none is installed, or if the user set an option
+/// or variable: the service's password must not reach another node.
+pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) -> io::Result<()> {
+    let opt_outs = match command {
+        "check" | "preview" | "send" => [&[PRODUCT.opt_out, "DO_NOT_TRACK"], PRODUCT.older_opt_outs].concat(),
+        "status" | "history" | "export" => Vec::new(),
+        _ => return Ok(()),
+    };
+
+    let is_password_set = env::var_os(PASSWORD_VARIABLE).is_some_and(|value| !value.is_empty());
+    if is_in_use() || is_password_set || run.get_arguments().any(|option| is_given(matches, option)) {
+        return Ok(());
+    }
+
+    let Some(unit) = Unit::show() else { return Ok(()) };
+    let configured = unit.variables()?;
+
+    // An operator who opts out in a shell probably thinks that the service is opted out, too.
+    let own_opt_out = opt_outs.iter().find_map(|name| OptOut::of_this_process(name));
+    let is_service_opted_out =
+        opt_outs.iter().any(|name| configured.get(*name).is_some_and(|value| variables::is_true(value)));
+    if let Some(opt_out) = &own_opt_out
+        && !is_service_opted_out
+    {
+        return Err(io::Error::other(unit.explain_opt_out_here(opt_out.name, command)));
+    }
+
+    let file = unit.environment_file();
+    output::print_error(format_args!(
+        "using the configuration of {UNIT}. In {file}, --node is TELEMETRY_AGENT_NODE. After a change, run `systemctl restart {UNIT}`"
+    ));
+    output::warn(&unit.ignored_options());
+
+    Err(match unit.process()? {
+        Some(process) => run_like_process(command, run, &unit, process, &configured, own_opt_out),
+        None => run_like_next_start(command, &unit, &configured),
+    })
+}
+
+/// A variable that opts out.
+struct OptOut {
+    name: &'static str,
+    value: String,
+}
+
+impl OptOut {
+    fn of_this_process(name: &'static str) -> Option<Self> {
+        let value = env::var_os(name)?.to_string_lossy().into_owned();
+        variables::is_true(&value).then_some(Self { name, value })
+    }
+}
+
+/// Runs this command again with the variables and options of the running agent. Returns only if that fails.
+fn run_like_process(
+    command: &str,
+    run: &clap::Command,
+    unit: &Unit,
+    process: Process,
+    configured: &Variables,
+    own_opt_out: Option<OptOut>,
+) -> io::Error {
+    let changes = unit.changes(&process, configured);
+    if !changes.is_empty() {
+        output::warn(&[format!("the running agent still uses its earlier {changes}: {RESTART}")]);
+    }
+
+    let mut variables = process.variables;
+    variables.extend(options(run, &process.arguments));
+
+    // The running agent may not know of an opt-out yet. That of this process stays, and `send` obeys a configured one at once.
+    if let Some(OptOut { name, value }) = own_opt_out {
+        variables.insert(name.to_owned(), value);
+    }
+    if command == "send" {
+        variables.extend(configured.clone().into_iter().filter(|(name, _)| is_opt_out(name)));
+    }
+
+    run_again(&variables, &changes)
+}
+
+/// Runs this command again with the variables that the stopped service would start with. Returns only if that fails.
+fn run_like_next_start(command: &str, unit: &Unit, configured: &Variables) -> io::Error {
+    let needs_credentials = matches!(command, "check" | "preview" | "send");
+    if needs_credentials && let Some(problem) = unit.missing_credential() {
+        return io::Error::other(problem.to_string());
+    }
+
+    // `check` has the obstacle in its answer.
+    if command != "check"
+        && let Some(obstacle) = unit.obstacle(|name| configured.contains_key(name))
+    {
+        output::warn(&[obstacle.to_string()]);
+    }
+
+    run_again(configured, "")
+}
+
+/// The options on the command line of the service, as variables.
+fn options(run: &clap::Command, arguments: &[String]) -> Vec<(String, String)> {
+    let Some(words) = arguments.get(1..) else { return Vec::new() };
+    let Ok(matches) = run.clone().try_get_matches_from(words) else { return Vec::new() };
+
+    let variable = |option: &clap::Arg| {
+        let values: Vec<_> = matches.get_raw(option.get_id().as_str())?.filter_map(|value| value.to_str()).collect();
+        Some((option.get_env()?.to_str()?.to_owned(), values.join(",")))
+    };
+    run.get_arguments().filter(|option| is_given(&matches, option)).filter_map(variable).collect()
+}
+
+/// Whether the user set an option, or its variable.
+fn is_given(matches: &ArgMatches, option: &clap::Arg) -> bool {
+    let id = option.get_id().as_str();
+    matches.try_contains_id(id).unwrap_or(false) && matches.value_source(id) != Some(ValueSource::DefaultValue)
+}
+
+/// Replaces this process. Returns only if that fails.
+fn run_again(variables: &Variables, changes: &str) -> io::Error {
+    let program = match env::current_exe() {
+        Ok(program) => program,
+        Err(error) => return error,
+    };
+
+    // The second process needs `PATH` to find `systemctl`.
+    let path = env::var_os("PATH").map(|path| ("PATH", path));
+    let mut command = Command::new(program);
+    command.args(env::args_os().skip(1));
+    command.env_clear().envs(path).envs(variables).env(SERVICE_VARIABLE, changes);
+
+    system::replace_process(&mut command)
+}

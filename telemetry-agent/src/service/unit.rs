@@ -1,0 +1,251 @@
+//! What systemd knows about the installed service: its files, its variables, its process, and why it does not run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+use std::{fs, io, iter};
+
+use super::assignments::{assignment, assignments, pair};
+use super::{RESTART, UNIT};
+use crate::cli::variables;
+use crate::files::{CREDENTIALS, found, rights_hint};
+use crate::findings::Problem;
+use crate::{output, threads};
+
+const PROPERTIES: &str = "--property=LoadState,ActiveState,MainPID,NeedDaemonReload,FragmentPath,DropInPaths,Environment,\
+                          EnvironmentFiles,ExecStart,InvocationID,Result,ExecMainStatus";
+
+/// The time limit for a service manager that does not answer.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The directories of a stopped service.
+const DIRECTORIES: [(&str, &str); 3] = [
+    ("STATE_DIRECTORY", "/var/lib/telemetry-agent"),
+    ("LOGS_DIRECTORY", "/var/log/telemetry-agent"),
+    ("CREDENTIALS_DIRECTORY", CREDENTIALS),
+];
+
+/// Only logins read this file.
+const LOGIN_ENVIRONMENT: &str = "/etc/environment";
+
+pub(super) type Variables = BTreeMap<String, String>;
+
+/// The running agent of the service.
+pub(super) struct Process {
+    pub(super) variables: Variables,
+    /// Its command line, with the program first.
+    pub(super) arguments: Vec<String>,
+}
+
+/// The answer of `systemctl show`: a line such as `MainPID=7` for each property.
+pub(crate) struct Unit(String);
+
+impl Unit {
+    /// `None` if the unit is not installed, or if systemd does not answer.
+    pub(super) fn show() -> Option<Self> {
+        let unit = Self(output("systemctl", &["show", UNIT, PROPERTIES])?);
+        (unit.value("LoadState") == "loaded").then_some(unit)
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.value("MainPID") != "0"
+    }
+
+    /// Why the service does not run, if it should. `is_set` tells which variables a start would use.
+    pub(crate) fn obstacle(&self, is_set: impl Fn(&str) -> bool + Copy) -> Option<Problem> {
+        let ignored = self.environment_files().find_map(|file| variables::ignored_opt_out(file.as_ref(), is_set));
+        if let Some(problem) = ignored.or_else(|| self.missing_credential()) {
+            return Some(problem);
+        }
+
+        let reason = format!("{UNIT} has ended with {}", self.failure()?);
+        Some(Problem::new(reason, format!("correct that, and {RESTART}")))
+    }
+
+    /// Without the file of a credential, the service can't start. systemd does not say which one is missing.
+    pub(super) fn missing_credential(&self) -> Option<Problem> {
+        let files = iter::once(self.value("FragmentPath")).chain(self.value("DropInPaths").split_whitespace());
+        let units: String = files.filter_map(|path| fs::read_to_string(path).ok()).collect();
+
+        let paths = units.lines().filter_map(|line| Some(line.strip_prefix("LoadCredential=")?.split_once(':')?.1));
+        let missing = paths.map(str::trim).find(|path| !Path::new(path).exists())?;
+
+        let reason = format!("{UNIT} can't start without {missing}, which it loads as a credential");
+        Some(Problem::new(reason, format!("create that file, and {RESTART}")))
+    }
+
+    /// The last error in the journal since this start, or else the exit status. `None` if the service did not fail.
+    fn failure(&self) -> Option<String> {
+        let result = self.value("Result");
+        let status = self.value("ExecMainStatus");
+        // A service that systemd starts again and again is `activating`.
+        if !["failed", "activating"].contains(&self.value("ActiveState")) || ["", "success"].contains(&result) {
+            return None;
+        }
+
+        // Both the agent and systemd write messages for this start, systemd if it can't run the agent.
+        let start = format!("_SYSTEMD_INVOCATION_ID={}", self.value("InvocationID"));
+        let last = ["--priority=err", "--lines=1", "--output=cat", "--quiet", &start];
+        let line = output("journalctl", &last).unwrap_or_default();
+
+        Some(match line.trim().trim_start_matches("telemetry-agent: ") {
+            "" => format!("the result `{result}` and the status {status}"),
+            error => format!("the error \"{error}\""),
+        })
+    }
+
+    /// Says that the service does not have the opt-out of this process, and how to opt it out.
+    pub(super) fn explain_opt_out_here(&self, name: &str, command: &str) -> String {
+        let place = if assigns(LOGIN_ENVIRONMENT, name) { LOGIN_ENVIRONMENT } else { "this shell" };
+        let file = self.environment_file();
+        format!(
+            "{name} is set in {place}, which services don't read: to opt out {UNIT}, add {name}=true to {file}, and {RESTART}. To use its \
+             configuration as it is, run `env --unset={name} telemetry-agent {command}`"
+        )
+    }
+
+    /// Where the service gets a variable from.
+    pub(crate) fn source(&self, name: &str) -> Option<String> {
+        // In the order of their precedence: files, then the unit, then the defaults for all services.
+        if let Some(file) = self.environment_files().filter(|path| assigns(path, name)).last() {
+            Some(file.to_owned())
+        } else if self.own_variables().any(|(variable, _)| variable == name) {
+            Some(format!("the unit's Environment=, which `systemctl cat {UNIT}` shows"))
+        } else if manager_variables().any(|(variable, _)| variable == name) {
+            Some("DefaultEnvironment= in /etc/systemd/system.conf or system.conf.d".to_owned())
+        } else {
+            None
+        }
+    }
+
+    fn values<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        self.0.lines().filter_map(move |line| line.strip_prefix(name)?.strip_prefix('='))
+    }
+
+    fn value<'a>(&'a self, name: &'a str) -> &'a str {
+        self.values(name).next().unwrap_or_default()
+    }
+
+    fn environment_files(&self) -> impl Iterator<Item = &str> {
+        // systemd prints each as `PATH (ignore_errors=no)`.
+        self.values("EnvironmentFiles").map(|file| file.rsplit_once(" (").map_or(file, |(path, _)| path))
+    }
+
+    /// The file for the options.
+    pub(super) fn environment_file(&self) -> &str {
+        self.environment_files().next().unwrap_or(UNIT)
+    }
+
+    /// Each file that an operator edits, with the time of its last change.
+    pub(crate) fn files(&self) -> impl Iterator<Item = (&str, String)> {
+        let changed = |path| output::format(fs::metadata(path).ok()?.modified().ok()?);
+        let files = self.environment_files().chain(self.value("DropInPaths").split_whitespace());
+        files.filter_map(move |path| Some((path, changed(path)?)))
+    }
+
+    /// The running agent, if there is one.
+    pub(super) fn process(&self) -> io::Result<Option<Process>> {
+        let directory = Path::new("/proc").join(self.value("MainPID"));
+        let Some(environment) = read(&directory.join("environ"))? else { return Ok(None) };
+        let command_line = read(&directory.join("cmdline"))?.unwrap_or_default();
+
+        Ok(Some(Process {
+            variables: environment.split('\0').filter_map(pair).collect(),
+            arguments: command_line.split_terminator('\0').map(str::to_owned).collect(),
+        }))
+    }
+
+    /// A warning for each option in the environment files that systemd ignores.
+    pub(super) fn ignored_options(&self) -> Vec<String> {
+        self.environment_files().flat_map(|file| variables::ignored_options(file.as_ref())).collect()
+    }
+
+    /// The variables that a start would use now.
+    pub(super) fn variables(&self) -> io::Result<Variables> {
+        let directories = DIRECTORIES.map(|(name, path)| (name.to_owned(), path.to_owned()));
+        let mut variables: Variables =
+            directories.into_iter().chain(manager_variables()).chain(self.own_variables()).collect();
+
+        for path in self.environment_files() {
+            variables.extend(read(path.as_ref())?.unwrap_or_default().lines().filter_map(assignment));
+        }
+        Ok(variables)
+    }
+
+    /// The variables in the unit's files.
+    fn own_variables(&self) -> impl Iterator<Item = (String, String)> {
+        assignments(self.value("Environment"))
+    }
+
+    /// Whether systemd has to read the unit's files again. It does not see a new directory of drop-ins.
+    fn has_changed(&self) -> bool {
+        let drop_ins = fs::read_dir(format!("/etc/systemd/system/{UNIT}.d")).into_iter().flatten().flatten();
+        let mut new = drop_ins.map(|file| file.path().display().to_string()).filter(|path| path.ends_with(".conf"));
+        self.value("NeedDaemonReload") == "yes" || new.any(|path| !self.value("DropInPaths").contains(&path))
+    }
+
+    /// Names the settings that a restart would change. It shows no values, because they can be passwords.
+    pub(super) fn changes(&self, process: &Process, configured: &Variables) -> String {
+        let of_agent = |variables: &Variables| -> BTreeSet<(String, String)> {
+            let set = variables.clone().into_iter().filter(|(_, value)| !value.is_empty());
+            set.filter(|(name, _)| variables::is_of_agent(name)).collect()
+        };
+
+        // A changed variable is in the difference twice: with its old value, and with its new one.
+        let differing = &of_agent(&process.variables) ^ &of_agent(configured);
+        let mut names: Vec<_> = differing.into_iter().map(|(name, _)| name).collect();
+        names.dedup();
+
+        // systemd prints the configured command line as `argv[]=PROGRAM ARGUMENTS ;`.
+        let running_command = format!("argv[]={} ;", process.arguments.join(" "));
+        if !self.value("ExecStart").contains(&running_command) || self.has_changed() {
+            names.push("unit files".to_owned());
+        }
+
+        names.extend(changed_credentials(&process.variables));
+        names.join(", ")
+    }
+}
+
+/// The credentials whose files have changed since systemd copied them for the running agent.
+fn changed_credentials(running: &Variables) -> impl Iterator<Item = String> {
+    let copies = running.get("CREDENTIALS_DIRECTORY").and_then(|directory| fs::read_dir(directory).ok());
+    copies.into_iter().flatten().flatten().filter_map(|copy| {
+        let name = copy.file_name().into_string().ok()?;
+        let original = fs::read(Path::new(CREDENTIALS).join(&name)).ok()?;
+        (original != fs::read(copy.path()).ok()?).then(|| format!("credential `{name}`"))
+    })
+}
+
+/// The agent's variables that systemd sets for all services.
+fn manager_variables() -> impl Iterator<Item = (String, String)> {
+    let manager = Unit(output("systemctl", &["show", "--property=Environment"]).unwrap_or_default());
+    let own: Vec<_> = manager.own_variables().filter(|(name, _)| variables::is_of_agent(name)).collect();
+    own.into_iter()
+}
+
+/// The output of a program; `None` if it does not answer.
+fn output(program: &'static str, arguments: &[&str]) -> Option<String> {
+    let arguments: Vec<_> = arguments.iter().map(ToString::to_string).collect();
+    let run = move || Command::new(program).args(arguments).stdin(Stdio::null()).output();
+
+    let output = threads::with_timeout(TIMEOUT, run)?.ok()?;
+    Some(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// `None` if there is no such file.
+fn read(path: &Path) -> io::Result<Option<String>> {
+    match found(fs::read(path)) {
+        Ok(bytes) => Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())),
+        Err(cause) => {
+            Err(io::Error::other(format!("{} can't be read: {cause}{}", path.display(), rights_hint(&cause))))
+        }
+    }
+}
+
+/// Whether an environment file sets this variable.
+fn assigns(path: &str, name: &str) -> bool {
+    let text = read(path.as_ref()).ok().flatten().unwrap_or_default();
+    text.lines().filter_map(assignment).any(|(variable, _)| variable == name)
+}

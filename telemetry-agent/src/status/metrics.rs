@@ -1,0 +1,72 @@
+//! The metrics of the running agent, in the text format of Prometheus.
+
+use std::time::SystemTime;
+
+use serde_json::Value;
+use telemetry_core::{Absence, DeliveryStatus, Outcome};
+
+use super::progress::Progress;
+use crate::output;
+
+/// All metrics of this process. Each time series has the label `node_address`, because `node_exporter` drops equal series
+/// of two agents on one machine.
+pub(super) fn render(progress: &Progress) -> String {
+    let Progress { status, last, node_address } = progress;
+    let last = last.as_ref();
+    let node = format!("node_address=\"{}\"", escaped(node_address));
+    let version = env!("CARGO_PKG_VERSION");
+
+    let count = |value: &Value| value.as_u64().unwrap_or(0);
+    let sent = count(&status["reports"]["sent"]);
+    let not_delivered = count(&status["reports"]["notDelivered"]);
+    let not_sent = count(&status["reports"]["notSent"]);
+    let failures = count(&status["failuresInRow"]);
+
+    let last_success = status["lastSuccess"].as_str().and_then(output::parse).map_or(0, seconds);
+    // Without a schedule, the next report is never overdue.
+    let next_report = progress.next_due().map_or_else(|| "+Inf".to_owned(), |due| seconds(due).to_string());
+
+    let is_section = |absence: &&Absence| !absence.path().contains('.');
+    let absent = last.map_or(0, |last| last.absent().iter().filter(is_section).count());
+    let (reason, is_sending) = match last.map(Outcome::status) {
+        None => ("nothing_due_yet", 0),
+        Some(DeliveryStatus::NotSent(why)) => (why.name(), 0),
+        Some(_) => ("granted", 1),
+    };
+
+    format!(
+        r#"# HELP telemetry_build_info The version of the agent.
+# TYPE telemetry_build_info gauge
+telemetry_build_info{{{node},version="{version}"}} 1
+# HELP telemetry_reports_total The reports of this process by result.
+# TYPE telemetry_reports_total counter
+telemetry_reports_total{{{node},outcome="sent"}} {sent}
+telemetry_reports_total{{{node},outcome="not_delivered"}} {not_delivered}
+telemetry_reports_total{{{node},outcome="not_sent"}} {not_sent}
+# HELP telemetry_failures_in_row The failed reports since the last success, also of earlier processes.
+# TYPE telemetry_failures_in_row gauge
+telemetry_failures_in_row{{{node}}} {failures}
+# HELP telemetry_last_success_timestamp_seconds When a receiver last accepted a report; 0 if never.
+# TYPE telemetry_last_success_timestamp_seconds gauge
+telemetry_last_success_timestamp_seconds{{{node}}} {last_success}
+# HELP telemetry_next_report_timestamp_seconds When the next report is due.
+# TYPE telemetry_next_report_timestamp_seconds gauge
+telemetry_next_report_timestamp_seconds{{{node}}} {next_report}
+# HELP telemetry_absent_sections The sections and top-level fields that the last report lacks.
+# TYPE telemetry_absent_sections gauge
+telemetry_absent_sections{{{node}}} {absent}
+# HELP telemetry_sending 1 if the last report was sent to a receiver, otherwise 0 with the reason.
+# TYPE telemetry_sending gauge
+telemetry_sending{{{node},reason="{reason}"}} {is_sending}
+"#
+    )
+}
+
+/// Escapes the value of a label.
+fn escaped(value: &str) -> String {
+    value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n")
+}
+
+fn seconds(time: SystemTime) -> u64 {
+    time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs())
+}
