@@ -36,6 +36,8 @@ pub enum Command {
         #[arg(long, value_name = "HALF", conflicts_with_all = ["quick", "packages"])]
         only: Option<Half>,
     },
+    /// Lint all code for macOS and Windows. Adds their standard libraries if they are missing.
+    Cross,
     /// Write the crate of a new section or sink.
     New(NewCrate),
     /// List all fields that can be sent, in telemetry-providers/CATALOGUE.md.
@@ -63,6 +65,9 @@ pub enum Command {
         /// Do everything except the tag.
         #[arg(long)]
         dry_run: bool,
+        /// Only build and test the files for this processor. Another machine runs the other checks.
+        #[arg(long, requires = "dry_run")]
+        packages_only: bool,
         /// The version that Cargo.toml already has.
         version: String,
     },
@@ -85,7 +90,7 @@ pub enum Command {
 pub enum Half {
     /// Build and run the tests, and programs that embed telemetry.
     Tests,
-    /// Check format, lints, single features, documentation and the public API.
+    /// Check format, lints, other systems, single features, documentation and the public API.
     Checks,
 }
 

@@ -2,13 +2,15 @@
 
 mod new;
 
-use std::env;
+use std::env::{self, consts::EXE_SUFFIX};
 use std::ffi::OsString;
-use std::os::unix::process::CommandExt;
 use std::process::{self, ExitCode};
 
 use anyhow::{Result, ensure};
 use xtask::{Command, Kind, PROGRAMS, root, terminal};
+
+/// The program with all commands except `new`.
+const TOOLS: &str = "xtask-tools";
 
 fn main() -> ExitCode {
     xtask::run(|command| match command {
@@ -23,30 +25,49 @@ fn main() -> ExitCode {
     })
 }
 
-const TOOLS: &str = "xtask-tools";
-
-/// Builds the program with all other commands, and replaces this one by it. Also builds the programs that the command runs, because
-/// several builds in a row would use all cores for less of the time.
-fn run_tools(arguments: impl IntoIterator<Item = OsString>, run: &[&str]) -> Result<()> {
+/// Builds [`TOOLS`], and hands over to it. Also builds the programs that the command needs, because several builds in a
+/// row would use all cores for less of the time.
+fn run_tools(arguments: impl IntoIterator<Item = OsString>, needed_programs: &[&str]) -> Result<()> {
     let directory = env::var_os("CARGO_TARGET_DIR").map_or(root()?.join("target"), Into::into).join("debug");
-    let programs = [&[TOOLS], run].concat();
-    if programs.iter().any(|program| !directory.join(program).exists()) {
+    let path_of = |program: &str| directory.join(format!("{program}{EXE_SUFFIX}"));
+
+    let programs = [&[TOOLS], needed_programs].concat();
+    if programs.iter().any(|program| !path_of(program).exists()) {
         terminal::line("Building the programs for this command. This takes some minutes, but only once.");
     }
+
     let mut build = process::Command::new("cargo");
     // With `--package`, Cargo would compile many dependencies again, with fewer features.
-    build.args(["build", "--quiet", "--manifest-path"]).arg(root()?.join("Cargo.toml"));
-    build.args(programs.iter().flat_map(|program| ["--bin", program]));
-    ensure!(leave_package(&mut build).status()?.success(), "the programs can't be built");
-    Err(leave_package(process::Command::new(directory.join(TOOLS)).args(arguments)).exec().into())
+    build.args(["build", "--manifest-path"]).arg(root()?.join("Cargo.toml"));
+    for program in programs {
+        build.args(["--bin", program]);
+    }
+    remove_package_variables(&mut build);
+    ensure!(build.status()?.success(), "the programs can't be built");
+
+    let mut tools = process::Command::new(path_of(TOOLS));
+    tools.args(arguments);
+    remove_package_variables(&mut tools);
+    hand_over(&mut tools)
 }
 
-/// Removes the variables with which `cargo run` describes this package. Some build scripts, such as the one of `ring`, read them.
-/// If they change, Cargo builds the crate and everything that depends on it again.
-fn leave_package(command: &mut process::Command) -> &mut process::Command {
+/// Removes the variables with which `cargo run` describes this package. Some build scripts, such as the one of `ring`,
+/// read them. If they change, Cargo builds the crate and everything that depends on it again.
+fn remove_package_variables(command: &mut process::Command) {
     let names = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     for name in names.filter(|name| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")) {
         command.env_remove(name);
     }
-    command
+}
+
+/// Replaces this process, so that a signal for it reaches the command.
+#[cfg(unix)]
+fn hand_over(command: &mut process::Command) -> Result<()> {
+    Err(std::os::unix::process::CommandExt::exec(command).into())
+}
+
+/// Ends with the exit code of the command. Ctrl+C reaches all processes of a console.
+#[cfg(windows)]
+fn hand_over(command: &mut process::Command) -> Result<()> {
+    process::exit(command.status()?.code().unwrap_or(1))
 }

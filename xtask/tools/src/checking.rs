@@ -8,11 +8,10 @@ use std::thread;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use rustix::process::nice;
 use xshell::cmd;
 
 use crate::terminal::{headline, line};
-use crate::workspace;
+use crate::{system, workspace};
 
 /// The error of a check that this machine can't run, with the reason.
 #[derive(Debug, thiserror::Error)]
@@ -113,8 +112,7 @@ impl Tally {
         let mut compiled = Self::default();
         thread::scope(|scope| {
             scope.spawn(|| {
-                // On Linux, this counts for the thread and the processes that it starts.
-                let _ = nice(10);
+                system::lower_priority();
                 compile(&mut compiled);
             });
             test(self);
@@ -154,7 +152,9 @@ fn run_tests(arguments: &[&str], variables: &[(&str, &str)]) -> Result<Output> {
 /// Skips the check if one of these programs is not in `PATH`.
 pub(crate) fn need_programs(tools: &[&str]) -> Result<()> {
     let path = env::var_os("PATH").unwrap_or_default();
-    let is_missing = |tool: &&&str| !env::split_paths(&path).any(|directory| directory.join(tool).is_file());
+    let is_missing = |tool: &&&str| {
+        !env::split_paths(&path).any(|directory| directory.join(format!("{tool}{}", env::consts::EXE_SUFFIX)).is_file())
+    };
     let missing: Vec<_> = tools.iter().filter(is_missing).copied().collect();
     ensure!(missing.is_empty(), Skipped(format!("{} is not installed", missing.join(", "))));
     Ok(())

@@ -10,7 +10,7 @@ use xtask::{Half, PROGRAMS};
 
 use crate::checking::{Tally, begin, installed_tool, need_programs};
 use crate::workspace::{self, ALL};
-use crate::{integration, libraries, package, public_api};
+use crate::{cross, integration, libraries, package, public_api};
 
 /// The version to install.
 const CARGO_DENY: &str = "0.20.2";
@@ -81,6 +81,13 @@ pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
     Ok(())
 }
 
+/// Only builds and tests the files of a release. They are for the processor of this machine.
+pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
+    package::check(tally, &PROGRAMS)?;
+    package::complete_release(tally);
+    Ok(())
+}
+
 fn build_tests(tally: &mut Tally) -> Result<()> {
     let shell = workspace::shell()?;
     let build = cmd!(shell, "cargo test --quiet {ALL...} --no-run");
@@ -105,6 +112,7 @@ fn check_code(tally: &mut Tally) {
     tally.step("Lint without optional features", Some("20 s"), || lint(&["--workspace"]));
     tally.step("Compile each feature alone", Some("1 min"), libraries::check_each_feature);
     tally.step("Build the documentation, and compare the public API", Some("2 min"), public_api::check);
+    cross::lint_all(tally);
 }
 
 /// Checks everything except advisories, whose database some machines can't download.

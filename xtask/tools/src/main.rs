@@ -3,12 +3,14 @@
 mod bench;
 mod checking;
 mod ci;
+mod cross;
 mod demo;
 mod integration;
 mod libraries;
 mod package;
 mod public_api;
 mod release;
+mod system;
 mod workspace;
 
 use std::process::ExitCode;
@@ -32,6 +34,10 @@ fn run(command: Command) -> Result<()> {
         Command::Ci { packages: true, .. } => Tally::run(ci::with_packages),
         Command::Ci { only: Some(half), .. } => Tally::run(|tally| ci::half(tally, half)),
         Command::Ci { .. } => Tally::run(ci::all),
+        Command::Cross => Tally::run(|tally| {
+            cross::lint_all(tally);
+            Ok(())
+        }),
         Command::New(_) => bail!("`xtask` runs this command itself"),
         Command::Catalogue => write_catalogue(),
         Command::LowestVersions { toolchain } => libraries::check_lowest_versions(toolchain.as_deref()),
@@ -41,8 +47,8 @@ fn run(command: Command) -> Result<()> {
             Tally::run(|tally| integration::run(tally, Some(Case::UserPrograms)))
         }
         Command::Package { programs } => Tally::run(|tally| package::check(tally, &programs)),
-        Command::Release { dry_run, version } => {
-            release::prepare(&version)?;
+        Command::Release { dry_run, packages_only, version } => {
+            release::prepare(&version, if packages_only { ci::for_release_files } else { ci::for_release })?;
             if dry_run { Ok(()) } else { release::tag(&version) }
         }
         Command::Bench { part } => bench::run(part),

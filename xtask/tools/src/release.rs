@@ -1,14 +1,13 @@
 //! `cargo xtask release`: the longest checks, the files of a release, and its tag.
 
 use anyhow::{Result, ensure};
-use rustix::process::getuid;
 use xshell::cmd;
 use xtask::PROGRAMS;
 
 use crate::checking::Tally;
 use crate::package::{self, VERSION};
 use crate::terminal::{headline, line};
-use crate::{ci, workspace};
+use crate::{system, workspace};
 
 /// Pages and manifests that can name files or images of a release.
 const NAMING: [&str; 3] = ["README.md", "docs", "packaging"];
@@ -19,19 +18,22 @@ pub(crate) fn tag(version: &str) -> Result<()> {
     Ok(cmd!(shell, "git tag --annotate {tag} --message {tag}").run()?)
 }
 
-/// Runs all checks, and builds the files.
-pub(crate) fn prepare(version: &str) -> Result<()> {
+/// Runs these checks, which build the files. None of them may be skipped.
+pub(crate) fn prepare(version: &str, checks: fn(&mut Tally) -> Result<()>) -> Result<()> {
     ensure!(
         VERSION == version,
         "the workspace has the version {VERSION}: set `version` in the root's Cargo.toml to {version}"
     );
-    ensure!(getuid().is_root(), "the tests of the packages need root");
+
+    ensure!(system::is_root(), "the tests of the packages need root");
     check_tree()?;
     check_tag(version)?;
     check_names()?;
+
     let mut tally = Tally::default();
-    ci::for_release(&mut tally)?;
+    checks(&mut tally)?;
     tally.end_complete()?;
+
     headline(format_args!("v{version} is ready"));
     line(package::downloads()?.display());
     package::write_sums()
@@ -61,8 +63,8 @@ fn check_names() -> Result<()> {
     for program in PROGRAMS {
         // Such as `telemetry-agent_0.1.0-1_amd64.deb`, `telemetry-agent-0.1.0-x86_64-linux.tar.gz` and `telemetry-agent:0.1.0`.
         let name = format!("{program}[-_:][0-9][0-9A-Za-z.+-]*");
-        let names =
-            cmd!(shell, "grep --recursive --only-matching {name} {NAMING...}").quiet().ignore_status().read()?;
+        let search = cmd!(shell, "git grep --only-matching {name} -- {NAMING...}");
+        let names = search.quiet().ignore_status().read()?;
         let other = names.lines().find(|name| !name.contains(VERSION));
         ensure!(other.is_none(), "another version is named: {}", other.unwrap_or_default());
     }

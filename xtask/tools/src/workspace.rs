@@ -9,11 +9,12 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
-use telemetry_testkit::Fleet;
+use telemetry_testkit::{Fleet, required_variables};
 use xshell::{Shell, cmd};
 pub(crate) use xtask::root;
+
+use crate::system;
 
 /// Selects all crates, with the features that `cargo test --workspace` leaves out.
 pub(crate) const ALL: [&str; 3] =
@@ -52,8 +53,17 @@ pub(crate) fn passed_tests(printed: &str) -> usize {
 
 /// The packages of this workspace, as `cargo metadata` describes them.
 pub(crate) fn packages() -> Result<Vec<Value>> {
+    read_packages(&["--no-deps"])
+}
+
+/// The same, with all packages that they depend on for a target.
+pub(crate) fn packages_with_dependencies(target: &str) -> Result<Vec<Value>> {
+    read_packages(&["--filter-platform", target])
+}
+
+fn read_packages(options: &[&str]) -> Result<Vec<Value>> {
     let shell = shell()?;
-    let text = cmd!(shell, "cargo metadata --format-version 1 --no-deps").quiet().read()?;
+    let text = cmd!(shell, "cargo metadata --quiet --format-version 1 {options...}").quiet().read()?;
     let mut metadata: Value = serde_json::from_str(&text)?;
     Ok(serde_json::from_value(metadata["packages"].take())?)
 }
@@ -82,12 +92,9 @@ impl Running {
         Path::new("/proc").join(self.0.id().to_string())
     }
 
-    /// Sends SIGTERM, and waits until the process has ended successfully.
+    /// Stops the process, and waits until it has ended.
     pub(crate) fn stop(&mut self) -> Result<()> {
-        kill_process(Pid::from_child(&self.0), Signal::TERM)?;
-        let status = self.0.wait()?;
-        ensure!(status.success(), "it ended with {status}");
-        Ok(())
+        system::stop(&mut self.0)
     }
 }
 
@@ -121,7 +128,7 @@ impl Receiver {
     pub(crate) fn start(program: &Path, directory: &Path, options: &[&str]) -> Result<Self> {
         let log = directory.join("log");
         let mut command = Command::new(program);
-        command.env_clear().current_dir(directory).stderr(File::create(&log)?);
+        command.env_clear().envs(required_variables()).current_dir(directory).stderr(File::create(&log)?);
         command.args(["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]).args(options);
         let (program, directory) = (program.to_owned(), directory.to_owned());
         let mut receiver = Self { process: Running(command.spawn()?), program, directory, urls: Default::default() };
@@ -138,7 +145,7 @@ impl Receiver {
     /// Imports the reports of a fleet, and returns what the command prints.
     pub(crate) fn import(&self, fleet: &Fleet, options: &[&str]) -> Result<String> {
         let mut import = Command::new(&self.program);
-        import.env_clear().current_dir(&self.directory).args(["import", "-"]).args(options);
+        import.env_clear().envs(required_variables()).current_dir(&self.directory).args(["import", "-"]).args(options);
         let mut import = import.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let mut input = BufWriter::new(import.stdin.take().context("no input")?);
         fleet.export(&mut input)?;

@@ -1,19 +1,17 @@
 //! A small Debian system with systemd for tests of packages. Its network is not connected to any other.
 
-use std::fs::{self, File};
+use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};
-use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, ensure};
-use rustix::process::getuid;
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use xshell::cmd;
 
 use crate::checking::{Skipped, need_programs};
+use crate::system::{enter_network_of, is_root};
 use crate::terminal::line;
 use crate::workspace;
 
@@ -33,7 +31,7 @@ pub(super) struct Machine {
 
 impl Machine {
     pub(super) fn boot(release: &str) -> Result<Self> {
-        ensure!(getuid().is_root(), Skipped("this check needs root".to_owned()));
+        ensure!(is_root(), Skipped("this check needs root".to_owned()));
         need_programs(&["nsenter", "systemd-nspawn"])?;
         let mut boot = Command::new("systemd-nspawn");
         boot.args(["--boot", "--register=no", "--keep-unit", "--private-network", "--volatile=overlay", "--directory"]);
@@ -83,9 +81,8 @@ impl Machine {
 
     /// Starts servers in the system's network. Their threads inherit it.
     pub(super) fn in_network<T: Send>(&self, start: impl FnOnce() -> Result<T> + Send) -> Result<T> {
-        let network = File::open(format!("/proc/{}/ns/net", self.init))?;
         let start = || {
-            move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))?;
+            enter_network_of(&self.init)?;
             start()
         };
         thread::scope(|scope| scope.spawn(start).join().unwrap_or_else(|_| Err(anyhow!("a server panicked"))))

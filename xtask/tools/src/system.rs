@@ -1,0 +1,68 @@
+//! What differs between systems.
+
+#[cfg(unix)]
+pub(crate) use self::unix::*;
+#[cfg(windows)]
+pub(crate) use self::windows::*;
+
+#[cfg(unix)]
+mod unix {
+    use std::process::Child;
+
+    use anyhow::{Result, ensure};
+    use rustix::process::{Pid, Signal, getuid, kill_process, nice};
+
+    pub(crate) fn is_root() -> bool {
+        getuid().is_root()
+    }
+
+    /// Lets others have the processor first. On Linux, this counts for the thread and the processes that it starts.
+    pub(crate) fn lower_priority() {
+        let _ = nice(10);
+    }
+
+    /// Sends SIGTERM, and waits until the process has ended successfully.
+    pub(crate) fn stop(process: &mut Child) -> Result<()> {
+        kill_process(Pid::from_child(process), Signal::TERM)?;
+
+        let status = process.wait()?;
+        ensure!(status.success(), "it ended with {status}");
+        Ok(())
+    }
+}
+
+#[cfg(windows)]
+mod windows {
+    use std::process::Child;
+
+    use anyhow::Result;
+
+    pub(crate) fn is_root() -> bool {
+        false
+    }
+
+    pub(crate) fn lower_priority() {}
+
+    /// Kills the process, because Windows can't ask a single one to stop.
+    pub(crate) fn stop(process: &mut Child) -> Result<()> {
+        process.kill()?;
+        process.wait()?;
+        Ok(())
+    }
+}
+
+/// Moves this thread into the network of another process.
+#[cfg(target_os = "linux")]
+pub(crate) fn enter_network_of(process_id: &str) -> anyhow::Result<()> {
+    use std::os::fd::AsFd;
+
+    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+
+    let network = std::fs::File::open(format!("/proc/{process_id}/ns/net"))?;
+    Ok(move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))?)
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn enter_network_of(_process_id: &str) -> anyhow::Result<()> {
+    anyhow::bail!("only Linux has network namespaces")
+}
