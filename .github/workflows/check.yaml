@@ -1,5 +1,5 @@
-# Checks each pull request and `main`: everything on Linux, the libraries with old dependencies and an old compiler, and a server that
-# embeds them on macOS and Windows.
+# Checks each pull request and `main`: everything on x86-64 Linux, the libraries with old dependencies and an old compiler, and the
+# tests and the demo on ARM64 Linux, macOS and Windows.
 name: check
 on:
   pull_request:
@@ -43,12 +43,16 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        system: [macos-15, windows-2025]
+        system: [ubuntu-24.04-arm, macos-15, windows-2025]
     runs-on: ${{ matrix.system }}
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
+      - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
+      - run: cargo test --workspace --no-fail-fast
+      # Its output is not a terminal here, so it ends by itself.
+      - run: cargo xtask demo
       # A server with all crates that the manual tells vendors to embed.
       - run: cargo test --manifest-path examples/server/Cargo.toml

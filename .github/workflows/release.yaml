@@ -1,27 +1,64 @@
-# Publishes a release when you push its tag: builds and tests it with `cargo xtask release`, attests the files and uploads them.
+# Publishes a release when you push its tag. `cargo xtask release` builds and tests the files for each processor on a runner of that
+# kind. If all of them pass, the last job attests the files and uploads them.
 name: release
 on:
   push:
     tags: ["v*"]
 permissions: {}
 jobs:
-  release:
-    runs-on: ubuntu-24.04
+  build:
+    strategy:
+      matrix:
+        include:
+          - processor: x86_64
+            runner: ubuntu-24.04
+          # This runner has no browser, so the checks that don't depend on the processor run on the other one only.
+          - processor: aarch64
+            runner: ubuntu-24.04-arm
+            tools: packages
+            options: --packages-only
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          persist-credentials: false
+      - run: sudo .ci/tools ${{ matrix.tools }}
+      # Tests of the packages need root.
+      - run: >-
+          sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME env "PATH=$PATH"
+          cargo xtask release --dry-run ${{ matrix.options }} "${GITHUB_REF_NAME#v}"
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: ${{ matrix.processor }}
+          path: target/package/downloads
+          if-no-files-found: error
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
     permissions:
       contents: write
       id-token: write
       attestations: write
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      # Each processor gets a directory of its own.
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
-          persist-credentials: false
-      - run: sudo .ci/tools
-      # Tests of the packages need root.
-      - run: sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME env "PATH=$PATH" cargo xtask release --dry-run "${GITHUB_REF_NAME#v}"
+          path: built
+      - name: Put all files beside one list of their sums
+        run: |
+          mkdir downloads
+          cat built/*/SHA256SUMS > downloads/SHA256SUMS
+          mv built/*/telemetry-* downloads
+          cd downloads
+          sha256sum --check SHA256SUMS
       - uses: actions/attest-build-provenance@e8998f949152b193b063cb0ec769d69d929409be # v2.4.0
         with:
-          subject-checksums: target/package/downloads/SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" target/package/downloads/*
+          subject-checksums: downloads/SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" downloads/*
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
