@@ -72,7 +72,7 @@ impl ReloadSignal {
     }
 
     pub(crate) async fn received(&mut self) {
-        future::pending().await
+        future::pending::<()>().await;
     }
 }
 
