@@ -1,4 +1,7 @@
 //! Reads files again when they change: certificates, secrets and catalogues.
+//!
+//! The receiver looks at the files once a second. After a change, it waits until a look finds no further change, because a
+//! file may be half written, and a new certificate comes before its key. If the new files can't be used, the old value stays.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,24 +24,15 @@ impl<T> Live<T> {
     pub(crate) fn current(&self) -> Arc<T> {
         Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
     }
+
+    fn replace(&self, value: T) {
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(value);
+    }
 }
 
 /// The files of all live values.
 #[derive(Default)]
 pub(crate) struct LiveFiles(Vec<Source>);
-
-/// The files of one value.
-struct Source {
-    files: Vec<PathBuf>,
-    read: Box<dyn Fn() -> Result<(), Failure> + Send>,
-    /// As they were a moment ago.
-    state: State,
-    /// Whether they have changed since they were read.
-    has_changed: bool,
-}
-
-/// The version of each file; `None` for missing ones.
-type State = Vec<Option<FileVersion>>;
 
 impl LiveFiles {
     /// Reads a value from these files, now and whenever they change.
@@ -47,16 +41,14 @@ impl LiveFiles {
         files: Vec<PathBuf>,
         read: impl Fn() -> Result<T, Failure> + Send + 'static,
     ) -> Result<Arc<Live<T>>, Failure> {
-        let state = state(&files);
+        // The versions come first, so that a change during the reading is found later.
+        let versions = versions_of(&files);
         let live = Arc::new(Live(RwLock::new(Arc::new(read()?))));
-        let replaced = Arc::clone(&live);
-        let read = move || {
-            let value = Arc::new(read()?);
-            *replaced.0.write().unwrap_or_else(PoisonError::into_inner) = value;
-            Ok(())
-        };
+
         if !files.is_empty() {
-            self.0.push(Source { files, read: Box::new(read), state, has_changed: false });
+            let live = Arc::clone(&live);
+            let reload = Box::new(move || read().map(|value| live.replace(value)));
+            self.0.push(Source { files, reload, versions, has_changed: false });
         }
         Ok(live)
     }
@@ -67,41 +59,64 @@ impl LiveFiles {
         file: Option<PathBuf>,
         read: fn(&Path) -> Result<T, Failure>,
     ) -> Result<Option<Arc<Live<T>>>, Failure> {
-        file.map(|file| self.open(vec![file.clone()], move || read(&file))).transpose()
+        let Some(file) = file else { return Ok(None) };
+        self.open(vec![file.clone()], move || read(&file)).map(Some)
     }
 
-    /// Reads changed files, and all files after SIGHUP.
-    pub(crate) async fn watch(mut self, mut reload: ReloadSignal) {
+    /// Reads changed files, and all files after the signal. Never returns.
+    pub(crate) async fn watch(mut self, mut signal: ReloadSignal) {
         loop {
-            tokio::select! {
-                () = reload.received() => task::block_in_place(|| self.0.iter_mut().for_each(Source::read_again)),
-                () = time::sleep(INTERVAL), if !self.0.is_empty() => task::block_in_place(|| self.0.iter_mut().for_each(Source::look)),
-            }
+            let update = tokio::select! {
+                () = signal.received() => Source::read_again,
+                () = time::sleep(INTERVAL), if !self.0.is_empty() => Source::read_again_if_settled,
+            };
+
+            task::block_in_place(|| {
+                for source in &mut self.0 {
+                    update(source);
+                }
+            });
         }
     }
 }
 
+/// The files of one value.
+struct Source {
+    files: Vec<PathBuf>,
+    /// Reads the files, and replaces the value.
+    reload: Box<dyn Fn() -> Result<(), Failure> + Send>,
+    /// The version of each file at the last look.
+    versions: Vec<Option<FileVersion>>,
+    /// Whether the files have changed since they were read.
+    has_changed: bool,
+}
+
 impl Source {
-    /// Reads the files if they have changed, and are complete: a new certificate comes before its key.
-    fn look(&mut self) {
-        let state = state(&self.files);
-        if state != self.state {
-            (self.state, self.has_changed) = (state, true);
+    /// Reads the files if they have changed, but not since the last look.
+    fn read_again_if_settled(&mut self) {
+        let versions = versions_of(&self.files);
+
+        if versions != self.versions {
+            self.versions = versions;
+            self.has_changed = true;
         } else if self.has_changed {
             self.read_again();
         }
     }
 
     fn read_again(&mut self) {
-        (self.state, self.has_changed) = (state(&self.files), false);
+        self.versions = versions_of(&self.files);
+        self.has_changed = false;
+
         let names: Vec<_> = self.files.iter().map(|file| file.display().to_string()).collect();
-        match (self.read)() {
+        match (self.reload)() {
             Ok(()) => tracing::info!("Using {} as it is now", names.join(", ")),
             Err(cause) => tracing::error!("Still using {} as it was: {cause}", names.join(", ")),
         }
     }
 }
 
-fn state(files: &[PathBuf]) -> State {
+/// The version of each file, or `None` if it is missing.
+fn versions_of(files: &[PathBuf]) -> Vec<Option<FileVersion>> {
     files.iter().map(|file| fs::metadata(file).ok().as_ref().map(FileVersion::of)).collect()
 }

@@ -19,13 +19,17 @@ pub(crate) use crate::system::{sync_directory, temporary_directory};
 
 /// Reads a text file: UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it.
 pub(crate) fn read_text(path: &Path) -> Result<String, Failure> {
-    let failure = |cause: &dyn Display| Failure::from(format!("can't read {}: {cause}", path.display()));
+    let unreadable = |cause: &dyn Display| Failure::from(format!("can't read {}: {cause}", path.display()));
     if is_standard(path) {
-        return Err(failure(&"standard input can't be used here. Write ./- for a file of this name"));
+        return Err(unreadable(&"standard input can't be used here. Write ./- for a file of this name"));
     }
-    let bytes = fs::read(path).map_err(|cause| failure(&cause))?;
-    let (text, _, has_errors) = UTF_8.decode(&bytes);
-    if has_errors { Err(failure(&"it is not UTF-8 text. Save it as UTF-8")) } else { Ok(text.into_owned()) }
+
+    let bytes = fs::read(path).map_err(|cause| unreadable(&cause))?;
+    let (text, _encoding, has_errors) = UTF_8.decode(&bytes);
+    if has_errors {
+        return Err(unreadable(&"it is not UTF-8 text. Save it as UTF-8"));
+    }
+    Ok(text.into_owned())
 }
 
 /// The text of these bytes without a byte order mark. Invalid characters become `U+FFFD`.
@@ -33,25 +37,34 @@ pub(crate) fn decode_text(bytes: &[u8]) -> Cow<'_, str> {
     UTF_8.decode(bytes).0
 }
 
+/// The first bytes of a file that gzip has compressed.
 pub(crate) const GZIP: &[u8] = b"\x1f\x8b";
 
-/// How the others begin, from this byte on.
-const OTHERS: [(usize, &[u8], &str); 5] = [
-    (0, b"\x28\xb5\x2f\xfd", "is compressed by zstd: unpack it with unzstd"),
-    (0, b"\xfd7zXZ\0", "is compressed by xz: unpack it with unxz"),
-    (0, b"BZh", "is compressed by bzip2: unpack it with bunzip2"),
-    (0, b"PK\x03\x04", "is a zip archive: unpack it with unzip"),
-    (257, b"ustar", "is a tar archive: unpack it with tar"),
-];
-
-/// How to unpack a file that begins so. `None` if it is not packed, or by gzip.
-pub(crate) fn packing_problem(start: &[u8]) -> Option<&'static str> {
-    let is_packed =
-        |(index, bytes, _): &&(usize, &[u8], _)| start.get(*index..).is_some_and(|rest| rest.starts_with(bytes));
-    OTHERS.iter().find(is_packed).map(|(.., problem)| *problem)
+/// A format of packed files that the receiver does not read.
+struct Packing {
+    /// Where in the file the signature is.
+    offset: usize,
+    signature: &'static [u8],
+    /// Continues a sentence about the file.
+    problem: &'static str,
 }
 
-/// A file that only this user can read. Dropping it deletes it.
+const PACKINGS: [Packing; 5] = [
+    Packing { offset: 0, signature: b"\x28\xb5\x2f\xfd", problem: "is compressed by zstd: unpack it with unzstd" },
+    Packing { offset: 0, signature: b"\xfd7zXZ\0", problem: "is compressed by xz: unpack it with unxz" },
+    Packing { offset: 0, signature: b"BZh", problem: "is compressed by bzip2: unpack it with bunzip2" },
+    Packing { offset: 0, signature: b"PK\x03\x04", problem: "is a zip archive: unpack it with unzip" },
+    Packing { offset: 257, signature: b"ustar", problem: "is a tar archive: unpack it with tar" },
+];
+
+/// How to unpack a file that begins with these bytes. `None` if it is not packed, or packed by gzip.
+pub(crate) fn packing_problem(start: &[u8]) -> Option<&'static str> {
+    let has_signature =
+        |packing: &&Packing| start.get(packing.offset..).is_some_and(|rest| rest.starts_with(packing.signature));
+    PACKINGS.iter().find(has_signature).map(|packing| packing.problem)
+}
+
+/// A file that only this user can read. It has a temporary name until it is complete, and dropping it deletes it.
 pub(crate) struct NewFile {
     pub(crate) file: NamedTempFile,
     path: PathBuf,
@@ -63,15 +76,17 @@ impl NewFile {
         if path.symlink_metadata().is_ok() {
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, "File exists"));
         }
+
+        // Such as `backup.sqlite.Xq3f9a.part`.
         let prefix = with_ending(Path::new(path.file_name().unwrap_or_default()), ".");
-        let name = tempfile::Builder::new()
-            .prefix(&prefix)
-            .suffix(".part")
-            .make_in(directory(path), telemetry_files::create_private)?;
-        Ok(Self { file: name, path: path.to_owned() })
+        let mut builder = tempfile::Builder::new();
+        builder.prefix(&prefix).suffix(".part");
+
+        let file = builder.make_in(directory(path), telemetry_files::create_private)?;
+        Ok(Self { file, path: path.to_owned() })
     }
 
-    /// Gives it its name.
+    /// Writes the file to the disk, and gives it its name.
     pub(crate) fn finish(self) -> io::Result<()> {
         self.file.as_file().sync_all()?;
         self.file.persist_noclobber(&self.path)?;
@@ -84,7 +99,7 @@ pub(crate) fn directory(path: &Path) -> &Path {
     path.parent().filter(|path| !path.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// Such as `telemetry.sqlite-wal`.
+/// Appends to the name of a file, such as `-wal` to `telemetry.sqlite`.
 pub(crate) fn with_ending(path: &Path, ending: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(ending);
@@ -96,6 +111,7 @@ pub(crate) fn is_standard(path: &Path) -> bool {
     path == Path::new("-")
 }
 
+/// The message for a temporary file that can't be written.
 pub(crate) fn temporary_failure(cause: &io::Error) -> String {
     let directory = temporary_directory();
     let directory = directory.display();
@@ -110,18 +126,19 @@ mod tests {
     #[test]
     fn text_is_read_in_each_encoding() {
         let text = "{\"größe\": 1}\n";
-        let utf16 =
-            |convert: fn(u16) -> [u8; 2], text: &str| -> Vec<u8> { text.encode_utf16().flat_map(convert).collect() };
-        let marked = format!("\u{feff}{text}");
-        for bytes in [
-            text.into(),
-            marked.clone().into_bytes(),
-            utf16(u16::to_le_bytes, &marked),
-            utf16(u16::to_be_bytes, &marked),
-        ] {
-            assert_eq!(decode_text(&bytes), text, "{bytes:?}");
-        }
-        assert_eq!(decode_text(b"a\xff"), "a\u{fffd}");
+        let with_mark = format!("\u{feff}{text}");
+        let utf16_little_endian: Vec<u8> = with_mark.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let utf16_big_endian: Vec<u8> = with_mark.encode_utf16().flat_map(u16::to_be_bytes).collect();
+
+        assert_eq!(decode_text(text.as_bytes()), text);
+        assert_eq!(decode_text(with_mark.as_bytes()), text);
+        assert_eq!(decode_text(&utf16_little_endian), text);
+        assert_eq!(decode_text(&utf16_big_endian), text);
         assert_eq!(decode_text(b""), "");
+    }
+
+    #[test]
+    fn an_invalid_byte_is_replaced() {
+        assert_eq!(decode_text(b"a\xff"), "a\u{fffd}");
     }
 }

@@ -18,21 +18,22 @@ use super::statement::limited;
 use super::{Location, Store};
 use crate::files::{directory, with_ending};
 
-/// Between two tries.
-const INTERVAL: Duration = Duration::from_millis(50);
+/// The time between two attempts to take the lock.
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A longer wait is explained.
-const SHORT: Duration = Duration::from_secs(1);
+/// After waiting so long, a command says what it waits for.
+const SILENT_WAIT: Duration = Duration::from_secs(1);
 
-/// A transaction that ends with the connection. Unlike the lock of a session, it works if a program pools connections. A machine that
-/// fails keeps it for a minute.
+/// Begins the transaction that holds the lock. Unlike the lock of a session, that works if a program such as `PgBouncer` pools
+/// the connections. If the receiver's machine fails, the server ends the idle transaction after a minute.
 const BEGIN: &str = "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '60s';
     SELECT set_config(name, '0', TRUE) FROM pg_settings WHERE name = 'transaction_timeout'";
 
+/// Returns a row if it got the lock. The first number is `tele` in ASCII, which keeps it apart from locks of other programs.
 const TRY_LOCK: &str = "SELECT 1 WHERE pg_try_advisory_xact_lock(1952803941, 4)";
 
 /// How often the server hears from a process that has the lock.
-const PING: Duration = Duration::from_secs(10);
+const PING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The right to change what is stored. Dropping it releases the lock.
 #[must_use = "dropping it releases the lock"]
@@ -56,13 +57,15 @@ impl Lock {
                 Self::Postgres(pools.begin(&pools.writing, BEGIN).await?)
             }
         };
-        let (began, mut is_explained) = (Instant::now(), false);
+
+        let began = Instant::now();
+        let mut is_explained = false;
         while !lock.try_take().await? {
-            if !is_explained && began.elapsed() > SHORT {
+            if !is_explained && began.elapsed() > SILENT_WAIT {
                 tracing::info!("Waiting for another receiver or command that is changing the database");
                 is_explained = true;
             }
-            time::sleep(INTERVAL).await;
+            time::sleep(RETRY_INTERVAL).await;
         }
         Ok(lock)
     }
@@ -78,27 +81,30 @@ impl Lock {
         }
     }
 
+    /// Returns whether this process has the lock now.
     async fn try_take(&mut self) -> Result<bool, StoreError> {
         match self {
             Self::File(file) => match file.try_lock() {
-                Err(TryLockError::WouldBlock) => return Ok(false),
+                Ok(()) => Ok(true),
+                Err(TryLockError::WouldBlock) => Ok(false),
                 Err(TryLockError::Error(cause)) => {
                     tracing::warn!("The file system of the database has no locks: run one command at a time ({cause})");
+                    Ok(true)
                 }
-                Ok(()) => {}
             },
             Self::Postgres(transaction) => {
-                return Ok(limited(sqlx::raw_sql(TRY_LOCK).fetch_optional(&mut **transaction)).await?.is_some());
+                let row = limited(sqlx::raw_sql(TRY_LOCK).fetch_optional(&mut **transaction)).await?;
+                Ok(row.is_some())
             }
         }
-        Ok(true)
     }
 
+    /// Keeps the lock alive, and completes only if it is lost.
     async fn lost(&mut self) -> StoreError {
         match self {
             Self::File(_) => future::pending().await,
             Self::Postgres(transaction) => loop {
-                time::sleep(PING).await;
+                time::sleep(PING_INTERVAL).await;
                 if let Err(cause) = limited(sqlx::raw_sql("SELECT 1").execute(&mut **transaction)).await {
                     return cause.into();
                 }
@@ -119,12 +125,16 @@ fn open(database: &Path) -> Result<File, StoreError> {
     // A link to the database has the same lock.
     let database = fs::canonicalize(database).unwrap_or_else(|_| database.to_owned());
     let path = with_ending(&database, ".lock");
-    let open = || {
-        let (file, directory) = (telemetry_files::open_path(&path, Access::Append)?, fs::metadata(directory(&path))?);
-        // The command may run as root, and the service as another user.
-        telemetry_files::give_to_owner(&file, &directory);
-        telemetry_files::check_owner(&file, &directory)?;
-        Ok(file)
-    };
-    open().map_err(|cause: io::Error| StoreError::Lock { path, cause })
+
+    open_for_owner(&path).map_err(|cause| StoreError::Lock { path, cause })
+}
+
+/// Opens or creates a file for the owner of its directory: a command may run as root, and the service as another user.
+fn open_for_owner(path: &Path) -> io::Result<File> {
+    let file = telemetry_files::open_path(path, Access::Append)?;
+    let directory = fs::metadata(directory(path))?;
+
+    telemetry_files::give_to_owner(&file, &directory);
+    telemetry_files::check_owner(&file, &directory)?;
+    Ok(file)
 }
