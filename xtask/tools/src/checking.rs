@@ -53,6 +53,7 @@ impl Tally {
         let start = Instant::now();
         let result = check();
         let seconds = start.elapsed().as_secs_f64();
+
         match result {
             Ok(()) => {
                 self.passed += 1;
@@ -80,30 +81,28 @@ impl Tally {
     ) {
         let mut skipped = Vec::new();
         self.step(name, usual_time, || {
-            let outputs: Vec<_> = thread::scope(|scope| {
-                let runs: Vec<_> = runs.iter().map(|run| scope.spawn(|| run_tests(run, variables))).collect();
-                runs.into_iter().map(|run| run.join().unwrap_or_else(|panic| resume_unwind(panic))).collect()
-            });
-            let (mut passed, mut failed) = (0, 0);
-            for output in outputs {
-                let Output { status, stdout, stderr } = output?;
-                let [printed, errors] = [&stdout, &stderr].map(|text| String::from_utf8_lossy(text));
-                skipped.extend(errors.lines().filter(|text| text.starts_with("Skipped")).map(str::to_owned));
-                if !status.success() {
-                    failed += 1;
-                    // Tests of failures log them.
-                    line(&errors);
-                    // A program that crashed has no result.
-                    printed.split("\nrunning ").filter(|program| !program.contains("test result: ok")).for_each(line);
-                }
+            let mut passed = 0;
+            let mut failed_runs = 0;
+            for output in run_tests_at_once(runs, variables)? {
+                let printed = String::from_utf8_lossy(&output.stdout);
+                let errors = String::from_utf8_lossy(&output.stderr);
+
                 passed += workspace::passed_tests(&printed);
+                skipped.extend(errors.lines().filter(|text| text.starts_with("Skipped")).map(str::to_owned));
+                if !output.status.success() {
+                    failed_runs += 1;
+                    print_failures(&printed, &errors);
+                }
             }
-            ensure!(failed == 0, "{failed} of {} runs of `cargo test` failed", runs.len());
+
+            ensure!(failed_runs == 0, "{failed_runs} of {} runs of `cargo test` failed", runs.len());
             ensure!(passed > 0, "no test has this name");
+
             // As Cargo says it, for programs that read the log.
             line(format_args!("         test result: ok. {passed} passed; 0 failed"));
             Ok(())
         });
+
         self.skipped.append(&mut skipped);
     }
 
@@ -117,6 +116,7 @@ impl Tally {
             });
             test(self);
         });
+
         self.passed += compiled.passed;
         self.failed.append(&mut compiled.failed);
         self.skipped.append(&mut compiled.skipped);
@@ -131,6 +131,7 @@ impl Tally {
         if !self.skipped.is_empty() {
             line(format_args!("\n{} skipped:\n{}", self.skipped.len(), self.skipped.join("\n")));
         }
+
         ensure!(self.failed.is_empty(), "failed: {}", self.failed.join(", "));
         line(format_args!("\nchecks passed: {}", self.passed));
         Ok(())
@@ -140,6 +141,23 @@ impl Tally {
     pub(crate) fn end_complete(mut self) -> Result<()> {
         self.failed.append(&mut self.skipped);
         self.end()
+    }
+}
+
+fn run_tests_at_once(runs: &[Vec<&str>], variables: &[(&str, &str)]) -> Result<Vec<Output>> {
+    thread::scope(|scope| {
+        let threads: Vec<_> = runs.iter().map(|arguments| scope.spawn(|| run_tests(arguments, variables))).collect();
+        threads.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))).collect()
+    })
+}
+
+/// Prints the errors of a run, and the output of each test program that did not pass. One that crashed has no result.
+fn print_failures(printed: &str, errors: &str) {
+    line(errors);
+    for program in printed.split("\nrunning ") {
+        if !program.contains("test result: ok") {
+            line(program);
+        }
     }
 }
 
@@ -155,6 +173,7 @@ pub(crate) fn need_programs(tools: &[&str]) -> Result<()> {
     let is_missing = |tool: &&&str| {
         !env::split_paths(&path).any(|directory| directory.join(format!("{tool}{}", env::consts::EXE_SUFFIX)).is_file())
     };
+
     let missing: Vec<_> = tools.iter().filter(is_missing).copied().collect();
     ensure!(missing.is_empty(), Skipped(format!("{} is not installed", missing.join(", "))));
     Ok(())
@@ -162,19 +181,22 @@ pub(crate) fn need_programs(tools: &[&str]) -> Result<()> {
 
 /// Returns the path of a tool from crates.io. If this version is missing, installs it into the target directory.
 pub(crate) fn installed_tool(name: &str, version: &str) -> Result<PathBuf> {
-    let (shell, root) = (workspace::shell()?, workspace::target()?.join("tools"));
+    let shell = workspace::shell()?;
+    let root = workspace::target()?.join("tools");
     let tool = root.join("bin").join(name);
+
     let printed = cmd!(shell, "{tool} --version").quiet().ignore_stderr().read();
-    if !printed.is_ok_and(|printed| printed.split_whitespace().any(|word| word == version)) {
-        line(format_args!("Installing {name} {version}"));
-        // An optimized build would take longer than it saves.
-        let install = cmd!(shell, "cargo install --quiet --locked --debug {name} --version {version} --root {root}");
-        install
-            .env("CARGO_PROFILE_DEV_DEBUG", "0")
-            .quiet()
-            .run()
-            .with_context(|| format!("{name} {version} can't be installed"))?;
+    if printed.is_ok_and(|printed| printed.split_whitespace().any(|word| word == version)) {
+        return Ok(tool);
     }
+
+    line(format_args!("Installing {name} {version}"));
+    // An optimized build would take longer than it saves.
+    cmd!(shell, "cargo install --quiet --locked --debug {name} --version {version} --root {root}")
+        .env("CARGO_PROFILE_DEV_DEBUG", "0")
+        .quiet()
+        .run()
+        .with_context(|| format!("{name} {version} can't be installed"))?;
     Ok(tool)
 }
 
@@ -189,6 +211,7 @@ mod tests {
             |tally| tally.check("tests", || Ok(())),
             |tally| tally.check("compiling", || Err(anyhow::anyhow!("a warning"))),
         );
+
         assert_eq!(tally.passed, 1);
         assert_eq!(tally.end().unwrap_err().to_string(), "failed: compiling");
     }

@@ -29,6 +29,7 @@ pub(crate) fn quick(tally: &mut Tally) -> Result<()> {
 pub(crate) fn all(tally: &mut Tally) -> Result<()> {
     check_style(tally)?;
     build_tests(tally)?;
+
     let targets = workspace::test_targets()?;
     let test_and_check = |tally: &mut Tally| {
         run_tests(tally, &targets);
@@ -59,8 +60,10 @@ pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
 pub(crate) fn with_packages(tally: &mut Tally) -> Result<()> {
     all(tally)?;
     package::check(tally, &PROGRAMS)?;
+
     let packages = "Package all crates for a registry, and compile the packages";
     tally.step(packages, Some("2 min"), libraries::check_published);
+
     integration::run_slow_hosts(tally);
     check_manual(tally)?;
     tally.step("Check licences and sources of all dependencies", None, check_dependencies);
@@ -99,9 +102,11 @@ fn build_tests(tally: &mut Tally) -> Result<()> {
 fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
     let targets = targets.iter().map(String::as_str);
     let (longest, others): (Vec<_>, Vec<_>) = targets.partition(|name| LONGEST_TESTS.contains(name));
+
     let others = others.into_iter().flat_map(|name| ["--test", name]);
     let mut runs = vec![["--lib", "--bins"].into_iter().chain(others).collect(), vec!["--doc"]];
     runs.extend(longest.into_iter().map(|name| vec!["--test", name]));
+
     let runs: Vec<_> = runs.iter().map(|run| [&ALL[..], run].concat()).collect();
     tally.tests("Run all tests", Some("3 min"), &runs, &[]);
     tally.check("Open the pages in a browser", open_pages);
@@ -117,7 +122,8 @@ fn check_code(tally: &mut Tally) {
 
 /// Checks everything except advisories, whose database some machines can't download.
 fn check_dependencies() -> Result<()> {
-    let (shell, cargo_deny) = (workspace::shell()?, installed_tool("cargo-deny", CARGO_DENY)?);
+    let shell = workspace::shell()?;
+    let cargo_deny = installed_tool("cargo-deny", CARGO_DENY)?;
     Ok(cmd!(shell, "{cargo_deny} --locked check licenses sources bans").run()?)
 }
 
@@ -165,14 +171,19 @@ fn check_manual(tally: &mut Tally) -> Result<()> {
 }
 
 fn run_block(block: &CodeBlock) -> Result<()> {
-    let (root, node, scratch) = (workspace::root()?, Node::recorded("25.0/defaults").start()?, tempfile::tempdir()?);
+    let root = workspace::root()?;
+    let node = Node::recorded("25.0/defaults").start()?;
+    let scratch = tempfile::tempdir()?;
     let crate_directory = scratch.path().join("crate").display().to_string();
     let commands = block.text.replace(NODE, &node.url()).replace("DIR", &crate_directory);
+
     let mut shell = Command::new("bash");
     shell.args(["-euxc", &format!("{SHELL}{commands}")]).current_dir(&root);
     shell.env("CARGO_TARGET_DIR", root.join("target")).env("CARGO_INSTALL_ROOT", scratch.path());
+
     // Cargo takes the source from here.
     shell.env("CARGO_NET_GIT_FETCH_WITH_CLI", "true").env("GIT_CONFIG_COUNT", "1");
     shell.env("GIT_CONFIG_KEY_0", format!("url.{}.insteadOf", root.display())).env("GIT_CONFIG_VALUE_0", REPOSITORY);
+
     workspace::succeed(&mut shell)
 }

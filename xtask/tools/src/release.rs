@@ -14,7 +14,8 @@ const NAMING: [&str; 3] = ["README.md", "docs", "packaging"];
 
 /// Tags the release. You push the tag.
 pub(crate) fn tag(version: &str) -> Result<()> {
-    let (shell, tag) = (workspace::shell()?, format!("v{version}"));
+    let shell = workspace::shell()?;
+    let tag = format!("v{version}");
     Ok(cmd!(shell, "git tag --annotate {tag} --message {tag}").run()?)
 }
 
@@ -49,9 +50,12 @@ fn check_tree() -> Result<()> {
 
 /// The tag may exist already, because pushing it starts this command.
 fn check_tag(version: &str) -> Result<()> {
-    let (shell, tag) = (workspace::shell()?, format!("v{version}"));
+    let shell = workspace::shell()?;
+    let tag = format!("v{version}");
+
     let tagged = cmd!(shell, "git tag --list {tag}").quiet().read()?;
     let here = cmd!(shell, "git tag --points-at HEAD").quiet().read()?;
+
     let is_here = here.lines().any(|own| own == tag);
     ensure!(tagged.is_empty() || is_here, "the tag {tag} belongs to another commit");
     Ok(())
@@ -65,6 +69,7 @@ fn check_names() -> Result<()> {
         let name = format!("{program}[-_:][0-9][0-9A-Za-z.+-]*");
         let search = cmd!(shell, "git grep --only-matching {name} -- {NAMING...}");
         let names = search.quiet().ignore_status().read()?;
+
         let other = names.lines().find(|name| !name.contains(VERSION));
         ensure!(other.is_none(), "another version is named: {}", other.unwrap_or_default());
     }

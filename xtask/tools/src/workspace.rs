@@ -39,6 +39,7 @@ pub(crate) fn run_test(shell: &Shell, program: &str, test: &str) -> Result<()> {
     let packages = ["--package", program, "--package", "workspace-hack"];
     let tests = cmd!(shell, "cargo test --quiet {packages...} --lib --bins {test}").env("UPDATE_EXPECT", "1");
     let output = tests.env("CARGO_TARGET_DIR", target()?).quiet().ignore_status().output()?;
+
     let printed = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "{printed}{}", String::from_utf8_lossy(&output.stderr));
     ensure!(passed_tests(&printed) > 0, "{program} has no test {test}");
@@ -130,11 +131,14 @@ impl Receiver {
         let mut command = Command::new(program);
         command.env_clear().envs(required_variables()).current_dir(directory).stderr(File::create(&log)?);
         command.args(["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]).args(options);
-        let (program, directory) = (program.to_owned(), directory.to_owned());
+        let program = program.to_owned();
+        let directory = directory.to_owned();
         let mut receiver = Self { process: Running(command.spawn()?), program, directory, urls: Default::default() };
+
         while receiver.urls.iter().any(String::is_empty) {
             ensure!(receiver.process.0.try_wait()?.is_none(), "the receiver ended:\n{}", fs::read_to_string(&log)?);
             sleep(Duration::from_millis(20));
+
             let text = fs::read_to_string(&log)?;
             let url = |name: &str| text.lines().find_map(|line| Some(line.split_once(name)?.1.to_owned()));
             receiver.urls = ["Taking reports at ", "The dashboard is at "].map(|name| url(name).unwrap_or_default());
@@ -147,10 +151,12 @@ impl Receiver {
         let mut import = Command::new(&self.program);
         import.env_clear().envs(required_variables()).current_dir(&self.directory).args(["import", "-"]).args(options);
         let mut import = import.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+
         let mut input = BufWriter::new(import.stdin.take().context("no input")?);
         fleet.export(&mut input)?;
         input.flush()?;
         drop(input);
+
         let output = import.wait_with_output()?;
         ensure!(output.status.success(), "the import failed");
         Ok(String::from_utf8(output.stdout)?)

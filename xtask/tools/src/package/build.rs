@@ -32,14 +32,20 @@ impl BuildDirectories {
 
     /// Builds a program and returns its path.
     pub(super) fn program(&self, name: &str, linkage: Linkage) -> Result<PathBuf> {
-        let (shell, triple, target, system) = (Shell::new()?, triple(), self.target(linkage), system(OLDEST)?);
+        let shell = Shell::new()?;
+        let triple = triple();
+        let target = self.target(linkage);
+        let system = system(OLDEST)?;
         shell.change_dir(&self.source);
+
         // With `--target`, the flags don't apply to build scripts and macros, which can't be linked statically.
         let build = cmd!(shell, "cargo build --quiet --locked --release --package {name} --target {triple}");
-        let headers = (format!("CFLAGS_{}", triple.replace('-', "_")), format!("--sysroot={}", system.display()));
-        let build = build.env("CARGO_TARGET_DIR", &target).env(headers.0, headers.1);
+        let c_flags_variable = format!("CFLAGS_{}", triple.replace('-', "_"));
+        let build =
+            build.env("CARGO_TARGET_DIR", &target).env(c_flags_variable, format!("--sysroot={}", system.display()));
         let build = build.env("CARGO_ENCODED_RUSTFLAGS", self.flags(&target, linkage, &system)?);
         build.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().run()?;
+
         Ok(self.built(name, linkage))
     }
 
@@ -59,12 +65,14 @@ impl BuildDirectories {
     fn flags(&self, target: &Path, linkage: Linkage, system: &Path) -> Result<String> {
         let folders = [(self.source.as_path(), "/source"), (&cargo_home()?, "/cargo"), (target, "/target")];
         let remapped = folders.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
+
         let linkage: &[&str] = match linkage {
             Linkage::Dynamic => &["-Ctarget-feature=-crt-static"],
             // An image may have no /dev/urandom, so the program asks the kernel for random numbers.
             Linkage::Static => &["-Ctarget-feature=+crt-static", "--cfg=getrandom_backend=\"linux_getrandom\""],
         };
         let linkage: Vec<_> = linkage.iter().copied().map(str::to_owned).collect();
+
         let system = system.display();
         let c_library = [
             format!("-Clink-arg=--sysroot={system}"),
@@ -73,6 +81,7 @@ impl BuildDirectories {
             // The library's link to its dynamic linker is absolute, so it leads to the one of this machine.
             "-Clink-arg=-Wl,--allow-shlib-undefined".to_owned(),
         ];
+
         Ok([remapped.as_slice(), &linkage, &c_library].concat().join("\x1f"))
     }
 }

@@ -59,10 +59,13 @@ pub(super) fn build_debian(program: &str) -> Result<()> {
 
 /// Writes the Debian package of a built program. cargo-deb reads the table `package.metadata.deb` of the program's manifest.
 pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &Path) -> Result<()> {
-    let (cargo_deb, shell, triple) = (installed_tool("cargo-deb", CARGO_DEB)?, Shell::new()?, triple());
+    let cargo_deb = installed_tool("cargo-deb", CARGO_DEB)?;
+    let shell = Shell::new()?;
+    let triple = triple();
     shell.change_dir(&directories.source);
     shell.remove_path(file)?;
     workspace::run_test(&shell, program, MANUAL_PAGES)?;
+
     let pack = cmd!(
         shell,
         "{cargo_deb} deb --quiet --no-build --no-strip --package {program} --target {triple} --output {file}"
@@ -74,16 +77,20 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
 /// Checks that the package does not ask for a newer C library than Ubuntu 22.04 has.
 pub(super) fn check_c_library(program: &str) -> Result<()> {
     const UBUNTU: u32 = 35;
-    let (shell, file) = (workspace::shell()?, debian(program)?);
+    let shell = workspace::shell()?;
+    let file = debian(program)?;
     let program = BuildDirectories::new()?.built(program, Linkage::Dynamic);
+
     let depends = cmd!(shell, "dpkg-deb --field {file} Depends").quiet().read()?;
     let symbols = cmd!(shell, "objdump --private-headers {program}").quiet().read()?;
     let needed = format!("{depends}\n{symbols}");
+
     let versions = ["libc6 (>= 2.", "GLIBC_2."].map(|name| {
         let versions = needed.split(name).skip(1);
         versions.filter_map(|rest| rest.split(|end: char| !end.is_ascii_digit()).next()?.parse::<u32>().ok()).max()
     });
     let [Some(package), Some(program)] = versions else { bail!("no version of the C library in {needed}") };
+
     let needed = package.max(program);
     ensure!(needed <= UBUNTU, "the package needs glibc 2.{needed}, but Ubuntu 22.04 has 2.{UBUNTU}");
     line(format_args!("         needs glibc 2.{needed}"));
@@ -92,25 +99,36 @@ pub(super) fn check_c_library(program: &str) -> Result<()> {
 
 /// Packs the files of the Debian package for systems without `dpkg`.
 pub(super) fn make_tarball(program: &str) -> Result<()> {
-    let (shell, directory, stem) = (workspace::shell()?, downloads()?, stem(program));
-    let (debian, tree) = (debian(program)?, directory.join(&stem));
+    let shell = workspace::shell()?;
+    let directory = downloads()?;
+    let stem = stem(program);
+    let debian = debian(program)?;
+    let tree = directory.join(&stem);
     cmd!(shell, "dpkg-deb --extract {debian} {tree}").quiet().run()?;
-    let (tarball, time) = (directory.join(format!("{stem}.tar.gz")), source_date_epoch()?);
+
+    let tarball = directory.join(format!("{stem}.tar.gz"));
+    let time = source_date_epoch()?;
     let same = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--format=ustar"];
     let pack =
         cmd!(shell, "tar --create --file {tarball} --use-compress-program 'gzip --no-name --best' --mtime=@{time}");
     pack.args(same).arg("--directory").arg(&directory).arg(&stem).quiet().run()?;
+
     Ok(shell.remove_path(tree)?)
 }
 
 /// Builds the static program and the image, which has certificates, too.
 pub(super) fn build_image(program: &str) -> Result<()> {
     need_programs(&["buildah"])?;
-    let (shell, tag, file) = (workspace::shell()?, format!("{program}:{VERSION}"), image(program)?);
+    let shell = workspace::shell()?;
+    let tag = format!("{program}:{VERSION}");
+    let file = image(program)?;
+
     let files = workspace::target()?.join("package").join(program);
     shell.remove_path(&files)?;
     write_image_files(program, &files)?;
-    let (version, containerfile) = (format!("VERSION={VERSION}"), format!("packaging/{program}.Containerfile"));
+
+    let version = format!("VERSION={VERSION}");
+    let containerfile = format!("packaging/{program}.Containerfile");
     let build = buildah(&shell, &["build", "--quiet", "--timestamp", &source_date_epoch()?, "--build-arg", &version])?;
     build.args(["--tag", &tag, "--file", &containerfile]).arg(files).read()?;
     shell.remove_path(&file)?;
@@ -121,22 +139,26 @@ pub(super) fn build_image(program: &str) -> Result<()> {
 /// `buildah` needs neither a service nor a network.
 pub(super) fn buildah<'a>(shell: &'a Shell, arguments: &[&str]) -> Result<Cmd<'a>> {
     let images = workspace::target()?.join("package/images");
-    let storage = ["--root", "--runroot"].map(|option| [option.into(), images.join(&option[2..])]).concat();
-    Ok(cmd!(shell, "buildah --storage-driver vfs {storage...} {arguments...}").quiet())
+    let root = images.join("root");
+    let run_root = images.join("runroot");
+    Ok(cmd!(shell, "buildah --storage-driver vfs --root {root} --runroot {run_root} {arguments...}").quiet())
 }
 
 fn write_image_files(program: &str, root: &Path) -> Result<()> {
-    let (shell, built) = (workspace::shell()?, BuildDirectories::new()?.program(program, Linkage::Static)?);
+    let shell = workspace::shell()?;
+    let built = BuildDirectories::new()?.program(program, Linkage::Static)?;
     for directory in ["usr/bin", "etc/ssl/certs"] {
         shell.create_dir(root.join(directory))?;
     }
     shell.create_dir(root.join("var/lib").join(program))?;
+
     let catalogues = workspace::root()?.join(program).join("catalogues");
     if catalogues.exists() {
         shell.create_dir(root.join("usr/share"))?;
         let share = root.join("usr/share").join(program);
         cmd!(shell, "cp --recursive {catalogues} {share}").quiet().run()?;
     }
+
     shell.copy_file(built, root.join("usr/bin").join(program))?;
     shell.copy_file(Path::new("/").join(CERTIFICATES), root.join(CERTIFICATES))?;
     // Without this file, some resolvers ignore /etc/hosts.
@@ -146,11 +168,14 @@ fn write_image_files(program: &str, root: &Path) -> Result<()> {
 /// Lists all crates of the program, in `CycloneDX` format.
 pub(super) fn list_components(program: &str) -> Result<()> {
     let tool = installed_tool("cargo-cyclonedx", CARGO_CYCLONEDX)?;
-    let (shell, triple) = (workspace::shell()?, triple());
+    let shell = workspace::shell()?;
+    let triple = triple();
+
     let list = cmd!(shell, "{tool} cyclonedx --quiet --manifest-path {program}/Cargo.toml --target {triple}");
     let list = list.args(["--format", "json", "--spec-version", "1.5", "--no-build-deps"]);
     // With it, the file has neither a time nor a random number.
     list.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().run()?;
+
     let made = workspace::root()?.join(program).join(format!("{program}.cdx.json"));
     fs::copy(&made, downloads()?.join(format!("{}.cdx.json", stem(program))))?;
     Ok(fs::remove_file(made)?)
@@ -161,10 +186,12 @@ pub(crate) fn write_sums() -> Result<()> {
     let shell = workspace::shell()?;
     shell.change_dir(downloads()?);
     shell.remove_path(SUMS)?;
+
     let files = shell.read_dir(".")?;
     let names = files.iter().filter_map(|file| file.file_name());
     let sums = cmd!(shell, "sha256sum -- {names...}").quiet().read()?;
     shell.write_file(SUMS, format!("{sums}\n"))?;
+
     for (sum, file) in sums.lines().zip(&files) {
         line(format_args!("         {sum} ({} bytes)", fs::metadata(file)?.len()));
     }

@@ -33,10 +33,12 @@ impl Machine {
     pub(super) fn boot(release: &str) -> Result<Self> {
         ensure!(is_root(), Skipped("this check needs root".to_owned()));
         need_programs(&["nsenter", "systemd-nspawn"])?;
+
         let mut boot = Command::new("systemd-nspawn");
         boot.args(["--boot", "--register=no", "--keep-unit", "--private-network", "--volatile=overlay", "--directory"]);
         let boot = boot.arg(system(release)?).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let mut machine = Self { container: boot.spawn()?, init: String::new() };
+
         let start = Instant::now();
         while !machine.has_booted() {
             ensure!(machine.container.try_wait()?.is_none(), "systemd-nspawn can't boot a system here");
@@ -49,6 +51,7 @@ impl Machine {
     fn has_booted(&mut self) -> bool {
         let id = self.container.id();
         self.init = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap_or_default().trim().to_owned();
+
         let state = self.enter(&["systemctl", "is-system-running", "--wait"]).output();
         state.is_ok_and(|state| matches!(state.stdout.as_slice(), b"running\n" | b"degraded\n"))
     }
@@ -61,12 +64,14 @@ impl Machine {
     /// Runs a shell script as root. Errors contain its output.
     pub(super) fn run(&self, script: &str, variables: &[(&str, &str)]) -> Result<()> {
         fs::write(self.path("/root/script"), format!("cd\n{script}"))?;
+
         let variables = variables.iter().map(|(name, value)| format!("{name}={value}"));
         let output = self
             .enter(&["env", "HOME=/root"])
             .args(variables)
             .args(["timeout", "180", "bash", "-eux", "/root/script"])
             .output()?;
+
         let printed = [output.stdout, output.stderr].concat();
         ensure!(output.status.success(), "{}:\n{}", output.status, String::from_utf8_lossy(&printed));
         Ok(())
@@ -98,8 +103,10 @@ impl Drop for Machine {
 
 /// The files of a system, which are created once.
 pub(super) fn system(release: &str) -> Result<PathBuf> {
-    let (shell, directory) = (workspace::shell()?, workspace::target()?.join("package"));
-    let (system, unfinished) = (directory.join(release), directory.join("unfinished-system"));
+    let shell = workspace::shell()?;
+    let directory = workspace::target()?.join("package");
+    let system = directory.join(release);
+    let unfinished = directory.join("unfinished-system");
     if !system.exists() {
         need_programs(&["mmdebstrap"])?;
         line(format_args!("         Creating a small system of Debian {release} (usually 1 min)"));
@@ -139,6 +146,7 @@ fn respond(query: &[u8]) -> Option<Vec<u8>> {
     let name = query.get(HEADER..)?.iter().position(|length| *length == 0)?;
     let question = query.get(HEADER..HEADER + name + 1 + ADDRESS_WANTED.len())?;
     let is_answered = question.ends_with(&ADDRESS_WANTED);
+
     let header = [0x81, 0x80, 0, 1, 0, u8::from(is_answered), 0, 0, 0, 0];
     let mut response = [query.get(..2)?, &header, question].concat();
     if is_answered {

@@ -25,10 +25,14 @@ type Check = fn(&str) -> Result<()>;
 
 /// Builds and tests the packages of these programs.
 pub(crate) fn check(tally: &mut Tally, programs: &[impl AsRef<str>]) -> Result<()> {
-    let (shell, downloads) = (workspace::shell()?, downloads()?);
+    let shell = workspace::shell()?;
+    let downloads = downloads()?;
     shell.remove_path(&downloads)?;
     shell.create_dir(&downloads)?;
-    programs.iter().for_each(|program| build_and_test(program.as_ref(), tally));
+
+    for program in programs {
+        build_and_test(program.as_ref(), tally);
+    }
     Ok(())
 }
 
@@ -47,19 +51,22 @@ fn check_reproducible(name: &str) -> Result<()> {
     let directories =
         BuildDirectories { source: again.join("the source of another machine"), target: again.join("build") };
     workspace::copy_source(&directories.source)?;
+
     let first = BuildDirectories::new()?;
     for linkage in [Linkage::Dynamic, Linkage::Static] {
         let program = first.program(name, linkage)?;
         contains_no_directory(&program)?;
         compare(&program, &directories.program(name, linkage)?)?;
     }
+
     let repeated = again.join("again.deb");
     formats::pack_debian(name, &directories, &repeated)?;
     compare(&formats::debian(name)?, &repeated)
 }
 
 fn compare(first: &Path, second: &Path) -> Result<()> {
-    let (sum, again) = (sha256(first)?, sha256(second)?);
+    let sum = sha256(first)?;
+    let again = sha256(second)?;
     ensure!(sum == again, "{} has the SHA-256 {sum}, but {} has {again}", first.display(), second.display());
     line(format_args!("         {sum}  {}", first.display()));
     Ok(())
@@ -67,7 +74,8 @@ fn compare(first: &Path, second: &Path) -> Result<()> {
 
 /// Directories of this machine would make other builds different.
 fn contains_no_directory(program: &Path) -> Result<()> {
-    let (text, root) = (fs::read(program)?, workspace::root()?);
+    let text = fs::read(program)?;
+    let root = workspace::root()?;
     let homes = [Some(root), env::home_dir()];
     for folder in homes.into_iter().flatten().map(|folder| folder.into_os_string().into_encoded_bytes()) {
         let is_named = text.windows(folder.len() + 1).any(|found| found.starts_with(&folder) && found.ends_with(b"/"));
@@ -94,6 +102,7 @@ fn build_and_test(program: &str, tally: &mut Tally) {
         ("installed, run, upgraded and removed", check_package),
         ("run from its image", check_image),
     ];
+
     for (name, check) in checks {
         tally.check(&format!("{program}, {name}"), || check(program));
     }
@@ -116,6 +125,7 @@ fn check_manual(program: &str) -> Result<()> {
     copy_downloads(&machine)?;
     let _node = machine.in_network(|| Node::recorded("25.0/defaults").at_usual_port().start())?;
     fs::write(machine.path("/root/password.txt"), "changeit\n")?;
+
     for page in Page::manual()? {
         for CodeBlock { text, .. } in page.code_blocks().iter().filter(|block| is_about(program, block)) {
             machine.run(&format!("{SHELL}{text}"), &[]).with_context(|| format!("{}:\n{text}", page.path))?;
@@ -133,33 +143,42 @@ fn check_in(release: &str, program: &str) -> Result<()> {
     let machine = Machine::boot(release)?;
     copy_downloads(&machine)?;
     run_script(&machine, "upgrade", &[("PROGRAM", program)])?;
+
     let (node, collector) = machine.in_network(|| Ok((Node::recorded("specified").start()?, Collector::start()?)))?;
-    let (address, endpoint) = (node.url(), collector.url());
+    let address = node.url();
+    let endpoint = collector.url();
     run_script(&machine, &format!("{program}-package"), &[("NODE", &address), ("ENDPOINT", &endpoint)])
 }
 
 /// Runs the image's script with a name server, a node, and a receiver with a test certificate.
 fn check_image(program: &str) -> Result<()> {
-    let (machine, authority) = (Machine::boot(OLDEST)?, Authority::new()?);
-    let (shell, copy) = (workspace::shell()?, machine.path("/root/image"));
+    let machine = Machine::boot(OLDEST)?;
+    let authority = Authority::new()?;
+    let shell = workspace::shell()?;
+    let copy = machine.path("/root/image");
+
     let archive = format!("docker-archive:{}", formats::image(program)?.display());
     let container = buildah(&shell, &["from", "--quiet", &archive])?.read()?;
     let root = buildah(&shell, &["mount", &container])?.read()?;
     cmd!(shell, "cp --archive {root} {copy}").quiet().run()?;
     buildah(&shell, &["rm", &container])?.read()?;
+
     fs::copy(authority.file(), machine.path("/root/authority.pem"))?;
     let certificate = authority.certificate(Flaw::None)?;
     let (node, collector) = machine.in_network(|| {
         start_name_server()?;
         Ok((Node::recorded("25.0/defaults").start()?, Collector::encrypted(certificate)?))
     })?;
-    let (node, endpoint) =
-        (node.url().replace("127.0.0.1", "node.test"), collector.url().replace("127.0.0.1", "localhost"));
+    let node = node.url().replace("127.0.0.1", "node.test");
+    let endpoint = collector.url().replace("127.0.0.1", "localhost");
+
     run_script(&machine, &format!("{program}-image"), &[("NODE", &node), ("ENDPOINT", &endpoint)])
 }
 
 fn copy_downloads(machine: &Machine) -> Result<()> {
-    let (shell, files, copy) = (workspace::shell()?, downloads()?.join("."), machine.path("/root"));
+    let shell = workspace::shell()?;
+    let files = downloads()?.join(".");
+    let copy = machine.path("/root");
     Ok(cmd!(shell, "cp --recursive {files} {copy}").quiet().run()?)
 }
 
