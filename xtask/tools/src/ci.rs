@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use telemetry_testkit::{CodeBlock, Node, Page, Place};
 use xshell::cmd;
 use xtask::{Half, PROGRAMS};
@@ -158,7 +158,7 @@ const SHELL: &str = r#"
 cargo() { [ "$*" = "test --workspace" ] || command cargo "$@"; }
 "#;
 
-/// Runs the manual's commands for this repository as they are printed.
+/// Runs the manual's commands for this repository as they are printed, and compares the output that it shows.
 fn check_manual(tally: &mut Tally) -> Result<()> {
     begin("Run the manual's commands in this repository", Some("10 min"));
     for page in Page::manual()? {
@@ -178,12 +178,15 @@ fn run_block(block: &CodeBlock) -> Result<()> {
     let commands = block.text.replace(NODE, &node.url()).replace("DIR", &crate_directory);
 
     let mut shell = Command::new("bash");
-    shell.args(["-euxc", &format!("{SHELL}{commands}")]).current_dir(&root);
+    shell.args(["-euc", &format!("exec 2>&1\n{SHELL}{commands}")]).current_dir(&root);
     shell.env("CARGO_TARGET_DIR", root.join("target")).env("CARGO_INSTALL_ROOT", scratch.path());
 
     // Cargo takes the source from here.
     shell.env("CARGO_NET_GIT_FETCH_WITH_CLI", "true").env("GIT_CONFIG_COUNT", "1");
     shell.env("GIT_CONFIG_KEY_0", format!("url.{}.insteadOf", root.display())).env("GIT_CONFIG_VALUE_0", REPOSITORY);
 
-    workspace::succeed(&mut shell)
+    let output = shell.output()?;
+    let printed = String::from_utf8_lossy(&output.stdout);
+    ensure!(output.status.success(), "{printed}");
+    block.check_output(&printed.replace(&node.url(), NODE))
 }
