@@ -44,7 +44,7 @@ spec:
               containerPort: 8480
             - name: dashboard
               containerPort: 8481
-          # A receiver without its database gets no reports, and is not restarted.
+          # A receiver that lacks its database, or upgrades its tables, gets no reports, and is not restarted.
           readinessProbe:
             httpGet:
               path: /readyz
@@ -59,8 +59,9 @@ spec:
             requests:
               cpu: 50m
               memory: 32Mi
+            # Counting needs the most memory, and that grows with the number of installations.
             limits:
-              memory: 256Mi
+              memory: 512Mi
           securityContext:
             runAsUser: 65532
             runAsGroup: 65532

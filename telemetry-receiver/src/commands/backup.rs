@@ -11,11 +11,11 @@ use crate::files::terminal::{self, Failure, print};
 use crate::files::{
     GZIP, NewFile, directory, is_standard, packing_problem, sync_directory, temporary_directory, with_ending,
 };
+use crate::store::database::Store;
 use crate::store::database::backup::{copy_file, empty_log};
 use crate::store::database::error::{Problem, StoreError};
 use crate::store::database::lock::Lock;
 use crate::store::database::log::{self, HEADER, Header, INDEX, LOGS, MAGIC};
-use crate::store::database::{Location, Store};
 use crate::system;
 use crate::values::identifier::Key;
 
@@ -80,7 +80,7 @@ async fn prepare(backup: &Path, new: &Path, key: &Key) -> Result<(), Failure> {
         return refuse(problem);
     }
     let opened = match copy_file(file, new).await {
-        Ok(()) => Store::open(&Location::File(new.to_owned()), key).await,
+        Ok(()) => Store::open_backup(new, key).await,
         Err(cause) => Err(cause),
     };
     match opened {

@@ -15,7 +15,6 @@ use crate::commands;
 use crate::files::terminal::{self, Failure, note, print, quantity};
 use crate::files::{is_standard, temporary_directory, temporary_failure};
 use crate::store::copy::Copied;
-use crate::store::database::backup::keep_earlier;
 use crate::store::database::error::StoreError;
 use crate::store::database::{Location, Store};
 use crate::store::erase::{Found, Senders};
@@ -55,8 +54,6 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), Failure> {
     let key = Key::read(&from.key_file(options.key_file.as_deref())?)?;
     let catalogue = options.catalogue.read(&to)?;
     let copy = async {
-        keep_earlier(&from).await;
-        keep_earlier(&to).await;
         let (from, to) = (Store::open(&from, &key).await?, Store::open(&to, &key).await?);
         if from.has_old_reports().await? {
             from.lock().await?.run(async { Ok::<_, StoreError>(from.move_reports().await?) }).await?;

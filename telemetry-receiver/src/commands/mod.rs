@@ -12,7 +12,6 @@ use std::path::Path;
 
 use crate::cli::options::DatabaseOptions;
 use crate::files::terminal::{Failure, Passing, Progress};
-use crate::store::database::backup::keep_earlier;
 use crate::store::database::lock::Lock;
 use crate::store::database::{Location, Store, log};
 use crate::system::{HOW_TO_STOP, WITH_ALL_RIGHTS};
@@ -37,7 +36,6 @@ pub(crate) fn find(place: &DatabaseOptions) -> Result<(Location, Key), Failure> 
 /// Opens a database that exists.
 pub(crate) async fn open(place: &DatabaseOptions) -> Result<(Store, Key), Failure> {
     let (location, key) = find(place)?;
-    keep_earlier(&location).await;
     Ok((Store::open(&location, &key).await?, key))
 }
 
@@ -51,7 +49,6 @@ pub(crate) async fn open_whole(place: &DatabaseOptions) -> Result<(Store, Key), 
 /// Opens a database. Creates a missing file, with its key file.
 pub(crate) async fn open_or_create(location: &Location, key_file: &Path) -> Result<(Store, Key), Failure> {
     let key = if Store::is_new(location).await? { Key::read_or_create(key_file) } else { Key::read(key_file) }?;
-    keep_earlier(location).await;
     Ok((Store::open_or_create(location, &key).await?, key))
 }
 

@@ -1,6 +1,7 @@
 //! `serve`: takes reports, counts days that have ended, and shows the results until a signal. It also answers what monitoring asks.
 
 pub(crate) mod server;
+mod starting;
 
 use std::fs::File;
 use std::path::{self, Path, PathBuf};
@@ -67,6 +68,7 @@ pub(crate) async fn run(options: ServeOptions) -> Result<(), Failure> {
     let for_dashboard = Server::bind(options.dashboard, tls).await?;
     let (store, key, product, _lock) = tokio::select! {
         opened = open(&options) => opened?,
+        never = starting::answer([&for_reports, &for_dashboard], stopped.clone()) => match never {},
         _ = stopped.wait_for(|stopped| *stopped) => return Ok(()),
     };
 
@@ -246,7 +248,7 @@ async fn count_days(store: Store, mut fields: NotedFields, retention: Retention)
             let first = if can_delete { store.first_kept(retention.days, today).await? } else { deleted };
             if first > deleted || store.has_work(today).await? {
                 store.keep_up(today, first).await?;
-                store.delete_earlier();
+                store.delete_old_copy();
                 deleted = first;
             }
             Ok::<_, sqlx::Error>(())

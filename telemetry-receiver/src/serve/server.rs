@@ -44,6 +44,10 @@ pub(crate) struct Server {
     listener: TcpListener,
     address: SocketAddr,
     tls: Option<Arc<Live<TlsAcceptor>>>,
+    /// Each open connection has one of [`CONNECTIONS`] places.
+    places: Arc<Semaphore>,
+    /// Tells the connection that has waited longest that another one needs its place.
+    place_needed: Arc<Notify>,
 }
 
 impl Server {
@@ -54,7 +58,9 @@ impl Server {
             Passing(text)
         };
         let listener = TcpListener::bind(address).await.map_err(failure)?;
-        Ok(Self { address: listener.local_addr().map_err(failure)?, listener, tls })
+        let address = listener.local_addr().map_err(failure)?;
+
+        Ok(Self { listener, address, tls, places: Arc::new(Semaphore::new(CONNECTIONS)), place_needed: Arc::default() })
     }
 
     /// Such as `http://127.0.0.1:8480`.
@@ -65,31 +71,35 @@ impl Server {
 
     /// Answers until told to stop, then finishes the requests that are under way.
     pub(crate) async fn serve(self, router: Router, mut stopped: watch::Receiver<bool>) {
-        let (free, full) = (Arc::new(Semaphore::new(CONNECTIONS)), Arc::new(Notify::new()));
-        let is_stopped = stopped.clone();
-        let accepting = async {
-            loop {
-                if free.available_permits() == 0 {
-                    // The oldest connection closes.
-                    full.notify_one();
-                }
-                let Ok(place) = Arc::clone(&free).acquire_owned().await else { return };
-                let connection = Connection {
-                    router: router.clone(),
-                    has_request: AtomicBool::new(false),
-                    full: Arc::clone(&full),
-                    stopped: is_stopped.clone(),
-                    _place: place,
-                };
-                tokio::spawn(connection.open(accept(&self.listener).await, self.tls.clone()));
-            }
-        };
         tokio::select! {
+            () = self.accept_connections(router, stopped.clone()) => {}
             _ = stopped.wait_for(|stopped| *stopped) => {}
-            () = accepting => {}
         }
         drop(self.listener);
-        let _ = time::timeout(STOP_TIMEOUT, free.acquire_many(CONNECTIONS as u32)).await;
+
+        // All places are free when the last connection has closed.
+        let _ = time::timeout(STOP_TIMEOUT, self.places.acquire_many(CONNECTIONS as u32)).await;
+    }
+
+    /// Starts a task for each new connection. When the future is dropped, these tasks go on, and the address stays open.
+    pub(super) async fn accept_connections(&self, router: Router, stopped: watch::Receiver<bool>) {
+        loop {
+            if self.places.available_permits() == 0 {
+                // The oldest connection closes.
+                self.place_needed.notify_one();
+            }
+            let Ok(place) = Arc::clone(&self.places).acquire_owned().await else { return };
+
+            let connection = Connection {
+                router: router.clone(),
+                has_request: AtomicBool::new(false),
+                place_needed: Arc::clone(&self.place_needed),
+                stopped: stopped.clone(),
+                _place: place,
+            };
+            let stream = accept(&self.listener).await;
+            tokio::spawn(connection.open(stream, self.tls.clone()));
+        }
     }
 }
 
@@ -108,8 +118,7 @@ struct Connection {
     router: Router,
     /// Whether it ever had one.
     has_request: AtomicBool,
-    /// Tells the connection that has waited longest that another one needs its place.
-    full: Arc<Notify>,
+    place_needed: Arc<Notify>,
     stopped: watch::Receiver<bool>,
     _place: OwnedSemaphorePermit,
 }
@@ -121,7 +130,7 @@ impl Connection {
         let Some(tls) = tls else { return self.serve(stream).await };
         let accepted = tokio::select! {
             accepted = time::timeout(HANDSHAKE_TIMEOUT, tls.current().accept(stream)) => accepted,
-            () = self.full.notified() => return,
+            () = self.place_needed.notified() => return,
         };
         if let Ok(Ok(stream)) = accepted {
             self.serve(stream).await;
@@ -140,7 +149,7 @@ impl Connection {
         tokio::select! {
             biased;
             _ = connection.as_mut() => return,
-            () = self.full.notified() => if !has_request.load(Relaxed) { return },
+            () = self.place_needed.notified() => if !has_request.load(Relaxed) { return },
             _ = self.stopped.wait_for(|stopped| *stopped) => {}
         }
         // Closes an idle connection at once. Otherwise, the last answer may still be on its way.

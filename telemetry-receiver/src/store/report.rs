@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::io;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use sqlx::{ColumnIndex, Decode, FromRow, Row, Type};
 
 use super::database::Store;
@@ -185,88 +184,6 @@ impl<'r> Plan<'r> {
             plan.outcomes.push(outcomes);
         }
         plan
-    }
-}
-
-/// A report that is known already.
-#[derive(Debug)]
-pub(crate) struct KnownReport {
-    pub(crate) key: String,
-    pub(crate) content: String,
-    /// Whether it is the last one of its node on that day. The earlier ones keep only fields that add up.
-    pub(crate) is_last: bool,
-}
-
-impl Store {
-    /// The reports of a day.
-    pub(crate) async fn known_reports(&self, day: Day) -> sqlx::Result<Vec<KnownReport>> {
-        let query = "SELECT key, content, ROW_NUMBER() OVER (PARTITION BY node ORDER BY received DESC, number DESC)
-            FROM telemetry_report WHERE day = $1";
-        let rows: Vec<(String, String, i64)> = self.snapshot().await?.fetch(query, [day.into()]).await?;
-        let read = |(key, content, place)| KnownReport { key, content, is_last: place == 1 };
-        Ok(rows.into_iter().map(read).collect())
-    }
-
-    /// Stores known reports again if they say something else, for example because the catalogue has more fields. Returns how many do.
-    /// Their keys tell whether they are the last ones of their nodes.
-    pub(crate) async fn complete(&self, reports: &[(&NewReport, bool)]) -> sqlx::Result<usize> {
-        // Of some reports, only the key is known.
-        let query = format!(
-            "WITH wanted (known_key) AS ({{rows}}) SELECT {COLUMNS}
-            FROM wanted CROSS JOIN telemetry_report WHERE key = known_key AND content <> ''"
-        );
-        let mut transaction = self.snapshot().await?;
-        let rules = transaction.field_rules().await?;
-        let keys = reports.iter().map(|(report, _)| [(&report.key).into()]);
-        let known: Vec<ReportRow> = transaction.fetch_rows(&query, keys).await?;
-        drop(transaction);
-        let mut known: HashMap<_, NewReport> =
-            known.into_iter().map(|row| (row.report.key.clone(), row.report)).collect();
-        let mut completed = Vec::new();
-        for (new, is_last) in reports {
-            // Several files can have the same report.
-            let Some(known) = known.remove(&new.key) else { continue };
-            let (mut fields, mut new_fields) = (read_fields(&known.fields)?, read_fields(&new.fields)?);
-            new_fields.retain(|path, value| (*is_last || rules.adds_up(path)) && fields.get(path) != Some(value));
-            let mut report = known.clone();
-            if !new_fields.is_empty() {
-                fields.append(&mut new_fields);
-                report.fields = Value::Object(fields).to_string();
-            }
-            // A new field can be an identifier. With fewer fields in the catalogue, the report can also tell less.
-            for (name, new) in [
-                (&mut report.installation, &new.installation),
-                (&mut report.cluster, &new.cluster),
-                (&mut report.release, &new.release),
-            ] {
-                if !new.is_empty() {
-                    name.clone_from(new);
-                }
-            }
-            if known.node == known.key || ![&new.installation, &new.key].contains(&&new.node) {
-                report.node.clone_from(&new.node);
-            }
-            if report != known {
-                completed.push(NewReport { dropped: new.dropped, ..report });
-            }
-        }
-        if completed.is_empty() {
-            return Ok(0);
-        }
-        let mut transaction = self.begin().await?;
-        // They keep their numbers: the order of a node's reports tells which one is the last.
-        let update = "WITH changed (key, installation, cluster, node, release, dropped, fields) AS ({rows}) UPDATE telemetry_report
-            SET installation = changed.installation, cluster = changed.cluster, node = changed.node, release = changed.release,
-            dropped = changed.dropped, fields = changed.fields FROM changed WHERE telemetry_report.key = changed.key";
-        let rows = completed.iter().map(|report| {
-            let NewReport { key, installation, cluster, node, release, dropped, fields, .. } = report;
-            let [key, installation, cluster, node] = [key, installation, cluster, node].map(Into::into);
-            [key, installation, cluster, node, release.into(), (*dropped).into(), fields.into()]
-        });
-        transaction.execute_rows(update, rows).await?;
-        transaction.note_changes(completed.iter().map(|report| report.day)).await?;
-        transaction.commit().await?;
-        Ok(completed.len())
     }
 }
 

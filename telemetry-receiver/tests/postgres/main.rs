@@ -29,5 +29,6 @@ mod storing;
 mod support;
 #[path = "../receiver/together.rs"]
 mod together;
+mod upgrading;
 
 telemetry_core::link!(telemetry_providers);

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::dashboard::text;
-use crate::support::{Receiver, command, exported, report, uuid, wait_until, write_database};
+use crate::support::{Receiver, command, exported, query_file, report, uuid, wait_until, write_database};
 
 /// What commit 583a358 stored: three reports of two installations, one of them with the key 1.
 const DATABASE: &str = include_str!("../data/database-583a358.sql");
@@ -14,14 +14,14 @@ const KEY_FILE: &str = include_str!("../data/database-583a358.key");
 
 /// A database of commit 99a77951 with reports from 2026-10-23 to 2026-12-21. Of some days in August it has only counts. The archive has
 /// the same for PostgreSQL, and what that release answered. Its README lists what happened to the reports.
-const NEWEST: &str = "receiver-99a77951.tar.xz";
+const WITH_OLD_SETS: &str = "receiver-99a77951.tar.xz";
 const OPTIONS: [&str; 4] = ["--catalogue", "own-fields.json", "--country-header", "CF-IPCountry"];
 
 /// Keeps all reports, whenever the test runs.
 const FOR_EVER: [&str; 2] = ["--retention", "36500d"];
 
-fn newest() -> Receiver {
-    Receiver::released(NEWEST, &[&OPTIONS[..], &FOR_EVER].concat())
+fn with_old_sets() -> Receiver {
+    Receiver::released(WITH_OLD_SETS, &[&OPTIONS[..], &FOR_EVER].concat())
 }
 
 /// Compares a table with a file of the archive. Later releases may add columns at the end.
@@ -38,9 +38,75 @@ fn check_table(receiver: &Receiver, file: &str, address: &str) {
     assert_eq!(found.count(), expected.lines().count(), "{address}");
 }
 
+/// Commit 8857a919 wrote it, with 1,920 reports until 2026-12-25. It answered on the day after that.
+#[test]
+fn the_latest_release_keeps_its_numbers() {
+    let options = [&OPTIONS[..2], &FOR_EVER].concat();
+    let receiver = Receiver::released_at("2026-12-26T12:00:00Z", "receiver-8857a919.tar.gz", &options);
+    receiver.verify(1920);
+
+    for (file, address) in [
+        ("installations.csv", "installations.csv?period=all"),
+        ("releases.csv", "releases.csv?period=all"),
+        ("installations-until-25.0.csv", "installations.csv?period=all&version=..25.0"),
+        ("releases-kubernetes.csv", "releases.csv?period=all&environment.isKubernetes=true"),
+    ] {
+        check_table(&receiver, file, address);
+    }
+    for file in fs::read_dir(receiver.path("expected/fields")).unwrap() {
+        let name = file.unwrap().file_name().into_string().unwrap();
+        check_table(&receiver, &format!("fields/{name}"), &format!("fields/{name}?period=all"));
+    }
+}
+
+/// Commit e9ba781 was the first to keep new reports apart until their day had ended. It has 12 of these.
+#[test]
+fn a_release_with_waiting_reports_keeps_its_numbers() {
+    let receiver = Receiver::released_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &FOR_EVER);
+    receiver.verify(3277);
+
+    for (file, address) in [
+        ("installations", "installations.csv?period=all"),
+        ("releases", "releases.csv?period=all"),
+        ("releases-kubernetes", "releases.csv?period=all&environment.isKubernetes=true"),
+        ("version", "fields/version.csv?period=all"),
+        ("cluster.nodeState", "fields/cluster.nodeState.csv?period=all"),
+        ("environment.isKubernetes", "fields/environment.isKubernetes.csv?period=all"),
+        ("persistentSubscriptions.count", "fields/persistentSubscriptions.count.csv?period=all"),
+    ] {
+        let expected = fs::read_to_string(receiver.path(&format!("expected/{file}.csv"))).unwrap();
+        let found = receiver.get(&format!("/api/v1/{address}")).body;
+        assert_eq!(reported_rows(&found, &expected), reported_rows(&expected, &expected), "{file}");
+    }
+}
+
+/// The rows of a table, with as many columns as `earlier` has. It leaves out values that nobody reported on the day,
+/// because early releases had no rows for them.
+fn reported_rows(table: &str, earlier: &str) -> Vec<String> {
+    let columns = earlier.lines().next().unwrap().split(',').count();
+    let rows = table.lines().map(|line| line.split(',').take(columns).collect::<Vec<_>>());
+    let is_reported = |row: &Vec<&str>| row.len() < 3 || row[2..].iter().any(|count| *count != "0");
+    rows.filter(is_reported).map(|row| row.join(",")).collect()
+}
+
+/// Commit 21a5f55 counted each report at once. It had three installations on the day of this upgrade.
+#[test]
+fn the_day_of_an_upgrade_counts_the_reports_that_follow_it() {
+    let options = [&OPTIONS[..2], &FOR_EVER].concat();
+    let receiver = Receiver::released_at("2026-12-20T12:00:00Z", "receiver-21a5f55.tar.gz", &options);
+    receiver.verify(383);
+    for installation in 1..=20 {
+        assert_eq!(receiver.post_as(installation, &report(installation, installation, "26.1.0")), 202);
+    }
+
+    receiver.set_clock("2026-12-21T12:00:00Z");
+    receiver.verify(383 + 20);
+    assert_eq!(receiver.days().pop(), Some(("2026-12-20".to_owned(), 3 + 20)));
+}
+
 #[test]
 fn reports_and_keys_survive_an_update() {
-    let receiver = newest();
+    let receiver = with_old_sets();
     receiver.verify(2258);
     check_table(&receiver, "releases-kubernetes.csv", "releases.csv?period=all&environment.isKubernetes=true");
     let metrics = receiver.get("/metrics").body;
@@ -72,8 +138,12 @@ fn reports_and_keys_survive_an_update() {
 #[test]
 fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
     let options = [&OPTIONS[..], &["--retention", "1d"]].concat();
-    let receiver = Receiver::released(NEWEST, &options);
-    wait_until(|| receiver.query("SELECT day FROM usage WHERE day < '2026-12-21'").is_empty());
+    let receiver = Receiver::released(WITH_OLD_SETS, &options);
+    wait_until(|| !receiver.query("SELECT day FROM usage WHERE day = '2026-12-21'").is_empty());
+    // This command waits for the receiver, which has the lock until it has moved, counted and deleted.
+    receiver.succeed(&["verify"]);
+    assert_eq!(receiver.query("SELECT day FROM usage WHERE day < '2026-12-21'"), [""; 0]);
+
     for (file, address) in [
         ("installations.csv", "installations.csv?period=all"),
         ("releases.csv", "releases.csv?period=all"),
@@ -96,7 +166,7 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
 
 #[test]
 fn days_with_only_counts_change_on_request() {
-    let receiver = newest();
+    let receiver = with_old_sets();
     let lines = |count| {
         (1..=count).map(|installation| {
             json!({ "at": "2026-08-05T08:00:00Z", "body": report(installation, installation, "26.1.0") })
@@ -135,13 +205,10 @@ fn tables_of_an_earlier_release_keep_their_rows() {
     let receiver = Receiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
     receiver.verify(383);
     // The database has a gap after these days. Tables show it only when a later day is complete.
-    let rows = |csv: &str, columns: usize| -> Vec<String> {
-        let lines = csv.lines().filter(|line| *line < "2026-12-19" || line.starts_with("day"));
-        let rows = lines.map(|line| line.split(',').take(columns).collect::<Vec<_>>());
-        // Later releases also have rows for values that were only reported earlier in the week.
-        let is_reported = |row: &Vec<&str>| row.len() < 3 || row[2..].iter().any(|count| *count != "0");
-        rows.filter(is_reported).map(|row| row.join(",")).collect()
+    let before_gap = |rows: Vec<String>| -> Vec<String> {
+        rows.into_iter().filter(|row| row.as_str() < "2026-12-19" || row.starts_with("day")).collect()
     };
+
     for (table, name) in [
         ("installations", "installations"),
         ("releases", "releases"),
@@ -152,9 +219,9 @@ fn tables_of_an_earlier_release_keep_their_rows() {
         ("fields/persistentSubscriptions.count", "persistentSubscriptions.count"),
     ] {
         let expected = fs::read_to_string(receiver.path(&format!("expected/{name}.csv"))).unwrap();
-        let columns = expected.lines().next().unwrap().split(',').count();
         let found = receiver.get(&format!("/api/v1/{table}.csv?period=all")).body;
-        assert_eq!(rows(&found, columns), rows(&expected, columns), "{name}");
+        let [found, expected] = [&found, &expected].map(|table| before_gap(reported_rows(table, &expected)));
+        assert_eq!(found, expected, "{name}");
     }
 }
 
@@ -205,6 +272,37 @@ fn a_database_of_the_first_release_is_used_whole() {
     assert_eq!(run("import export"), "Imported 1 report; skipped 1 known already\n");
     let verified = run("verify");
     assert!(verified.starts_with("The totals of 4 reports") && verified.ends_with("are right\n"), "{verified}");
+}
+
+#[test]
+fn the_way_back_is_always_the_copy_of_the_last_upgrade() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = |name: &str| directory.path().join(name);
+    write_database(&file("telemetry.sqlite"), DATABASE);
+    fs::write(file("telemetry.key"), KEY_FILE).unwrap();
+    run(directory.path(), "verify");
+
+    // The operator goes back, the earlier release takes another report, and the next upgrade is killed while it copies.
+    fs::copy(file("telemetry.sqlite.before-update"), file("telemetry.sqlite")).unwrap();
+    write_database(&file("telemetry.sqlite"), "INSERT INTO receipt (key, day) VALUES ('after the way back', 20000)");
+    fs::write(file("telemetry.sqlite.before-update.x7Gq2a.part"), "unfinished").unwrap();
+    fs::write(file("telemetry.sqlite.before-update.mine"), "the operator's own file").unwrap();
+    run(directory.path(), "verify");
+
+    let keys = query_file(&file("telemetry.sqlite.before-update"), "SELECT key FROM receipt WHERE day = 20000");
+    assert_eq!(keys, ["after the way back"]);
+    assert!(!file("telemetry.sqlite.before-update.x7Gq2a.part").exists());
+    assert!(file("telemetry.sqlite.before-update.mine").exists());
+}
+
+#[test]
+fn a_backup_of_an_earlier_release_is_restored_without_another_copy() {
+    let directory = tempfile::tempdir().unwrap();
+    write_database(&directory.path().join("backup"), DATABASE);
+    fs::write(directory.path().join("telemetry.key"), KEY_FILE).unwrap();
+
+    assert_eq!(run(directory.path(), "restore backup"), "Restored telemetry.sqlite\n");
+    assert_eq!(run(directory.path(), "verify"), "The totals of 3 reports of 1 day are right\n");
 }
 
 /// An analyst's own view can have the name of a new one.

@@ -87,6 +87,13 @@ impl Receiver {
         Self::start_in(unpack(archive), &[], options)
     }
 
+    /// The same at this time, such as `2026-12-26T12:00:00Z`.
+    pub(crate) fn released_at(time: &str, archive: &str, options: &[&str]) -> Self {
+        let directory = unpack(archive);
+        set_clock(directory.path(), time);
+        Self::start_in(directory, &[], options)
+    }
+
     /// Another receiver on the same database, if that is PostgreSQL.
     #[allow(dead_code, reason = "a file has one receiver")]
     pub(crate) fn beside(other: &Self, options: &[&str]) -> Self {

@@ -4,7 +4,7 @@
 
 mod reports_by_day;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::{fmt, mem};
 
@@ -23,6 +23,7 @@ use crate::intake::report::Report;
 use crate::store::calendar::WEEK;
 use crate::store::database::{Location, Store};
 use crate::store::erase::ErasedInstallations;
+use crate::store::known::Standing;
 use crate::store::report::{NewReport, Taken};
 use crate::values::day::{Day, Days};
 use crate::values::identifier::Key;
@@ -73,23 +74,27 @@ async fn import(
         }
     }
     // Days are stored together, since each transaction writes most pages with keys.
-    let (mut new, mut earlier, mut progress) = (Vec::new(), HashSet::new(), Progress::default());
+    let mut batch = Batch::default();
+    let mut progress = Progress::default();
     for day in days.into_keys() {
         progress.show(&format!("Storing reports of {day}"));
+        let known = store.known_day(day).await?;
         let mut equal = EqualReports::default();
-        for known in store.known_reports(day).await? {
-            equal.add_known(&known.content, &known.key);
-            earlier.extend(Some(known.key).filter(|_| !known.is_last));
+        for report in known.reports() {
+            equal.add_known(&report.content, &report.key);
         }
+
         for part in reports.parts(day) {
-            let part = part.map_err(|cause| temporary_failure(&cause))?;
-            new.extend(part.into_iter().map(|report| vec![equal.with_key(report, &key)]));
-            if new.iter().flatten().map(NewReport::size).sum::<usize>() > BUFFERED {
-                take(&store, &mem::take(&mut new), &earlier, &mut summary).await?;
+            for report in part.map_err(|cause| temporary_failure(&cause))? {
+                let report = equal.with_key(report, &key);
+                batch.add(known.standing(&report), report);
+            }
+            if batch.size > BUFFERED {
+                mem::take(&mut batch).store(&store, &mut summary).await?;
             }
         }
     }
-    take(&store, &new, &earlier, &mut summary).await?;
+    batch.store(&store, &mut summary).await?;
     drop(progress);
     commands::count(&store, store.first_kept(options.retention.days, Day::today()).await?).await?;
     store.close().await;
@@ -97,22 +102,45 @@ async fn import(
     Ok(())
 }
 
-/// Stores reports, each for itself. `earlier` has the keys of known ones that are not the last of their node.
-async fn take(
-    store: &Store,
-    reports: &[Vec<NewReport>],
-    earlier: &HashSet<String>,
-    summary: &mut Summary,
-) -> Result<(), Failure> {
-    let taken = store.take(reports).await?;
-    let repeated = reports.iter().flatten().zip(taken.iter().flatten()).filter(|(_, taken)| **taken == Taken::Repeated);
-    let repeated: Vec<_> = repeated.map(|(report, _)| (report, !earlier.contains(&report.key))).collect();
-    let stored = taken.iter().flatten().filter(|taken| **taken == Taken::Stored).count();
-    let completed = store.complete(&repeated).await?;
-    summary.stored += stored;
-    summary.completed += completed;
-    summary.skip("known already", reports.len() - stored - completed);
-    Ok(())
+/// Reports that are stored in one transaction.
+#[derive(Default)]
+struct Batch {
+    /// Each report is a request of its own, so that one whose key is taken does not keep the others out.
+    requests: Vec<Vec<NewReport>>,
+    /// For each report, where it stands if the database has it already.
+    standings: Vec<Standing>,
+    /// The memory that the reports need, in bytes.
+    size: usize,
+}
+
+impl Batch {
+    fn add(&mut self, standing: Standing, report: NewReport) {
+        self.size += report.size();
+        self.requests.push(vec![report]);
+        self.standings.push(standing);
+    }
+
+    /// Stores the new reports, and completes the known ones.
+    async fn store(self, store: &Store, summary: &mut Summary) -> Result<(), Failure> {
+        let outcomes = store.take(&self.requests).await?;
+
+        let mut stored = 0;
+        let mut repeated = Vec::new();
+        let reports = self.requests.iter().flatten().zip(&self.standings);
+        for (report, outcome) in reports.zip(outcomes.iter().flatten()) {
+            match outcome {
+                Taken::Stored => stored += 1,
+                Taken::Repeated => repeated.push(report),
+                Taken::KeyOfOther => {}
+            }
+        }
+        let completed = store.complete(&repeated).await?;
+
+        summary.stored += stored;
+        summary.completed += completed;
+        summary.skip("known already", self.requests.len() - stored - completed);
+        Ok(())
+    }
 }
 
 /// Progress is shown after so many reports.

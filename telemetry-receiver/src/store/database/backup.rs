@@ -1,4 +1,4 @@
-//! Copies of a database file.
+//! Copies of a database file: backups, and the copy that is the way back from an upgrade.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -8,31 +8,34 @@ use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection, SqliteConnection};
 
 use super::error::{Problem, StoreError};
-use super::{Location, Store, log, sqlite};
+use super::{Store, log, sqlite};
 use crate::files::{NewFile, directory, with_ending};
 
-/// The ending of the copy that an update of the tables leaves beside a file. It is the way back to the release before.
-const EARLIER: &str = ".before-update";
+/// The ending of the copy that an upgrade leaves beside a database.
+const BEFORE_UPDATE: &str = ".before-update";
 
-/// The update needs so much besides the copy and the new tables, in bytes.
-const LOG: u64 = 64 << 20;
+/// `serve` deletes that copy after so long, because its reports would outlast `--retention` and `erase`.
+const COPY_IS_KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// `serve` deletes that copy after so long.
-const KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
+/// An upgrade needs so many bytes for SQLite's log, besides the room for the copy and the new tables.
+const ROOM_FOR_LOG: u64 = 64 << 20;
 
 impl Store {
     /// Writes a copy of the database into an empty file.
     pub(crate) async fn backup(&self, path: &Path) -> Result<(), StoreError> {
         let pools = self.connections.sqlite().ok_or(StoreError::NoBackup)?;
         let mut connection = pools.reading.acquire().await?;
-        Ok(copy(&mut connection, path).await?)
+        Ok(write_copy(&mut connection, path).await?)
     }
 
-    /// Deletes the copy from before an update when it is old.
-    pub(crate) fn delete_earlier(&self) {
-        let Some(copy) = self.location.file().map(earlier) else { return };
+    /// Deletes the copy from before an upgrade when it is a week old.
+    pub(crate) fn delete_old_copy(&self) {
+        let Some(database) = self.location.file() else { return };
+        let copy = copy_path(database);
+        delete_unfinished_copies(&copy);
+
         let age = fs::metadata(&copy).and_then(|file| file.modified()).ok().and_then(|time| time.elapsed().ok());
-        if age.is_some_and(|age| age > KEPT) {
+        if age.is_some_and(|age| age > COPY_IS_KEPT) {
             let _ = fs::remove_file(copy);
         }
     }
@@ -40,57 +43,82 @@ impl Store {
 
 /// Copies a database with its log, and finds damaged pages. It changes neither file.
 pub(crate) async fn copy_file(from: &Path, to: &Path) -> Result<(), StoreError> {
-    let options = SqliteConnectOptions::new().filename(from).read_only(true).disable_statement_logging();
-    // Then a file on a disk that can't be written can be read, too.
+    // SQLite can read an immutable file from a disk that can't be written, but it would ignore the log.
     let has_log = with_ending(&log::file_of(from), log::LOGS[0]).exists();
-    let mut connection = options.immutable(!has_log).connect().await?;
+    let mut connection = options(from).read_only(true).immutable(!has_log).connect().await?;
+
     sqlite::create_if_missing(to)?;
-    copy(&mut connection, to).await?;
+    write_copy(&mut connection, to).await?;
     Ok(connection.close().await?)
-}
-
-async fn copy(connection: &mut SqliteConnection, path: &Path) -> sqlx::Result<()> {
-    let copied = sqlx::query("VACUUM INTO $1").bind(path.to_string_lossy().into_owned()).execute(connection).await;
-    if copied.is_err() {
-        // On a full disk, SQLite leaves it.
-        let _ = fs::remove_file(with_ending(path, "-journal"));
-    }
-    copied?;
-    Ok(log::set_number(path)?)
-}
-
-fn earlier(path: &Path) -> PathBuf {
-    with_ending(&log::file_of(path), EARLIER)
-}
-
-/// Copies a file whose tables will change. Without room for a copy, the update goes on.
-pub(crate) async fn keep_earlier(location: &Location) {
-    let Some(path) = location.file().filter(|path| path.exists() && !earlier(path).exists()) else { return };
-    let copy = async || {
-        let options = SqliteConnectOptions::new().filename(path).read_only(true).disable_statement_logging();
-        let mut connection = options.connect().await?;
-        let is_old = "SELECT name FROM sqlite_master WHERE name = 'receipt' AND NOT EXISTS (
-            SELECT 1 FROM sqlite_master WHERE name = 'telemetry_report')";
-        if sqlx::query(is_old).fetch_optional(&mut connection).await?.is_some() {
-            let size = fs::metadata(path)?.len();
-            if fs4::available_space(directory(path))? < 2 * size + LOG {
-                return Err(io::Error::other("the disk has too little room for it and the new tables").into());
-            }
-            tracing::info!("Updating the tables of an earlier release, after a copy to {}", earlier(path).display());
-            let new = NewFile::create(&earlier(path))?;
-            copy(&mut connection, new.file.path()).await?;
-            new.finish()?;
-        }
-        connection.close().await
-    };
-    if let Err(cause) = copy().await {
-        tracing::warn!("The tables of the database change, and no copy leads back: {}", Problem::new(&cause));
-    }
 }
 
 /// Moves the log of a database into its file, unless another program uses it.
 pub(crate) async fn empty_log(path: &Path) -> sqlx::Result<()> {
-    let mut connection = SqliteConnectOptions::new().filename(path).disable_statement_logging().connect().await?;
+    let mut connection = options(path).connect().await?;
     sqlx::query("PRAGMA wal_checkpoint(TRUNCATE)").execute(&mut connection).await?;
     connection.close().await
+}
+
+/// Copies a database whose tables are about to change. If that fails, the log warns, and the upgrade goes on.
+///
+/// The caller holds SQLite's write lock, so no other process is making this copy.
+pub(super) async fn copy_before_update(database: &Path) {
+    if let Err(cause) = replace_copy(database).await {
+        tracing::warn!("The tables of the database change, and no copy leads back: {}", Problem::new(&cause));
+    }
+}
+
+async fn replace_copy(database: &Path) -> sqlx::Result<()> {
+    // A copy that is there belongs to an upgrade that was undone or interrupted, and lacks the reports since then.
+    // It goes even if no new one fits on the disk: nobody may take it for the way back from this upgrade.
+    let copy = copy_path(database);
+    delete_unfinished_copies(&copy);
+    match fs::remove_file(&copy) {
+        Err(cause) if cause.kind() != io::ErrorKind::NotFound => return Err(cause.into()),
+        _ => {}
+    }
+
+    let needed = 2 * fs::metadata(database)?.len() + ROOM_FOR_LOG;
+    if fs4::available_space(directory(database))? < needed {
+        return Err(io::Error::other("the disk has too little room for it and the new tables").into());
+    }
+
+    tracing::info!("Updating the tables of an earlier release, after a copy to {}", copy.display());
+    let new = NewFile::create(&copy)?;
+    let mut connection = options(database).read_only(true).connect().await?;
+    write_copy(&mut connection, new.file.path()).await?;
+    new.finish()?;
+    connection.close().await
+}
+
+fn copy_path(database: &Path) -> PathBuf {
+    with_ending(&log::file_of(database), BEFORE_UPDATE)
+}
+
+/// Deletes what a kill during the copy has left, such as `telemetry.sqlite.before-update.x7Gq2a.part`.
+fn delete_unfinished_copies(copy: &Path) {
+    let prefix = format!("{}.", copy.file_name().unwrap_or_default().display());
+    let Ok(files) = fs::read_dir(directory(copy)) else { return };
+
+    for file in files.flatten() {
+        let name = file.file_name().to_string_lossy().into_owned();
+        if name.starts_with(&prefix) && (name.ends_with(".part") || name.ends_with(".part-journal")) {
+            let _ = fs::remove_file(file.path());
+        }
+    }
+}
+
+async fn write_copy(connection: &mut SqliteConnection, path: &Path) -> sqlx::Result<()> {
+    let copied = sqlx::query("VACUUM INTO $1").bind(path.to_string_lossy().into_owned()).execute(connection).await;
+    if copied.is_err() {
+        // On a full disk, SQLite leaves its journal behind.
+        let _ = fs::remove_file(with_ending(path, "-journal"));
+    }
+    copied?;
+
+    Ok(log::set_number(path)?)
+}
+
+fn options(path: &Path) -> SqliteConnectOptions {
+    SqliteConnectOptions::new().filename(path).disable_statement_logging()
 }

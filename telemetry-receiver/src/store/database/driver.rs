@@ -8,6 +8,22 @@ use super::postgres;
 use super::sqlite;
 use super::statement::{Record, Value, bind, limited, with_either};
 
+// How PostgreSQL's transactions begin. Their settings are local, because PgBouncer shares a session between programs.
+// JIT is off: the statements are short, and compiling one whose cost is overestimated takes longer than running it.
+
+const BEGIN_READING: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL jit = off";
+
+/// If the receiver's machine fails, the server releases its locks after 10 seconds.
+const BEGIN_WRITING: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off;
+    SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL lock_timeout = '9s'";
+
+/// The first lock keeps other migrations out, and the second one receivers of earlier releases that take reports.
+/// `client_min_messages` prevents notices such as "relation already exists, skipping" at each start.
+const BEGIN_MIGRATING: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off;
+    SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL lock_timeout = '3s';
+    SET LOCAL client_min_messages = 'warning';
+    SELECT pg_advisory_xact_lock(1952803941, 3), pg_advisory_xact_lock(1952803941, 1)";
+
 /// The connections to a database. Pages never wait for reports, nor reports for pages.
 #[derive(Debug)]
 pub(crate) enum Connections {
@@ -44,22 +60,10 @@ impl Connections {
                 pool.begin_with(begin).await.map(Transaction::Sqlite)
             }
             Self::Postgres(pools) => {
-                // A machine that fails keeps its locks for 10 seconds.
                 let (pool, begin) = match access {
-                    Access::Read => (&pools.reading, "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY"),
-                    Access::Write => (
-                        &pools.writing,
-                        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s';
-                        SET LOCAL lock_timeout = '9s'",
-                    ),
-                    // Receivers of earlier releases take reports with the second lock. No notices such as "relation already exists,
-                    // skipping" at each start.
-                    Access::Migrate => (
-                        &pools.writing,
-                        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s';
-                        SET LOCAL client_min_messages = 'warning'; SET LOCAL lock_timeout = '3s';
-                        SELECT pg_advisory_xact_lock(1952803941, 3), pg_advisory_xact_lock(1952803941, 1)",
-                    ),
+                    Access::Read => (&pools.reading, BEGIN_READING),
+                    Access::Write => (&pools.writing, BEGIN_WRITING),
+                    Access::Migrate => (&pools.writing, BEGIN_MIGRATING),
                 };
                 pools.begin(pool, begin).await.map(Transaction::Postgres)
             }

@@ -6,10 +6,14 @@ use std::path::PathBuf;
 
 use sqlx::error::DatabaseError;
 use sqlx::migrate::MigrateError;
+use sqlx::postgres::PgDatabaseError;
 use tokio_rustls::rustls::Error as TlsError;
 
 /// The answer to senders and probes. The log has the cause.
 pub(crate) const UNAVAILABLE: &str = "the database can't be used now: the log of the receiver says why";
+
+/// PostgreSQL's code for a table that can't be dropped because a view or a foreign key depends on it.
+const DEPENDENT_OBJECTS: &str = "2BP01";
 
 /// What an error of the database means.
 #[derive(Debug, thiserror::Error)]
@@ -56,6 +60,7 @@ impl Problem {
             }
             // A page that reads the tables in another order can cause a deadlock.
             ("55P03" | "40P01", _) => Self::Locked,
+            (DEPENDENT_OBJECTS, _) => Self::Other(dependents(&**cause)),
             (code, _) if code.len() == 5 => {
                 let is_outage = ["25006", "53", "57"].iter().any(|class| code.starts_with(class));
                 if is_outage { Self::Outage(text) } else { Self::Other(text) }
@@ -116,6 +121,8 @@ pub(crate) enum StoreError {
     Locked,
     #[error("can't add a table or view to the database: {0}. If it is yours, rename it, and start again")]
     NameTaken(String),
+    #[error("can't upgrade the tables, because {0}. Nothing was changed: drop what depends on them, and start again")]
+    InUse(String),
     #[error(
         "the database belongs to a newer release: install that one again, or restore the backup from before its update"
     )]
@@ -127,6 +134,15 @@ pub(crate) enum StoreError {
 }
 
 impl StoreError {
+    /// Explains why a statement could not change the tables.
+    pub(super) fn of_migration(cause: sqlx::Error) -> Self {
+        match cause.as_database_error() {
+            Some(cause) if is_taken(cause) => Self::NameTaken(cause.message().to_owned()),
+            Some(cause) if cause.code().is_some_and(|code| code == DEPENDENT_OBJECTS) => Self::InUse(dependents(cause)),
+            _ => Self::Sql(cause),
+        }
+    }
+
     /// What an error of the database means, if this is one.
     pub(crate) fn problem(&self) -> Option<Problem> {
         if let Self::Sql(cause) = self { Some(Problem::new(cause)) } else { None }
@@ -147,14 +163,18 @@ fn is_taken(cause: &dyn DatabaseError) -> bool {
     cause.code().is_some_and(|code| code == "42P07") || cause.message().ends_with(" already exists")
 }
 
+/// What keeps PostgreSQL from dropping a table, such as `view growth depends on table daily`.
+fn dependents(cause: &dyn DatabaseError) -> String {
+    let detail = cause.try_downcast_ref::<PgDatabaseError>().and_then(PgDatabaseError::detail);
+    detail.unwrap_or(cause.message()).replace('\n', ", ")
+}
+
 impl From<MigrateError> for StoreError {
     fn from(cause: MigrateError) -> Self {
         match cause {
-            MigrateError::ExecuteMigration(sqlx::Error::Database(cause), _) if is_taken(&*cause) => {
-                Self::NameTaken(cause.message().to_owned())
-            }
+            MigrateError::ExecuteMigration(cause, _) => Self::of_migration(cause),
             MigrateError::VersionMissing(_) => Self::Newer,
-            MigrateError::Execute(cause) | MigrateError::ExecuteMigration(cause, _) => Self::Sql(cause),
+            MigrateError::Execute(cause) => Self::Sql(cause),
             cause => Self::Migrate(cause),
         }
     }

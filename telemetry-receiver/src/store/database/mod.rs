@@ -7,6 +7,7 @@ pub(crate) mod driver;
 pub(crate) mod error;
 pub(crate) mod lock;
 pub(crate) mod log;
+mod migration;
 pub(crate) mod sqlite;
 pub(crate) mod statement;
 
@@ -15,20 +16,14 @@ pub(crate) mod postgres;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
-use sqlx::SqlSafeStr;
-use sqlx::migrate::{Migration, MigrationType, Migrator};
 use tokio::sync::OnceCell;
-use tokio::time::Instant;
 
 use self::driver::{Access, Connections, Transaction};
 use self::error::{Problem, StoreError};
 use self::postgres::Servers;
-use self::statement::with_either;
 use crate::files::terminal::Failure;
 use crate::files::{directory, is_standard};
-use crate::values::day::Day;
 use crate::values::identifier::Key;
 
 /// The setting with the day on which the receiver last worked.
@@ -38,10 +33,20 @@ pub(crate) const LAST_DAY: &str = "last day";
 #[derive(Clone, Debug)]
 pub(crate) struct Store {
     location: Location,
+    role: Role,
     pub(crate) connections: Arc<Connections>,
     /// Identifies the key. The database has it, too.
     pub(crate) fingerprint: String,
     is_ready: Arc<OnceCell<()>>,
+}
+
+/// What a file is opened as.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    /// An upgrade first leaves a copy beside it.
+    Database,
+    /// It is a copy of a backup, and the backup itself is the way back from its upgrade.
+    Backup,
 }
 
 impl Store {
@@ -81,6 +86,13 @@ impl Store {
         Ok(store)
     }
 
+    /// Opens the copy of a backup that is to replace a database.
+    pub(crate) async fn open_backup(path: &Path, key: &Key) -> Result<Self, StoreError> {
+        let store = Self { role: Role::Backup, ..Self::new(&Location::File(path.to_owned()), key).await? };
+        store.prepare().await?;
+        Ok(store)
+    }
+
     async fn new(location: &Location, key: &Key) -> Result<Self, StoreError> {
         let connections = match location {
             Location::File(path) => {
@@ -91,7 +103,13 @@ impl Store {
         };
         let connections = Arc::new(connections);
         let location = location.clone();
-        Ok(Self { location, connections, fingerprint: key.fingerprint(), is_ready: Arc::default() })
+        Ok(Self {
+            location,
+            role: Role::Database,
+            connections,
+            fingerprint: key.fingerprint(),
+            is_ready: Arc::default(),
+        })
     }
 
     /// Creates missing tables, and checks the key. Another program may be doing the same.
@@ -155,6 +173,10 @@ impl Transaction {
             ON CONFLICT (name) DO UPDATE SET value = excluded.value";
         self.execute(upsert, [name.into(), value.into()]).await.map(drop)
     }
+
+    pub(crate) async fn delete_setting(&mut self, name: &str) -> sqlx::Result<()> {
+        self.execute("DELETE FROM setting WHERE name = $1", [name.into()]).await.map(drop)
+    }
 }
 
 /// Where a database is.
@@ -213,91 +235,6 @@ pub(crate) fn has_password(text: &str) -> bool {
     let address = address.split_once("://").map_or(address, |(_, address)| address);
     let user = address.rsplit_once('@').map_or("", |(user, _)| user);
     is_url(text) && (user.contains(':') || parameters.split('&').any(|parameter| parameter.starts_with("password=")))
-}
-
-/// The longest wait for another program that locks the database.
-const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// A database belongs to one release at a time. A migration that changes the tables also renames `telemetry_report`, so that older
-/// receivers fail instead of writing what nobody reads. The names of tables and views begin with `telemetry_`: analysts have their own
-/// beside them.
-const MIGRATIONS: [(i64, &str, &str); 15] = [
-    (1, "reports", include_str!("../../../migrations/0001_reports.sql")),
-    (2, "newest report", include_str!("../../../migrations/0002_newest_report.sql")),
-    (3, "fewer pages", include_str!("../../../migrations/0003_fewer_pages.sql")),
-    (4, "copied", include_str!("../../../migrations/0004_copied.sql")),
-    (5, "origin", include_str!("../../../migrations/0005_origin.sql")),
-    (6, "rare", include_str!("../../../migrations/0006_rare.sql")),
-    (7, "waiting totals", include_str!("../../../migrations/0007_waiting_totals.sql")),
-    (8, "sets", include_str!("../../../migrations/0008_sets.sql")),
-    (9, "summary", include_str!("../../../migrations/0009_summary.sql")),
-    (10, "usage", include_str!("../../../migrations/0010_usage.sql")),
-    (11, "erased", include_str!("../../../migrations/0011_erased.sql")),
-    (12, "inbox", include_str!("../../../migrations/0012_inbox.sql")),
-    (13, "fractions", include_str!("../../../migrations/0013_fractions.sql")),
-    (14, "fleet", include_str!("../../../migrations/0014_fleet.sql")),
-    (15, "store", include_str!("../../../migrations/0015_store.sql")),
-];
-
-/// Migrations that PostgreSQL skips.
-const SQLITE_ONLY: [i64; 1] = [3];
-
-fn migrator(connections: &Connections) -> Migrator {
-    let migration = |(version, name, sql): (i64, &'static str, &'static str)| {
-        // A database stores the checksum of each migration, which must not depend on the line ends of a checkout.
-        let sql = sql.replace("\r\n", "\n");
-        let sql = match connections {
-            Connections::Sqlite(_) => sql,
-            Connections::Postgres(_) if SQLITE_ONLY.contains(&version) => return None,
-            Connections::Postgres(_) => postgres::statement(&sql),
-        };
-        Some(Migration::new(
-            version,
-            name.into(),
-            MigrationType::Simple,
-            sqlx::AssertSqlSafe(sql).into_sql_str(),
-            false,
-        ))
-    };
-    let mut migrator = Migrator::with_migrations(MIGRATIONS.into_iter().filter_map(migration).collect());
-    // The transaction has a lock. That of sqlx belongs to a session, which PgBouncer can give to another program.
-    migrator.set_locking(false);
-    migrator
-}
-
-impl Store {
-    async fn wait_and_migrate(&self) -> Result<(), StoreError> {
-        let start = Instant::now();
-        loop {
-            match self.migrate().await {
-                Err(cause) if matches!(cause.problem(), Some(Problem::Locked)) => {
-                    if start.elapsed() > LOCK_TIMEOUT {
-                        return Err(StoreError::Locked);
-                    }
-                    tracing::info!("Waiting for another program that has locked the database");
-                }
-                result => return result,
-            }
-        }
-    }
-
-    /// Others see all new tables or none.
-    async fn migrate(&self) -> Result<(), StoreError> {
-        let migrator = migrator(&self.connections);
-        let mut transaction = self.connections.begin(Access::Migrate).await?;
-        with_either!(Transaction, &mut transaction, transaction => {
-            migrator.run_direct(None, &mut **transaction, false).await?;
-        });
-        transaction.begin_moving().await?;
-        if transaction.setting("key").await?.is_none() {
-            transaction.check_encoding().await?;
-        }
-        transaction.setting_or_insert(LAST_DAY, &Day::today().to_string()).await?;
-        if transaction.setting_or_insert("key", &self.fingerprint).await? != self.fingerprint {
-            return Err(StoreError::OtherKey);
-        }
-        Ok(transaction.commit().await?)
-    }
 }
 
 #[cfg(test)]

@@ -1,0 +1,45 @@
+//! Answers requests while the database is being opened. That can take minutes if its tables are upgraded.
+//!
+//! Without an answer at `/livez`, Kubernetes would end the process, and the upgrade would begin again for ever.
+
+use std::convert::Infallible;
+use std::future;
+use std::time::Duration;
+
+use axum::http::HeaderValue;
+use axum::http::header::CONNECTION;
+use axum::response::Response;
+use axum::routing::get;
+use axum::{Router, middleware};
+use tokio::sync::watch;
+use tokio::time;
+
+use super::server::Server;
+use crate::intake::answer::Refusal;
+use crate::intake::writer::NotStored;
+
+/// A normal start takes less time than this. Its first requests wait in the system's queue, and are not refused.
+const NORMAL_START: Duration = Duration::from_secs(2);
+
+const NOT_READY: &str = "the receiver is opening its database, which takes longer during an upgrade: try again later";
+
+/// Says at `/livez` that the process works, and asks all other clients to come back, until the future is dropped.
+pub(super) async fn answer([for_reports, for_dashboard]: [&Server; 2], stopped: watch::Receiver<bool>) -> Infallible {
+    time::sleep(NORMAL_START).await;
+
+    let router = Router::new()
+        .route("/livez", get(async || "ok\n"))
+        .fallback(async || Refusal::from(NotStored::Failed(NOT_READY)))
+        .layer(middleware::map_response(close_connection));
+    tokio::join!(
+        for_reports.accept_connections(router.clone(), stopped.clone()),
+        for_dashboard.accept_connections(router, stopped)
+    );
+    future::pending().await
+}
+
+/// A connection keeps its router. If it stayed open, it would be refused after the start, too.
+async fn close_connection(mut response: Response) -> Response {
+    response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    response
+}

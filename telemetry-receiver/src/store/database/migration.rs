@@ -1,0 +1,181 @@
+//! Creates the tables of a new database, and changes those of an earlier release. `migrations/README.md` has the rules.
+
+use std::time::Duration;
+
+use sqlx::migrate::{Migration, MigrationType, Migrator};
+use sqlx::{AssertSqlSafe, SqlSafeStr};
+use tokio::time::Instant;
+
+use super::driver::{Access, Connections, Transaction};
+use super::error::{Problem, StoreError};
+use super::statement::with_either;
+use super::{LAST_DAY, Role, Store, backup, postgres};
+use crate::files::directory;
+use crate::values::day::Day;
+
+/// The longest wait for another program that locks the database.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The setting with the fingerprint of the key.
+const KEY_SETTING: &str = "key";
+
+/// The version, name and text of each migration.
+const MIGRATIONS: [(i64, &str, &str); 15] = [
+    (1, "reports", include_str!("../../../migrations/0001_reports.sql")),
+    (2, "newest report", include_str!("../../../migrations/0002_newest_report.sql")),
+    (3, "fewer pages", include_str!("../../../migrations/0003_fewer_pages.sql")),
+    (4, "copied", include_str!("../../../migrations/0004_copied.sql")),
+    (5, "origin", include_str!("../../../migrations/0005_origin.sql")),
+    (6, "rare", include_str!("../../../migrations/0006_rare.sql")),
+    (7, "waiting totals", include_str!("../../../migrations/0007_waiting_totals.sql")),
+    (8, "sets", include_str!("../../../migrations/0008_sets.sql")),
+    (9, "summary", include_str!("../../../migrations/0009_summary.sql")),
+    (10, "usage", include_str!("../../../migrations/0010_usage.sql")),
+    (11, "erased", include_str!("../../../migrations/0011_erased.sql")),
+    (12, "inbox", include_str!("../../../migrations/0012_inbox.sql")),
+    (13, "fractions", include_str!("../../../migrations/0013_fractions.sql")),
+    (14, "fleet", include_str!("../../../migrations/0014_fleet.sql")),
+    (15, "store", include_str!("../../../migrations/0015_store.sql")),
+];
+
+const NEWEST_VERSION: i64 = MIGRATIONS[MIGRATIONS.len() - 1].0;
+
+/// Migrations that PostgreSQL skips.
+const SQLITE_ONLY: [i64; 1] = [3];
+
+/// The migration that creates [`STORE_TABLES`].
+const STORE_VERSION: i64 = 15;
+
+const STORE_TABLES: [&str; 5] =
+    ["telemetry_report", "telemetry_installation", "telemetry_day", "telemetry_set", "telemetry_count"];
+
+impl Store {
+    /// Brings the tables up to date, and checks the key. Waits while another program locks the database.
+    pub(super) async fn wait_and_migrate(&self) -> Result<(), StoreError> {
+        let start = Instant::now();
+        loop {
+            match self.migrate().await {
+                Err(cause) if matches!(cause.problem(), Some(Problem::Locked)) => {
+                    if start.elapsed() > LOCK_TIMEOUT {
+                        return Err(StoreError::Locked);
+                    }
+                    tracing::info!("Waiting for another program that has locked the database");
+                }
+                result => return result,
+            }
+        }
+    }
+
+    /// All of it is one transaction. So others see all new tables or none, and an error or a kill changes nothing.
+    async fn migrate(&self) -> Result<(), StoreError> {
+        let mut transaction = self.connections.begin(Access::Migrate).await?;
+        let version = transaction.version().await?;
+        let earlier_version = version.filter(|version| *version < NEWEST_VERSION);
+        if let Some(version) = earlier_version {
+            self.prepare_upgrade(&mut transaction, version).await?;
+        }
+
+        let migrator = migrator(&self.connections);
+        with_either!(Transaction, &mut transaction, transaction => {
+            migrator.run_direct(None, &mut **transaction, false).await?;
+        });
+        if version.is_none() {
+            transaction.check_encoding().await?;
+            transaction.skip_update().await?;
+        }
+
+        transaction.setting_or_insert(LAST_DAY, &Day::today().to_string()).await?;
+        if transaction.setting_or_insert(KEY_SETTING, &self.fingerprint).await? != self.fingerprint {
+            return Err(StoreError::OtherKey);
+        }
+        transaction.commit().await?;
+
+        if earlier_version.is_some()
+            && let Some(pools) = self.connections.sqlite()
+        {
+            sqlx::query("PRAGMA temp_store = MEMORY").execute(&pools.writing).await?;
+        }
+        Ok(())
+    }
+
+    async fn prepare_upgrade(&self, transaction: &mut Transaction, version: i64) -> Result<(), StoreError> {
+        let Some(path) = self.location.file() else {
+            return transaction.drop_tables_of_undone_upgrade(version).await;
+        };
+
+        // The transaction keeps all other writers out, so the copy has exactly what the upgrade starts from.
+        if self.role == Role::Database {
+            backup::copy_before_update(path).await;
+        }
+
+        // A new index sorts a whole table, which may not fit into memory. The database's directory is the only one
+        // that can surely be written. If SQLite refuses its name, it uses the system's directory for temporary files.
+        transaction.execute("PRAGMA temp_store = FILE", []).await?;
+        let quoted = directory(path).to_string_lossy().replace('\'', "''");
+        let _ = transaction.execute(AssertSqlSafe(format!("PRAGMA temp_store_directory = '{quoted}'")), []).await;
+        Ok(())
+    }
+}
+
+impl Transaction {
+    /// The newest migration that the database has. `None` if the database is new.
+    async fn version(&mut self) -> sqlx::Result<Option<i64>> {
+        if !self.has_table("_sqlx_migrations").await? {
+            return Ok(None);
+        }
+
+        let newest: Vec<Option<i64>> = self.fetch_column("SELECT MAX(version) FROM _sqlx_migrations", []).await?;
+        Ok(newest.into_iter().flatten().next())
+    }
+
+    /// `pg_restore --clean` brings back the tables of an earlier release, but leaves those that its dump does not know.
+    /// They have the state of the upgrade that was undone, and are in the way of this one.
+    async fn drop_tables_of_undone_upgrade(&mut self, version: i64) -> Result<(), StoreError> {
+        if version >= STORE_VERSION {
+            return Ok(());
+        }
+        // A single table with one of these names is somebody else's. Then the migration fails, and names it.
+        for table in STORE_TABLES {
+            if !self.has_table(table).await? {
+                return Ok(());
+            }
+        }
+
+        let tables = STORE_TABLES.join(", ");
+        self.execute(AssertSqlSafe(format!("DROP TABLE {tables}")), []).await.map_err(StoreError::of_migration)?;
+        tracing::info!("Replacing the tables that are left of an upgrade which was undone: {tables}");
+        Ok(())
+    }
+
+    async fn has_table(&mut self, name: &str) -> sqlx::Result<bool> {
+        let query = match self {
+            Self::Sqlite(_) => "SELECT name FROM sqlite_master WHERE type = 'table' AND name = $1",
+            // New tables go into the first schema of the search path.
+            Self::Postgres(_) => {
+                "SELECT CAST(tablename AS TEXT) FROM pg_tables WHERE schemaname = current_schema() AND tablename = $1"
+            }
+        };
+        let found: Vec<String> = self.fetch_column(query, [name.into()]).await?;
+        Ok(!found.is_empty())
+    }
+}
+
+fn migrator(connections: &Connections) -> Migrator {
+    let mut migrations = Vec::new();
+    for (version, name, sql) in MIGRATIONS {
+        // A database stores the checksum of each migration, which must not depend on the line ends of a checkout.
+        let sql = sql.replace("\r\n", "\n");
+        let sql = match connections {
+            Connections::Sqlite(_) => sql,
+            Connections::Postgres(_) if SQLITE_ONLY.contains(&version) => continue,
+            Connections::Postgres(_) => postgres::statement(&sql),
+        };
+        let sql = AssertSqlSafe(sql).into_sql_str();
+        migrations.push(Migration::new(version, name.into(), MigrationType::Simple, sql, false));
+    }
+
+    // The transaction has a lock. That of sqlx belongs to a session, which PgBouncer can give to another program.
+    let mut migrator = Migrator::with_migrations(migrations);
+    migrator.set_locking(false);
+    migrator
+}

@@ -1,0 +1,152 @@
+//! What can be in the way of an upgrade in PostgreSQL, and the way back from one.
+
+use std::net::TcpListener;
+use std::process::Stdio;
+
+use crate::server::{Server, installed};
+use crate::support::{Receiver, get, post, report, try_ask, wait_until};
+
+/// The database of commit bee869b with four reports.
+const EARLIER: &str = include_str!("../data/postgres-bee869b.sql");
+
+const VERIFIED: &str = "The totals of 4 reports of 1 day are right\n";
+
+/// A server whose database `telemetry` is of an earlier release.
+struct Upgrade {
+    server: Server,
+    /// Runs the commands. Its own database is not used.
+    receiver: Receiver,
+}
+
+impl Upgrade {
+    fn new() -> Self {
+        let server = Server::start();
+        server.sql("postgres", "CREATE DATABASE telemetry");
+        server.sql("telemetry", EARLIER);
+        Self { server, receiver: Receiver::start() }
+    }
+
+    fn sql(&self, statement: &str) -> String {
+        self.server.sql("telemetry", statement).trim_end().to_owned()
+    }
+
+    fn url(&self) -> String {
+        self.server.url("telemetry")
+    }
+
+    /// Upgrades the database, counts it, and returns the log.
+    #[track_caller]
+    fn verify(&self) -> String {
+        let output = self.receiver.run(&["verify", "--database", &self.url()]);
+        let log = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(String::from_utf8(output.stdout).unwrap(), VERIFIED, "{log}");
+        log
+    }
+
+    fn tables(&self) -> String {
+        self.sql("SELECT string_agg(tablename, ' ' ORDER BY tablename) FROM pg_tables WHERE schemaname = 'public'")
+    }
+}
+
+#[test]
+fn a_view_on_a_table_that_the_migration_drops_is_named_before_anything_changes() {
+    let Some(()) = installed() else { return };
+    let upgrade = Upgrade::new();
+    upgrade.sql("CREATE VIEW growth AS SELECT day, installations FROM daily");
+    let tables = upgrade.tables();
+
+    let message = upgrade.receiver.fail(&["verify", "--database", &upgrade.url()]);
+    assert!(message.contains("view growth depends on table daily"), "{message}");
+    assert_eq!(upgrade.tables(), tables);
+
+    upgrade.sql("DROP VIEW growth");
+    upgrade.verify();
+}
+
+#[test]
+fn a_view_on_the_old_reports_does_not_keep_them_from_being_counted() {
+    let Some(()) = installed() else { return };
+    let upgrade = Upgrade::new();
+    upgrade.sql("CREATE VIEW releases AS SELECT day, release FROM report");
+
+    for _ in 0..2 {
+        let log = upgrade.verify();
+        assert!(log.contains("view releases depends on table old_report"), "{log}");
+    }
+
+    // A name that the upgrade has freed belongs to the analyst.
+    upgrade.sql("DROP VIEW releases; CREATE TABLE installation (customer TEXT)");
+    assert_eq!(upgrade.verify(), "");
+    let tables = upgrade.tables();
+    assert!(!tables.contains("old_report"), "{tables}");
+    assert!(tables.contains(" installation "), "{tables}");
+}
+
+#[test]
+fn the_way_back_works_twice() {
+    let Some(()) = installed() else { return };
+
+    // The first is the manual's command. The second leaves the tables that the dump does not know.
+    for restore in [["--clean", "--create", "--dbname=postgres"], ["--clean", "--if-exists", "--dbname=telemetry"]] {
+        let upgrade = Upgrade::new();
+        let dump = upgrade.receiver.path("telemetry.dump").to_str().unwrap().to_owned();
+        upgrade.server.run("pg_dump", &["--format=custom", "--file", &dump, "telemetry"]);
+
+        for _ in 0..2 {
+            upgrade.verify();
+            if !restore.contains(&"--create") {
+                // The dump is older than this view. Later releases have it, and their dumps replace it.
+                upgrade.sql("DROP VIEW usage");
+            }
+            upgrade.server.run("pg_restore", &[&restore[..], &[&dump]].concat());
+            assert_eq!(upgrade.sql("SELECT SUM(reports) FROM report"), "4");
+        }
+        upgrade.verify();
+    }
+}
+
+#[test]
+fn the_server_does_not_compile_the_statements_that_move_reports() {
+    let Some(()) = installed() else { return };
+    let upgrade = Upgrade::new();
+    upgrade.sql("ALTER DATABASE telemetry SET jit = on");
+
+    // This command changes the tables, and moves no reports.
+    upgrade.receiver.succeed(&["hash", "any", "--database", &upgrade.url()]);
+    upgrade.sql("ALTER TABLE telemetry_report ADD jit TEXT DEFAULT current_setting('jit')");
+
+    upgrade.verify();
+    assert_eq!(upgrade.sql("SELECT DISTINCT jit FROM telemetry_report"), "off");
+}
+
+#[test]
+fn probes_and_senders_get_answers_while_the_tables_change() {
+    let Some(()) = installed() else { return };
+    let upgrade = Upgrade::new();
+    // The upgrade waits for this lock, as it would for a large index.
+    let mut obstacle = upgrade.server.transaction("telemetry", "LOCK receipt");
+
+    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let serve = ["serve", "--listen", &address, "--dashboard", "127.0.0.1:0", "--database", &upgrade.url()];
+    let mut receiver = upgrade.receiver.command(&serve).stderr(Stdio::null()).spawn().unwrap();
+    let request = post(&[], &report(1, 1, "26.1.0").to_string());
+    let mut refusal = None;
+    wait_until(|| {
+        refusal = try_ask(&address, request.as_bytes()).ok();
+        refusal.is_some()
+    });
+    let refusal = refusal.unwrap();
+    let alive = get(&address, "/livez").status;
+    let ready = get(&address, "/readyz").status;
+
+    obstacle.kill().unwrap();
+    obstacle.wait().unwrap();
+    wait_until(|| try_ask(&address, request.as_bytes()).is_ok_and(|reply| reply.status == 202));
+    receiver.kill().unwrap();
+    receiver.wait().unwrap();
+
+    assert_eq!(alive, 200);
+    assert_eq!(ready, 503);
+    assert_eq!(refusal.status, 503);
+    assert!(refusal.head.contains("retry-after: "), "{}", refusal.head);
+}
