@@ -22,39 +22,42 @@ use crate::commands::{backup, import, maintenance};
 use crate::files::terminal::{Failure, Passing};
 use crate::store::database::error::{Problem, StoreError};
 
-/// Each report needs many small pieces of memory for a moment.
+/// Each report needs many small allocations for a moment, which this allocator serves faster than the system's.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-// Its sections are the built-in catalogue.
+// The sections of this crate are the built-in catalogue.
 telemetry_core::link!(telemetry_providers);
+
+/// The exit code of `serve` for a problem that can pass. systemd starts the service again.
+const TRY_AGAIN: u8 = 1;
+
+/// The exit code for all other errors. systemd leaves the service stopped.
+const FAILED: u8 = 2;
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let log =
-        tracing_subscriber::fmt().with_writer(io::stderr).with_ansi(io::stderr().is_terminal()).with_target(false);
-    // Otherwise a full disk with the log on it would end the program.
-    log.log_internal_errors(false).init();
+    start_log();
     let command = Command::read();
     let is_service = matches!(command, Command::Serve(_));
-    run(command).await.unwrap_or_else(|error| {
-        let text = match error.downcast_ref() {
-            Some(cause) => format!("can't use the database: {}", Problem::new(cause)),
-            None => error.to_string(),
-        };
-        let _ = writeln!(io::stderr(), "telemetry-receiver: {text}");
-        // systemd starts the service again after 1.
-        ExitCode::from(if is_service && can_pass(&error) { 1 } else { 2 })
-    })
+
+    match run(command).await {
+        Ok(code) => code,
+        Err(error) => {
+            let _ = writeln!(io::stderr(), "telemetry-receiver: {}", explain(&error));
+            ExitCode::from(if is_service && can_pass(&error) { TRY_AGAIN } else { FAILED })
+        }
+    }
 }
 
-/// Whether it could succeed later with the same options and files.
-fn can_pass(error: &Failure) -> bool {
-    match (error.downcast_ref::<StoreError>(), error.downcast_ref()) {
-        (Some(cause), _) => cause.can_pass(),
-        (_, Some(cause)) => Problem::new(cause).can_pass(),
-        _ => error.is::<Passing>() || error.is::<io::Error>(),
-    }
+fn start_log() {
+    tracing_subscriber::fmt()
+        .with_writer(io::stderr)
+        .with_ansi(io::stderr().is_terminal())
+        .with_target(false)
+        // Otherwise a full disk with the log on it would end the program.
+        .log_internal_errors(false)
+        .init();
 }
 
 async fn run(command: Command) -> Result<ExitCode, Failure> {
@@ -72,4 +75,23 @@ async fn run(command: Command) -> Result<ExitCode, Failure> {
         Command::Key { file } => maintenance::key(&file)?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Only errors of the database's driver are not written for people already.
+fn explain(error: &Failure) -> String {
+    match error.downcast_ref::<sqlx::Error>() {
+        Some(cause) => format!("can't use the database: {}", Problem::new(cause)),
+        None => error.to_string(),
+    }
+}
+
+/// Whether the command could succeed later with the same options and files.
+fn can_pass(error: &Failure) -> bool {
+    if let Some(cause) = error.downcast_ref::<StoreError>() {
+        return cause.can_pass();
+    }
+    if let Some(cause) = error.downcast_ref::<sqlx::Error>() {
+        return Problem::new(cause).can_pass();
+    }
+    error.is::<Passing>() || error.is::<io::Error>()
 }

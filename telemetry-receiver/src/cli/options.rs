@@ -1,4 +1,4 @@
-//! The command line. Each option is a variable, too.
+//! The commands and their options. The doc comments here are the text of `--help` and of the manual pages.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -20,16 +20,16 @@ const SERVICE_DATABASE: &str = "/var/lib/telemetry-receiver/telemetry.sqlite";
 /// Where other receivers keep theirs.
 const DATABASE: &str = "telemetry.sqlite";
 
-/// Takes usage reports over HTTP, stores them in one file, and shows what they say.
+/// Takes usage reports over HTTP, stores them, and shows the results on a dashboard.
 #[derive(Debug, Parser)]
 #[command(name = "telemetry-receiver", version)]
 pub(crate) enum Command {
-    /// Take reports and show what they say, until SIGINT or SIGTERM.
+    /// Take reports and serve the dashboard, until the process is told to stop.
     Serve(Box<ServeOptions>),
     /// Describe the fields of sample reports, and print a catalogue for `serve --catalogue`.
     ///
-    /// Reads one report, an array, one report a line, a table such as CSV, or what `telemetry-agent export` wrote. Standard error
-    /// says what it leaves out.
+    /// A file can have one report, an array of reports, one report on each line, a table such as CSV, or what
+    /// `telemetry-agent export` wrote. The fields that are left out are listed on standard error.
     Catalogue(DescribeOptions),
     /// Take reports from files that `telemetry-agent export` or another collector wrote.
     ///
@@ -49,11 +49,11 @@ pub(crate) enum Command {
     Backup(BackupOptions),
     /// Put a backup in the place of the database. The receiver must be stopped.
     ///
-    /// The database of before is kept beside it, with the ending .replaced. Earlier ones get numbers.
+    /// The replaced database is kept beside it, with the ending .replaced. Those of earlier restores get numbers.
     Restore(RestoreOptions),
     /// Remove the stored reports of an installation or of some days, and their part of the totals.
     ///
-    /// After --day, the reports can be imported again. After --installation, they can't.
+    /// Reports that were erased by --day can be imported again. Those erased by --installation can't.
     Erase(EraseOptions),
     /// Take all reports, keys and totals from another database, such as the file of a receiver that moves to PostgreSQL.
     ///
@@ -68,7 +68,7 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct ServeOptions {
-    /// The address for reports.
+    /// The address that takes reports.
     #[arg(long, value_name = "ADDRESS", env = "TELEMETRY_RECEIVER_LISTEN", default_value = "127.0.0.1:8480", value_parser = address)]
     pub(crate) listen: SocketAddr,
 
@@ -80,7 +80,7 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_PASSWORD_FILE")]
     pub(crate) password_file: Option<PathBuf>,
 
-    /// Show the dashboard without a password, with rounded counts and without small ones. /metrics keeps its password.
+    /// Show the dashboard without a password, with counts rounded to tens. /metrics still needs the password.
     #[arg(long, env = "TELEMETRY_RECEIVER_PUBLIC")]
     pub(crate) public: bool,
 
@@ -103,7 +103,7 @@ pub(crate) struct ServeOptions {
     #[command(flatten)]
     pub(crate) catalogue: CatalogueOptions,
 
-    /// A file with the answer that released servers expect, such as their newest release. They get it with the status 200.
+    /// A file with the response that released servers expect, such as their newest release. They get it with the status 200.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_ANSWER")]
     pub(crate) answer: Option<PathBuf>,
 
@@ -114,7 +114,7 @@ pub(crate) struct ServeOptions {
     #[command(flatten)]
     pub(crate) retention: Retention,
 
-    /// The database: a file that the receiver creates, or the URL of a PostgreSQL database.
+    /// The database: an SQLite file that the receiver creates, or the URL of a PostgreSQL database.
     #[arg(
         long,
         value_name = "FILE",
@@ -124,7 +124,7 @@ pub(crate) struct ServeOptions {
     )]
     pub(crate) database: PathBuf,
 
-    /// The key by which identifiers are hashed. It is created beside a database file, and required with PostgreSQL.
+    /// The file with the key by which identifiers are hashed. It is created beside an SQLite file, and is required with PostgreSQL.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_KEY_FILE")]
     pub(crate) key_file: Option<PathBuf>,
 }
@@ -135,7 +135,7 @@ pub(crate) struct DescribeOptions {
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
 
-    /// A catalogue that stays as it is. Only new fields are added to it.
+    /// An existing catalogue. The output has its fields unchanged, and adds the new ones.
     #[arg(long, value_name = "FILE")]
     pub(crate) catalogue: Option<PathBuf>,
 
@@ -158,7 +158,7 @@ pub(crate) struct ImportOptions {
     #[arg(long, value_name = "FIELD", requires = "time")]
     pub(crate) report: Option<String>,
 
-    /// Count days without stored reports again, from these files only.
+    /// Replace the totals of days whose reports were deleted with totals from these files alone.
     #[arg(long)]
     pub(crate) replace: bool,
 
@@ -193,11 +193,11 @@ pub(crate) struct HashOptions {
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportOptions {
-    /// Only what is stored of one installation, by its identifier such as database.firstEpochId.
+    /// Print only what is stored of the installation with this identifier, such as its database.firstEpochId.
     #[arg(long, value_name = "IDENTIFIER", value_parser = identifier::installation)]
     pub(crate) installation: Option<String>,
 
-    /// The first day in UTC, such as 2026-11-28. By default, the first that is stored.
+    /// Leave out the days before this one, such as 2026-11-28. Days are in UTC.
     #[arg(long, value_name = "DATE")]
     pub(crate) since: Option<Day>,
 
@@ -233,7 +233,7 @@ pub(crate) struct CopyOptions {
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_DATABASE", hide_env_values = true)]
     pub(crate) to: PathBuf,
 
-    /// The key file of both databases; by default the one beside the first.
+    /// The key file of both databases. The default is the one beside the database to read.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_KEY_FILE")]
     pub(crate) key_file: Option<PathBuf>,
 
@@ -244,23 +244,23 @@ pub(crate) struct CopyOptions {
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("what").required(true))]
 pub(crate) struct EraseOptions {
-    /// The identifier of the installation, such as database.firstEpochId of its reports.
+    /// Erase the installation with this identifier, such as the database.firstEpochId of its reports.
     #[arg(long, value_name = "IDENTIFIER", group = "what", value_parser = identifier::installation)]
     pub(crate) installation: Option<String>,
 
-    /// The day in UTC, such as 2026-11-28, or several: 2026-11-28..2026-11-30.
+    /// Erase the reports of this day in UTC, such as 2026-11-28, or of several: 2026-11-28..2026-11-30.
     #[arg(long, value_name = "DATE", group = "what")]
     pub(crate) day: Option<Days>,
 
-    /// Only installations with these values, written as in the dashboard's address: 'version=9.9&environment.os=Debian'.
+    /// Erase only installations with these values, written as in the dashboard's URL: 'version=9.9&environment.os=Debian'.
     #[arg(long = "where", value_name = "FILTERS", requires = "day", conflicts_with = "installation")]
     pub(crate) filters: Option<String>,
 
-    /// Only installations that reported for the first time on these days, or that have no lasting identifier.
+    /// Erase only installations that first reported on these days, or that have no persistent identifier.
     #[arg(long, requires = "day", conflicts_with = "installation")]
     pub(crate) first_time: bool,
 
-    /// Also remove totals of days whose reports are gone, such as invalid days.
+    /// Also erase the totals of days whose reports were deleted, such as days with a wrong date.
     #[arg(long, requires = "day", conflicts_with_all = ["installation", "filters", "first_time"])]
     pub(crate) totals: bool,
 
@@ -277,8 +277,8 @@ pub(crate) struct EraseOptions {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CatalogueOptions {
-    /// A catalogue with more fields, as `telemetry-receiver catalogue` prints it. Can be repeated. Without it, the file beside the
-    /// database that ends with `.catalogue.json`.
+    /// A catalogue with more fields, as `telemetry-receiver catalogue` prints it. Can be repeated. The default is the file
+    /// beside the database whose name ends with `.catalogue.json`.
     #[arg(long = "catalogue", value_name = "FILE", env = "TELEMETRY_RECEIVER_CATALOGUE", value_delimiter = ',')]
     pub(crate) files: Vec<PathBuf>,
 }
@@ -293,13 +293,16 @@ impl CatalogueOptions {
     /// The built-in fields, and those in the files.
     pub(crate) fn read(&self, location: &Location) -> Result<Catalogue, Failure> {
         let mut catalogue = Catalogue::built_in()?;
-        for path in self.paths(location).iter().filter(|path| !self.files.is_empty() || path.exists()) {
-            add_catalogue(&mut catalogue, path, &read_text(path)?)?;
+        for path in self.paths(location) {
+            // A file that was named has to exist. The one beside the database does not.
+            if !self.files.is_empty() || path.exists() {
+                add_catalogue(&mut catalogue, &path, &read_text(&path)?)?;
+            }
         }
         Ok(catalogue)
     }
 
-    /// The same with the field that `serve --country-header` adds.
+    /// Like [`Self::read`], with the field that `serve --country-header` adds.
     pub(crate) fn read_with_country(&self, location: &Location) -> Result<Catalogue, Failure> {
         let mut catalogue = self.read(location)?;
         if catalogue.field(COUNTRY).is_none() {
@@ -312,13 +315,16 @@ impl CatalogueOptions {
 /// Adds the text of a file, and logs its mistakes.
 pub(crate) fn add_catalogue(catalogue: &mut Catalogue, path: &Path, json: &str) -> Result<(), Failure> {
     let mistakes = catalogue.add(json).map_err(|cause| format!("invalid catalogue {}: {cause}", path.display()))?;
-    mistakes.iter().for_each(|mistake| tracing::warn!("Catalogue {} {mistake}", path.display()));
+    for mistake in mistakes {
+        tracing::warn!("Catalogue {} {mistake}", path.display());
+    }
     Ok(())
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct Retention {
-    /// How long reports are stored: 90d, or as before. Their totals stay.
+    /// How long individual reports are kept, such as 30d. Daily totals are kept for ever. The default is the last value
+    /// that was set, and at first 90d.
     #[arg(long = "retention", value_name = "TIME", env = "TELEMETRY_RECEIVER_RETENTION", value_parser = days)]
     pub(crate) days: Option<i64>,
 }
@@ -337,11 +343,11 @@ fn days(text: &str) -> Result<i64, &'static str> {
 /// The database of a receiver, which may be running.
 #[derive(Args, Debug)]
 pub(crate) struct DatabaseOptions {
-    /// The database. By default that of the installed service, otherwise telemetry.sqlite in this directory.
+    /// The database. The default is that of the installed service, or else telemetry.sqlite in this directory.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_DATABASE", hide_env_values = true)]
     database: Option<PathBuf>,
 
-    /// The key file of the database. By default the one beside it.
+    /// The key file of the database. The default is the one beside it.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_KEY_FILE")]
     key_file: Option<PathBuf>,
 }
@@ -349,9 +355,12 @@ pub(crate) struct DatabaseOptions {
 impl DatabaseOptions {
     pub(crate) fn location(&self) -> Result<Location, Failure> {
         let service = Path::new(SERVICE_DATABASE);
-        // Users who may not read the directory of the service get an error.
-        let is_used = service.try_exists().unwrap_or_else(|_| !Path::new(DATABASE).exists());
-        let default = if is_used { service } else { Path::new(DATABASE) };
+        let local = Path::new(DATABASE);
+
+        // A user who may not look into the service's directory most likely means that database, unless there is one
+        // here. The error then advises sudo.
+        let is_service_meant = service.try_exists().unwrap_or_else(|_| !local.exists());
+        let default = if is_service_meant { service } else { local };
         Location::read(self.database.as_deref().unwrap_or(default))
     }
 
@@ -391,7 +400,9 @@ mod tests {
             .filter_map(|line| line.trim().strip_prefix("- name: "))
             .filter(|name| name.contains('_'))
             .collect();
-        assert_eq!((set.len(), set.iter().find(|name| !known.contains(name))), (5, None));
+
+        assert_eq!(set.len(), 5);
+        assert_eq!(set.iter().find(|name| !known.contains(name)), None);
     }
 
     #[test]
@@ -422,7 +433,8 @@ mod tests {
 
     #[test]
     fn reports_are_kept_for_whole_days() {
-        assert_eq!((days("90d"), days("36h")), (Ok(90), Ok(1)));
+        assert_eq!(days("90d"), Ok(90));
+        assert_eq!(days("36h"), Ok(1));
         for text in ["90", "23h", "1000y"] {
             assert!(days(text).is_err(), "{text}");
         }

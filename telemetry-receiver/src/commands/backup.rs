@@ -1,12 +1,16 @@
 //! `backup` and `restore`: copies of a database file.
+//!
+//! `restore` checks a copy of the backup first, and only then puts it in the place of the database. Whenever it fails
+//! or is killed, the old database is complete under one of its names.
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
+use tempfile::NamedTempFile;
+
 use super::unwritable;
 use crate::cli::options::{BackupOptions, RestoreOptions};
-use crate::commands;
 use crate::files::terminal::{self, Failure, print};
 use crate::files::{
     GZIP, NewFile, directory, is_standard, packing_problem, sync_directory, temporary_directory, with_ending,
@@ -16,162 +20,228 @@ use crate::store::database::backup::{copy_file, empty_log};
 use crate::store::database::error::{Problem, StoreError};
 use crate::store::database::lock::Lock;
 use crate::store::database::log::{self, HEADER, Header, INDEX, LOGS, MAGIC};
-use crate::system;
 use crate::values::identifier::Key;
+use crate::{commands, system};
+
+/// So many bytes tell what kind of file a backup is.
+const START_LENGTH: u64 = 512;
+
+// What can be wrong with a backup.
+const INCOMPLETE: &str = "is incomplete: copy it again";
+const OF_OTHER_PROGRAM: &str = "belongs to another program: name a file that `backup` wrote";
 
 pub(crate) async fn backup(options: BackupOptions) -> Result<(), Failure> {
-    let is_output = is_standard(&options.file);
-    if is_output && io::stdout().is_terminal() {
+    let is_to_output = is_standard(&options.file);
+    if is_to_output && io::stdout().is_terminal() {
         return Err("a terminal can't show a backup: name a file, or send the output to another program".into());
     }
+
     let (store, _) = commands::open(&options.place).await?;
-    if is_output {
-        let mut copy = tempfile::NamedTempFile::new_in(temporary_directory())?;
-        store.backup(copy.path()).await?;
-        store.close().await;
-        return Ok(terminal::finish(io::copy(&mut copy, &mut io::stdout()).map(drop))?);
+    if is_to_output {
+        return write_to_output(store).await;
     }
-    let uncreated = |cause| StoreError::Create { path: options.file.clone(), cause };
-    let new = NewFile::create(&options.file).map_err(uncreated)?;
-    store.backup(new.file.path()).await.map_err(|cause| match cause.problem() {
-        // The database can be on another disk.
-        Some(Problem::FullDisk) => uncreated(io::ErrorKind::StorageFull.into()),
-        _ => cause,
-    })?;
-    store.close().await;
-    new.finish().map_err(uncreated)?;
+    write_to_file(store, &options.file).await?;
+
     let key_file = options.place.key_file()?;
     print(&format!("Wrote {}. It can be used only with a copy of {}", options.file.display(), key_file.display()))?;
     Ok(())
 }
 
 pub(crate) async fn restore(options: RestoreOptions) -> Result<(), Failure> {
-    let (location, key_file) = (options.place.location()?, options.place.key_file()?);
-    let path = location.file().ok_or("use pg_restore for a PostgreSQL database")?;
-    // If it is a link, it stays one.
-    let path = &log::file_of(path);
+    let location = options.place.location()?;
+    let key_file = options.place.key_file()?;
+    // If the database is named by a link, the link stays, and the file behind it is replaced.
+    let database = log::file_of(location.file().ok_or("use pg_restore for a PostgreSQL database")?);
     let key = Key::read(&key_file)?;
-    let _lock = commands::stop_others(&key_file)?;
-    let _alone = Lock::wait(&location).await?;
-    let new = with_ending(path, ".new");
-    delete(&new);
-    let replaced = match prepare(&options.file, &new, &key).await {
-        Ok(()) => replace(path, &new).await.map_err(|cause| unwritable(path, &cause)),
+
+    let _no_receiver = commands::stop_others(&key_file)?;
+    let _no_other_command = Lock::wait(&location).await?;
+
+    // An interrupted run may have left this file.
+    let new = with_ending(&database, ".new");
+    delete_database(&new);
+    let result = match write_checked_copy(&options.file, &new, &key).await {
+        Ok(()) => replace(&database, &new).await.map_err(|cause| unwritable(&database, &cause)),
         Err(cause) => Err(cause),
     };
-    delete(&new);
-    print(&format!("Restored {}{}", path.display(), replaced?))?;
+    delete_database(&new);
+
+    let mut message = format!("Restored {}", database.display());
+    if let Some(Replaced { kept, renumbered }) = result? {
+        message += &format!(". The database of before is {}: delete it when you don't need it", kept.display());
+        if let Some(renumbered) = renumbered {
+            message += &format!(". The one before that is now {}", renumbered.display());
+        }
+    }
+    print(&message)?;
     Ok(())
 }
 
-/// Deletes a database that no program uses, if it exists.
-fn delete(path: &Path) {
-    ["", LOGS[0], LOGS[1], INDEX].iter().for_each(|ending| _ = fs::remove_file(with_ending(path, ending)));
+/// SQLite writes only into files, so the copy passes through a temporary one.
+async fn write_to_output(store: Store) -> Result<(), Failure> {
+    let mut copy = NamedTempFile::new_in(temporary_directory())?;
+    store.backup(copy.path()).await?;
+    store.close().await;
+
+    Ok(terminal::finish(io::copy(&mut copy, &mut io::stdout()).map(drop))?)
 }
 
-/// Writes a checked copy of the backup beside the database, for the database's owner.
-async fn prepare(backup: &Path, new: &Path, key: &Key) -> Result<(), Failure> {
+async fn write_to_file(store: Store, path: &Path) -> Result<(), StoreError> {
+    let not_created = |cause| StoreError::Create { path: path.to_owned(), cause };
+    let new = NewFile::create(path).map_err(not_created)?;
+
+    store.backup(new.file.path()).await.map_err(|cause| match cause.problem() {
+        // It is the backup's disk that is full. The database can be on another one.
+        Some(Problem::FullDisk) => not_created(io::ErrorKind::StorageFull.into()),
+        _ => cause,
+    })?;
+    store.close().await;
+
+    new.finish().map_err(not_created)
+}
+
+/// Copies a backup to the path `new`, and makes sure that a receiver with this key can use the copy.
+async fn write_checked_copy(backup: &Path, new: &Path, key: &Key) -> Result<(), Failure> {
     let refuse = |problem: &str| Err(format!("the backup {} {problem}", backup.display()).into());
-    let unreadable = |cause: io::Error| format!("can't read {}: {cause}", backup.display());
+
     let input = if is_standard(backup) { Some(read_input()?) } else { None };
     let file = input.as_ref().map_or(backup, |input| input.path());
     log::check(file)?;
-    if let Some(problem) = find_problem(file).map_err(unreadable)? {
+    if let Some(problem) = find_problem(file).map_err(|cause| format!("can't read {}: {cause}", backup.display()))? {
         return refuse(problem);
     }
+
     let opened = match copy_file(file, new).await {
         Ok(()) => Store::open_backup(new, key).await,
         Err(cause) => Err(cause),
     };
     match opened {
-        Err(StoreError::OtherFile) => return refuse("belongs to another program: name a file that `backup` wrote"),
+        Ok(store) => store.close().await,
+        Err(StoreError::OtherFile) => return refuse(OF_OTHER_PROGRAM),
         Err(cause) if matches!(cause.problem(), Some(Problem::Damaged)) => {
             return refuse("is damaged: use another one");
         }
-        store => store?.close().await,
+        Err(cause) => return Err(cause.into()),
     }
-    let finish = || {
-        system::give_to_directory_owner(new)?;
-        if LOGS.iter().any(|ending| with_ending(new, ending).exists()) {
-            return Err(io::ErrorKind::StorageFull.into());
-        }
-        log::set_number(new)
-    };
-    finish().map_err(|cause| unwritable(new, &cause))
+
+    finish_copy(new).map_err(|cause| unwritable(new, &cause))
 }
 
-fn read_input() -> io::Result<tempfile::NamedTempFile> {
-    let mut file = tempfile::NamedTempFile::new_in(temporary_directory())?;
+fn finish_copy(new: &Path) -> io::Result<()> {
+    system::give_to_directory_owner(new)?;
+
+    // SQLite leaves a log behind if it had no room to move the log into the file.
+    if LOGS.iter().any(|ending| with_ending(new, ending).exists()) {
+        return Err(io::ErrorKind::StorageFull.into());
+    }
+    log::set_number(new)
+}
+
+fn read_input() -> io::Result<NamedTempFile> {
+    let mut file = NamedTempFile::new_in(temporary_directory())?;
     io::copy(&mut io::stdin(), &mut file)?;
     Ok(file)
 }
 
-/// Why this file can't be a database.
+/// Why this file can't be a database, judging by its start and its length.
 fn find_problem(path: &Path) -> io::Result<Option<&'static str>> {
-    let (mut file, mut start) = (File::open(path)?, Vec::new());
-    let has_log = with_ending(&log::file_of(path), LOGS[0]).exists();
-    (&mut file).take(512).read_to_end(&mut start)?;
-    let problem = match Header::read(&start) {
-        // The end may be in the log.
-        Some(header) if !has_log && file.metadata()?.len() < header.length() => "is incomplete: copy it again",
-        Some(_) => return Ok(None),
-        None if start.is_empty() => "is empty: use another one",
-        None if start.starts_with(&MAGIC[..start.len().min(MAGIC.len())]) && start.len() < HEADER => {
-            "is incomplete: copy it again"
-        }
-        None if Key::read(path).is_ok() => "is a key file: name the backup of the database",
-        None if start.starts_with(GZIP) => "is compressed by gzip: unpack it with gunzip",
-        None => packing_problem(&start).unwrap_or("belongs to another program: name a file that `backup` wrote"),
+    let file = File::open(path)?;
+    let length = file.metadata()?.len();
+    let mut start = Vec::new();
+    file.take(START_LENGTH).read_to_end(&mut start)?;
+
+    if let Some(header) = Header::read(&start) {
+        // With a log, the last pages may be in there.
+        let has_log = with_ending(&log::file_of(path), LOGS[0]).exists();
+        let is_cut_off = !has_log && length < header.length();
+        return Ok(is_cut_off.then_some(INCOMPLETE));
+    }
+
+    let is_part_of_header = start.len() < HEADER && (start.starts_with(MAGIC) || MAGIC.starts_with(&start));
+    let problem = if start.is_empty() {
+        "is empty: use another one"
+    } else if is_part_of_header {
+        INCOMPLETE
+    } else if Key::read(path).is_ok() {
+        "is a key file: name the backup of the database"
+    } else if start.starts_with(GZIP) {
+        "is compressed by gzip: unpack it with gunzip"
+    } else {
+        packing_problem(&start).unwrap_or(OF_OTHER_PROGRAM)
     };
     Ok(Some(problem))
 }
 
-/// Replaces the database with the new file, and returns a message about the old one. Whenever this ends, the old database is
-/// complete under one of its names.
-async fn replace(path: &Path, new: &Path) -> io::Result<String> {
-    if log::check(path).is_ok() {
-        // If this fails, the log moves with the file.
-        let _ = empty_log(path).await;
-    }
-    let (kept, mut message) = (with_ending(path, ".replaced"), String::new());
-    let logs = LOGS.iter().filter(|ending| with_ending(path, ending).exists()).collect::<Vec<_>>();
-    if path.exists() || !logs.is_empty() {
-        message = format!(". The database of before is {}: delete it when you don't need it", kept.display());
-        if let Some(numbered) = number_earlier(&kept)? {
-            message += &format!(". The one before that is now {}", numbered.display());
-        }
-    }
-    if path.exists() {
-        // Not all file systems have links.
-        if fs::hard_link(path, &kept).is_err() {
-            fs::copy(path, &kept)?;
-            // Windows syncs only files that are open for writing.
-            File::options().write(true).open(&kept)?.sync_all()?;
-        }
-        sync_directory(path)?;
-    }
-    for ending in logs {
-        fs::rename(with_ending(path, ending), with_ending(&kept, ending))?;
-    }
-    let _ = fs::remove_file(with_ending(path, INDEX));
-    fs::rename(new, path)?;
-    sync_directory(path)?;
-    Ok(message)
+/// Where the replaced databases are.
+struct Replaced {
+    /// The one that was replaced just now.
+    kept: PathBuf,
+    /// The one that an earlier `restore` replaced, if it had to make room.
+    renumbered: Option<PathBuf>,
 }
 
-/// Gives the next number to a database that was replaced earlier.
-fn number_earlier(kept: &Path) -> io::Result<Option<PathBuf>> {
+/// Puts the new file in the place of the database. Returns `None` if there was nothing to replace.
+async fn replace(database: &Path, new: &Path) -> io::Result<Option<Replaced>> {
+    if log::check(database).is_ok() {
+        // If this fails, the log moves together with the file.
+        let _ = empty_log(database).await;
+    }
+    let logs: Vec<_> = LOGS.into_iter().filter(|ending| with_ending(database, ending).exists()).collect();
+
+    let kept = with_ending(database, ".replaced");
+    let is_anything_there = database.exists() || !logs.is_empty();
+    let renumbered = if is_anything_there { renumber(&kept)? } else { None };
+
+    // The old file gets a second name, and keeps its first until the new file takes that in one step. If it were
+    // renamed, a kill could leave no database, and the next start would create an empty one.
+    if database.exists() {
+        link_or_copy(database, &kept)?;
+        sync_directory(database)?;
+    }
+    for ending in logs {
+        fs::rename(with_ending(database, ending), with_ending(&kept, ending))?;
+    }
+    let _ = fs::remove_file(with_ending(database, INDEX));
+    fs::rename(new, database)?;
+    sync_directory(database)?;
+
+    Ok(is_anything_there.then_some(Replaced { kept, renumbered }))
+}
+
+/// Not all file systems have links.
+fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
+    if fs::hard_link(from, to).is_ok() {
+        return Ok(());
+    }
+
+    fs::copy(from, to)?;
+    // Windows syncs only files that are open for writing.
+    File::options().write(true).open(to)?.sync_all()
+}
+
+/// Renames a database such as `telemetry.sqlite.replaced` to `telemetry.sqlite.replaced.3`, with the next free number.
+/// Returns the new path, or `None` if there is no such database.
+fn renumber(kept: &Path) -> io::Result<Option<PathBuf>> {
     let prefix = format!("{}.", kept.file_name().unwrap_or_default().display());
-    let names: Vec<_> =
-        fs::read_dir(directory(kept))?.filter_map(|file| file.ok()?.file_name().into_string().ok()).collect();
-    let numbers = names.iter().filter_map(|name| name.strip_prefix(&prefix)?.split('-').next()?.parse::<u32>().ok());
-    let numbered = with_ending(kept, &format!(".{}", numbers.max().unwrap_or_default() + 1));
+    // A log such as `….replaced.2-wal` holds its number, too.
+    let number_of = |name: &str| name.strip_prefix(&prefix)?.split('-').next()?.parse::<u32>().ok();
+    let numbers = fs::read_dir(directory(kept))?.flatten().filter_map(|file| number_of(file.file_name().to_str()?));
+    let renumbered = with_ending(kept, &format!(".{}", numbers.max().unwrap_or_default() + 1));
+
     let mut has_moved = false;
-    for ending in [LOGS[0], LOGS[1], ""] {
-        match fs::rename(with_ending(kept, ending), with_ending(&numbered, ending)) {
+    for ending in LOGS.into_iter().chain([""]) {
+        match fs::rename(with_ending(kept, ending), with_ending(&renumbered, ending)) {
+            Ok(()) => has_moved = true,
             Err(cause) if cause.kind() == io::ErrorKind::NotFound => {}
-            moved => has_moved |= moved.map(|()| true)?,
+            Err(cause) => return Err(cause),
         }
     }
-    Ok(has_moved.then_some(numbered))
+    Ok(has_moved.then_some(renumbered))
+}
+
+/// Deletes whichever files exist of a database that no program uses.
+fn delete_database(path: &Path) {
+    for ending in [""].into_iter().chain(LOGS).chain([INDEX]) {
+        let _ = fs::remove_file(with_ending(path, ending));
+    }
 }

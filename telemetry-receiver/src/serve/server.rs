@@ -25,12 +25,14 @@ use crate::files::terminal::{Failure, Passing};
 /// Time for a TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Time between two requests, with the headers of the second. Load balancers keep connections for 60 seconds, Google's for 600.
-/// The side that sends requests has to close first: otherwise, its next one may meet a closed connection.
+/// The most time from one request until the headers of the next one are complete.
+///
+/// It is longer than load balancers keep idle connections: most do for 60 seconds, and Google's for 600. If the receiver
+/// closed first, their next request could meet a closed connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(620);
 
-/// Connections of one address at the same time. Others wait in the system's queue. For both addresses and the database, systemd allows
-/// 1,024 open files.
+/// The most connections to one address at the same time. Others wait in the system's queue. systemd allows 1,024 open
+/// files, which have to suffice for both addresses and the database.
 const CONNECTIONS: usize = 448;
 
 /// The largest headers, and how much of a body is read at once.
@@ -38,6 +40,9 @@ const BUFFER: usize = 16 * 1024;
 
 /// Time for requests that are under way when the receiver stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The pause after a connection could not be accepted.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// An address that accepts connections.
 pub(crate) struct Server {
@@ -52,11 +57,8 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) async fn bind(address: SocketAddr, tls: Option<Arc<Live<TlsAcceptor>>>) -> Result<Self, Failure> {
-        let failure = |cause| {
-            let text = format!("can't listen on {address}: {cause}. Choose another address or port");
-            // Such as that of the receiver which is stopping. This machine can get an address later.
-            Passing(text)
-        };
+        // It can pass: the port may belong to a receiver that is stopping, and this machine may get the address later.
+        let failure = |cause| Passing(format!("can't listen on {address}: {cause}. Choose another address or port"));
         let listener = TcpListener::bind(address).await.map_err(failure)?;
         let address = listener.local_addr().map_err(failure)?;
 
@@ -69,7 +71,7 @@ impl Server {
         format!("{scheme}://{}", self.address)
     }
 
-    /// Answers until told to stop, then finishes the requests that are under way.
+    /// Responds until told to stop, then finishes the requests that are under way.
     pub(crate) async fn serve(self, router: Router, mut stopped: watch::Receiver<bool>) {
         tokio::select! {
             () = self.accept_connections(router, stopped.clone()) => {}
@@ -108,15 +110,15 @@ async fn accept(listener: &TcpListener) -> TcpStream {
         match listener.accept().await {
             Ok((stream, _)) => return stream,
             Err(cause) if cause.kind() == io::ErrorKind::ConnectionAborted => {}
-            // Such as too many open files.
-            Err(_) => time::sleep(Duration::from_millis(100)).await,
+            // An error such as too many open files passes when other connections close.
+            Err(_) => time::sleep(ACCEPT_PAUSE).await,
         }
     }
 }
 
 struct Connection {
     router: Router,
-    /// Whether it ever had one.
+    /// Whether its client has ever sent a request.
     has_request: AtomicBool,
     place_needed: Arc<Notify>,
     stopped: watch::Receiver<bool>,
@@ -128,6 +130,7 @@ impl Connection {
     async fn open(self, stream: TcpStream, tls: Option<Arc<Live<TlsAcceptor>>>) {
         let _ = stream.set_nodelay(true);
         let Some(tls) = tls else { return self.serve(stream).await };
+
         let accepted = tokio::select! {
             accepted = time::timeout(HANDSHAKE_TIMEOUT, tls.current().accept(stream)) => accepted,
             () = self.place_needed.notified() => return,
@@ -138,21 +141,26 @@ impl Connection {
     }
 
     async fn serve(mut self, stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) {
-        let (router, has_request) = (TowerToHyperService::new(self.router), &self.has_request);
+        let router = TowerToHyperService::new(self.router);
+        let has_request = &self.has_request;
         let service = service_fn(move |request| {
             has_request.store(true, Relaxed);
             router.call(request)
         });
+
         let mut http = http1::Builder::new();
         http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(BUFFER);
         let mut connection = pin!(http.serve_connection(TokioIo::new(stream), service));
+
         tokio::select! {
             biased;
             _ = connection.as_mut() => return,
+            // Without any request, there is no response to finish.
             () = self.place_needed.notified() => if !has_request.load(Relaxed) { return },
             _ = self.stopped.wait_for(|stopped| *stopped) => {}
         }
-        // Closes an idle connection at once. Otherwise, the last answer may still be on its way.
+
+        // This closes an idle connection at once, and lets a busy one finish its response.
         connection.as_mut().graceful_shutdown();
         let _ = time::timeout(STOP_TIMEOUT, connection).await;
     }

@@ -1,6 +1,6 @@
-//! Answers requests while the database is being opened. That can take minutes if its tables are upgraded.
+//! Responds to requests while the database is being opened. That can take minutes if its tables are upgraded.
 //!
-//! Without an answer at `/livez`, Kubernetes would end the process, and the upgrade would begin again for ever.
+//! Without a response at `/livez`, Kubernetes would end the process, and the upgrade would begin again for ever.
 
 use std::convert::Infallible;
 use std::future;
@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use axum::http::HeaderValue;
 use axum::http::header::CONNECTION;
+use axum::middleware;
 use axum::response::Response;
-use axum::routing::get;
-use axum::{Router, middleware};
 use tokio::sync::watch;
 use tokio::time;
 
+use super::monitoring;
 use super::server::Server;
 use crate::intake::answer::Refusal;
 use crate::intake::writer::NotStored;
@@ -24,11 +24,14 @@ const NORMAL_START: Duration = Duration::from_secs(2);
 const NOT_READY: &str = "the receiver is opening its database, which takes longer during an upgrade: try again later";
 
 /// Says at `/livez` that the process works, and asks all other clients to come back, until the future is dropped.
-pub(super) async fn answer([for_reports, for_dashboard]: [&Server; 2], stopped: watch::Receiver<bool>) -> Infallible {
+pub(super) async fn respond(
+    for_reports: &Server,
+    for_dashboard: &Server,
+    stopped: watch::Receiver<bool>,
+) -> Infallible {
     time::sleep(NORMAL_START).await;
 
-    let router = Router::new()
-        .route("/livez", get(async || "ok\n"))
+    let router = monitoring::liveness()
         .fallback(async || Refusal::from(NotStored::Failed(NOT_READY)))
         .layer(middleware::map_response(close_connection));
     tokio::join!(

@@ -222,7 +222,7 @@ Skipped, not in the catalogue:
   environment.gpus (1 report)
 Counted as other, not one of its labels:
   environment.os: "BeOS" (1 report)
-To count new fields and words, add them to the catalogue, and import the files again. Days whose reports are deleted also need --replace
+To count new fields and labels, add them to the catalogue, and import the files again. Days whose reports are deleted also need --replace
 "#;
     assert_eq!(imported, expected);
     let country = |line: &Value| format!("{} {}", line["version"], line["fields"]["country"]);

@@ -1,41 +1,53 @@
 //! `import`: takes reports from files, such as an agent's export or the table of another collector.
 //!
-//! It reads the files once and sorts their reports by day. Then it takes one day after the other.
+//! | step | in |
+//! |---|---|
+//! | read the files once, and check each report by the catalogue | `reader.rs` |
+//! | sort the reports by day, in a temporary file | `reports_by_day.rs` |
+//! | for each day, find the reports that the database has already | `equal_reports.rs` |
+//! | store the others, and count the days | here |
+//! | say what became of the reports | `summary.rs` |
 
+mod equal_reports;
+mod reader;
 mod reports_by_day;
+mod summary;
 
-use std::collections::BTreeMap;
+use std::mem;
 use std::panic::resume_unwind;
-use std::{fmt, mem};
 
 use tokio::task;
 
-use self::reports_by_day::{BUFFERED, EqualReports, FileReport, ReportsByDay};
-use super::report_files::{Entry, Files, Format};
+use self::equal_reports::EqualReports;
+use self::reader::{Read, Reader};
+use self::reports_by_day::ReportsByDay;
+use self::summary::Summary;
+use super::report_files::{Files, Format};
 use crate::catalogue::Catalogue;
-use crate::catalogue::value::{UNKNOWN, UNLISTED};
 use crate::cli::options::ImportOptions;
 use crate::commands;
 use crate::files::temporary_failure;
 use crate::files::terminal::{Failure, Progress, print, quantity};
-use crate::intake::headers::{COUNTRY, read_country};
-use crate::intake::report::Report;
-use crate::store::calendar::WEEK;
+use crate::store::calendar::{Calendar, WEEK};
 use crate::store::database::{Location, Store};
-use crate::store::erase::ErasedInstallations;
 use crate::store::known::Standing;
 use crate::store::report::{NewReport, Taken};
-use crate::values::day::{Day, Days};
+use crate::values::day::Day;
 use crate::values::identifier::Key;
-use crate::values::json;
+
+/// About so many bytes of reports are stored in one transaction. A running receiver waits for each.
+const BATCH_BYTES: usize = 4 << 20;
+
+const ONLY_TOTALS: &str = "only totals are left of the day. To count only these files instead, add --replace";
 
 pub(crate) async fn run(options: ImportOptions) -> Result<(), Failure> {
     Day::check_clock()?;
-    // Tables can have a column with the country.
     let location = options.place.location()?;
+    // A table can have a column with the country.
     let catalogue = options.catalogue.read_with_country(&location)?;
-    let format = match options.time.clone() {
-        time @ Some(_) => Format::Lines { time, report: options.report.clone() },
+
+    let format = match options.time {
+        Some(_) => Format::Lines { time: options.time.clone(), report: options.report.clone() },
         None => Format::Export,
     };
     let files = Files::open(&options.paths, format)?;
@@ -52,54 +64,77 @@ async fn import(
     store.move_reports().await?;
     store.note_fields(&catalogue).await?;
     store.prepare_for_many().await?;
+
+    // Reading blocks, and this task has to keep the lock on a PostgreSQL database alive meanwhile.
     let reader = Reader { files, catalogue, key, erased: store.erased_installations().await? };
-    let read = task::spawn_blocking(move || reader.read().map(|(reports, summary)| (reader.key, reports, summary)));
-    let (key, reports, mut summary) = read.await.unwrap_or_else(|panic| resume_unwind(panic.into_panic()))?;
+    let reading = task::spawn_blocking(move || reader.read());
+    let Read { reports, mut summary, key } = reading.await.unwrap_or_else(|error| resume_unwind(error.into_panic()))?;
+
     let calendar = store.snapshot().await?.calendar().await?;
-    let mut days = reports.counts();
-    for (day, reports) in days.clone().into_iter().filter(|(day, _)| calendar.is_closed(*day)) {
-        let before = calendar.counted[&day];
-        if options.replace {
-            // Days without reports would seem to have lost theirs.
-            let is_gap = |gap: &Day| calendar.counted[gap] == 0 && !calendar.reported.contains_key(gap);
-            for gap in calendar.counted.range(Day(day.0 - WEEK)..day).map(|(gap, _)| *gap).filter(is_gap) {
-                store.forget_day(gap).await?;
+    let mut days = Vec::new();
+    for (day, in_files) in reports.counts() {
+        if calendar.is_closed(day) {
+            let counted = quantity(calendar.counted[&day], "report");
+            if !options.replace {
+                summary.leave_out(ONLY_TOTALS, &format!("{day} with {counted}"), in_files);
+                continue;
             }
-            store.forget_day(day).await?;
-            print(&format!("{day} had {}, and has {reports} now", quantity(before, "report")))?;
-        } else {
-            days.remove(&day);
-            let help = "only totals are left of the day. To count only these files instead, add --replace";
-            summary.drop(help, &format!("{day} with {}", quantity(before, "report")), reports);
+            forget_totals(&store, &calendar, day).await?;
+            print(&format!("{day} had {counted}, and has {in_files} now"))?;
+        }
+        days.push(day);
+    }
+    store_days(&store, &key, &reports, &days, &mut summary).await?;
+
+    let first_kept = store.first_kept(options.retention.days, Day::today()).await?;
+    commands::count(&store, first_kept).await?;
+    store.close().await;
+    print(&summary.to_string())?;
+    Ok(())
+}
+
+/// Deletes the totals of a day whose reports are gone, so that it can be counted from the files.
+async fn forget_totals(store: &Store, calendar: &Calendar, day: Day) -> sqlx::Result<()> {
+    // Counting takes a day with totals but without sets for one whose installations are unknown. On a day without
+    // reports there were none, so its totals go too.
+    for (earlier, reports) in calendar.counted.range(Day(day.0 - WEEK)..day) {
+        if *reports == 0 && !calendar.reported.contains_key(earlier) {
+            store.forget_day(*earlier).await?;
         }
     }
-    // Days are stored together, since each transaction writes most pages with keys.
+    store.forget_day(day).await
+}
+
+async fn store_days(
+    store: &Store,
+    key: &Key,
+    reports: &ReportsByDay,
+    days: &[Day],
+    summary: &mut Summary,
+) -> Result<(), Failure> {
+    // A batch can span days. Each transaction rewrites most pages of the index of keys, so few and large ones are best.
     let mut batch = Batch::default();
     let mut progress = Progress::default();
-    for day in days.into_keys() {
+
+    for day in days {
         progress.show(&format!("Storing reports of {day}"));
-        let known = store.known_day(day).await?;
+        let known = store.known_day(*day).await?;
         let mut equal = EqualReports::default();
         for report in known.reports() {
             equal.add_known(&report.content, &report.key);
         }
 
-        for part in reports.parts(day) {
+        for part in reports.parts(*day) {
             for report in part.map_err(|cause| temporary_failure(&cause))? {
-                let report = equal.with_key(report, &key);
+                let report = equal.with_key(report, key);
                 batch.add(known.standing(&report), report);
             }
-            if batch.size > BUFFERED {
-                mem::take(&mut batch).store(&store, &mut summary).await?;
+            if batch.bytes > BATCH_BYTES {
+                mem::take(&mut batch).store(store, summary).await?;
             }
         }
     }
-    batch.store(&store, &mut summary).await?;
-    drop(progress);
-    commands::count(&store, store.first_kept(options.retention.days, Day::today()).await?).await?;
-    store.close().await;
-    print(&summary.to_string())?;
-    Ok(())
+    Ok(batch.store(store, summary).await?)
 }
 
 /// Reports that are stored in one transaction.
@@ -109,19 +144,19 @@ struct Batch {
     requests: Vec<Vec<NewReport>>,
     /// For each report, where it stands if the database has it already.
     standings: Vec<Standing>,
-    /// The memory that the reports need, in bytes.
-    size: usize,
+    /// The memory that the reports need.
+    bytes: usize,
 }
 
 impl Batch {
     fn add(&mut self, standing: Standing, report: NewReport) {
-        self.size += report.size();
+        self.bytes += report.size();
         self.requests.push(vec![report]);
         self.standings.push(standing);
     }
 
     /// Stores the new reports, and completes the known ones.
-    async fn store(self, store: &Store, summary: &mut Summary) -> Result<(), Failure> {
+    async fn store(self, store: &Store, summary: &mut Summary) -> sqlx::Result<()> {
         let outcomes = store.take(&self.requests).await?;
 
         let mut stored = 0;
@@ -139,159 +174,6 @@ impl Batch {
         summary.stored += stored;
         summary.completed += completed;
         summary.skip("known already", self.requests.len() - stored - completed);
-        Ok(())
-    }
-}
-
-/// Progress is shown after so many reports.
-const STEP: usize = 4096;
-
-/// Why reports are skipped if `--report` or `--catalogue` are wrong.
-const INVALID: &str = "without a valid field";
-
-struct Reader {
-    files: Files,
-    catalogue: Catalogue,
-    key: Key,
-    erased: ErasedInstallations,
-}
-
-impl Reader {
-    fn read(&self) -> Result<(ReportsByDay, Summary), Failure> {
-        let failure = |cause| temporary_failure(&cause);
-        let mut reports = ReportsByDay::new().map_err(failure)?;
-        let (mut summary, mut progress, mut count) = (Summary::default(), Progress::default(), 0);
-        let days = Days::of_reports();
-        summary.unread = self.files.each(&self.catalogue, |entry| {
-            count += 1;
-            if count % STEP == 0 {
-                progress.show(&format!("Reading report {count}"));
-            }
-            let day = entry.time.into();
-            if !days.contains(day) {
-                summary.drop("the day can't be right", &day.to_string(), 1);
-                return Ok(());
-            }
-            match self.report(entry, &mut summary) {
-                Ok(report) => reports.add(&report).map_err(failure)?,
-                Err(reason) => summary.skip(reason, 1),
-            }
-            Ok(())
-        })?;
-        Ok((reports, summary))
-    }
-
-    /// Reads a report, or says why it is skipped.
-    fn report(&self, mut entry: Entry, summary: &mut Summary) -> Result<FileReport, &'static str> {
-        if !entry.has_consent {
-            return Err("made without consent");
-        }
-        // As the receiver writes it.
-        if let Some(code) = entry.others.get_mut(COUNTRY)
-            && code.as_str().is_some_and(|code| code.len() == 2)
-        {
-            *code = code.as_str().and_then(read_country).into();
-        }
-        let others = entry.others.into();
-        let (report, other_columns) = Report::read_beside(&entry.report, &others, &self.catalogue);
-        let dropped = report.dropped.fields.iter().chain(&other_columns.fields);
-        dropped.filter(|(_, reason)| **reason != UNLISTED).for_each(|(path, reason)| summary.drop(reason, path, 1));
-        for (path, word) in &report.dropped.words {
-            summary.drop(UNLISTED, &format!("{path}: {:?}", &word[..word.floor_char_boundary(WORD_LENGTH)]), 1);
-        }
-        if report.is_empty() {
-            return Err(INVALID);
-        }
-        let (day, text) = (Day::from(entry.time), json::write(&entry.report));
-        let key = match entry.key {
-            Some(ref key) => self.key.hash("key", &[key.as_bytes()]),
-            // Receivers of earlier releases had this key for a report without one.
-            None => {
-                let sent = entry.text.as_ref().unwrap_or(&text);
-                self.key.hash("body", &[&day.0.to_be_bytes(), sent.as_bytes()])
-            }
-        };
-        let report = report.hashed(&self.key, key, self.key.hash_content(&text), entry.time);
-        if self.erased.contain(&report) {
-            return Err("of erased installations");
-        }
-        let other_content = entry.time_field.map_or_else(
-            || report.content.clone(),
-            |(name, time)| {
-                entry.report[name] = time;
-                self.key.hash_content(&json::write(&entry.report))
-            },
-        );
-        Ok(FileReport { report, has_key: entry.key.is_some(), file: entry.file, other_content })
-    }
-}
-
-/// So many names are listed for each reason, the most common first.
-const LISTED: usize = 20;
-
-/// So many names are counted for each reason.
-const COUNTED: usize = 10_000;
-
-/// The longest word that is shown.
-const WORD_LENGTH: usize = 100;
-
-/// What became of the reports.
-#[derive(Debug, Default)]
-struct Summary {
-    stored: usize,
-    /// Known already, and read in another way by this catalogue.
-    completed: usize,
-    /// How many were skipped for each reason.
-    skipped: BTreeMap<&'static str, usize>,
-    /// A line about lines of the files.
-    unread: Option<String>,
-    /// Fields, words and days that were dropped for each reason, and how many reports had them.
-    dropped: BTreeMap<&'static str, BTreeMap<String, i64>>,
-}
-
-impl Summary {
-    fn skip(&mut self, reason: &'static str, reports: usize) {
-        *self.skipped.entry(reason).or_default() += reports;
-    }
-
-    fn drop(&mut self, reason: &'static str, name: &str, reports: i64) {
-        let names = self.dropped.entry(reason).or_default();
-        if let Some(count) = names.get_mut(name) {
-            *count += reports;
-        } else if names.len() < COUNTED {
-            names.insert(name.to_owned(), reports);
-        }
-    }
-}
-
-impl fmt::Display for Summary {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Imported {}", quantity(self.stored, "report"))?;
-        if self.completed > 0 {
-            write!(f, "; updated {} by the catalogue", self.completed)?;
-        }
-        for (reason, count) in self.skipped.iter().filter(|(_, count)| **count > 0) {
-            write!(f, "; skipped {count} {reason}")?;
-        }
-        if self.stored == 0 && self.skipped.contains_key(INVALID) {
-            write!(f, "\nName the field with the report by --report, or describe its fields by --catalogue")?;
-        }
-        self.unread.iter().try_for_each(|line| write!(f, "\n{line}"))?;
-        for (reason, names) in &self.dropped {
-            write!(f, "\n{}, {reason}:", if *reason == UNLISTED { "Counted as other" } else { "Skipped" })?;
-            let mut sorted: Vec<_> = names.iter().collect();
-            sorted.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
-            for (name, count) in sorted.iter().take(LISTED) {
-                write!(f, "\n  {name} ({})", quantity(count, "report"))?;
-            }
-            if sorted.len() > LISTED {
-                write!(f, "\n  and {} others", sorted.len() - LISTED)?;
-            }
-        }
-        if [UNKNOWN, UNLISTED].iter().any(|reason| self.dropped.contains_key(reason)) {
-            write!(f, "\nTo count new fields and words, add them to the catalogue, and import the files again. ")?;
-            write!(f, "Days whose reports are deleted also need --replace")?;
-        }
         Ok(())
     }
 }

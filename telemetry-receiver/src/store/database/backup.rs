@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection, SqliteConnection};
 
 use super::error::{Problem, StoreError};
@@ -45,7 +44,7 @@ impl Store {
 pub(crate) async fn copy_file(from: &Path, to: &Path) -> Result<(), StoreError> {
     // SQLite can read an immutable file from a disk that can't be written, but it would ignore the log.
     let has_log = with_ending(&log::file_of(from), log::LOGS[0]).exists();
-    let mut connection = options(from).read_only(true).immutable(!has_log).connect().await?;
+    let mut connection = sqlite::options(from).read_only(true).immutable(!has_log).connect().await?;
 
     sqlite::create_if_missing(to)?;
     write_copy(&mut connection, to).await?;
@@ -54,7 +53,7 @@ pub(crate) async fn copy_file(from: &Path, to: &Path) -> Result<(), StoreError> 
 
 /// Moves the log of a database into its file, unless another program uses it.
 pub(crate) async fn empty_log(path: &Path) -> sqlx::Result<()> {
-    let mut connection = options(path).connect().await?;
+    let mut connection = sqlite::options(path).connect().await?;
     sqlx::query("PRAGMA wal_checkpoint(TRUNCATE)").execute(&mut connection).await?;
     connection.close().await
 }
@@ -85,7 +84,7 @@ async fn replace_copy(database: &Path) -> sqlx::Result<()> {
 
     tracing::info!("Updating the tables of an earlier release, after a copy to {}", copy.display());
     let new = NewFile::create(&copy)?;
-    let mut connection = options(database).read_only(true).connect().await?;
+    let mut connection = sqlite::options(database).read_only(true).connect().await?;
     write_copy(&mut connection, new.file.path()).await?;
     new.finish()?;
     connection.close().await
@@ -117,8 +116,4 @@ async fn write_copy(connection: &mut SqliteConnection, path: &Path) -> sqlx::Res
     copied?;
 
     Ok(log::set_number(path)?)
-}
-
-fn options(path: &Path) -> SqliteConnectOptions {
-    SqliteConnectOptions::new().filename(path).disable_statement_logging()
 }

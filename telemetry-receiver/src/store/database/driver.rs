@@ -1,12 +1,10 @@
 //! One interface to SQLite and PostgreSQL.
 
-use sqlx::Postgres;
-use sqlx::{SqlSafeStr, Sqlite};
+use sqlx::{Postgres, SqlSafeStr, Sqlite};
 
 use super::error::StoreError;
-use super::postgres;
-use super::sqlite;
 use super::statement::{Record, Value, bind, limited, with_either};
+use super::{postgres, sqlite};
 
 // How PostgreSQL's transactions begin. Their settings are local, because PgBouncer shares a session between programs.
 // JIT is off: the statements are short, and compiling one whose cost is overestimated takes longer than running it.
@@ -24,7 +22,7 @@ const BEGIN_MIGRATING: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL j
     SET LOCAL client_min_messages = 'warning';
     SELECT pg_advisory_xact_lock(1952803941, 3), pg_advisory_xact_lock(1952803941, 1)";
 
-/// The connections to a database. Pages never wait for reports, nor reports for pages.
+/// The connections to a database. Readers have their own, so that the dashboard and new reports never wait for each other.
 #[derive(Debug)]
 pub(crate) enum Connections {
     Sqlite(sqlite::Pools),
@@ -42,6 +40,7 @@ pub(crate) enum Access {
     Migrate,
 }
 
+/// An open transaction. Dropping it undoes its changes.
 #[derive(Debug)]
 pub(crate) enum Transaction {
     Sqlite(sqlx::Transaction<'static, Sqlite>),
@@ -70,7 +69,7 @@ impl Connections {
         }
     }
 
-    /// The connections to a file. Only SQLite needs some work.
+    /// The connections, if the database is a file. They are for work that only SQLite needs.
     pub(crate) fn sqlite(&self) -> Option<&sqlite::Pools> {
         if let Self::Sqlite(pools) = self { Some(pools) } else { None }
     }
@@ -95,7 +94,7 @@ impl Transaction {
         })
     }
 
-    /// The same for a statement with one column.
+    /// Runs a statement that returns one column, and returns its values.
     pub(crate) async fn fetch_column<'v, T>(
         &mut self,
         statement: impl SqlSafeStr,
@@ -118,7 +117,11 @@ impl Transaction {
         })
     }
 
-    /// Runs a statement in which `{rows}` stands for a query that returns these rows, and returns how many rows it changed.
+    /// Runs a statement for many rows of parameters, and returns how many rows it changed.
+    ///
+    /// In the statement, `{rows}` stands for a query that returns these rows, as in `INSERT INTO setting {rows}` or
+    /// `WHERE key IN ({rows})`. The first value of a row must not be NULL. SQLite may run the statement several times,
+    /// each time with some of the rows.
     pub(crate) async fn execute_rows<'v, const COLUMNS: usize>(
         &mut self,
         statement: &str,
@@ -141,7 +144,7 @@ impl Transaction {
         }
     }
 
-    /// The same with a statement that returns rows.
+    /// Like [`Self::execute_rows`], for a statement that returns rows.
     pub(crate) async fn fetch_rows<'v, T: Record, const COLUMNS: usize>(
         &mut self,
         statement: &str,
@@ -165,14 +168,13 @@ impl Transaction {
 
     /// Fails if the database can't store all characters.
     pub(super) async fn check_encoding(&mut self) -> Result<(), StoreError> {
-        match self {
-            Self::Sqlite(_) => Ok(()),
-            Self::Postgres(_) => {
-                match self.fetch_column("SELECT current_setting('server_encoding')", []).await?.pop() {
-                    Some(encoding) if encoding != "UTF8" => Err(StoreError::Encoding(encoding)),
-                    _ => Ok(()),
-                }
-            }
+        if let Self::Sqlite(_) = self {
+            return Ok(());
+        }
+
+        match self.fetch_column("SELECT current_setting('server_encoding')", []).await?.pop() {
+            Some(encoding) if encoding != "UTF8" => Err(StoreError::Encoding(encoding)),
+            _ => Ok(()),
         }
     }
 

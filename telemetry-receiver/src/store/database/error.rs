@@ -9,11 +9,8 @@ use sqlx::migrate::MigrateError;
 use sqlx::postgres::PgDatabaseError;
 use tokio_rustls::rustls::Error as TlsError;
 
-/// The answer to senders and probes. The log has the cause.
+/// What senders and health checks are told. The log has the cause.
 pub(crate) const UNAVAILABLE: &str = "the database can't be used now: the log of the receiver says why";
-
-/// PostgreSQL's code for a table that can't be dropped because a view or a foreign key depends on it.
-const DEPENDENT_OBJECTS: &str = "2BP01";
 
 /// What an error of the database means.
 #[derive(Debug, thiserror::Error)]
@@ -39,57 +36,71 @@ pub(crate) enum Problem {
 
 impl Problem {
     pub(crate) fn new(cause: &sqlx::Error) -> Self {
-        let cause = match cause {
-            sqlx::Error::Database(cause) => cause,
-            sqlx::Error::Tls(cause) => return Self::of_tls(cause),
-            sqlx::Error::Io(cause) if cause.get_ref().and_then(|cause| cause.downcast_ref::<TlsError>()).is_some() => {
-                return Self::of_tls(cause);
-            }
-            sqlx::Error::Io(cause) => return Self::Outage(cause.to_string()),
-            sqlx::Error::PoolTimedOut => {
-                return Self::Outage("it does not answer, or has no free connection".to_owned());
-            }
-            sqlx::Error::Configuration(_) | sqlx::Error::Migrate(_) => return Self::Settings(cause.to_string()),
-            cause => return Self::Other(cause.to_string()),
-        };
-        let (code, text) = (cause.code().unwrap_or_default(), cause.message().to_owned());
-        // PostgreSQL has codes of five characters. SQLite has numbers, with details above the first byte.
-        match (&*code, code.parse().unwrap_or(0)) {
-            ("26000" | "42P05", _) => {
-                Self::Other("PgBouncer pools transactions: add statement-cache-capacity=0 to the URL".to_owned())
-            }
-            // A page that reads the tables in another order can cause a deadlock.
-            ("55P03" | "40P01", _) => Self::Locked,
-            (DEPENDENT_OBJECTS, _) => Self::Other(dependents(&**cause)),
-            (code, _) if code.len() == 5 => {
-                let is_outage = ["25006", "53", "57"].iter().any(|class| code.starts_with(class));
-                if is_outage { Self::Outage(text) } else { Self::Other(text) }
-            }
-            // SQLite can't make its log or its shared memory larger.
-            (_, 4874 | 5386) => Self::FullDisk,
-            (_, code) => match code & 0xff {
-                5 => Self::Locked,
-                8 | 14 => Self::Unwritable,
-                11 => Self::Damaged,
-                13 => Self::FullDisk,
-                26 => Self::OtherProgram,
-                _ => Self::Other(text),
+        match cause {
+            sqlx::Error::Database(cause) => match cause.try_downcast_ref::<PgDatabaseError>() {
+                Some(cause) => Self::of_postgres(cause),
+                None => Self::of_sqlite(&**cause),
             },
+            sqlx::Error::Tls(cause) => Self::of_tls(cause),
+            sqlx::Error::Io(cause) => match cause.get_ref() {
+                Some(inner) if inner.is::<TlsError>() => Self::of_tls(cause),
+                _ => Self::Outage(cause.to_string()),
+            },
+            sqlx::Error::PoolTimedOut => Self::Outage("it does not answer, or has no free connection".to_owned()),
+            sqlx::Error::Configuration(_) | sqlx::Error::Migrate(_) => Self::Settings(cause.to_string()),
+            cause => Self::Other(cause.to_string()),
         }
-    }
-
-    /// Waiting does not help.
-    fn of_tls(cause: &dyn Display) -> Self {
-        let cause = cause.to_string().replace("UnknownIssuer", "unknown authority");
-        Self::Other(format!("no TLS with the server: {cause}. Check sslmode, sslrootcert and the host in the URL"))
     }
 
     /// Whether it can pass while the options of the receiver and the files stay as they are.
     pub(crate) fn can_pass(&self) -> bool {
         !matches!(self, Self::Unwritable | Self::Damaged | Self::OtherProgram | Self::Settings(_))
     }
+
+    fn of_postgres(cause: &PgDatabaseError) -> Self {
+        use postgres_code::*;
+
+        match cause.code() {
+            UNKNOWN_STATEMENT | DUPLICATE_STATEMENT => {
+                Self::Other("PgBouncer pools transactions: add statement-cache-capacity=0 to the URL".to_owned())
+            }
+            // During an upgrade, a reader that takes the tables in another order can cause a deadlock.
+            LOCK_NOT_AVAILABLE | DEADLOCK => Self::Locked,
+            DEPENDENT_OBJECTS => Self::Other(dependents(cause)),
+            code if code == READ_ONLY || code.starts_with(NO_RESOURCES) || code.starts_with(SHUTDOWN) => {
+                Self::Outage(cause.message().to_owned())
+            }
+            _ => Self::Other(cause.message().to_owned()),
+        }
+    }
+
+    fn of_sqlite(cause: &dyn DatabaseError) -> Self {
+        use sqlite_code::*;
+
+        let code = cause.code().and_then(|code| code.parse().ok()).unwrap_or(0);
+        if [SHARED_MEMORY_SIZE, SHARED_MEMORY_MAP].contains(&code) {
+            return Self::FullDisk;
+        }
+
+        // The higher bytes have details.
+        match code & 0xff {
+            BUSY => Self::Locked,
+            READ_ONLY | CANT_OPEN => Self::Unwritable,
+            CORRUPT => Self::Damaged,
+            FULL => Self::FullDisk,
+            NOT_A_DATABASE => Self::OtherProgram,
+            _ => Self::Other(cause.message().to_owned()),
+        }
+    }
+
+    /// This is no outage, because waiting does not help.
+    fn of_tls(cause: &dyn Display) -> Self {
+        let cause = cause.to_string().replace("UnknownIssuer", "unknown authority");
+        Self::Other(format!("no TLS with the server: {cause}. Check sslmode, sslrootcert and the host in the URL"))
+    }
 }
 
+/// Why the database can't be opened or changed, and how to fix that.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StoreError {
     #[error("can't create {}: {cause}. Name a new file in a directory that can be written", path.display())]
@@ -135,11 +146,17 @@ pub(crate) enum StoreError {
 
 impl StoreError {
     /// Explains why a statement could not change the tables.
-    pub(super) fn of_migration(cause: sqlx::Error) -> Self {
-        match cause.as_database_error() {
-            Some(cause) if is_taken(cause) => Self::NameTaken(cause.message().to_owned()),
-            Some(cause) if cause.code().is_some_and(|code| code == DEPENDENT_OBJECTS) => Self::InUse(dependents(cause)),
-            _ => Self::Sql(cause),
+    pub(super) fn of_migration(error: sqlx::Error) -> Self {
+        let Some(cause) = error.as_database_error() else { return Self::Sql(error) };
+
+        // PostgreSQL's messages can be in another language, and SQLite has no code for a name that is taken.
+        match cause.try_downcast_ref::<PgDatabaseError>() {
+            Some(cause) if cause.code() == postgres_code::DEPENDENT_OBJECTS => Self::InUse(dependents(cause)),
+            Some(cause) if cause.code() == postgres_code::DUPLICATE_TABLE => {
+                Self::NameTaken(cause.message().to_owned())
+            }
+            _ if cause.message().ends_with(" already exists") => Self::NameTaken(cause.message().to_owned()),
+            _ => Self::Sql(error),
         }
     }
 
@@ -156,17 +173,6 @@ impl StoreError {
             cause => cause.problem().is_some_and(|problem| problem.can_pass()),
         }
     }
-}
-
-/// Whether a new table or view has the name of an existing one. The texts of PostgreSQL can be in another language.
-fn is_taken(cause: &dyn DatabaseError) -> bool {
-    cause.code().is_some_and(|code| code == "42P07") || cause.message().ends_with(" already exists")
-}
-
-/// What keeps PostgreSQL from dropping a table, such as `view growth depends on table daily`.
-fn dependents(cause: &dyn DatabaseError) -> String {
-    let detail = cause.try_downcast_ref::<PgDatabaseError>().and_then(PgDatabaseError::detail);
-    detail.unwrap_or(cause.message()).replace('\n', ", ")
 }
 
 impl From<MigrateError> for StoreError {
@@ -188,4 +194,38 @@ impl From<StoreError> for sqlx::Error {
             cause => Self::Configuration(cause.into()),
         }
     }
+}
+
+/// What keeps PostgreSQL from dropping a table, such as `view growth depends on table daily`.
+fn dependents(cause: &PgDatabaseError) -> String {
+    cause.detail().unwrap_or(cause.message()).replace('\n', ", ")
+}
+
+/// PostgreSQL's manual lists these in the appendix "Error Codes".
+mod postgres_code {
+    pub(super) const READ_ONLY: &str = "25006";
+    pub(super) const UNKNOWN_STATEMENT: &str = "26000";
+    pub(super) const DEPENDENT_OBJECTS: &str = "2BP01";
+    pub(super) const DEADLOCK: &str = "40P01";
+    pub(super) const DUPLICATE_STATEMENT: &str = "42P05";
+    pub(super) const DUPLICATE_TABLE: &str = "42P07";
+    pub(super) const LOCK_NOT_AVAILABLE: &str = "55P03";
+
+    // These are classes, which are the first two characters of a code.
+    pub(super) const NO_RESOURCES: &str = "53";
+    pub(super) const SHUTDOWN: &str = "57";
+}
+
+/// SQLite's manual lists these under "Result and Error Codes".
+mod sqlite_code {
+    pub(super) const BUSY: i32 = 5;
+    pub(super) const READ_ONLY: i32 = 8;
+    pub(super) const CORRUPT: i32 = 11;
+    pub(super) const FULL: i32 = 13;
+    pub(super) const CANT_OPEN: i32 = 14;
+    pub(super) const NOT_A_DATABASE: i32 = 26;
+
+    // On a full disk, the file with the index of the log can't grow.
+    pub(super) const SHARED_MEMORY_SIZE: i32 = 4874;
+    pub(super) const SHARED_MEMORY_MAP: i32 = 5386;
 }

@@ -168,7 +168,7 @@ fn migrator(connections: &Connections) -> Migrator {
         let sql = match connections {
             Connections::Sqlite(_) => sql,
             Connections::Postgres(_) if SQLITE_ONLY.contains(&version) => continue,
-            Connections::Postgres(_) => postgres::statement(&sql),
+            Connections::Postgres(_) => postgres::translate(&sql),
         };
         let sql = AssertSqlSafe(sql).into_sql_str();
         migrations.push(Migration::new(version, name.into(), MigrationType::Simple, sql, false));

@@ -5,16 +5,21 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use sqlx::error::BoxDynError;
+use sqlx::postgres::PgRow;
 use sqlx::sqlite::SqliteRow;
 use sqlx::{Database, Decode, FromRow, Type};
 use tokio::time;
 
 use crate::values::day::Day;
 
-/// The most time for one statement. A server that accepts connections may still not answer.
+/// The most time for one statement. A server that accepts connections may still not respond.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Runs the same code with either database.
+/// The log warns of a statement that takes longer than this, at most once in [`WARNING_INTERVAL`].
+const SLOW: Duration = Duration::from_secs(1);
+const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// Runs the same code for both variants of an enum with `Sqlite` and `Postgres`, although their types differ.
 macro_rules! with_either {
     ($kind:ident, $value:expr, $name:pat => $code:expr) => {
         match $value {
@@ -25,7 +30,7 @@ macro_rules! with_either {
 }
 pub(crate) use with_either;
 
-/// A parameter of a statement.
+/// A parameter of a statement. `None` is NULL.
 #[derive(Clone, Debug)]
 pub(crate) enum Value<'a> {
     Integer(Option<i64>),
@@ -48,36 +53,34 @@ macro_rules! bind {
 
 pub(crate) use bind;
 
-pub(super) async fn limited<T>(run: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
+/// A row that a statement returns, and that both databases can read: a struct with `read_by_name!`, or a pair.
+pub(crate) trait Record: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, PgRow> + Send + Unpin {}
+
+impl<T> Record for T where T: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, PgRow> + Send + Unpin {}
+
+/// Runs a statement within its time limit. One that takes longer fails like a server that is away.
+pub(super) async fn limited<T>(statement: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
     let began = Instant::now();
-    let result = time::timeout(STATEMENT_TIMEOUT, run).await.unwrap_or(Err(sqlx::Error::PoolTimedOut));
+    let result = time::timeout(STATEMENT_TIMEOUT, statement).await.unwrap_or(Err(sqlx::Error::PoolTimedOut));
+
     if result.is_ok() && began.elapsed() > SLOW {
         warn_of_slowness(began.elapsed());
     }
     result
 }
 
-/// The log says once an hour that a statement took longer than this.
-const SLOW: Duration = Duration::from_secs(1);
-const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
-
 fn warn_of_slowness(time: Duration) {
-    static LAST: Mutex<Option<Instant>> = Mutex::new(None);
-    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-    if last.is_none_or(|last| last.elapsed() > WARNING_INTERVAL) {
-        *last = Some(Instant::now());
+    static LAST_WARNING: Mutex<Option<Instant>> = Mutex::new(None);
+
+    let mut last_warning = LAST_WARNING.lock().unwrap_or_else(PoisonError::into_inner);
+    if last_warning.is_none_or(|last| last.elapsed() > WARNING_INTERVAL) {
+        *last_warning = Some(Instant::now());
         let seconds = time.as_secs_f64();
         tracing::warn!("The database is slow: it took {seconds:.1} s for one request. Is its disk busy?");
     }
 }
 
-/// A row that a statement returns, such as a tuple. Both databases can read it.
-pub(crate) trait Record:
-    for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, sqlx::postgres::PgRow> + Send + Unpin
-{
-}
-impl<T> Record for T where T: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, sqlx::postgres::PgRow> + Send + Unpin {}
-
+// A day is stored as its number.
 impl<D: Database> Type<D> for Day
 where
     i64: Type<D>,

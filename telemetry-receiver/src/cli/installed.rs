@@ -1,0 +1,109 @@
+//! Lets a command such as `sudo telemetry-receiver verify` use the database and the catalogue of the installed service.
+
+use std::ffi::OsString;
+use std::fs;
+use std::path::Path;
+
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches};
+
+/// The variables that systemd gives to the service.
+const ENVIRONMENT_FILE: &str = "/etc/telemetry-receiver/telemetry-receiver.env";
+
+/// The directory that the service runs in.
+const DIRECTORY: &str = "/var/lib/telemetry-receiver";
+
+/// Arguments such as `--retention=30d`, for the options that the service sets and the user has not.
+///
+/// There are none if the user has named a database, or can't read the service's environment file.
+pub(super) fn missing_arguments(definition: &clap::Command, matches: &ArgMatches) -> Vec<OsString> {
+    let Some((command, matches)) = matches.subcommand() else { return Vec::new() };
+
+    // This is an error for commands without a database, and true for `serve`, whose database has a default.
+    let lacks_database = matches!(matches.try_contains_id("database"), Ok(false));
+    if !lacks_database {
+        return Vec::new();
+    }
+
+    let is_given = |option: &Arg| {
+        let source = matches.value_source(option.get_id().as_str());
+        matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable))
+    };
+    let options = definition.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);
+    let missing: Vec<_> = options.filter(|option| !is_given(option)).collect();
+    arguments(&fs::read_to_string(ENVIRONMENT_FILE).unwrap_or_default(), &missing)
+}
+
+fn arguments(environment_file: &str, options: &[&Arg]) -> Vec<OsString> {
+    options.iter().filter_map(|option| argument(environment_file, option)).map(OsString::from).collect()
+}
+
+fn argument(environment_file: &str, option: &Arg) -> Option<String> {
+    let value = value_of(environment_file, option.get_env()?.to_str()?)?;
+
+    let is_file = option.get_value_names().is_some_and(|names| names.iter().any(|name| name == "FILE"));
+    let value = match option.get_value_delimiter() {
+        Some(_) if is_file => value.split(',').map(in_service_directory).collect::<Vec<_>>().join(","),
+        None if is_file => in_service_directory(value),
+        _ => value.to_owned(),
+    };
+    Some(format!("--{}={value}", option.get_long()?))
+}
+
+/// The last value that a line such as `NAME="value"` gives to this variable. Empty values don't count.
+fn value_of<'a>(environment_file: &'a str, variable: &str) -> Option<&'a str> {
+    environment_file
+        .lines()
+        .filter_map(|line| line.split_once('='))
+        .filter(|(name, _)| name.trim() == variable)
+        .map(|(_, value)| unquote(value.trim()))
+        .rfind(|value| !value.is_empty())
+}
+
+fn unquote(value: &str) -> &str {
+    ['"', '\''].into_iter().find_map(|quote| value.strip_prefix(quote)?.strip_suffix(quote)).unwrap_or(value)
+}
+
+/// Completes a relative path. The URL of a database stays as it is.
+fn in_service_directory(file: &str) -> String {
+    if file.contains("://") { file.to_owned() } else { Path::new(DIRECTORY).join(file).display().to_string() }
+}
+
+// The service and its paths exist only on Unix.
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+    use crate::cli::options::Command;
+
+    fn arguments_of_import(environment_file: &str) -> Vec<OsString> {
+        let command = Command::command();
+        let options: Vec<_> = command.find_subcommand("import").unwrap().get_arguments().collect();
+        arguments(environment_file, &options)
+    }
+
+    #[test]
+    fn other_commands_use_the_options_of_the_service() {
+        let environment_file = r#"
+            #TELEMETRY_RECEIVER_KEY_FILE=commented
+            TELEMETRY_RECEIVER_LISTEN=0.0.0.0:8480
+            TELEMETRY_RECEIVER_DATABASE=reports.sqlite
+            TELEMETRY_RECEIVER_CATALOGUE="a.json,/etc/b.json"
+            TELEMETRY_RECEIVER_RETENTION='30d'
+        "#;
+        let expected = [
+            "--catalogue=/var/lib/telemetry-receiver/a.json,/etc/b.json",
+            "--retention=30d",
+            "--database=/var/lib/telemetry-receiver/reports.sqlite",
+        ];
+        assert_eq!(arguments_of_import(environment_file), expected);
+    }
+
+    #[test]
+    fn a_url_is_no_path() {
+        let environment_file = "TELEMETRY_RECEIVER_DATABASE=postgres://telemetry:a,b@db/telemetry";
+        assert_eq!(arguments_of_import(environment_file), ["--database=postgres://telemetry:a,b@db/telemetry"]);
+    }
+}

@@ -1,0 +1,120 @@
+//! Tells the user about invalid options and mistyped variables.
+
+use std::io::{self, Write};
+use std::{env, process};
+
+use clap::Arg;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use strsim::osa_distance;
+
+/// How the names of the receiver's variables begin.
+const PREFIX: &str = "TELEMETRY_RECEIVER_";
+
+/// The most edits between a mistyped variable and its correct name.
+const MOST_TYPOS: usize = 2;
+
+/// Prints the help after `--help` and without a command, and otherwise one line about the mistake.
+pub(super) fn exit(error: &clap::Error, definition: &clap::Command) -> ! {
+    if !error.use_stderr() || error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
+        error.exit();
+    }
+
+    let _ = writeln!(io::stderr(), "telemetry-receiver: {}", one_line(error, definition));
+    process::exit(crate::FAILED.into());
+}
+
+pub(super) fn warn_of_unknown_variables(definition: &clap::Command) {
+    let known: Vec<_> = all_options(definition).filter_map(|option| option.get_env()?.to_str()).collect();
+
+    for (name, _) in env::vars_os() {
+        if let Some(warning) = name.to_str().and_then(|name| warning(name, &known)) {
+            tracing::warn!("{warning}");
+        }
+    }
+}
+
+/// Clap writes a paragraph about the mistake, one with the right name if it knows that, and then the usage.
+fn one_line(error: &clap::Error, definition: &clap::Command) -> String {
+    let text = error.render().to_string();
+    let paragraphs: Vec<_> = text
+        .split("\n\n")
+        .take_while(|paragraph| !paragraph.starts_with("Usage:") && !paragraph.starts_with("For more"))
+        .map(|paragraph| paragraph.split_whitespace().collect::<Vec<_>>().join(" "))
+        .collect();
+    let line = paragraphs.join("; ").trim_start_matches("error: ").to_owned();
+
+    // Clap names the option even if its value came from a variable.
+    if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
+        && let Some(variable) = source_variable(option, definition)
+    {
+        return line.replace(&format!("'{option}'"), variable);
+    }
+    line
+}
+
+/// The variable from which an option such as `--listen <ADDRESS>` got its value, if it got it from one.
+fn source_variable<'a>(option: &str, definition: &'a clap::Command) -> Option<&'a str> {
+    let flag = option.split(' ').next()?;
+    let is_on_command_line = env::args().any(|argument| argument.split('=').next() == Some(flag));
+    if is_on_command_line {
+        return None;
+    }
+
+    let option = all_options(definition).find(|known| known.get_long() == flag.strip_prefix("--"))?;
+    option.get_env()?.to_str().filter(|variable| env::var_os(variable).is_some())
+}
+
+fn all_options(definition: &clap::Command) -> impl Iterator<Item = &Arg> {
+    definition.get_subcommands().flat_map(clap::Command::get_arguments)
+}
+
+/// `None` if the variable is known, or not meant for the receiver.
+fn warning(name: &str, known: &[&str]) -> Option<String> {
+    let short_name = name.strip_prefix(PREFIX)?;
+    if known.contains(&name) || is_set_by_kubernetes(name) {
+        return None;
+    }
+
+    let mistyped = known.iter().find(|known| osa_distance(name, known) <= MOST_TYPOS);
+    // Such as TOKEN for TOKEN_FILE.
+    let shortened = known.iter().find(|known| known[PREFIX.len()..].split('_').any(|word| word == short_name));
+    Some(match mistyped.or(shortened) {
+        Some(meant) => format!("Ignoring unknown variable {name}: did you mean {meant}?"),
+        None => format!("Ignoring unknown variable {name}"),
+    })
+}
+
+/// Kubernetes sets variables such as `TELEMETRY_RECEIVER_PORT` for a service called `telemetry-receiver`.
+fn is_set_by_kubernetes(name: &str) -> bool {
+    name.contains("_SERVICE_HOST") || name.contains("_SERVICE_PORT") || name.split('_').any(|word| word == "PORT")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn warning_of(short_name: &str) -> Option<String> {
+        warning(&format!("{PREFIX}{short_name}"), &["TELEMETRY_RECEIVER_LISTEN", "TELEMETRY_RECEIVER_TOKEN_FILE"])
+    }
+
+    #[test]
+    fn a_warning_names_the_variable_that_is_meant() {
+        assert_eq!(
+            warning_of("LITSEN").unwrap(),
+            "Ignoring unknown variable TELEMETRY_RECEIVER_LITSEN: did you mean TELEMETRY_RECEIVER_LISTEN?"
+        );
+        assert_eq!(
+            warning_of("TOKEN").unwrap(),
+            "Ignoring unknown variable TELEMETRY_RECEIVER_TOKEN: did you mean TELEMETRY_RECEIVER_TOKEN_FILE?"
+        );
+        assert_eq!(warning_of("COLOUR").unwrap(), "Ignoring unknown variable TELEMETRY_RECEIVER_COLOUR");
+    }
+
+    #[test]
+    fn known_variables_and_those_of_others_get_no_warning() {
+        for name in ["LISTEN", "PORT", "PORT_8480_TCP", "PORT_8480_TCP_ADDR", "SERVICE_HOST", "SERVICE_PORT_REPORTS"] {
+            assert_eq!(warning_of(name), None, "{name}");
+        }
+        assert_eq!(warning("TELEMETRY_AGENT_TOKEN", &[]), None);
+    }
+}

@@ -1,0 +1,120 @@
+//! Gives keys to reports that came without one, so that those which the database has already are recognised.
+//!
+//! Such a report is known by its day and its content. But equal servers send equal reports, and each of them counts. So
+//! the first report with a content in a file is the same as the first one in the database or in another file, the
+//! second is the same as the second, and so on. If the database has two equal reports and a file has three, one is new.
+
+use std::collections::HashMap;
+
+use super::reports_by_day::FileReport;
+use crate::store::report::NewReport;
+use crate::values::identifier::Key;
+
+/// A hash as a number, which needs less memory than its 32 hexadecimal digits.
+type Hash = u128;
+
+/// A report by its content, and by how many equal ones came before it in its file or in the database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Occurrence {
+    content: Hash,
+    equal_before: usize,
+}
+
+/// The reports of one day. Add those of the database first, and then those of the files, one file after the other.
+#[derive(Debug, Default)]
+pub(super) struct EqualReports {
+    keys: HashMap<Occurrence, Hash>,
+    /// The number of the current file. 0 stands for the database.
+    file: usize,
+    /// How many reports with each content the current file had so far.
+    seen_in_file: HashMap<Hash, usize>,
+}
+
+impl EqualReports {
+    /// Adds a report of the database.
+    pub(super) fn add_known(&mut self, content: &str, key: &str) {
+        let occurrence = self.next_occurrence(content);
+        self.note(occurrence);
+        self.keys.insert(occurrence, read_hash(key));
+    }
+
+    /// Returns the report with the key of the same one in the database or an earlier file, or else with a new key.
+    pub(super) fn with_key(&mut self, from_file: FileReport, key: &Key) -> NewReport {
+        let FileReport { mut report, has_key, file, content_with_time } = from_file;
+        if has_key {
+            return report;
+        }
+        if file != self.file {
+            self.file = file;
+            self.seen_in_file.clear();
+        }
+
+        let mut occurrence = self.next_occurrence(&report.content);
+        if !self.keys.contains_key(&occurrence)
+            && let Some(with_time) = content_with_time.map(|content| self.next_occurrence(&content))
+            && self.keys.contains_key(&with_time)
+        {
+            occurrence = with_time;
+        }
+        self.note(occurrence);
+
+        // The report's own key is the hash of its day and text, so equal reports need different ones.
+        let unused_key = || match occurrence.equal_before {
+            0 => read_hash(&report.key),
+            before => read_hash(&key.hash("body", &[report.key.as_bytes(), &(before + 1).to_be_bytes()])),
+        };
+        let new_key = format!("{:032x}", self.keys.entry(occurrence).or_insert_with(unused_key));
+
+        // Without an identifier, a report is its own node.
+        if report.node == report.key {
+            report.node.clone_from(&new_key);
+        }
+        report.key = new_key;
+        report
+    }
+
+    fn next_occurrence(&self, content: &str) -> Occurrence {
+        let content = read_hash(content);
+        Occurrence { content, equal_before: self.seen_in_file.get(&content).copied().unwrap_or_default() }
+    }
+
+    fn note(&mut self, occurrence: Occurrence) {
+        self.seen_in_file.insert(occurrence.content, occurrence.equal_before + 1);
+    }
+}
+
+/// Reports of early releases have no content. They get 0, which matches no report of a file.
+fn read_hash(digits: &str) -> Hash {
+    Hash::from_str_radix(digits, 16).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+
+    use super::*;
+
+    #[test]
+    fn equal_reports_are_known_as_often_as_the_receiver_or_a_file_has_them() {
+        let directory = tempfile::tempdir().unwrap();
+        let key = Key::read_or_create(&directory.path().join("key")).unwrap();
+        let [content, content_with_time, known_key, other_known_key, own_key] =
+            ["a", "b", "c", "d", "f"].map(|digit| digit.repeat(32));
+        let mut equal = EqualReports::default();
+        equal.add_known(&content, &known_key);
+        equal.add_known(&content_with_time, &other_known_key);
+
+        let mut keys_in_file = |file, reports| -> Vec<String> {
+            let report = NewReport { content: content.clone(), key: own_key.clone(), ..NewReport::default() };
+            let report =
+                FileReport { report, has_key: false, file, content_with_time: Some(content_with_time.clone()) };
+            (0..reports).map(|_| equal.with_key(report.clone(), &key).key).collect()
+        };
+        let first = keys_in_file(1, 4);
+        let second = keys_in_file(2, 5);
+
+        assert_eq!(first[..2], [known_key, other_known_key]);
+        assert!(first.iter().all(|key| second.contains(key)));
+        assert_eq!(second.iter().collect::<HashSet<_>>().len(), 5);
+    }
+}

@@ -1,0 +1,86 @@
+//! The files that the options of `serve` name. The receiver reads them again when they change.
+
+use std::env;
+use std::path::{self, Path, PathBuf};
+use std::sync::Arc;
+
+use tokio_rustls::TlsAcceptor;
+
+use crate::catalogue::Catalogue;
+use crate::cli::options::{CatalogueOptions, ServeOptions};
+use crate::files::live::{Live, LiveFiles};
+use crate::files::secrets::{self, Secrets};
+use crate::files::terminal::Failure;
+use crate::intake::answer::FixedAnswer;
+use crate::store::database::Location;
+
+pub(super) struct Inputs {
+    pub(super) passwords: Option<Arc<Live<Secrets>>>,
+    pub(super) tokens: Option<Arc<Live<Secrets>>>,
+    pub(super) tls: Option<Arc<Live<TlsAcceptor>>>,
+    pub(super) catalogue: Arc<Live<Catalogue>>,
+    /// The file to which people add fields. `None` if the database is on a server and no file was named.
+    pub(super) catalogue_file: Option<PathBuf>,
+    pub(super) answer: Option<Arc<Live<FixedAnswer>>>,
+    /// Watches all of the above.
+    pub(super) files: LiveFiles,
+}
+
+impl Inputs {
+    /// Fails if a file is invalid, or if the dashboard would be open to other machines by accident.
+    pub(super) fn read(options: &ServeOptions) -> Result<Self, Failure> {
+        let mut files = LiveFiles::default();
+
+        let password_file = options.password_file.clone().or_else(|| credential("password"));
+        let passwords = files.open_given(password_file, Secrets::read)?;
+        let token_file = options.token_file.clone().or_else(|| credential("tokens"));
+        let tokens = files.open_given(token_file, Secrets::read)?;
+        let answer = files.open_given(options.answer.clone(), FixedAnswer::read)?;
+
+        let tls = match tls_files(options) {
+            Some(TlsFiles { certificate, key }) => {
+                Some(files.open(vec![certificate.clone(), key.clone()], move || secrets::read(&certificate, &key))?)
+            }
+            None => None,
+        };
+
+        let location = Location::read(&options.database)?;
+        let catalogue_options = options.catalogue.clone();
+        let catalogue_paths = catalogue_options.paths(&location);
+        let catalogue_file = catalogue_paths.last().and_then(|path| path::absolute(path).ok());
+        let read_catalogue = match options.country_header {
+            Some(_) => CatalogueOptions::read_with_country,
+            None => CatalogueOptions::read,
+        };
+        let catalogue = files.open(catalogue_paths, move || read_catalogue(&catalogue_options, &location))?;
+
+        let address = options.dashboard;
+        if !address.ip().is_loopback() && passwords.is_none() && !options.public {
+            let fix = "give --password-file or --public, or a --dashboard on 127.0.0.1";
+            return Err(format!("other machines can reach the dashboard at {address}: {fix}").into());
+        }
+        Ok(Self { passwords, tokens, tls, catalogue, catalogue_file, answer, files })
+    }
+}
+
+struct TlsFiles {
+    certificate: PathBuf,
+    key: PathBuf,
+}
+
+/// The files in the options, or else the credentials of the service.
+fn tls_files(options: &ServeOptions) -> Option<TlsFiles> {
+    if let (Some(certificate), Some(key)) = (&options.tls_cert, &options.tls_key) {
+        return Some(TlsFiles { certificate: certificate.clone(), key: key.clone() });
+    }
+
+    // One of the two is enough here. The other is then reported as missing, and the receiver does not run without TLS.
+    let either = credential("cert.pem").or_else(|| credential("key.pem"))?;
+    Some(TlsFiles { certificate: either.with_file_name("cert.pem"), key: either.with_file_name("key.pem") })
+}
+
+/// The file of a systemd credential, if the service has one with this name.
+fn credential(name: &str) -> Option<PathBuf> {
+    let directory = env::var_os("CREDENTIALS_DIRECTORY").filter(|directory| !directory.is_empty())?;
+    Some(Path::new(&directory).join(name)).filter(|file| file.exists())
+}

@@ -1,0 +1,66 @@
+//! What the receiver tells its operator: health checks, metrics, and a line in the log each minute.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use tokio::time;
+
+use crate::dashboard;
+use crate::intake::statistics::Statistics;
+use crate::intake::writer::{Writer, in_time};
+use crate::store::database::Store;
+use crate::store::database::error::UNAVAILABLE;
+
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+/// `/livez` says `ok` while the process works, and `/readyz` while reports can be stored.
+pub(super) fn probes(writer: Writer) -> Router {
+    liveness().merge(Router::new().route("/readyz", get(readiness)).with_state(writer))
+}
+
+/// `/livez` alone, which needs no database.
+pub(super) fn liveness() -> Router {
+    Router::new().route("/livez", get(async || "ok\n"))
+}
+
+/// `/metrics`, in the text format of Prometheus.
+pub(super) fn metrics(store: Store, statistics: Arc<Statistics>) -> Router {
+    Router::new().route("/metrics", get(read_metrics)).with_state((store, statistics))
+}
+
+/// Logs what has happened in each minute in which anything has.
+pub(super) async fn log_each_minute(statistics: Arc<Statistics>) {
+    let mut logged = statistics.counts();
+    loop {
+        time::sleep(LOG_INTERVAL).await;
+
+        let counts = statistics.counts();
+        if let Some(line) = counts.since(&logged) {
+            tracing::info!("Last minute: {line}");
+        }
+        logged = counts;
+    }
+}
+
+async fn readiness(State(writer): State<Writer>) -> Response {
+    match in_time(writer.probe()).await {
+        Ok(()) => "ok\n".into_response(),
+        Err(cause) => (StatusCode::SERVICE_UNAVAILABLE, format!("{cause}\n")).into_response(),
+    }
+}
+
+async fn read_metrics(State((store, statistics)): State<(Store, Arc<Statistics>)>) -> Response {
+    match tokio::try_join!(store.newest_report(), dashboard::headline(&store)) {
+        Ok((newest, installations)) => {
+            let text = statistics.counts().metrics(newest, installations.0);
+            ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
+        }
+        Err(_) => (StatusCode::SERVICE_UNAVAILABLE, format!("{UNAVAILABLE}\n")).into_response(),
+    }
+}

@@ -1,0 +1,91 @@
+//! The work in the background: it finishes an upgrade, counts the days that have ended, and deletes old reports.
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use tokio::time;
+
+use crate::catalogue::Catalogue;
+use crate::cli::options::Retention;
+use crate::files::live::Live;
+use crate::store::database::Store;
+use crate::store::database::error::Problem;
+use crate::store::fields::NotedFields;
+use crate::store::retention::Clock;
+use crate::values::day::Day;
+
+/// The time between two looks for work.
+const INTERVAL: Duration = Duration::from_secs(60);
+
+/// A day is counted so long after its end, because its last reports may still be on their way into the database.
+const AFTER_MIDNIGHT: Duration = Duration::from_secs(60);
+
+pub(super) struct Upkeep {
+    store: Store,
+    fields: NotedFields,
+    /// `--retention`, if it was given.
+    retention_days: Option<i64>,
+    clock: Clock,
+    /// This process has deleted the reports before this day.
+    deleted_before: Day,
+}
+
+impl Upkeep {
+    pub(super) fn new(store: Store, catalogue: Arc<Live<Catalogue>>, retention: &Retention) -> Self {
+        Self {
+            store,
+            fields: NotedFields::new(catalogue),
+            retention_days: retention.days,
+            clock: Clock::default(),
+            deleted_before: Day(0),
+        }
+    }
+
+    /// Looks for work each minute. Of failures in a row, only the first is logged.
+    pub(super) async fn run(mut self) {
+        let mut was_failing = false;
+        loop {
+            let result = self.catch_up().await;
+            if let Err(cause) = &result
+                && !was_failing
+            {
+                tracing::error!("Can't count the reports of the last days: {}", Problem::new(cause));
+            }
+            was_failing = result.is_err();
+
+            time::sleep(INTERVAL).await;
+        }
+    }
+
+    async fn catch_up(&mut self) -> sqlx::Result<()> {
+        let today = Day::from(SystemTime::now() - AFTER_MIDNIGHT);
+        self.fields.note(&self.store).await?;
+
+        // After a jump of the clock, nothing more is deleted until the next day.
+        let first_kept = if self.store.can_delete(&mut self.clock, today).await? {
+            self.store.first_kept(self.retention_days, today).await?
+        } else {
+            self.deleted_before
+        };
+
+        if first_kept > self.deleted_before || self.store.has_work(today).await? {
+            self.keep_up(today, first_kept).await?;
+            self.store.delete_old_copy();
+            self.deleted_before = first_kept;
+        }
+        Ok(())
+    }
+
+    async fn keep_up(&self, today: Day, first_kept: Day) -> sqlx::Result<()> {
+        let is_upgrade = self.store.has_old_reports().await?;
+        if is_upgrade {
+            tracing::info!("Moving and counting the reports of an earlier release in the background");
+        }
+
+        self.store.keep_up(today, first_kept).await?;
+        if is_upgrade {
+            tracing::info!("The upgrade of the database is finished");
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,89 @@
+//! Where a database and its key are.
+
+use std::path::{Path, PathBuf};
+
+use super::postgres::Servers;
+use crate::files::is_standard;
+use crate::files::terminal::Failure;
+
+const KEY_FILE_NEEDED: &str =
+    "PostgreSQL needs --key-file, the same for all receivers: `telemetry-receiver key FILE` makes one";
+
+const NOT_A_STREAM: &str =
+    "the path - of a database or key file can't be standard input or output. Write ./- for a file of this name";
+
+/// Where a database is.
+#[derive(Clone, Debug)]
+pub(crate) enum Location {
+    File(PathBuf),
+    Postgres(Servers),
+}
+
+impl Location {
+    /// Reads the value of an option such as `--database`: a path or a URL.
+    pub(crate) fn read(value: &Path) -> Result<Self, Failure> {
+        refuse_stream(value)?;
+        match value.to_str() {
+            Some(url) if is_url(url) => Servers::read(url).map(Self::Postgres),
+            _ => Ok(Self::File(value.to_owned())),
+        }
+    }
+
+    /// The file, unless the database is on a server.
+    pub(crate) fn file(&self) -> Option<&Path> {
+        match self {
+            Self::File(path) => Some(path),
+            Self::Postgres(_) => None,
+        }
+    }
+
+    /// The given key file, or else the one beside the database.
+    pub(crate) fn key_file(&self, given: Option<&Path>) -> Result<PathBuf, Failure> {
+        if let Some(path) = given {
+            refuse_stream(path)?;
+            return Ok(path.to_owned());
+        }
+
+        let database = self.file().ok_or(KEY_FILE_NEEDED)?;
+        Ok(database.with_extension("key"))
+    }
+}
+
+/// Whether this value of an option is a URL with a password.
+pub(crate) fn has_password(value: &str) -> bool {
+    if !is_url(value) {
+        return false;
+    }
+
+    let (before_query, query) = value.split_once('?').unwrap_or((value, ""));
+    let after_scheme = before_query.split_once("://").map_or(before_query, |(_, rest)| rest);
+    let credentials = after_scheme.rsplit_once('@').map_or("", |(credentials, _)| credentials);
+
+    credentials.contains(':') || query.split('&').any(|parameter| parameter.starts_with("password="))
+}
+
+/// A mistyped URL counts as one too. Otherwise a message would show its password as the name of a file.
+fn is_url(value: &str) -> bool {
+    let begins_like_one = value.get(..8).is_some_and(|start| start.eq_ignore_ascii_case("postgres"));
+    value.contains("://") || (begins_like_one && value.contains([':', '@']))
+}
+
+/// Other options take `-` for standard input or output, but a database and its key are opened more than once.
+fn refuse_stream(path: &Path) -> Result<(), Failure> {
+    if is_standard(path) { Err(NOT_A_STREAM.into()) } else { Ok(()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_are_found_in_urls() {
+        for value in ["postgres://u:secret@h/db", "postgres://h/db?password=secret", "postgres//u:secret@h"] {
+            assert!(has_password(value), "{value}");
+        }
+        for value in ["postgres://u@h:5432/db", "postgres://h/db?sslmode=require", "a:b@c.sqlite", "telemetry.sqlite"] {
+            assert!(!has_password(value), "{value}");
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! Reads the URL of a PostgreSQL database as `psql` does. The driver knows only one server, and trusts more authorities.
+//!
+//! No message repeats any part of the URL that could be a password.
+
+use std::fs::File;
+use std::{env, fmt};
+
+use percent_encoding::percent_decode_str;
+use sqlx::ConnectOptions;
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
+
+use crate::files::terminal::Failure;
+use crate::system;
+
+/// The parameters that a URL can have.
+const PARAMETERS: [&str; 13] = [
+    "application_name", "dbname", "host", "hostaddr", "options", "password", "port", "sslcert", "sslkey", "sslmode",
+    "sslrootcert", "statement-cache-capacity", "user",
+];
+
+/// The parameters that can have a value for each server, separated by commas.
+const PER_SERVER: [&str; 3] = ["host", "hostaddr", "port"];
+
+/// The value of `sslrootcert` that stands for the system's authorities.
+const SYSTEM_AUTHORITIES: &str = "system";
+
+const INVALID: &str =
+    "the URL of the database is invalid: write postgres://USER@HOST/NAME, with percent signs for special characters";
+
+/// The servers of a URL. There is at least one, and only one of them can be written.
+#[derive(Clone)]
+pub(crate) struct Servers {
+    pub(super) all: Vec<PgConnectOptions>,
+}
+
+/// It hides the options, which can have a password.
+impl fmt::Debug for Servers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} servers", self.all.len())
+    }
+}
+
+impl Servers {
+    pub(crate) fn read(url: &str) -> Result<Self, Failure> {
+        let (base, query) = url.split_once('?').unwrap_or((url, ""));
+        let parameters = known_parameters(query);
+
+        for (name, variable) in [("sslcert", "PGSSLCERT"), ("sslkey", "PGSSLKEY")] {
+            if let Some(path) = file_parameter(&parameters, name, variable) {
+                check_file(name, &path)?;
+            }
+        }
+        let authority = file_parameter(&parameters, "sslrootcert", "PGSSLROOTCERT");
+        if let Some(path) = authority.as_ref().filter(|path| *path != SYSTEM_AUTHORITIES) {
+            check_file("sslrootcert", path)?;
+            system::trust_only_given_authority()?;
+        }
+
+        let mut all = Vec::new();
+        for url in url_of_each_server(base, &parameters).ok_or(INVALID)? {
+            let options: PgConnectOptions = url.parse().map_err(|_| INVALID)?;
+            // PgBouncer refuses `extra_float_digits`. It changes only fractions in text, which the driver never asks for.
+            let options = options.extra_float_digits(None).disable_statement_logging();
+            all.push(with_authority(options, authority.as_deref()));
+        }
+        Ok(Self { all })
+    }
+}
+
+/// A parameter of a URL. Its value is still encoded.
+struct Parameter<'a> {
+    name: &'a str,
+    value: &'a str,
+}
+
+fn known_parameters(query: &str) -> Vec<Parameter<'_>> {
+    let parameters = query.split('&').filter(|text| !text.is_empty()).map(|text| {
+        let (name, value) = text.split_once('=').unwrap_or((text, ""));
+        Parameter { name, value }
+    });
+    let (known, unknown): (Vec<_>, Vec<_>) = parameters.partition(|parameter| PARAMETERS.contains(&parameter.name));
+
+    if !unknown.is_empty() {
+        // They are not named, because they could be the rest of a password with a `?` or `&`.
+        let known_names = PARAMETERS.join(", ");
+        tracing::warn!("Ignoring unknown parameters of the database's URL. The known ones are {known_names}");
+    }
+    known
+}
+
+/// Splits `postgres://one,other/name` or `postgres:///name?host=one,other`. `None` if the URL is invalid.
+fn url_of_each_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<String>> {
+    let (scheme, rest) = base.split_once("://")?;
+    if !["postgres", "postgresql"].contains(&scheme) {
+        return None;
+    }
+    let (user_and_hosts, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let (user, hosts) = user_and_hosts.split_at(user_and_hosts.rfind('@').map_or(0, |index| index + 1));
+
+    // The driver needs a host after a user. A host in the parameters still wins.
+    let hosts = if hosts.is_empty() && !user.is_empty() { "localhost" } else { hosts };
+    let hosts: Vec<_> = hosts.split(',').map(ToOwned::to_owned).collect();
+    let parameters: Vec<_> = parameters.iter().map(|parameter| (parameter.name, parameter.values())).collect();
+    let servers = parameters.iter().map(|(_, values)| values.len()).fold(hosts.len(), usize::max);
+
+    let mut urls = Vec::new();
+    for server in 0..servers {
+        let mut query = Vec::new();
+        for (name, values) in &parameters {
+            query.push(format!("{name}={}", value_for(server, values)?));
+        }
+        urls.push(format!("{scheme}://{user}{}{path}?{}", value_for(server, &hosts)?, query.join("&")));
+    }
+    Some(urls)
+}
+
+impl Parameter<'_> {
+    /// One value for all servers, or one for each.
+    fn values(&self) -> Vec<String> {
+        // The driver would read a plus as a space. `psql` does not.
+        let value = self.value.replace('+', "%2B");
+        if !PER_SERVER.contains(&self.name) {
+            return vec![value];
+        }
+
+        value.replace("%2C", ",").replace("%2c", ",").split(',').map(ToOwned::to_owned).collect()
+    }
+}
+
+fn value_for(server: usize, values: &[String]) -> Option<&String> {
+    match values {
+        [for_all] => Some(for_all),
+        for_each => for_each.get(server),
+    }
+}
+
+/// The file that a parameter names, or else a variable.
+fn file_parameter(parameters: &[Parameter<'_>], name: &str, variable: &str) -> Option<String> {
+    let path = match parameters.iter().rfind(|parameter| parameter.name == name) {
+        Some(parameter) => percent_decode_str(parameter.value).decode_utf8_lossy().into_owned(),
+        None => env::var_os(variable)?.to_string_lossy().into_owned(),
+    };
+    Some(path).filter(|path| !path.is_empty())
+}
+
+/// Checks that a certificate or key can be read. Later, a missing file would look like a server that is away.
+fn check_file(name: &str, path: &str) -> Result<(), Failure> {
+    // The driver also takes the text of a file in place of its path.
+    if path.starts_with("-----BEGIN") {
+        return Ok(());
+    }
+
+    File::open(path).map_err(|cause| format!("can't read {path}, which the database has as {name}: {cause}"))?;
+    Ok(())
+}
+
+/// As in `psql`, a server needs a valid certificate if an authority is given.
+fn with_authority(options: PgConnectOptions, authority: Option<&str>) -> PgConnectOptions {
+    let is_socket = options.get_socket().is_some() || options.get_host().starts_with('/');
+    match authority {
+        // The driver always trusts the system's authorities, and would take the word for the name of a file.
+        Some(SYSTEM_AUTHORITIES) if is_socket => options.ssl_root_cert_from_pem(Vec::new()),
+        Some(SYSTEM_AUTHORITIES) => options.ssl_root_cert_from_pem(Vec::new()).ssl_mode(PgSslMode::VerifyFull),
+        Some(_) if matches!(options.get_ssl_mode(), PgSslMode::Require) => options.ssl_mode(PgSslMode::VerifyCa),
+        _ => options,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn split(url: &str) -> Option<Vec<String>> {
+        let (base, query) = url.split_once('?').unwrap();
+        url_of_each_server(base, &known_parameters(query))
+    }
+
+    #[test]
+    fn a_url_can_name_several_servers() {
+        for (url, expected) in [
+            ("postgres://u:a,b@h/db?", &["postgres://u:a,b@h/db?"][..]),
+            ("postgres://u@a:1,b:2/db?user=x,y", &["postgres://u@a:1/db?user=x,y", "postgres://u@b:2/db?user=x,y"]),
+            ("postgres:///db?host=/a%2C/b&port=1", &["postgres:///db?host=/a&port=1", "postgres:///db?host=/b&port=1"]),
+            ("postgres:///?host=a,b&port=1,2", &["postgres:///?host=a&port=1", "postgres:///?host=b&port=2"]),
+            ("postgres://u@/db?host=/run/postgresql", &["postgres://u@localhost/db?host=/run/postgresql"]),
+        ] {
+            assert_eq!(split(url).unwrap(), expected, "{url}");
+        }
+    }
+
+    #[test]
+    fn other_schemes_and_lists_of_different_lengths_are_invalid() {
+        assert_eq!(split("postgres:///?host=a,b,c&port=1,2"), None);
+        assert_eq!(split("mysql://h/db?"), None);
+    }
+}
