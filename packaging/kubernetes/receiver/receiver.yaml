@@ -59,9 +59,9 @@ spec:
             requests:
               cpu: 50m
               memory: 32Mi
-            # Counting needs the most memory, and that grows with the number of installations.
+            # Counting a day needs the most memory. This is enough for a million reports a day.
             limits:
-              memory: 512Mi
+              memory: 256Mi
           securityContext:
             runAsUser: 65532
             runAsGroup: 65532
