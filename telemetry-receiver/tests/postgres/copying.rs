@@ -67,6 +67,7 @@ fn everything_is_copied_and_counts_once() {
     let first = copy(&old, "telemetry.sqlite");
     assert_eq!(copy(&old, "telemetry.sqlite"), 0);
     assert_eq!(post(&new, 1, 1), 200);
+
     // The old receiver still takes reports.
     assert_eq!([post(&old, 4, 1), post(&old, 5, 3)], [202; 2]);
     assert_eq!(copy(&old, "telemetry.sqlite"), 2);
@@ -90,6 +91,7 @@ fn a_report_in_both_databases_counts_once_beside_others() {
     import(&old, &OPTION, 1, &[2, 3, 4]);
     assert_eq!(copy(&old, "telemetry.sqlite"), 1);
     check(&old, 4, 40);
+
     // This one reached the other receiver after midnight.
     import(&old, &file, 2, &[5, 6]);
     import(&old, &OPTION, 1, &[6, 7]);
@@ -101,12 +103,16 @@ fn a_report_in_both_databases_counts_once_beside_others() {
 #[test]
 fn two_files_with_reports_of_the_same_node_add_up() {
     let Some(()) = installed() else { return };
-    let ((one, two), file) = ((old(), old()), [&FILE[..], &OPTION].concat());
+    let one = old();
+    let two = old();
+    let file = [&FILE[..], &OPTION].concat();
     let copy = |receiver: &Receiver| copy(&one, receiver.path("telemetry.sqlite").to_str().unwrap());
+
     // The sender got no answer to the third report, and sent it to the other receiver, too.
     import(&one, &file, 1, &[1, 2, 3]);
     import(&two, &file, 1, &[3, 4]);
     assert_eq!([copy(&one), copy(&two), copy(&one), copy(&two)], [3, 1, 0, 0]);
+
     import(&one, &file, 1, &[5]);
     import(&two, &file, 1, &[6]);
     assert_eq!([copy(&two), copy(&one)], [1, 1]);
@@ -137,11 +143,13 @@ fn the_new_receiver_knows_the_past() {
     old.succeed(&[&["erase", "--installation", &uuid(4)], &FILE[..]].concat());
     copy(&old, "telemetry.sqlite");
     let new = beside(&old);
+
     let counts = || -> Vec<_> {
         let rows = new.table("installations").into_iter().filter(|row| row["installations"] != 0);
         rows.map(|row| [&row["installations"], &row["first_time"]].map(|count| count.as_u64().unwrap())).collect()
     };
     assert_eq!(counts(), [[1, 0], [1, 1], [3, 1]]);
+
     // An installation that only the new receiver erased does not come back either.
     old.succeed(&["erase", "--installation", &uuid(2)]);
     assert_eq!(copy(&old, "telemetry.sqlite"), 0);

@@ -26,11 +26,13 @@ const WRONG: &str = "unknown authority. Check sslmode, sslrootcert";
 #[test]
 fn the_certificate_of_the_server_is_checked() {
     let Some(()) = installed() else { return };
-    let (authority, other, reserved) =
-        (Authority::new().unwrap(), Authority::new().unwrap(), ReservedPort::new().unwrap());
+    let authority = Authority::new().unwrap();
+    let other = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
     let server = Server::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
     let receiver = Receiver::start();
+
     let [right, wrong, none, system] = [authority.file(), other.file(), Path::new("/none.pem"), Path::new("system")];
     let with = |mode: &str, file: &Path| format!("sslmode={mode}&sslrootcert={}", file.display());
     for (parameters, variables, expected) in [
@@ -54,6 +56,7 @@ fn the_certificate_of_the_server_is_checked() {
         let text = verify(&receiver, &port, parameters, variables);
         assert!(text.contains(expected), "{parameters} {variables:?}: {text}");
     }
+
     server.set("ssl", "off");
     let text = verify(&receiver, &port, "sslmode=require", &[]);
     assert!(text.contains("does not support TLS"), "{text}");
@@ -62,10 +65,12 @@ fn the_certificate_of_the_server_is_checked() {
 #[test]
 fn a_certificate_for_another_name_is_refused() {
     let Some(()) = installed() else { return };
-    let (authority, reserved) = (Authority::new().unwrap(), ReservedPort::new().unwrap());
+    let authority = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
     let _server = Server::encrypted(&port, &authority.certificate(Flaw::WrongName).unwrap());
     let receiver = Receiver::start();
+
     for (mode, expected) in [("verify-full", "not valid for name"), ("require", RIGHT), ("verify-ca", RIGHT)] {
         let parameters = format!("sslmode={mode}&sslrootcert={}", authority.file().display());
         let text = verify(&receiver, &port, &parameters, &[]);

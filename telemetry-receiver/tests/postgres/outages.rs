@@ -16,19 +16,20 @@ fn reports_are_refused_until_the_server_answers() {
     let url = server.url("postgres");
     server.tell("kill");
     let mut receiver = Receiver::with(&["--database", &url]);
+
     // The server may still store a report that it got before it fell silent.
     let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
     let expect_outage = |node| {
         let refused = post(node);
-        assert_eq!((refused.status, refused.body.contains("can't be used")), (503, true), "{}", refused.body);
+        assert_eq!(refused.status, 503);
+        assert!(refused.body.contains("can't be used"), "{}", refused.body);
         assert!(refused.head.contains("retry-after: "), "{}", refused.head);
         let ready = get(&receiver.reports, "/readyz");
-        assert_eq!(
-            (ready.status, ready.body.as_str()),
-            (503, "the database can't be used now: the log of the receiver says why\n")
-        );
+        assert_eq!(ready.status, 503);
+        assert_eq!(ready.body, "the database can't be used now: the log of the receiver says why\n");
         assert_eq!(get(&receiver.reports, "/livez").status, 200);
     };
+
     expect_outage(1);
     server.tell("start");
     wait_until(|| post(1).status == 202);
@@ -51,14 +52,16 @@ fn reports_are_refused_until_the_server_answers() {
     assert!(receiver.wait());
 }
 
-/// As while another receiver updates them.
+/// The tables are locked in this way while another receiver upgrades them.
 #[test]
 fn a_start_waits_for_locked_tables_and_obeys_signals() {
     let Some(()) = installed() else { return };
-    let (server, receiver) = (Server::start(), Receiver::start());
+    let server = Server::start();
+    let receiver = Receiver::start();
     let url = server.url("postgres");
     receiver.succeed(&["verify", "--database", &url]);
     let mut lock = server.transaction("postgres", "LOCK TABLE setting");
+
     let log = || fs::read_to_string(receiver.path("second.log")).unwrap();
     let start = || {
         let mut command = receiver.command(&["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]);
@@ -71,7 +74,9 @@ fn a_start_waits_for_locked_tables_and_obeys_signals() {
         kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
         assert!(child.wait().unwrap().success());
     };
+
     stop(start());
+
     let waiting = start();
     lock.kill().unwrap();
     lock.wait().unwrap();
@@ -83,11 +88,13 @@ fn a_start_waits_for_locked_tables_and_obeys_signals() {
 #[test]
 fn a_read_only_server_is_left() {
     let Some(()) = installed() else { return };
-    let (old, new) = (Server::start(), Server::start());
+    let old = Server::start();
+    let new = Server::start();
     let directory = tempfile::tempdir().unwrap();
     let name = directory.path().join("name");
     symlink(&old.directory, &name).unwrap();
     let url = format!("postgres:///postgres?host={}&user=test", name.display());
+
     let receiver = Receiver::with(&["--database", &url]);
     let post = |node| receiver.post(&[], &report(1, node, "26.1.0"));
     assert_eq!(post(1).status, 202);
@@ -96,7 +103,9 @@ fn a_read_only_server_is_left() {
 
     old.set("default_transaction_read_only", "on");
     let refused = post(2);
-    assert_eq!((refused.status, refused.body.contains("can't be used")), (503, true), "{}", refused.body);
+    assert_eq!(refused.status, 503);
+    assert!(refused.body.contains("can't be used"), "{}", refused.body);
+
     fs::remove_file(&name).unwrap();
     symlink(&new.directory, &name).unwrap();
     wait_until(|| post(3).status == 202);
@@ -107,21 +116,26 @@ fn a_read_only_server_is_left() {
 #[test]
 fn the_next_server_of_the_url_takes_over() {
     let Some(()) = installed() else { return };
-    let (first, second) = (Server::start(), Server::start());
+    let first = Server::start();
+    let second = Server::start();
     let url =
         format!("postgres:///postgres?host={},{}&user=test", first.directory.display(), second.directory.display());
     first.tell("kill");
+
     let receiver = Receiver::with(&["--database", &url]);
     let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0")).status;
     assert_eq!(post(1), 202);
+
     second.tell("kill");
     first.tell("start");
     // It has the tables, as a standby has.
     receiver.succeed(&["verify", "--database", &first.url("postgres")]);
     wait_until(|| post(2) == 202);
+
     second.tell("start");
     first.set("default_transaction_read_only", "on");
     wait_until(|| post(3) == 202);
+
     let verified = receiver.succeed(&["verify", "--database", &url]);
     assert!(verified.starts_with("The totals of 2 reports"), "{verified}");
     assert_eq!(first.sql("postgres", "SELECT COUNT(*) FROM usage"), "1\n");

@@ -8,7 +8,7 @@ use crate::database;
 use crate::server::installed;
 use crate::support::Receiver;
 
-/// As psql reads it, with an exclamation mark.
+/// The password `g3+heim!` in a URL. `psql` does not read the plus as a space.
 const PASSWORD: &str = "g3+heim%21";
 
 /// Runs a command, and returns its exit code and all that it printed.
@@ -24,6 +24,7 @@ fn a_password_comes_from_a_variable_or_a_file() {
     let receiver = Receiver::start();
     let directory = receiver.directory.path();
     database::query(directory, "CREATE ROLE guarded LOGIN SUPERUSER PASSWORD 'g3+heim!'");
+
     let [(_, url), _] = database::variables(directory).try_into().unwrap();
     let url = url.replace("user=test", "user=guarded");
     let with_password = url.replace("postgres://", &format!("postgres://guarded:{PASSWORD}@localhost"));
@@ -32,13 +33,16 @@ fn a_password_comes_from_a_variable_or_a_file() {
         command.env("TELEMETRY_RECEIVER_DATABASE", database);
         command
     };
+
     let file = receiver.path("passwords");
     fs::write(&file, "*:*:*:guarded:g3+heim!\n").unwrap();
     fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
+
     assert_eq!(run(&mut verify(&with_password)).0, Some(0));
     assert_eq!(run(&mut verify(&format!("{url}&password={PASSWORD}"))).0, Some(0));
     assert_eq!(run(verify(&url).env("PGPASSWORD", "g3+heim!")).0, Some(0));
     assert_eq!(run(verify(&url).env("PGPASSFILE", &file)).0, Some(0));
+
     let (code, text) = run(verify(&url).env("PGPASSWORD", "wr0ng"));
     assert!(code == Some(2) && text.contains("password authentication failed") && !text.contains("wr0ng"), "{text}");
 }
@@ -47,6 +51,7 @@ fn a_password_comes_from_a_variable_or_a_file() {
 fn no_message_shows_a_password() {
     let Some(()) = installed() else { return };
     let receiver = Receiver::start();
+
     for database in [
         format!("postgres://u:{PASSWORD}@localhost/db"),
         format!("postgres:///db?password={PASSWORD}"),
@@ -55,6 +60,7 @@ fn no_message_shows_a_password() {
         let (code, text) = run(&mut receiver.command(&["verify", "--database", &database]));
         assert!(code == Some(2) && text.contains("PGPASSWORD") && !text.contains(PASSWORD), "{text}");
     }
+
     for database in [
         format!("postgres://u:{PASSWORD}@local host/db"),
         format!("postgres//u:{PASSWORD}@localhost/db"),

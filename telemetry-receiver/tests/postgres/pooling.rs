@@ -24,6 +24,7 @@ impl Pooler {
         let directory = tempfile::tempdir().unwrap();
         // PgBouncer refuses to run as root.
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o777)).unwrap();
+
         let own = directory.path().display();
         let options = format!(
             "[databases]\n* = host={} port=5432 user=test\n[pgbouncer]\npool_mode = transaction\ndefault_pool_size = 3\n\
@@ -32,6 +33,7 @@ impl Pooler {
         );
         let file = directory.path().join("pgbouncer.ini");
         fs::write(&file, options).unwrap();
+
         let as_nobody: &[_] = match rustix::process::geteuid().is_root() {
             true => &["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"],
             false => &[],
@@ -57,17 +59,20 @@ fn a_pool_of_transactions_loses_no_report() {
     if !fs::exists(PGBOUNCER).unwrap() {
         return skip("pgbouncer");
     }
+
     let server = Server::start();
     let pooler = Pooler::start(&server);
     let directory = pooler.directory.path().display();
     // The URL of the manual.
     let url = format!("postgres:///postgres?host={directory}&user=test&statement-cache-capacity=0");
     let receivers = [(); 2].map(|()| Receiver::with(&["--database", &url]));
+
     let script = pooler.directory.path().join("script");
     fs::write(&script, "SELECT 1 WHERE 1 = :client_id;\n").unwrap();
     let mut other = server.command("pgbench", &["--no-vacuum", "--protocol=extended", "--client=4", "--time=600"]);
     other.arg("--host").arg(pooler.directory.path()).arg("--file").arg(&script).arg("postgres");
     let mut other = other.stdout(Stdio::null()).spawn().unwrap();
+
     let post = |first: usize| {
         let receiver = &receivers[first % 2];
         (0..30).map(|number| receiver.post(&[], &report(1, (first * 30 + number) as u128, "26.1.0")).status).collect()
@@ -76,13 +81,16 @@ fn a_pool_of_transactions_loses_no_report() {
         let threads: Vec<_> = (0..8).map(|first| scope.spawn(move || post(first))).collect();
         threads.into_iter().map(|thread| thread.join().unwrap()).collect()
     });
+
     assert!(other.try_wait().unwrap().is_none(), "the other program has ended");
     kill_process(Pid::from_child(&other), Signal::KILL).unwrap();
     other.wait().unwrap();
+
     let refused = statuses.concat().iter().filter(|status| **status != 202).count();
     assert_eq!(refused, 0, "{}", receivers[0].log());
     let verified = receivers[0].succeed(&["verify", "--database", &url]);
     assert!(verified.starts_with("The totals of 240 reports"), "{verified}");
+
     // The settings of the shared connections stay as they were.
     let mut psql = server.command("psql", &["--no-psqlrc", "--quiet", "--tuples-only", "--no-align"]);
     psql.arg("--host").arg(pooler.directory.path()).args(["--command", "SHOW client_min_messages", "postgres"]);

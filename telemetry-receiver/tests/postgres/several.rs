@@ -15,8 +15,10 @@ fn a_repeated_report_is_known_to_each_receiver() {
         let source = format!("ce-source: urn:telemetry-product:{product}");
         receiver.post(&[&format!("Idempotency-Key: {number}"), &source], &report(1, number, "26.1.0")).status
     };
+
     assert_eq!([post(&first, 1, "Acme"), post(&second, 1, "Acme")], [202, 200]);
     assert_eq!([post(&second, 2, "Acme"), post(&first, 2, "Acme"), post(&second, 3, "Other")], [202, 200, 422]);
+
     first.verify(2);
     assert_eq!(first.get("/api/v1/releases.csv").body, second.get("/api/v1/releases.csv").body);
 }
@@ -28,6 +30,7 @@ fn kills_of_receivers_and_server_lose_and_repeat_nothing() {
     let server = Server::start();
     let url = server.url("postgres");
     let mut running = [(); 2].map(|()| Receiver::with(&["--database", &url]));
+
     kills::check(&mut running, receivers, |round| {
         if round % (receivers / servers) == 0 {
             server.tell("kill");
@@ -42,7 +45,8 @@ const DATABASE: &str = include_str!("../data/postgres-bee869b.sql");
 #[test]
 fn a_database_of_the_first_release_is_used_whole() {
     let Some(()) = installed() else { return };
-    let (server, receiver) = (Server::start(), Receiver::start());
+    let server = Server::start();
+    let receiver = Receiver::start();
     server.sql("postgres", DATABASE);
     let verified = receiver.succeed(&["verify", "--database", &server.url("postgres")]);
     assert_eq!(verified, "The totals of 4 reports of 1 day are right\n");
@@ -51,7 +55,8 @@ fn a_database_of_the_first_release_is_used_whole() {
 #[test]
 fn receivers_that_start_together_create_the_tables_once() {
     let Some(()) = installed() else { return };
-    let (server, receiver) = (Server::start(), Receiver::start());
+    let server = Server::start();
+    let receiver = Receiver::start();
     let verify = || receiver.succeed(&["verify", "--database", &server.url("postgres")]);
     thread::scope(|scope| {
         let threads = [(); 4].map(|()| scope.spawn(verify));
@@ -64,7 +69,8 @@ fn receivers_that_start_together_create_the_tables_once() {
 #[test]
 fn a_message_names_the_view_that_is_in_the_way_of_an_update() {
     let Some(()) = installed() else { return };
-    let (server, receiver) = (Server::start(), Receiver::start());
+    let server = Server::start();
+    let receiver = Receiver::start();
     server.sql("postgres", DATABASE);
     server.sql("postgres", "CREATE VIEW usage AS SELECT 1 AS one");
     let message = receiver.fail(&["verify", "--database", &server.url("postgres")]);
@@ -77,6 +83,7 @@ fn a_key_belongs_to_one_report_at_any_moment() {
     let Some(()) = installed() else { return };
     let first = Receiver::start();
     let second = Receiver::beside(&first, &[]);
+
     let mut stored = 0;
     for key in 0..150 {
         let post = |receiver: &Receiver, version| receiver.post_as(key, &report(key, key, version));
@@ -87,6 +94,7 @@ fn a_key_belongs_to_one_report_at_any_moment() {
         assert!([[202, 422], [422, 202]].contains(&statuses), "{key}: {statuses:?}");
         stored += 1;
     }
+
     first.verify(stored);
 }
 
@@ -96,11 +104,13 @@ fn all_receivers_need_the_same_key() {
     let receiver = Receiver::start();
     receiver.succeed(&["key", "other.key"]);
     assert_eq!(fs::read_to_string(receiver.path("other.key")).unwrap().len(), 65);
+
     let serve = ["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"];
     let message = fail(receiver.command(&serve).args(["--key-file", "other.key"]));
     assert!(message.contains("another key file"), "{message}");
     let message = fail(receiver.command(&serve).env_remove("TELEMETRY_RECEIVER_KEY_FILE"));
     assert!(message.contains("telemetry-receiver key FILE"), "{message}");
+
     let message = receiver.fail(&["backup", "copy"]);
     assert!(message.contains("pg_dump"), "{message}");
 }
@@ -109,12 +119,14 @@ fn all_receivers_need_the_same_key() {
 #[test]
 fn a_new_database_needs_utf_8() {
     let Some(()) = installed() else { return };
-    let (server, receiver) = (Server::start(), Receiver::start());
+    let server = Server::start();
+    let receiver = Receiver::start();
     let create = |name, encoding| {
         let statement = format!("CREATE DATABASE {name} ENCODING '{encoding}' LOCALE 'C' TEMPLATE template0");
         server.sql("postgres", &statement);
         receiver.run(&["verify", "--database", &server.url(name)])
     };
+
     let refused = create("latin", "LATIN1");
     assert!(String::from_utf8_lossy(&refused.stderr).contains("LATIN1: create it with ENCODING 'UTF8'"));
     assert!(create("unicode", "UTF8").status.success());

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use crate::support::{Receiver, post, report, try_ask, wait_until};
 
-/// Reports that are answered between two kills.
-const BETWEEN: u64 = 40;
+const REPORTS_BETWEEN_KILLS: u64 = 40;
+
+const SENDERS: usize = 8;
 
 #[test]
 fn kills_lose_and_repeat_nothing() {
@@ -24,13 +25,17 @@ pub(crate) fn is_long() -> bool {
 #[track_caller]
 pub(crate) fn check(receivers: &mut [Receiver], times: usize, disturb: impl Fn(usize)) {
     let addresses: Vec<_> = receivers.iter().map(|receiver| Mutex::new(receiver.reports.clone())).collect();
-    let (sent, answered, is_done) = (AtomicU64::new(0), AtomicU64::new(0), AtomicBool::new(false));
+    let sent = AtomicU64::new(0);
+    let answered = AtomicU64::new(0);
+    let is_done = AtomicBool::new(false);
+
     // Like an agent, it repeats a report with its key until it is taken, by whichever receiver it reaches.
     let send = || {
         while !is_done.load(SeqCst) {
             let number = sent.fetch_add(1, SeqCst);
             let report = report(u128::from(number / 3), u128::from(number), "26.1.0").to_string();
             let request = post(&[&format!("Idempotency-Key: {number}")], &report);
+
             let is_taken = |address: &Mutex<String>| {
                 let address = address.lock().unwrap().clone();
                 try_ask(&address, request.as_bytes()).is_ok_and(|reply| [200, 202].contains(&reply.status))
@@ -41,22 +46,27 @@ pub(crate) fn check(receivers: &mut [Receiver], times: usize, disturb: impl Fn(u
             answered.fetch_add(1, SeqCst);
         }
     };
-    let wait = || {
-        let next = answered.load(SeqCst) + BETWEEN;
+
+    let wait_for_reports = || {
+        let next = answered.load(SeqCst) + REPORTS_BETWEEN_KILLS;
         wait_until(|| answered.load(SeqCst) >= next);
     };
+
     thread::scope(|scope| {
-        (0..8).for_each(|_| drop(scope.spawn(send)));
+        for _ in 0..SENDERS {
+            scope.spawn(send);
+        }
         for round in 0..times {
             for (receiver, address) in receivers.iter_mut().zip(&addresses) {
-                wait();
+                wait_for_reports();
                 receiver.restart();
                 address.lock().unwrap().clone_from(&receiver.reports);
             }
             disturb(round);
         }
-        wait();
+        wait_for_reports();
         is_done.store(true, SeqCst);
     });
+
     receivers[0].verify(answered.load(SeqCst));
 }

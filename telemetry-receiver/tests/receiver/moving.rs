@@ -38,15 +38,18 @@ fn forged_reports_are_erased_by_the_filters_of_the_page() {
     let forged = (100..130).map(|installation| row(1 + (installation % 2) as u64, &of(installation, "9.9.1")));
     let lines: Vec<_> = real.chain(older).chain(forged).collect();
     receiver.import(&TABLE, lines.clone());
+
     let nights = format!("{}..{}", date(2), date(1));
     let options = ["erase", "--day", &nights, "--where", "version=9.9&environment.os=Debian", "--first-time"];
     let table = [2, 1].map(|days| format!("{}: 15 reports of 15 installations; 10 not affected\n", date(days)));
     let dry_run = receiver.succeed(&[&options[..], &["--dry-run"]].concat());
     assert_eq!(dry_run, format!("{}Would erase 30 reports\n", table.concat()));
     receiver.verify(73);
+
     assert_eq!(receiver.succeed(&options), "Erased 30 reports\n");
     receiver.verify(43);
     assert_eq!(counts(&receiver)[13..], [10; 3]);
+
     // They were real after all.
     assert_eq!(receiver.import(&TABLE, lines), "Imported 30 reports; skipped 43 known already\n");
     assert_eq!(receiver.succeed(&["erase", "--day", &date(3)]), "Erased 10 reports\n");
@@ -58,6 +61,7 @@ fn reports_are_erased_by_their_country() {
     for (installation, country) in [(1, "DE"), (2, "FR"), (3, "FR")] {
         assert_eq!(receiver.post(&[&format!("CF-IPCountry: {country}")], &of(installation, "9.9.0")).status, 202);
     }
+
     let days = format!("{}..{}", date(1), date(0));
     let erased = receiver.succeed(&["erase", "--day", &days, "--where", "version=9.9&country=FR", "--first-time"]);
     assert_eq!(erased, "Erased 2 reports\n");
@@ -75,6 +79,7 @@ fn rare_values_are_erased_by_their_own_names() {
     let rows = (1..).zip(targets).map(|(number, target)| row(1, &json!({ "id": uuid(number), "target": target })));
     let options = ["--catalogue", "catalogue"];
     receiver.import(&[&TABLE[..], &options].concat(), rows);
+
     let erase =
         |filter: &str| receiver.succeed(&[&["erase", "--day", &date(1), "--where", filter], &options[..]].concat());
     assert_eq!(
@@ -91,6 +96,7 @@ fn an_erased_installation_does_not_come_back() {
     let lines = || lines.concat();
     receiver.import(&TABLE, lines().into_iter().filter(|line| line["received_at"] != time(2)));
     assert_eq!(receiver.succeed(&["erase", "--installation", &uuid(1)]), "Erased 3 reports\n");
+
     let imported = receiver.import(&TABLE, lines());
     assert!(imported.contains("skipped 4 of erased installations"), "{imported}");
     assert_eq!(counts(&receiver), [1; 4]);
@@ -101,12 +107,15 @@ fn an_erased_installation_does_not_come_back() {
 fn a_user_learns_what_is_stored() {
     let receiver = Receiver::start();
     receiver.import(&TABLE, [(1, 1), (1, 2), (2, 1)].map(|(days, number)| row(days, &of(number, "26.1.0"))));
+
     let exported = receiver.succeed(&["export", "--installation", &uuid(1)]);
     let lines: Vec<Value> = exported.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(lines.iter().map(|line| line["day"].as_str().unwrap()).collect::<Vec<_>>(), [date(2), date(1)]);
     assert!(lines[0]["received"].as_str().unwrap().starts_with(&date(2)) && lines[0]["reports"] == 1, "{exported}");
+
     let dry_run = receiver.succeed(&["erase", "--dry-run", "--installation", &uuid(1)]);
     assert_eq!(dry_run, format!("{exported}Would erase 2 reports\n"));
+
     let hash = receiver.succeed(&["hash", &uuid(1)]);
     assert_eq!(hash.trim(), lines[0]["installation"]);
     assert_eq!(receiver.succeed(&["export", "--installation", &uuid(3)]), "");
@@ -115,6 +124,7 @@ fn a_user_learns_what_is_stored() {
 #[test]
 fn erase_says_why_it_finds_nothing() {
     let receiver = Receiver::start();
+
     let erase = |options: &[&str]| receiver.succeed(&[&["erase"], options].concat());
     assert!(erase(&["--day", &date(1)]).contains("Is it the right --database?"));
     receiver.import(&TABLE, [row(1, &of(1, "26.1.0"))]);
@@ -128,6 +138,7 @@ fn erase_says_why_it_finds_nothing() {
         let message = erase(options);
         assert!(message.starts_with("Nothing to erase: ") && message.contains(expected), "{message}");
     }
+
     let message = receiver.fail(&["erase", "--day", &date(1), "--where", "environment.so=Debian"]);
     assert!(message.contains("There is no field \"environment.so\""), "{message}");
 }
@@ -141,6 +152,7 @@ fn a_report_in_several_files_counts_once() {
     for name in ["one", "other"] {
         fs::write(receiver.path(name), Value::from(lines.to_vec()).to_string()).unwrap();
     }
+
     let imported = receiver.succeed(&[&["import", "one", "other"], &TABLE[..]].concat());
     assert_eq!(imported, "Imported 4 reports; skipped 4 known already\n");
     assert_eq!(counts(&receiver), [2; 2]);
@@ -151,6 +163,7 @@ fn a_report_is_recognised_by_its_content() {
     let receiver = Receiver::start();
     let sent = [r#"{"version":"26.1.0","environment":{"os":"Debian","coreCount":4}}"#; 2];
     assert_eq!(sent.map(|body| receiver.post(&[], body).status), [202; 2]);
+
     // The other collector stored them in another order, and has one more.
     let rows =
         || [(); 3].map(|()| row(0, &json!({ "environment": { "coreCount": 4, "os": "Debian" }, "version": "26.1.0" })));
@@ -163,10 +176,12 @@ fn a_report_is_recognised_by_its_content() {
 #[test]
 fn the_line_can_be_the_report() {
     let receiver = Receiver::start();
-    let (sent, dated) = (json!({ "version": "26.1.0" }), json!({ "version": "26.1.0", "at": time(0) }));
+    let sent = json!({ "version": "26.1.0" });
+    let dated = json!({ "version": "26.1.0", "at": time(0) });
     assert_eq!([&sent, &dated].map(|body| receiver.post(&[], body).status), [202; 2]);
     let lines = [(); 3].map(|()| dated.clone());
     assert_eq!(receiver.import(&["--time", "at"], lines), "Imported 1 report; skipped 2 known already\n");
+
     let mut row = row(1, &sent);
     row["country"] = json!("DE");
     assert!(receiver.import(&["--time", "received_at"], [row]).contains("by --report"));
@@ -182,10 +197,12 @@ fn files_may_have_any_order_and_encoding() {
         encoder.write_all(text.as_bytes()).unwrap();
         encoder.finish().unwrap()
     };
+
     let text_column =
         json!({ "received_at": format!("{} 08:00:00+00", date(22)), "body": of(3, "26.1.0").to_string() });
     let utf16: Vec<u8> =
         format!("\u{feff}{}\r\n{text_column}\r\n", line(3, 4)).encode_utf16().flat_map(u16::to_le_bytes).collect();
+
     for (name, bytes) in [
         // Packed files can be joined.
         ("lines", [pack(&format!("\u{feff}{}\r\n\r\n", line(1, 1))), pack(&line(20, 1))].concat()),
@@ -195,6 +212,7 @@ fn files_may_have_any_order_and_encoding() {
     ] {
         fs::write(receiver.path(name), bytes).unwrap();
     }
+
     let imported = receiver.succeed(&[&["import", "broken", "array", "powershell", "lines"], &TABLE[..]].concat());
     assert!(imported.starts_with("Imported 7 reports\n"), "{imported}");
     assert!(imported.contains("Skipped 1 unreadable line: line 2 of broken: not JSON"), "{imported}");
@@ -213,6 +231,7 @@ fn import_names_what_it_skips() {
         format!("{};{country};7;\"{}\";25.1.0\r\n", time(days), report.to_string().replace('"', "\"\""))
     });
     fs::write(receiver.path("table.csv"), format!("received_at;country;id;body;version\r\n{}", rows.concat())).unwrap();
+
     let imported = receiver.succeed(&[&["import", "table.csv"], &TABLE[..]].concat());
     let expected = r#"Imported 2 reports; updated 1 by the catalogue
 Skipped, not a number:
@@ -225,6 +244,7 @@ Counted as other, not one of its labels:
 To count new fields and labels, add them to the catalogue, and import the files again. Days whose reports are deleted also need --replace
 "#;
     assert_eq!(imported, expected);
+
     let country = |line: &Value| format!("{} {}", line["version"], line["fields"]["country"]);
     let mut countries: Vec<_> = receiver.export(&[]).iter().map(country).collect();
     countries.sort();
@@ -262,6 +282,7 @@ fn importing_again_adds_new_fields() {
     };
     receiver.import(&TABLE, rows());
     assert_eq!(counts(&receiver), [3]);
+
     let mut fields = json!([
         { "path": "build", "type": "version" },
         { "path": "id", "type": "identifier", "installation": true, "meaning": "Random." },
@@ -270,16 +291,19 @@ fn importing_again_adds_new_fields() {
     fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
     let options = [&TABLE[..], &["--catalogue", "catalogue"]].concat();
     assert_eq!(receiver.import(&options, rows()), "Imported 0 reports; updated 3 by the catalogue\n");
+
     // Without the catalogue, the reports would tell less.
     for options in [&options[..], &TABLE] {
         let imported = receiver.import(options, rows());
         assert_eq!(imported.lines().next(), Some("Imported 0 reports; skipped 3 known already"));
     }
     assert_eq!(counts(&receiver), [2]);
+
     let jobs = receiver.export(&[]).iter().map(|line| line["fields"]["jobs"].as_u64().unwrap()).sum::<u64>();
     assert_eq!(jobs, 13);
     // Two reports came at the same time. The last one says the rest.
     assert!(receiver.export(&[]).iter().any(|line| line["fields"]["uptime"] == "PT7200S"));
+
     fields[0]["release"] = json!(true);
     fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
     assert_eq!(receiver.import(&options, rows()), "Imported 0 reports; updated 3 by the catalogue\n");
@@ -295,6 +319,7 @@ fn analysts_get_a_row_per_node_and_day() {
     let fields = json!({ "environment.coreCount": 4, "environment.os": "Debian", "version": "26.1.0" });
     assert_eq!((&line["day"], &line["version"], &line["fields"]), (&date(1).into(), &"26.1.0".into(), &fields));
     assert_eq!(receiver.export(&[]).len(), 2);
+
     let view = receiver
         .query("SELECT day || ' ' || installation || ' ' || version || ' ' || fields FROM usage ORDER BY day DESC");
     let [day, installation, version] = ["day", "installation", "version"].map(|name| line[name].as_str().unwrap());

@@ -94,6 +94,7 @@ fn reported_rows(table: &str, earlier: &str) -> Vec<String> {
 fn the_day_of_an_upgrade_counts_the_reports_that_follow_it() {
     let options = [&OPTIONS[..2], &FOR_EVER].concat();
     let receiver = Receiver::released_at("2026-12-20T12:00:00Z", "receiver-21a5f55.tar.gz", &options);
+
     receiver.verify(383);
     for installation in 1..=20 {
         assert_eq!(receiver.post_as(installation, &report(installation, installation, "26.1.0")), 202);
@@ -159,6 +160,7 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
             check_table(&receiver, &format!("fields/{name}"), &format!("fields/{name}?period=all"));
         }
     }
+
     // How many came and left is stored for all installations only. For a release, it is known for the last week.
     let is_week = " since 14 Dec 0 2 1 −2 ";
     wait_until(|| text(&receiver.get("/?period=all&version=25.0").body).contains(is_week));
@@ -173,6 +175,7 @@ fn days_with_only_counts_change_on_request() {
         })
     };
     let options = [&["--time", "at", "--report", "body"], &FOR_EVER[..]].concat();
+
     let refused = receiver.import(&options, lines(5));
     assert!(refused.contains("2026-08-05 with 25 reports (5 reports)") && refused.contains("--replace"), "{refused}");
     let count = || receiver.days().into_iter().find(|(day, _)| day == "2026-08-05").unwrap().1;
@@ -192,6 +195,7 @@ fn days_with_only_counts_change_on_request() {
     assert_eq!(days(), before);
     assert_eq!(receiver.succeed(&[&erase[..], &["--totals"]].concat()), "Erased 0 reports, and the totals of 2 days\n");
     assert_eq!(days(), before[2..]);
+
     // With the reports of a day, its totals go anyway.
     let erased = receiver.succeed(&["erase", "--day", "2026-08-09..2026-10-23", "--totals"]);
     assert!(erased.ends_with(" reports, and the totals of 1 day\n"), "{erased}");
@@ -203,6 +207,7 @@ fn days_with_only_counts_change_on_request() {
 #[test]
 fn tables_of_an_earlier_release_keep_their_rows() {
     let receiver = Receiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
+
     receiver.verify(383);
     // The database has a gap after these days. Tables show it only when a later day is complete.
     let before_gap = |rows: Vec<String>| -> Vec<String> {
@@ -230,11 +235,13 @@ fn tables_of_an_earlier_release_keep_their_rows() {
 fn kills_during_an_update_change_no_number() {
     let mut receiver = Receiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
     let tables = ["", "&environment.os=Debian"].map(|filter| format!("/api/v1/installations.csv?period=all{filter}"));
+
     let mut answers = Vec::new();
     for round in 0..6 {
         receiver.restart();
         answers.extend((0..round).flat_map(|_| tables.each_ref().map(|table| (table, receiver.get(table)))));
     }
+
     receiver.verify(383);
     let counted = tables.each_ref().map(|table| (table, receiver.get(table).body));
     for (table, answer) in answers.iter().filter(|(_, answer)| answer.status == 200) {
@@ -263,10 +270,12 @@ fn a_database_of_the_first_release_is_used_whole() {
     write_database(&file("telemetry.sqlite"), DATABASE);
     fs::write(file("telemetry.key"), KEY_FILE).unwrap();
     let run = |arguments| run(directory.path(), arguments);
+
     let updated = run("verify");
     assert!(updated.starts_with("The totals of 3 reports of 1 day are right\n"), "{updated}");
     assert!(updated.contains("Updating the tables of an earlier release"), "{updated}");
     assert!(file("telemetry.sqlite.before-update").exists());
+
     let lines = [1, 9].map(|key| format!("{}\n", exported(&report(1, key, "26.1.0"), 1, key)));
     fs::write(file("export"), lines.concat()).unwrap();
     assert_eq!(run("import export"), "Imported 1 report; skipped 1 known already\n");
@@ -313,6 +322,7 @@ fn a_message_names_what_is_in_the_way_of_an_update() {
     write_database(&database, DATABASE);
     write_database(&database, "CREATE VIEW usage AS SELECT 1 AS one");
     fs::write(directory.path().join("telemetry.key"), KEY_FILE).unwrap();
+
     let message = run(directory.path(), "verify");
     assert!(message.contains("usage") && message.contains("rename it"), "{message}");
 }

@@ -9,7 +9,7 @@ use std::process::Output;
 use rustix::process::Signal;
 
 use crate::kills::is_long;
-use crate::support::{Receiver, exported, report, write_database};
+use crate::support::{Receiver, exported, query_file, report, write_database};
 
 /// A receiver that was killed, so that its newest reports are only in the log of its database.
 fn killed(reports: u128) -> Receiver {
@@ -37,11 +37,14 @@ fn a_database_is_its_file_and_its_log() {
         let copy = |to| fs::copy(receiver.path(&format!("telemetry.sqlite{ending}")), receiver.path(to)).unwrap();
         copy(&format!("copied.sqlite{ending}"));
     }
+
     receiver.succeed(&["restore", "early.sqlite"]);
     receiver.verify(0);
     receiver.succeed(&["restore", "telemetry.sqlite.replaced"]);
     receiver.verify(9);
+
     receiver.succeed(&["restore", "early.sqlite"]);
+
     // A link leads to the file, beside which the log is.
     symlink("copied.sqlite", receiver.path("link")).unwrap();
     receiver.succeed(&["restore", "link"]);
@@ -55,6 +58,7 @@ fn each_replaced_database_is_kept() {
         let message = receiver.succeed(&["restore", "early.sqlite"]);
         assert!(message.contains(expected), "{message}");
     }
+
     let replaced = ["telemetry.sqlite.replaced", "telemetry.sqlite.replaced.2", "telemetry.sqlite.replaced.1"];
     assert_eq!(replaced.map(|file| reports(&receiver, file)), [0, 0, 3]);
 }
@@ -71,6 +75,7 @@ fn other_files_are_named_and_refused() {
     let mut damaged = backup.clone();
     let page = damaged.windows(8).position(|bytes| bytes == b"last day").unwrap() / 4096 * 4096;
     damaged[page..page + 4096].fill(0xff);
+
     for (name, bytes, expected) in [
         ("empty", &b""[..], "is empty"),
         ("gzip", b"\x1f\x8b\x08\0\0\0\0\0", "is compressed by gzip"),
@@ -90,6 +95,7 @@ fn other_files_are_named_and_refused() {
         let message = receiver.fail(&["restore", name]);
         assert!(message.contains(&format!(" {name} ")) && message.contains(expected), "{name}: {message}");
     }
+
     assert!(["new", "replaced"].iter().all(|ending| !receiver.path(&format!("telemetry.sqlite.{ending}")).exists()));
     receiver.verify(2);
 }
@@ -104,16 +110,20 @@ fn a_log_is_only_used_with_its_own_database() {
         (|file| fs::remove_file(file).unwrap(), "is missing"),
         (|file| _ = fs::copy(file.with_file_name("early.sqlite"), file).unwrap(), "was replaced"),
     ];
+
     for (change, expected) in changes {
         let receiver = killed(9);
-        let (file, log) = (receiver.path("telemetry.sqlite"), receiver.path("telemetry.sqlite-wal"));
+        let file = receiver.path("telemetry.sqlite");
+        let log = receiver.path("telemetry.sqlite-wal");
         let before = fs::read(&file).unwrap();
+
         change(&file);
         for command in [&serve[..], &["backup", "new.sqlite"], &["import", "telemetry.key"]] {
             let message = receiver.fail(command);
             assert!(message.contains("telemetry.sqlite-wal") && message.contains(expected), "{command:?}: {message}");
         }
         assert!(fs::metadata(&log).unwrap().len() > 0);
+
         // A backup can replace it. Both files are kept.
         receiver.succeed(&["restore", "early.sqlite"]);
         receiver.verify(0);
@@ -129,12 +139,15 @@ fn a_hyphen_is_standard_input_or_output() {
     let Output { status, stdout, stderr } = receiver.run(&["backup", "-"]);
     assert!(status.success() && stdout.starts_with(b"SQLite format 3\0"), "{}", String::from_utf8_lossy(&stderr));
     fs::write(receiver.path("backup.sqlite"), stdout).unwrap();
+
     receiver.succeed(&["restore", "early.sqlite"]);
     let backup = File::open(receiver.path("backup.sqlite")).unwrap();
     assert!(receiver.command(&["restore", "-"]).stdin(backup).output().unwrap().status.success());
     receiver.verify(3);
+
     let key = receiver.succeed(&["key", "-"]);
     assert!(key.len() == 65 && key.trim().bytes().all(|digit| digit.is_ascii_hexdigit()), "{key}");
+
     for options in [
         &["verify", "--database", "-"][..],
         &["serve", "--database", "-"],
@@ -168,10 +181,14 @@ fn an_interrupted_restore_loses_nothing() {
     let files = ["telemetry.sqlite", "telemetry.sqlite-wal"].map(|name| (name, fs::read(receiver.path(name)).unwrap()));
     interrupt(|strace| {
         remove(&receiver, "telemetry.sqlite");
-        files.iter().for_each(|(name, bytes)| fs::write(receiver.path(name), bytes).unwrap());
+        for (name, bytes) in &files {
+            fs::write(receiver.path(name), bytes).unwrap();
+        }
         let output = receiver.command_by(strace, &["restore", "early.sqlite"]).output().unwrap();
+
         let found = reports(&receiver, "telemetry.sqlite");
         assert!(found == 3 || (found == 0 && reports(&receiver, "telemetry.sqlite.replaced") == 3), "{strace:?}");
+
         // Files of the interrupted run do not matter.
         receiver.succeed(&["restore", "early.sqlite"]);
         output.status.success()
@@ -192,11 +209,33 @@ fn an_interrupted_import_can_be_repeated() {
     });
 }
 
+/// `hash` copies the file and changes its tables. The store's own tests interrupt the steps after that.
+#[test]
+fn an_interrupted_upgrade_loses_nothing_and_leaves_one_whole_copy() {
+    let receiver = killed(0);
+    fs::write(receiver.path("telemetry.key"), include_str!("../data/database-583a358.key")).unwrap();
+
+    interrupt(|strace| {
+        remove(&receiver, "telemetry.sqlite");
+        write_database(&receiver.path("telemetry.sqlite"), include_str!("../data/database-583a358.sql"));
+        let is_whole = receiver.command_by(strace, &["hash", "any"]).output().unwrap().status.success();
+
+        receiver.verify(3);
+        let copy = receiver.path("telemetry.sqlite.before-update");
+        assert_eq!(query_file(&copy, "SELECT key FROM receipt").len(), 3, "{strace:?}");
+        let names = fs::read_dir(receiver.directory.path()).unwrap().map(|file| file.unwrap().file_name());
+        let unfinished: Vec<_> = names.filter(|name| name.to_str().unwrap().contains(".part")).collect();
+        assert_eq!(unfinished, [""; 0], "{strace:?}");
+        is_whole
+    });
+}
+
 /// Removes all files whose names begin so.
 fn remove(receiver: &Receiver, start: &str) {
     let files = fs::read_dir(receiver.directory.path()).unwrap().map(|file| file.unwrap());
-    let files = files.filter(|file| file.file_name().to_str().unwrap().starts_with(start));
-    files.for_each(|file| fs::remove_file(file.path()).unwrap());
+    for file in files.filter(|file| file.file_name().to_str().unwrap().starts_with(start)) {
+        fs::remove_file(file.path()).unwrap();
+    }
 }
 
 /// Runs a command by strace, which kills it at one of its calls that change names or sync files, until it has run whole.
@@ -207,6 +246,7 @@ fn interrupt(mut run: impl FnMut(&[&str]) -> bool) {
         let _ = writeln!(io::stderr(), "Skipped: install Debian's package `strace`");
         return;
     }
+
     let names = "rename,renameat,renameat2,link,linkat";
     let mut interrupted = 0;
     for (calls, option, step) in [

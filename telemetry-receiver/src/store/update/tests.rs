@@ -161,8 +161,14 @@ async fn the_sets_of_days_without_reports_lead_to_the_same_counts() {
 #[tokio::test]
 async fn an_upgrade_can_be_interrupted_after_each_transaction() {
     let [whole, interrupted] = [(); 2].map(|()| Archive::unpack(WITH_SETS));
-    whole.change(WITH_RETENTION).await;
-    interrupted.change(WITH_RETENTION).await;
+    // A little of everything is left: reports to move and to leave behind, and sets to convert and to delete.
+    let keep_few_days = "UPDATE setting SET value = '2026-12-19' WHERE name = 'first day';
+        DELETE FROM report WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
+        DELETE FROM receipt WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
+        DELETE FROM installation_set WHERE date(day * 86400, 'unixepoch') < '2026-12-18' OR length(field) > 7;
+        DELETE FROM total; DELETE FROM telemetry_active WHERE field <> ''; UPDATE installation SET first_day = 20700";
+    whole.change(keep_few_days).await;
+    interrupted.change(keep_few_days).await;
     let expected = whole.open().await;
     expected.move_reports().await.unwrap();
 
@@ -180,12 +186,12 @@ async fn an_upgrade_can_be_interrupted_after_each_transaction() {
         // Some steps begin again, and need more transactions to get any further.
         let has_progressed = progress(&store).await != before;
         allowed_commits = if has_progressed { 1 } else { allowed_commits + 1 };
-        assert!(allowed_commits < 100, "the upgrade is stuck: {result:?}");
+        assert!(allowed_commits < 20, "the upgrade is stuck: {result:?}");
         interruptions += 1;
         store.close().await;
     };
 
-    assert!(interruptions > 30, "{interruptions}");
+    assert!(interruptions > 15, "{interruptions}");
     assert_eq!(contents(&store).await, contents(&expected).await);
 }
 
@@ -282,7 +288,8 @@ async fn importing_known_reports_again_keeps_the_last_one_of_a_node() {
     {
         let archive = Archive::unpack(WITH_SETS);
         let statements = format!(
-            "DELETE FROM report; DELETE FROM inbox; {stored}; INSERT INTO receipt (key, day, installation, node, content)
+            "DELETE FROM report; DELETE FROM inbox; DELETE FROM total; DELETE FROM telemetry_active;
+            DELETE FROM installation_set; DELETE FROM receipt; {stored}; INSERT INTO receipt (key, day, installation, node, content)
             VALUES ('a', 20800, 'i', 'n', 'a'), ('b', 20800, 'i', 'n', 'b')"
         );
         archive.change(&statements).await;
