@@ -8,8 +8,12 @@ use telemetry_testkit::{CodeBlock, Page};
 use usage_telemetry::{Builder, Counter, Product, Section, Setup};
 
 /// The files from which the manual may copy.
-const SOURCES: [&str; 6] = [
+const SOURCES: &[&str] = &[
     "src/lib.rs",
+    "tests/extending.rs",
+    "../examples/channel/src/lib.rs",
+    "../examples/host/src/main.rs",
+    "../examples/provider/src/lib.rs",
     "../examples/server/src/imports.rs",
     "../examples/server/src/main.rs",
     "../examples/server/src/usage_reports.rs",
@@ -28,7 +32,7 @@ struct Imports {
 #[test]
 fn the_manual_has_compiled_code() {
     let read = |name| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).unwrap();
-    let compiled = without_indentation(&SOURCES.map(read).concat());
+    let compiled = without_indentation(&SOURCES.iter().map(read).collect::<String>());
 
     let blocks = Page::manual().unwrap().into_iter().flat_map(|page| page.code_blocks());
     let blocks: Vec<_> = blocks.filter(|block| block.language == "rust").map(|block| block.text).collect();
