@@ -35,7 +35,7 @@ const REPORT: &str = r#"{"version":"3.2.1","backup":{"target":"s3","made":4}}"#;
 const NODE_LOG: &str = include_str!("../../../telemetry-testkit/recorded/23.10/single-loaded/own-telemetry.log.jsonl");
 
 /// The tests of `usage-telemetry` compare Rust and its output with examples that are compiled. The others are not run.
-const OTHER_LANGUAGES: [&str; 6] = ["nginx", "output", "rust", "sql", "text", "toml"];
+const OTHER_LANGUAGES: [&str; 7] = ["nginx", "output", "powershell", "rust", "sql", "text", "toml"];
 
 #[test]
 fn commands_of_the_manual_succeed() {
