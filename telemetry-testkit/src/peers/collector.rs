@@ -234,7 +234,10 @@ impl Listener {
 pub struct ReservedPort {
     address: SocketAddr,
     /// The kernel gives no bound port to other processes. With `SO_REUSEADDR`, a server of the test can still use it.
-    _socket: TcpSocket,
+    ///
+    /// That holds on Linux only. Other systems would refuse that server, or leave connections without an answer, so the
+    /// port is just a free one there.
+    _socket: Option<TcpSocket>,
 }
 
 impl ReservedPort {
@@ -243,7 +246,8 @@ impl ReservedPort {
         let socket = TcpSocket::new_v4().context("socket of a reserved port")?;
         socket.set_reuseaddr(true)?;
         socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-        Ok(Self { address: socket.local_addr()?, _socket: socket })
+
+        Ok(Self { address: socket.local_addr()?, _socket: cfg!(target_os = "linux").then_some(socket) })
     }
 
     /// `http://127.0.0.1:PORT`.
