@@ -150,9 +150,6 @@ fn lint(packages: &[&str]) -> Result<()> {
 /// The node in the manual's commands.
 const NODE: &str = "http://127.0.0.1:2113";
 
-/// The repository in the manual's commands.
-const REPOSITORY: &str = "https://git.example.com/telemetry.git";
-
 /// Skips the tests, which CI runs before these commands.
 const SHELL: &str = r#"
 cargo() { [ "$*" = "test --workspace" ] || command cargo "$@"; }
@@ -180,10 +177,6 @@ fn run_block(block: &CodeBlock) -> Result<()> {
     let mut shell = Command::new("bash");
     shell.args(["-euc", &format!("exec 2>&1\n{SHELL}{commands}")]).current_dir(&root);
     shell.env("CARGO_TARGET_DIR", root.join("target")).env("CARGO_INSTALL_ROOT", scratch.path());
-
-    // Cargo takes the source from here.
-    shell.env("CARGO_NET_GIT_FETCH_WITH_CLI", "true").env("GIT_CONFIG_COUNT", "1");
-    shell.env("GIT_CONFIG_KEY_0", format!("url.{}.insteadOf", root.display())).env("GIT_CONFIG_VALUE_0", REPOSITORY);
 
     let output = shell.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);
