@@ -2,7 +2,7 @@
 --
 -- PostgreSQL has BYTEA for BLOB, and no WITHOUT ROWID. Days count from 1970-01-01 in UTC. Hashes use the receiver's key.
 
--- Such as the fingerprint of the key, the product, and how fields are marked.
+-- Such as the fingerprint of the key, the product, and how fields are counted (`fields.rs`).
 CREATE TABLE setting (
     name TEXT PRIMARY KEY,
     value TEXT NOT NULL
@@ -14,12 +14,12 @@ CREATE TABLE telemetry_report (
     number INTEGER PRIMARY KEY,
     -- The hash of its key, so that a repeated report is known.
     key TEXT NOT NULL UNIQUE,
-    -- The hash of what it says.
+    -- The hash of the whole report.
     content TEXT NOT NULL,
     day BIGINT NOT NULL,
     -- In seconds since 1970.
     received BIGINT NOT NULL,
-    -- The hash of a lasting identifier, or empty.
+    -- The hash of a persistent identifier, or empty.
     installation TEXT NOT NULL,
     -- The hash of what connects the nodes of an installation on one day, such as their leader, or empty.
     cluster TEXT NOT NULL,
@@ -33,7 +33,7 @@ CREATE TABLE telemetry_report (
 );
 CREATE INDEX telemetry_report_day ON telemetry_report (day, number);
 
--- The number of each lasting identifier. No number is used twice. Erased nodes have rows, too.
+-- The number of each persistent identifier, which sets use. No number is used twice. Erased nodes have rows, too.
 CREATE TABLE telemetry_installation (
     number INTEGER PRIMARY KEY AUTOINCREMENT,
     hash TEXT NOT NULL UNIQUE,
@@ -41,36 +41,37 @@ CREATE TABLE telemetry_installation (
     erased BIGINT
 );
 
--- Days that have sets.
+-- The days that have sets. `calendar.rs` explains their stages.
 CREATE TABLE telemetry_day (
     day BIGINT PRIMARY KEY,
-    -- The newest report that was counted; below 0 while the day lasts. NULL marks the day: it has to be counted again.
+    -- The number of the newest report that was counted, with a minus sign while the day lasts. NULL marks the day: it
+    -- has to be counted.
     counted BIGINT,
-    -- --retention begins on this day. NULL if the reports are deleted, or never counted again.
+    -- --retention begins on this day. NULL if the day is closed: its counts no longer change.
     kept BIGINT
 );
 
 -- Which installations count with a value, as a compressed bitmap of their numbers. Kept for a week longer than the reports.
 CREATE TABLE telemetry_set (
     day BIGINT NOT NULL,
-    -- A path, or one of the special fields in `snapshot.rs`.
+    -- A path, or one of the built-in or special fields in `snapshot.rs`.
     field TEXT NOT NULL,
     value TEXT NOT NULL,
     installations BLOB NOT NULL,
     PRIMARY KEY (day, field, value)
 );
 
--- How many reported a value on a day, and how many count with it. Kept for ever. NULL is unknown.
+-- How many installations reported a value on a day, and how many count with it. Kept for ever. NULL is unknown.
 CREATE TABLE telemetry_count (
     day BIGINT NOT NULL,
     field TEXT NOT NULL,
     value TEXT NOT NULL,
     release TEXT NOT NULL,
-    -- Who reported on the day.
+    -- The installations that reported on the day.
     installations BIGINT,
-    -- Who did so for the first time.
+    -- Those among them for which it was the first report.
     first_time BIGINT,
-    -- Who reported within a week, from the second time on.
+    -- The installations that count on the day, by the rules in `counting.rs`.
     active BIGINT,
     nodes BIGINT,
     -- The sum of the nodes' numbers. In `.all`, the number of reports.
@@ -78,7 +79,7 @@ CREATE TABLE telemetry_count (
     PRIMARY KEY (day, field, value, release)
 ) WITHOUT ROWID;
 
--- For analysts: what each report says.
+-- For analysts: the fields of each report.
 CREATE VIEW usage AS SELECT
     date(day * 86400, 'unixepoch') AS day,
     COALESCE(NULLIF(installation, ''), NULLIF(cluster, ''), node) AS installation,

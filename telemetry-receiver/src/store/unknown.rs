@@ -1,4 +1,7 @@
-//! Fields that the catalogue lacks: what they are, and how many installations sent them.
+//! Fields that senders report, but the catalogue lacks. The dashboard lists them, so that somebody can declare them.
+//!
+//! Their values are never stored. A path can be private, too, as `users.jo` is. So only its keyed hash is stored until
+//! enough installations have sent it.
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
@@ -17,21 +20,33 @@ use crate::catalogue::join;
 use crate::values::day::Day;
 use crate::values::identifier::Key;
 
-/// The setting with all of them.
+/// The setting with the [`UnknownFields`].
 const SETTING: &str = "unknown fields";
 
 /// So many paths are remembered.
-const MOST: usize = 1000;
+const MAX_PATHS: usize = 1000;
 
-/// After so many days without a report that has it, a path is forgotten.
-const DAYS: i64 = 30;
+/// A path can be forgotten after so many days without a report that has it.
+const DAYS_UNTIL_STALE: i64 = 30;
+
+/// A receiver examines so many reports with unknown fields in a minute. Further ones hardly have anything new.
+const REPORTS_PER_MINUTE: usize = 1000;
+
+/// Of one report, so many unknown fields are noted.
+const MAX_FIELDS_PER_REPORT: usize = 200;
+
+/// Longer paths are not noted.
+const MAX_PATH_LENGTH: usize = 200;
+
+/// A sender waits no longer for its unknown fields to be noted. A later report has the same ones.
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct UnknownFields {
     /// By the keyed hashes of their paths.
     fields: BTreeMap<String, UnknownField>,
-    /// The last day on which one came without an identifier of its installation.
+    /// The last day on which a report without a persistent identifier had any. Its senders can't be counted.
     unidentified: Day,
 }
 
@@ -40,10 +55,10 @@ struct UnknownField {
     kind: Guess,
     /// The last day on which a report had it.
     day: Day,
-    /// Set when enough installations have sent it. Until then, only its hash is stored.
+    /// Set when enough installations have sent it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     path: Option<String>,
-    /// Until then, keyed hashes of the path with each installation.
+    /// Until then, a keyed hash of the path with each of these installations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     installations: Vec<String>,
 }
@@ -53,67 +68,164 @@ struct UnknownField {
 pub(crate) struct Sighting {
     /// The hash of the installation's identifier; empty if it has none.
     pub(crate) installation: String,
+    /// Their paths and kinds.
     pub(crate) fields: Vec<(String, Guess)>,
 }
 
 impl UnknownFields {
-    /// The fields that enough installations sent.
+    /// The paths and kinds of the fields that enough installations have sent.
     pub(crate) fn known(&self) -> impl Iterator<Item = (&str, &Guess)> {
         self.fields.values().filter_map(|field| Some((field.path.as_deref()?, &field.kind)))
     }
 
-    /// Whether reports without an identifier had some on this day or later.
+    /// Whether reports without an identifier had unknown fields on this day or later.
     pub(crate) fn has_unidentified(&self, since: Day) -> bool {
         self.unidentified >= since
     }
 
     /// Adds what reports had, and returns whether that changes anything.
-    pub(crate) fn add(&mut self, sightings: &[Sighting], key: &Key, day: Day) -> bool {
+    pub(crate) fn add(&mut self, sightings: &[Sighting], key: &Key, today: Day) -> bool {
         let before = self.clone();
-        sightings.iter().for_each(|sighting| self.add_one(sighting, key, day));
+        for sighting in sightings {
+            self.add_sighting(sighting, key, today);
+        }
         *self != before
     }
 
-    fn add_one(&mut self, Sighting { installation, fields }: &Sighting, key: &Key, day: Day) {
-        if installation.is_empty() {
-            self.unidentified = self.unidentified.max(day);
+    fn add_sighting(&mut self, sighting: &Sighting, key: &Key, today: Day) {
+        if sighting.installation.is_empty() {
+            self.unidentified = self.unidentified.max(today);
             return;
         }
-        for (path, kind) in fields {
+
+        for (path, kind) in &sighting.fields {
             let hash = key.hash("unknown field", &[path.as_bytes()]);
-            if !self.fields.contains_key(&hash) && !self.make_room(&hash, day) {
+            if !self.fields.contains_key(&hash) && !self.make_room(&hash, today) {
                 continue;
             }
-            let new = UnknownField { kind: kind.clone(), day, path: None, installations: Vec::new() };
+
+            let new = UnknownField { kind: kind.clone(), day: today, path: None, installations: Vec::new() };
             let field = self.fields.entry(hash).or_insert(new);
             field.kind = field.kind.clone().or(kind.clone());
-            field.day = field.day.max(day);
-            if field.path.is_none() {
-                let sender = key.hash("sender of an unknown field", &[path.as_bytes(), installation.as_bytes()]);
-                if !field.installations.contains(&sender) {
-                    field.installations.push(sender);
-                }
-                if field.installations.len() >= INSTALLATIONS {
-                    field.path = Some(path.clone());
-                    field.installations.clear();
-                }
-            }
+            field.day = field.day.max(today);
+            field.add_sender(path, &sighting.installation, key);
         }
     }
 
-    /// Forgets old paths. If there are still too many, forgets one that few installations sent. Returns whether there is room.
-    fn make_room(&mut self, new: &str, today: Day) -> bool {
-        self.fields.retain(|_, field| field.day.0 > today.0 - DAYS);
-        if self.fields.len() < MOST {
+    /// Forgets stale paths. If there are still too many, it forgets one that few installations have sent. Returns
+    /// whether there is room.
+    fn make_room(&mut self, new_hash: &str, today: Day) -> bool {
+        self.fields.retain(|_, field| field.day.0 > today.0 - DAYS_UNTIL_STALE);
+        if self.fields.len() < MAX_PATHS {
             return true;
         }
-        let rare = self.fields.iter().filter(|(_, field)| field.path.is_none());
-        let least = rare.min_by_key(|(hash, field)| {
-            // Of equal ones, the next after the new one goes, so that no path is always the first.
-            (field.day, field.installations.len(), hash.as_str() < new, hash.as_str())
+
+        let private = self.fields.iter().filter(|(_, field)| field.path.is_none());
+        let least_seen = private.min_by_key(|(hash, field)| {
+            // Of equal ones, the next after the new hash goes, so that no path is always the first to go.
+            (field.day, field.installations.len(), hash.as_str() < new_hash, hash.as_str())
         });
-        least.map(|(hash, _)| hash.clone()).and_then(|hash| self.fields.remove(&hash)).is_some()
+        let Some(hash) = least_seen.map(|(hash, _)| hash.clone()) else { return false };
+
+        self.fields.remove(&hash);
+        true
     }
+}
+
+impl UnknownField {
+    /// Stores the path when enough installations have sent it.
+    fn add_sender(&mut self, path: &str, installation: &str, key: &Key) {
+        if self.path.is_some() {
+            return;
+        }
+
+        let sender = key.hash("sender of an unknown field", &[path.as_bytes(), installation.as_bytes()]);
+        if !self.installations.contains(&sender) {
+            self.installations.push(sender);
+        }
+
+        if self.installations.len() >= INSTALLATIONS {
+            self.path = Some(path.to_owned());
+            self.installations.clear();
+        }
+    }
+}
+
+/// Notes the unknown fields of the reports that one receiver takes, without slowing it down.
+pub(crate) struct Discovery {
+    store: Store,
+    /// As this process last read or wrote them.
+    cached: Mutex<UnknownFields>,
+    minute: std::sync::Mutex<Minute>,
+}
+
+/// How many reports were examined in the current minute.
+struct Minute {
+    start: Instant,
+    reports: usize,
+}
+
+impl Minute {
+    fn starting_now() -> Self {
+        Self { start: Instant::now(), reports: 0 }
+    }
+}
+
+impl Discovery {
+    pub(crate) fn new(store: Store) -> Self {
+        Self { store, cached: Mutex::default(), minute: Minute::starting_now().into() }
+    }
+
+    /// Whether to examine another report. Each call counts as one.
+    pub(crate) fn has_time(&self) -> bool {
+        let mut minute = self.minute.lock().unwrap_or_else(PoisonError::into_inner);
+        if minute.start.elapsed() >= Duration::from_secs(60) {
+            *minute = Minute::starting_now();
+        }
+
+        minute.reports += 1;
+        minute.reports <= REPORTS_PER_MINUTE
+    }
+
+    /// Notes the unknown fields of stored reports. It writes to the database only if they tell something new.
+    pub(crate) async fn note(&self, sightings: &[Sighting], key: &Key) {
+        let note = async {
+            let mut cached = self.cached.lock().await;
+            if cached.add(sightings, key, Day::today()) {
+                // If the write fails or times out, the empty cache makes the next report with these fields try again.
+                *cached = UnknownFields::default();
+                *cached = self.store.add_unknown_fields(sightings, key).await.unwrap_or_default();
+            }
+        };
+        let _ = time::timeout(TIMEOUT, note).await;
+    }
+}
+
+/// Adds the paths and kinds of an unknown field to `found`, and of the fields inside it. `object` is the path of the
+/// object that has it.
+pub(crate) fn find_fields(found: &mut Vec<(String, Guess)>, object: &str, name: &str, value: &Value) {
+    // A name that looks like data, such as an identifier, is left out of the path.
+    let name = if NameKind::new(name) == NameKind::Field { name } else { "*" };
+    let path = join(object, name);
+
+    let mut survey = SurveyedPath::default();
+    survey.add(value, 1);
+    survey.finish(name);
+
+    let mut add = |path: &str, survey: &SurveyedPath| {
+        let has_value = !survey.values.is_empty() || survey.has_counts();
+        // In a catalogue, `*` at the top would take all unknown fields.
+        let is_usable = path.len() <= MAX_PATH_LENGTH && !path.starts_with('*');
+        if has_value
+            && is_usable
+            && found.len() < MAX_FIELDS_PER_REPORT
+            && let Some(kind) = guess(path, survey, 1)
+        {
+            found.push((path.to_owned(), kind));
+        }
+    };
+    add(&path, &survey);
+    survey.each(&path, &mut add);
 }
 
 impl Store {
@@ -122,7 +234,7 @@ impl Store {
     }
 
     /// Adds what these reports had, and returns all unknown fields.
-    pub(crate) async fn add_unknown_fields(&self, sightings: &[Sighting], key: &Key) -> sqlx::Result<UnknownFields> {
+    async fn add_unknown_fields(&self, sightings: &[Sighting], key: &Key) -> sqlx::Result<UnknownFields> {
         let mut transaction = self.begin().await?;
         transaction.lock_setting(SETTING).await?;
 
@@ -138,76 +250,9 @@ impl Store {
 impl Transaction {
     async fn unknown_fields(&mut self) -> sqlx::Result<UnknownFields> {
         let json = self.setting(SETTING).await?;
-        // A later release may know other kinds.
+        // A later release may know other kinds. Then the list begins again.
         Ok(json.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
     }
-}
-
-/// So many reports with unknown fields are looked at in a minute. After the first ones, the others hardly have anything new.
-const REPORTS: usize = 1000;
-const MINUTE: Duration = Duration::from_secs(60);
-
-/// Of one report, so many unknown fields are noted.
-const FIELDS: usize = 200;
-
-/// The longest path.
-const PATH_LENGTH: usize = 200;
-
-/// The sender waits no longer for this. A later report has the same fields.
-const TIMEOUT: Duration = Duration::from_secs(1);
-
-pub(crate) struct Discovery {
-    store: Store,
-    /// As this process last read or wrote them.
-    known: Mutex<UnknownFields>,
-    /// The current minute, and how many reports were looked at.
-    looked_at: std::sync::Mutex<(Instant, usize)>,
-}
-
-impl Discovery {
-    pub(crate) fn new(store: Store) -> Self {
-        Self { store, known: Mutex::default(), looked_at: std::sync::Mutex::new((Instant::now(), 0)) }
-    }
-
-    /// Whether to look at another report.
-    pub(crate) fn has_time(&self) -> bool {
-        let mut looked_at = self.looked_at.lock().unwrap_or_else(PoisonError::into_inner);
-        if looked_at.0.elapsed() >= MINUTE {
-            *looked_at = (Instant::now(), 0);
-        }
-        looked_at.1 += 1;
-        looked_at.1 <= REPORTS
-    }
-
-    /// Notes the unknown fields of stored reports. The database is written only if some are new.
-    pub(crate) async fn note(&self, sightings: &[Sighting], key: &Key) {
-        let note = async {
-            let mut known = self.known.lock().await;
-            if known.add(sightings, key, Day::today()) {
-                // If this fails, the next report with these fields tries it again.
-                *known = UnknownFields::default();
-                *known = self.store.add_unknown_fields(sightings, key).await.unwrap_or_default();
-            }
-        };
-        let _ = time::timeout(TIMEOUT, note).await;
-    }
-}
-
-/// Adds the paths and kinds of what is in an unknown field.
-pub(crate) fn find_fields(found: &mut Vec<(String, Guess)>, object: &str, name: &str, value: &Value) {
-    let name = if NameKind::new(name) == NameKind::Field { name } else { "*" };
-    let path = join(object, name);
-    let mut place = SurveyedPath::default();
-    place.add(value, 1);
-    place.finish(name);
-    let mut add = |path: &str, place: &SurveyedPath| {
-        let has_value = !place.values.is_empty() || place.has_counts();
-        // `*` would take all unknown fields.
-        let is_noted = has_value && found.len() < FIELDS && path.len() <= PATH_LENGTH && !path.starts_with('*');
-        found.extend(guess(path, place, 1).filter(|_| is_noted).map(|kind| (path.to_owned(), kind)));
-    };
-    add(&path, &place);
-    place.each(&path, &mut add);
 }
 
 #[cfg(test)]
@@ -216,51 +261,79 @@ mod tests {
 
     const TODAY: Day = Day(20_000);
 
-    fn key() -> (tempfile::TempDir, Key) {
+    fn key() -> Key {
         let directory = tempfile::tempdir().unwrap();
-        let key = Key::read_or_create(&directory.path().join("key")).unwrap();
-        (directory, key)
+        Key::read_or_create(&directory.path().join("key")).unwrap()
     }
 
-    fn sighting(installation: &str, path: &str, kind: Guess) -> [Sighting; 1] {
-        [Sighting { installation: installation.to_owned(), fields: vec![(path.to_owned(), kind)] }]
+    fn sighting(installation: &str, path: &str, kind: Guess) -> Sighting {
+        Sighting { installation: installation.to_owned(), fields: vec![(path.to_owned(), kind)] }
+    }
+
+    /// After three installations have sent this path.
+    fn with_public_path(path: &str, key: &Key) -> UnknownFields {
+        let mut fields = UnknownFields::default();
+        fields.add(&["a", "b", "c"].map(|installation| sighting(installation, path, Guess::Count)), key, TODAY);
+        fields
     }
 
     #[test]
     fn a_path_is_private_until_three_installations_sent_it() {
-        let ((_directory, key), mut fields) = (key(), UnknownFields::default());
-        for (installation, is_new) in [("a", true), ("b", true), ("a", false)] {
-            assert_eq!(fields.add(&sighting(installation, "users.jo", Guess::Count), &key, TODAY), is_new);
+        let key = key();
+        let mut fields = UnknownFields::default();
+
+        for (installation, is_change) in [("a", true), ("b", true), ("a", false)] {
+            assert_eq!(fields.add(&[sighting(installation, "users.jo", Guess::Count)], &key, TODAY), is_change);
         }
         let json = serde_json::to_string(&fields).unwrap();
-        assert!(!json.contains("jo") && fields.known().next().is_none(), "{json}");
-        assert!(fields.add(&sighting("c", "users.jo", Guess::Number), &key, TODAY));
+        assert!(!json.contains("jo"), "{json}");
+        assert_eq!(fields.known().count(), 0);
+
+        assert!(fields.add(&[sighting("c", "users.jo", Guess::Number)], &key, TODAY));
         assert_eq!(fields.known().collect::<Vec<_>>(), [("users.jo", &Guess::Number)]);
-        // Once a day, it is noted that it still comes.
-        assert!(!fields.add(&sighting("d", "users.jo", Guess::Count), &key, TODAY));
-        assert!(fields.add(&sighting("d", "users.jo", Guess::Count), &key, Day(TODAY.0 + 1)));
-        let read: UnknownFields = serde_json::from_str(&serde_json::to_string(&fields).unwrap()).unwrap();
-        assert_eq!(read, fields);
     }
 
     #[test]
-    fn made_up_paths_displace_no_real_ones() {
-        let ((_directory, key), mut fields) = (key(), UnknownFields::default());
-        for installation in ["a", "b", "c"] {
-            fields.add(&sighting(installation, "real", Guess::Flag), &key, TODAY);
-        }
-        let made_up = (0..2 * MOST).flat_map(|number| sighting("d", &format!("made up {number}"), Guess::Flag));
+    fn a_public_path_changes_once_a_day() {
+        let key = key();
+        let mut fields = with_public_path("users", &key);
+        let again = [sighting("d", "users", Guess::Count)];
+
+        assert!(!fields.add(&again, &key, TODAY));
+        assert!(fields.add(&again, &key, Day(TODAY.0 + 1)));
+    }
+
+    #[test]
+    fn they_are_read_as_they_were_written() {
+        let fields = with_public_path("users", &key());
+
+        let json = serde_json::to_string(&fields).unwrap();
+
+        assert_eq!(serde_json::from_str::<UnknownFields>(&json).unwrap(), fields);
+    }
+
+    #[test]
+    fn made_up_paths_displace_no_real_ones_and_go_stale() {
+        let key = key();
+        let mut fields = with_public_path("real", &key);
+
+        let made_up = (0..2 * MAX_PATHS).map(|number| sighting("d", &format!("made up {number}"), Guess::Flag));
         fields.add(&made_up.collect::<Vec<_>>(), &key, TODAY);
-        assert_eq!((fields.fields.len(), fields.known().count()), (MOST, 1));
-        fields.add(&sighting("a", "later", Guess::Flag), &key, Day(TODAY.0 + DAYS));
+        assert_eq!(fields.fields.len(), MAX_PATHS);
+        assert_eq!(fields.known().collect::<Vec<_>>(), [("real", &Guess::Count)]);
+
+        fields.add(&[sighting("a", "later", Guess::Flag)], &key, Day(TODAY.0 + DAYS_UNTIL_STALE));
         assert_eq!(fields.fields.len(), 1);
     }
 
     #[test]
     fn without_identifiers_only_the_day_is_noted() {
-        let ((_directory, key), mut fields) = (key(), UnknownFields::default());
+        let mut fields = UnknownFields::default();
         assert!(!fields.has_unidentified(TODAY));
-        assert!(fields.add(&sighting("", "a", Guess::Flag), &key, TODAY));
-        assert!(fields.has_unidentified(TODAY) && fields.fields.is_empty());
+
+        assert!(fields.add(&[sighting("", "a", Guess::Flag)], &key(), TODAY));
+
+        assert!(fields.has_unidentified(TODAY));
+        assert!(fields.fields.is_empty());
     }
 }

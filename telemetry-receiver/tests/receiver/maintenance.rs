@@ -4,24 +4,29 @@ use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
+use serde_json::json;
+
 use crate::support::{Receiver, exported, query_file, report, uuid, wait_until, with_database};
 
 #[test]
 fn an_export_is_imported_once() {
     let receiver = Receiver::start();
     assert_eq!(receiver.post_as(1, &report(1, 1, "26.1.0")), 202);
+
+    let posted = exported(&report(1, 1, "26.1.0"), 0, 1);
     let mut without_consent = exported(&report(1, 2, "26.1.0"), 1, 2);
     without_consent["consent"] = false.into();
-    let lines = [
-        exported(&report(1, 1, "26.1.0"), 0, 1),
-        without_consent,
-        exported(&report(1, 4, "26.1.0"), 89, 4),
-        serde_json::json!({ "head": "0123" }),
-    ];
-    let skipped = "known already; skipped 1 made without consent";
-    let first = receiver.import(&[], lines.clone());
-    assert_eq!(first, format!("Imported 1 report; skipped 1 {skipped}\n"));
-    assert_eq!(receiver.import(&[], lines), format!("Imported 0 reports; skipped 2 {skipped}\n"));
+    let new = exported(&report(1, 4, "26.1.0"), 89, 4);
+    let lines = [posted, without_consent, new, json!({ "head": "0123" })];
+
+    assert_eq!(
+        receiver.import(&[], lines.clone()),
+        "Imported 1 report; skipped 1 known already; skipped 1 made without consent\n"
+    );
+    assert_eq!(
+        receiver.import(&[], lines),
+        "Imported 0 reports; skipped 2 known already; skipped 1 made without consent\n"
+    );
 }
 
 #[test]
@@ -29,11 +34,11 @@ fn a_command_says_what_it_waits_for() {
     let receiver = Receiver::start();
     let lock = File::options().append(true).create(true).open(receiver.path("telemetry.sqlite.lock")).unwrap();
     lock.lock().unwrap();
-    let mut verify = receiver.command(&["verify"]);
-    let mut verify = verify.stderr(File::create(receiver.path("message")).unwrap()).spawn().unwrap();
-    wait_until(|| {
-        fs::read_to_string(receiver.path("message")).unwrap().contains("Waiting for another receiver or command")
-    });
+
+    let messages = receiver.path("messages");
+    let mut verify = receiver.command(&["verify"]).stderr(File::create(&messages).unwrap()).spawn().unwrap();
+    wait_until(|| fs::read_to_string(&messages).unwrap().contains("Waiting for another receiver or command"));
+
     drop(lock);
     assert!(verify.wait().unwrap().success());
 }
@@ -42,18 +47,22 @@ fn a_command_says_what_it_waits_for() {
 fn a_backup_is_a_whole_database() {
     let receiver = Receiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
+
     assert!(receiver.succeed(&["backup", "copy.sqlite"]).contains("telemetry.key"));
     assert_eq!(query_file(&receiver.path("copy.sqlite"), "SELECT version FROM usage"), ["26.1.0"]);
+
+    // Neither the backup nor the database of a running receiver is replaced.
     receiver.fail(&["backup", "copy.sqlite"]);
     assert!(receiver.fail(&["restore", "copy.sqlite"]).contains("the receiver is running"));
+
     receiver.succeed(&["verify", "--database", "copy.sqlite", "--key-file", "telemetry.key"]);
+
+    let written_by_the_test = ["clock", "log"];
     for file in fs::read_dir(receiver.directory.path()).unwrap().map(Result::unwrap) {
-        let mode = file.metadata().unwrap().permissions().mode() & 0o777;
-        assert!(
-            mode == 0o600 || ["clock", "log"].iter().any(|name| file.file_name() == *name),
-            "{:?}: {mode:o}",
-            file.file_name()
-        );
+        if !written_by_the_test.iter().any(|name| file.file_name() == *name) {
+            let mode = file.metadata().unwrap().permissions().mode() & 0o777;
+            assert_eq!(mode, 0o600, "others can use {:?}", file.file_name());
+        }
     }
 }
 
@@ -63,29 +72,37 @@ fn a_copy_brings_no_erased_installation_back() {
     receiver.import(&[], [1, 2].map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
     receiver.succeed(&["backup", "copy.sqlite"]);
     receiver.succeed(&["erase", "--installation", &uuid(1)]);
+
     receiver.succeed(&["copy", "--from", "copy.sqlite", "--to", "telemetry.sqlite", "--key-file", "telemetry.key"]);
+
     receiver.verify(1);
 }
 
-/// Only this test changes a table of the receiver.
 #[test]
 fn wrong_totals_are_found() {
     let receiver = Receiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
     receiver.query("UPDATE telemetry_count SET nodes = 2 WHERE field = 'version' RETURNING field");
+
     let output = receiver.run(&["verify"]);
+
     let message = String::from_utf8(output.stdout).unwrap();
-    assert!(output.status.code() == Some(1) && message.contains("version 26.1.0 26.1"), "{message}");
+    assert_eq!(output.status.code(), Some(1), "{message}");
+    assert!(message.contains("version 26.1.0 26.1"), "{message}");
 }
 
 #[test]
 fn alerts_are_right() {
-    // Debian's package `prometheus` has it.
-    if Command::new("promtool").arg("--version").output().is_ok() {
-        let tests = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rules.test.yaml");
-        let output = Command::new("promtool").args(["test", "rules", tests]).output().unwrap();
-        assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+    // Debian's package `prometheus` has this tool.
+    if Command::new("promtool").arg("--version").output().is_err() {
+        return;
     }
+
+    let tests = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rules.test.yaml");
+    let output = Command::new("promtool").args(["test", "rules", tests]).output().unwrap();
+
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
 }
 
 /// The log of the database keeps the text as long as another program reads an older state.
@@ -93,12 +110,14 @@ fn alerts_are_right() {
 fn erasing_waits_for_readers_or_fails() {
     let receiver = Receiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.77")).status, 202);
+
     let message = with_database(&receiver.path("telemetry.sqlite"), async |pool| {
         let mut reading = pool.begin().await?;
         sqlx::query("SELECT day FROM usage").fetch_all(&mut *reading).await?;
         Ok(receiver.fail(&["erase", "--installation", &uuid(1)]))
     });
     assert!(message.contains("still in the database's log"), "{message}");
+
     receiver.run(&["erase", "--installation", &uuid(1)]);
     assert!(!receiver.knows("26.1.77"));
 }
@@ -108,11 +127,14 @@ fn deleted_reports_give_their_space_back() {
     let mut receiver = Receiver::with(&["--retention", "1d"]);
     let lines = (1..=1000).map(|number| exported(&report(number, 1, "26.1.0"), 9, number));
     receiver.import(&["--retention", "99d"], lines);
+
     let pages = |receiver: &Receiver| {
         let pages = receiver.query("SELECT CAST(page_count AS TEXT) FROM pragma_page_count");
         pages[0].parse::<u32>().unwrap()
     };
     let before = pages(&receiver);
+
+    // A receiver applies its retention when it starts.
     receiver.restart();
     wait_until(|| pages(&receiver) < before / 2);
 }

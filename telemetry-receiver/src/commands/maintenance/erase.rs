@@ -1,0 +1,137 @@
+//! `erase`: removes the reports of one installation, or chosen reports of some days.
+
+use percent_encoding::percent_decode_str;
+
+use super::UNKNOWN_INSTALLATION;
+use crate::catalogue::Catalogue;
+use crate::catalogue::filter::Selection;
+use crate::cli::options::EraseOptions;
+use crate::commands;
+use crate::files::terminal::{Failure, print, quantity};
+use crate::store::calendar::Calendar;
+use crate::store::database::Store;
+use crate::store::erase::{Found, Senders};
+use crate::values::day::{Day, Days};
+
+pub(crate) async fn erase(options: EraseOptions) -> Result<(), Failure> {
+    let (location, _) = commands::find(&options.place)?;
+    let catalogue = options.catalogue.read_with_country(&location)?;
+    let filters = options.filters.as_deref().unwrap_or_default();
+    let selection = read_filters(filters, &catalogue).map_err(|cause| format!("invalid --where: {cause}"))?;
+
+    let erase = async {
+        let (store, key) = commands::open_whole(&options.place).await?;
+        let outcome = match (options.day, &options.installation) {
+            (Some(days), _) => erase_days(&store, &options, days, &selection).await?,
+            (None, Some(identifier)) => erase_installation(&store, &options, &key.hash_identifier(identifier)).await?,
+            (None, None) => return Err("name what to erase, with --installation or --day".into()),
+        };
+        store.close().await;
+        Ok(outcome)
+    };
+
+    let message = match commands::run_alone(&location, erase).await? {
+        Outcome::Found(what) if options.dry_run => format!("Would erase {what}"),
+        Outcome::Found(what) => format!("Erased {what}"),
+        Outcome::Nothing(why) => format!("Nothing to erase: {why}"),
+    };
+    print(&message)?;
+    Ok(())
+}
+
+enum Outcome {
+    /// Such as `3 reports`.
+    Found(String),
+    /// The reason.
+    Nothing(String),
+}
+
+async fn erase_installation(store: &Store, options: &EraseOptions, hash: &str) -> Result<Outcome, Failure> {
+    let reports = if options.dry_run {
+        let lines = store.reports_of(hash).await?;
+        for line in &lines {
+            print(&line.to_string())?;
+        }
+        lines.iter().filter_map(|line| line["reports"].as_u64()).sum()
+    } else {
+        store.erase_installation(hash, Day::today()).await? as u64
+    };
+
+    if reports == 0 {
+        return Ok(Outcome::Nothing(UNKNOWN_INSTALLATION.to_owned()));
+    }
+    Ok(Outcome::Found(quantity(reports, "report")))
+}
+
+async fn erase_days(
+    store: &Store,
+    options: &EraseOptions,
+    days: Days,
+    selection: &Selection,
+) -> Result<Outcome, Failure> {
+    let today = Day::today();
+    let senders = if options.first_time { Senders::FirstTimers } else { Senders::All };
+    let found = store.find_reports(days, selection, senders, today).await?;
+    let calendar = store.snapshot().await?.calendar().await?;
+    let totals = if options.totals { calendar.only_counted(days) } else { Vec::new() };
+
+    if options.dry_run {
+        print_by_day(&totals, &found)?;
+    } else {
+        for (day, _) in &totals {
+            store.forget_day(*day).await?;
+        }
+        store.erase_reports(&found, today).await?;
+    }
+
+    let reports: usize = found.iter().map(|found| found.reports.len()).sum();
+    if reports == 0 && totals.is_empty() {
+        return Ok(Outcome::Nothing(why_nothing_matches(&calendar, days)));
+    }
+
+    let mut what = quantity(reports, "report");
+    if options.totals {
+        what += &format!(", and the totals of {}", quantity(totals.len(), "day"));
+    }
+    Ok(Outcome::Found(what))
+}
+
+/// `totals` has the days of which only totals are left, with the number of reports that each had.
+fn print_by_day(totals: &[(Day, i64)], found: &[Found]) -> Result<(), Failure> {
+    for (day, reports) in totals {
+        print(&format!("{day}: totals of {}", quantity(*reports, "report")))?;
+    }
+
+    for Found { day, reports, installations, others } in found.iter().filter(|found| !found.reports.is_empty()) {
+        let reports = quantity(reports.len(), "report");
+        let installations = quantity(*installations, "installation");
+        print(&format!("{day}: {reports} of {installations}; {others} not affected"))?;
+    }
+    Ok(())
+}
+
+fn why_nothing_matches(calendar: &Calendar, days: Days) -> String {
+    if !calendar.only_counted(days).is_empty() {
+        return "only totals are left of these days. --totals erases them".to_owned();
+    }
+    if calendar.reported.keys().any(|day| days.contains(*day)) {
+        return "no report of these days fits the other options".to_owned();
+    }
+
+    match calendar.reported.keys().next() {
+        Some(first) => format!("no report of these days is stored. The first stored ones are from {first}"),
+        None => "the database has no reports. Is it the right --database?".to_owned(),
+    }
+}
+
+/// Reads filters as the URL of the dashboard has them, such as `?environment.os=Debian&version=26.1`.
+fn read_filters(query: &str, catalogue: &Catalogue) -> Result<Selection, String> {
+    let decode = |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
+
+    let mut filters = Vec::new();
+    for filter in query.trim_start_matches('?').split('&').filter(|filter| !filter.is_empty()) {
+        let (name, value) = filter.split_once('=').unwrap_or((filter, ""));
+        filters.push((decode(name), decode(value)));
+    }
+    Selection::read(filters.iter().map(|(name, value)| (name.as_str(), value.as_str())), catalogue)
+}

@@ -1,0 +1,132 @@
+//! `verify`, `copy`, `key`, `hash`, `export` and `erase`: commands about the database of a receiver, which may be
+//! running.
+
+mod erase;
+mod export;
+
+use std::io;
+use std::path::Path;
+use std::process::ExitCode;
+
+pub(crate) use self::erase::erase;
+pub(crate) use self::export::export;
+use crate::cli::options::{CopyOptions, HashOptions, VerifyOptions};
+use crate::commands::{self, existing};
+use crate::files::is_standard;
+use crate::files::terminal::{Failure, print, quantity};
+use crate::store::copy::Copied;
+use crate::store::database::error::StoreError;
+use crate::store::database::{Location, Store};
+use crate::values::day::Day;
+use crate::values::identifier::{self, Key};
+
+/// `verify` lists so many differences.
+const LISTED_DIFFERENCES: usize = 20;
+
+/// Why `export` and `erase` find nothing of an installation.
+const UNKNOWN_INSTALLATION: &str = "no stored report has this identifier. Give it as in the report, from a field that \
+    the catalogue marks with \"installation\"";
+
+/// Counts all stored reports again. The exit code is 1 if the totals were wrong.
+pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> {
+    let (location, _) = commands::find(&options.place)?;
+    let catalogue = options.catalogue.read(&location)?;
+    let has_catalogue = options.catalogue.paths(&location).iter().any(|path| path.exists());
+
+    let verify = async {
+        let (store, _) = commands::open_whole(&options.place).await?;
+        // The built-in catalogue alone must not replace what the receiver's catalogue has said about its fields.
+        if has_catalogue {
+            store.note_fields(&catalogue).await?;
+        }
+        let verified = store.verify(Day::today()).await?;
+        store.close().await;
+        Ok(verified)
+    };
+    let verified = commands::run_alone(&location, verify).await?;
+
+    let counted = format!("{} of {}", quantity(verified.reports, "report"), quantity(verified.days, "day"));
+    if verified.differences.is_empty() {
+        print(&format!("The totals of {counted} are right"))?;
+        return Ok(ExitCode::SUCCESS);
+    }
+
+    print(&format!("Wrong totals of {counted}, which are counted again now: {}", verified.differences.len()))?;
+    for difference in verified.differences.iter().take(LISTED_DIFFERENCES) {
+        print(difference)?;
+    }
+    Ok(ExitCode::from(1))
+}
+
+/// Adds everything from one database to another.
+pub(crate) async fn copy(options: CopyOptions) -> Result<(), Failure> {
+    let from = existing(Location::read(&options.from)?)?;
+    let to = existing(Location::read(&options.to)?)?;
+    let key = Key::read(&from.key_file(options.key_file.as_deref())?)?;
+    let catalogue = options.catalogue.read(&to)?;
+
+    let copy = async {
+        let source = Store::open(&from, &key).await?;
+        let target = Store::open(&to, &key).await?;
+
+        // Either database can be in the middle of an update. This command has only the lock of the target.
+        if source.has_old_reports().await? {
+            let finish_update = async { Ok::<_, StoreError>(source.move_reports().await?) };
+            source.lock().await?.run(finish_update).await?;
+        }
+        target.move_reports().await?;
+
+        target.note_fields(&catalogue).await?;
+        let copied = target.copy(&source).await?;
+        source.close().await;
+
+        // No day is old enough to begin its retention anew: the source has told since when each one is kept.
+        commands::count(&target, Day(0)).await?;
+        target.close().await;
+        Ok(copied)
+    };
+    let Copied { reports, new_reports, days } = commands::run_alone(&to, copy).await?;
+
+    let copied = quantity(new_reports, "report");
+    print(&format!("Copied {copied}. The other database has {reports}, and totals of {}", quantity(days, "day")))?;
+    Ok(())
+}
+
+/// Writes a new key to a file, or to standard output.
+pub(crate) fn key(file: &Path) -> Result<(), Failure> {
+    if is_standard(file) {
+        return Ok(print(&identifier::new_secret()?)?);
+    }
+
+    identifier::create_key_file(file).map_err(|cause| {
+        let help = "Name a new file. A database can be used only with the key that it was created with";
+        format!("can't create {}: {cause}. {help}", file.display())
+    })?;
+
+    print(&format!("Wrote {}. Without it, the database can't be used: keep a copy", file.display()))?;
+    Ok(())
+}
+
+/// Prints the hashes by which the database knows installations, one on each line.
+pub(crate) async fn hash(options: HashOptions) -> Result<(), Failure> {
+    // Opening the database checks the key. Another one would give other hashes.
+    let (store, key) = commands::open(&options.place).await?;
+    store.close().await;
+
+    let hash = |identifier: &str| match identifier::installation(identifier) {
+        Ok(identifier) => Ok(key.hash_identifier(&identifier)),
+        Err(cause) => Err(format!("invalid identifier {identifier:?}: {cause}")),
+    };
+
+    if options.identifiers == ["-"] {
+        for line in io::stdin().lines() {
+            // An invalid identifier gets an empty line, so that the other hashes stay beside their identifiers.
+            print(&hash(&line?).unwrap_or_default())?;
+        }
+    } else {
+        for identifier in &options.identifiers {
+            print(&hash(identifier)?)?;
+        }
+    }
+    Ok(())
+}
