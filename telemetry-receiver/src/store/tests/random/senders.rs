@@ -68,7 +68,7 @@ pub(super) struct Sender {
     rhythm: Rhythm,
     identifier: Identifier,
     nodes: usize,
-    first_day: i64,
+    pub(super) first_day: i64,
     fields: Value,
 }
 
