@@ -1,6 +1,7 @@
 //! A simulated fleet, in the form of `telemetry-agent export`.
 
 use std::io::{self, Write};
+use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
 use jiff::{SignedDuration, Timestamp};
@@ -14,7 +15,10 @@ const RELEASES: [(&str, i64); 5] =
     [("23.10.5", 400), ("24.10.4", 300), ("25.0.1", 200), ("25.1.0", 67), ("26.1.0", 32)];
 
 /// On these days before the end, there was no receiver.
-const OUTAGE: std::ops::Range<i64> = 54..56;
+const OUTAGE: Range<i64> = 54..56;
+
+/// Many installations with an Arm processor go back from this release.
+const TROUBLED_RELEASE: &str = "25.1.0";
 
 const SYSTEMS: [(&str, &str); 5] = [
     ("Debian", "12"),
@@ -25,8 +29,8 @@ const SYSTEMS: [(&str, &str); 5] = [
     ("Windows", ""),
 ];
 
-/// Installations that come, report every day, upgrade, grow and go. One in 25 reports only once. The same parameters give the
-/// same reports.
+/// Installations that come, report every day, upgrade, grow and go. Some pause, some go back after an upgrade, some clusters
+/// stay half updated, and one in 25 reports only once. The same parameters give the same reports.
 #[derive(Clone, Debug)]
 pub struct Fleet {
     installations: u32,
@@ -60,13 +64,15 @@ impl Fleet {
     /// Writes one line for each report, in the order of the days.
     pub fn export(&self, output: &mut impl Write) -> io::Result<()> {
         let days = i64::from(self.days);
+        let repeats = i64::from(self.repeats);
         let installations: Vec<_> = (0..self.installations).map(|number| Installation::new(number, days)).collect();
+
         for ago in (0..days).rev().filter(|ago| !OUTAGE.contains(ago)) {
             let mut reports = Vec::new();
-            for installation in installations.iter().filter(|installation| installation.is_there(ago)) {
+            for installation in installations.iter().filter(|installation| installation.reports(ago)) {
                 reports.extend((0..installation.nodes).map(|node| (installation, node, installation.text(node, ago))));
             }
-            let repeats = i64::from(self.repeats);
+
             for ago in (ago * repeats..(ago + 1) * repeats).rev() {
                 let midnight = self.last - SignedDuration::from_secs(ago * i64::from(DAY));
                 for (installation, node, text) in &reports {
@@ -78,70 +84,97 @@ impl Fleet {
     }
 }
 
-/// Days count back from the end of the simulation.
+/// Days count back from the end of the simulation, so an earlier day has a larger number.
 #[derive(Debug)]
 struct Installation {
     random: Random,
     first: i64,
     last: i64,
+    /// The days on which it is switched off.
+    pause: Range<i64>,
     nodes: u64,
-    /// The day of each start with a new release.
-    upgrades: Vec<(i64, &'static str)>,
+    /// Each start with another release, the earliest first.
+    starts: Vec<Start>,
+    /// The last node of a cluster follows the others after so many days.
+    delay: i64,
     system: (&'static str, &'static str),
     cores: u64,
+    is_arm: bool,
     is_container: bool,
     is_kubernetes: bool,
     is_insecure: bool,
+    /// The day on which it switches AtomPub off. Until then, it is on.
+    atom_pub_until: i64,
     /// The number of custom projections.
     projections: u64,
     subscriptions: u64,
     chunks: u64,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct Start {
+    day: i64,
+    version: &'static str,
+}
+
 impl Installation {
     fn new(number: u32, days: i64) -> Self {
         let mut random = Random(u64::from(number) << 32);
         let is_kubernetes = random.chance(20);
-        let within = |random: &mut Random, days: i64| random.below(days.max(1).unsigned_abs()) as i64;
-        // Most were there before the first day.
-        let is_new = random.chance(25);
-        let first = if is_new { within(&mut random, days) } else { days + within(&mut random, 300) };
-        // Some report only once, such as test systems.
-        let is_short = number % 25 == 24;
-        let first = if is_short { within(&mut random, days.min(7)) } else { first };
-        let last = match first {
-            _ if is_short => first,
-            _ if random.chance(8) => within(&mut random, first.min(days)),
-            _ => 0,
+        let is_arm = random.chance(20);
+        let nodes = [1, 1, 1, 3, 3, 5][random.below(6) as usize];
+        let subscriptions = if random.chance(45) { 1 + random.below(60) } else { 0 };
+
+        let is_test_system = number % 25 == 24;
+        let is_new = random.chance(45);
+        let first = match (is_test_system, is_new) {
+            (true, _) => random.day_below(days.min(7)),
+            (false, true) => random.day_below(days),
+            (false, false) => days + random.day_below(300),
         };
+
+        // New installations give up in their first weeks, and more often if no application subscribes to them.
+        let last = if is_test_system {
+            first
+        } else if is_new && random.chance(if subscriptions > 0 { 15 } else { 50 }) {
+            (first - 1 - random.day_below(30)).max(0)
+        } else if random.chance(8) {
+            random.day_below(first.min(days))
+        } else {
+            0
+        };
+
+        let pause_end = 1 + random.day_below(days);
+        let has_pause = !is_new && random.chance(6);
+        let atom_pub_until = match random.below(10) {
+            0..3 => -1,
+            3 => random.day_below(days),
+            _ => i64::MAX,
+        };
+
         Self {
             first,
             last,
-            nodes: [1, 1, 1, 3, 3, 5][random.below(6) as usize],
-            upgrades: upgrades(&mut random, first),
+            pause: if has_pause { pause_end..pause_end + 12 } else { 0..0 },
+            nodes,
+            starts: starts(&mut random, first, is_arm),
+            delay: if nodes > 1 && random.chance(20) { 5 + random.day_below(60) } else { 0 },
             system: SYSTEMS[random.below(5) as usize],
             cores: 1 << random.below(6),
+            is_arm,
             is_container: is_kubernetes || random.chance(30),
             is_kubernetes,
             is_insecure: random.chance(25),
+            atom_pub_until,
             projections: if random.chance(40) { 1 + random.below(30) } else { 0 },
-            subscriptions: if random.chance(45) { 1 + random.below(60) } else { 0 },
+            subscriptions,
             chunks: random.below(3_000),
             random,
         }
     }
 
-    fn is_there(&self, ago: i64) -> bool {
-        (self.last..=self.first).contains(&ago)
-    }
-
-    /// The report as a JSON string.
-    fn text(&self, node: u64, ago: i64) -> String {
-        // A node has a new identifier after each start, such as after an upgrade.
-        let upgrade = self.upgrades.iter().rfind(|(started, _)| *started >= ago);
-        let &(started, version) = upgrade.unwrap_or(&(self.first, RELEASES[0].0));
-        let node_id = |node: u64| self.random.identifier(1_000 + started.unsigned_abs() * 10 + node);
-        Value::from(self.report(node, ago, (started - ago).unsigned_abs(), version, &node_id).to_string()).to_string()
+    fn reports(&self, ago: i64) -> bool {
+        (self.last..=self.first).contains(&ago) && !self.pause.contains(&ago)
     }
 
     /// A line of the export.
@@ -152,37 +185,61 @@ impl Installation {
         format!(r#"{{"consent":true,"idempotencyKey":"{key}","text":{text},"time":"{time}"}}"#)
     }
 
-    fn report(&self, node: u64, ago: i64, age: u64, version: &str, node_id: &dyn Fn(u64) -> String) -> Value {
-        let (is_leader, is_newest) = (node == 0, version == RELEASES[RELEASES.len() - 1].0);
+    /// The report as a JSON string.
+    fn text(&self, node: u64, ago: i64) -> String {
+        let mut report = self.report(node, ago);
+        self.add_optional_fields(&mut report, self.last_start(node, ago).version);
+        Value::from(report.to_string()).to_string()
+    }
+
+    fn last_start(&self, node: u64, ago: i64) -> Start {
+        let delay = if node == self.nodes - 1 { self.delay } else { 0 };
+        let mut upgrades = self.starts[1..].iter().map(|start| Start { day: start.day - delay, ..*start });
+        upgrades.rfind(|start| start.day >= ago).unwrap_or(self.starts[0])
+    }
+
+    /// A node has a new identifier after each start.
+    fn node_id(&self, node: u64, ago: i64) -> String {
+        self.random.identifier(1_000 + self.last_start(node, ago).day.unsigned_abs() * 10 + node)
+    }
+
+    fn report(&self, node: u64, ago: i64) -> Value {
+        let start = self.last_start(node, ago);
+        let age = (self.first - ago).unsigned_abs();
         let state = |node: u64| if node == 0 { "Leader" } else { "Follower" };
-        let gossip: serde_json::Map<_, _> = (0..self.nodes).map(|node| (node_id(node), state(node).into())).collect();
+        let gossip: serde_json::Map<_, _> =
+            (0..self.nodes).map(|node| (self.node_id(node, ago), state(node).into())).collect();
+
         // After the upgrade to the newest release, some begin to use persistent subscriptions.
+        let is_newest = start.version == RELEASES[RELEASES.len() - 1].0;
         let has_more = is_newest && self.random.derive(5).chance(25);
         let subscriptions = if has_more { self.subscriptions.max(4) } else { self.subscriptions };
+
         // Only the leader runs projections and subscriptions.
-        let on_leader = |count: u64| if is_leader { count } else { 0 };
+        let on_leader = |count: u64| if node == 0 { count } else { 0 };
         let running = self.projections - self.projections / 5;
-        let mut report = json!({
-            "version": version,
-            "uptime": format!("{age}.03:04:05.0067891"),
-            "cluster": { "leaderId": node_id(0), "nodeId": node_id(node), "nodeState": state(node) },
+
+        json!({
+            "version": start.version,
+            "uptime": format!("{}.03:04:05.0067891", start.day - ago),
+            "cluster": { "leaderId": self.node_id(0, ago), "nodeId": self.node_id(node, ago), "nodeState": state(node) },
             "configuration": {
                 "clusterSize": self.nodes,
-                "enableAtomPubOverHttp": self.random.derive(1).chance(35),
+                "enableAtomPubOverHttp": ago > self.atom_pub_until,
                 "insecure": self.is_insecure,
                 "runProjections": if self.projections > 0 { "All" } else { "System" },
             },
             "database": {
-                "epochNumber": (self.first.unsigned_abs() - ago.unsigned_abs()) / 40 + 1,
+                "epochNumber": age / 40 + 1,
                 "firstEpochId": self.random.identifier(0),
-                "activeChunkNumber": self.chunks + (self.first - ago).unsigned_abs() * self.cores / 4,
+                "activeChunkNumber": self.chunks + age * self.cores / 4,
             },
             "environment": {
                 "os": self.system.0,
                 "coreCount": self.cores,
                 "isContainer": self.is_container,
                 "isKubernetes": self.is_kubernetes,
-                "processorArchitecture": if self.random.derive(3).chance(15) { "Arm64" } else { "X64" },
+                "processorArchitecture": if self.is_arm { "Arm64" } else { "X64" },
                 "totalDiskSpace": self.cores * 100_018_631_065,
                 "totalMemory": self.cores * 4_190_000_000,
             },
@@ -196,18 +253,24 @@ impl Installation {
                 "totalCount": on_leader(self.projections + 5),
                 "totalRunningCount": on_leader(running + 5),
             },
-        });
+        })
+    }
+
+    /// Adds what only some systems, operators and releases report.
+    fn add_optional_fields(&self, report: &mut Value, version: &str) {
         if !self.system.1.is_empty() {
             report["environment"]["osVersion"] = self.system.1.into();
         }
-        // Only some operators set these.
+
+        let is_oldest = version == RELEASES[0].0;
         let is_named = self.random.derive(6).chance(40);
-        if is_named && version.starts_with("23.") {
+        if is_named && is_oldest {
             report["tag"] = format!("oss-v{version}").into();
         } else if is_named {
             report["edition"] = "oss".into();
         }
-        if version.starts_with("23.") {
+
+        if is_oldest {
             report["configuration"]["enableExternalTcp"] = self.random.derive(4).chance(50).into();
         } else {
             // Nobody uses OAuth or a plug-in for permissions.
@@ -215,23 +278,33 @@ impl Installation {
             report["configuration"]["authenticationType"] = login.into();
             report["configuration"]["authorizationType"] = "internal".into();
         }
-        report
     }
 }
 
-/// Some installations upgrade within days, some after weeks, and some never. A third of the new ones starts on an old release.
-fn upgrades(random: &mut Random, first: i64) -> Vec<(i64, &'static str)> {
+/// Some installations upgrade within days, some after weeks, and some never. A third of the new ones begins with an old release.
+fn starts(random: &mut Random, first: i64, is_arm: bool) -> Vec<Start> {
     let patience = [3, 10, 30, 400][random.below(4) as usize];
-    let published = RELEASES.iter().rposition(|(_, published)| *published >= first).unwrap_or_default();
-    let begin = if random.chance(35) { random.below(published as u64 + 1) as usize } else { published };
-    let mut upgrades = vec![(first, RELEASES[begin].0)];
-    for (version, published) in &RELEASES[begin + 1..] {
-        let day = published - 1 - patience / 3 - random.below(patience.unsigned_abs()) as i64;
-        if upgrades.last().is_some_and(|(last, _)| day < *last) {
-            upgrades.push((day, version));
+    let newest = RELEASES.iter().rposition(|(_, published)| *published >= first).unwrap_or_default();
+    let begin = if random.chance(35) { random.below(newest as u64 + 1) as usize } else { newest };
+
+    let mut current = Start { day: first, version: RELEASES[begin].0 };
+    let mut starts = vec![current];
+    for &(version, published) in &RELEASES[begin + 1..] {
+        let day = published - 1 - patience / 3 - random.day_below(patience);
+        if day >= current.day {
+            continue;
+        }
+        starts.push(Start { day, version });
+
+        let goes_back = version == TROUBLED_RELEASE && random.chance(if is_arm { 70 } else { 3 });
+        if goes_back {
+            current.day = day - 2 - random.day_below(4);
+            starts.push(current);
+        } else {
+            current = Start { day, version };
         }
     }
-    upgrades
+    starts
 }
 
 /// Reproducible random numbers (`SplitMix64`).
@@ -250,6 +323,11 @@ impl Random {
         self.next() % end
     }
 
+    /// A number of days, which is 0 if the end is.
+    fn day_below(&mut self, end: i64) -> i64 {
+        self.below(end.max(1).unsigned_abs()) as i64
+    }
+
     fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
@@ -262,7 +340,9 @@ impl Random {
 
     fn identifier(self, purpose: u64) -> String {
         let mut random = self.derive(purpose);
-        let (high, low) = (random.next(), random.next());
+        let high = random.next();
+        let low = random.next();
+
         format!(
             "{:08x}-{:04x}-4{:03x}-a{:03x}-{:012x}",
             high >> 32,
