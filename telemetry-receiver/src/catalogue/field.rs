@@ -1,6 +1,7 @@
 //! One field of a catalogue.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use serde::Deserialize;
 use serde::de::{Deserializer, Error};
@@ -91,6 +92,15 @@ fn read_rank<'de, D: Deserializer<'de>>(json: D) -> Result<Option<u64>, D::Error
             rank => Ok(rank),
         },
     }
+}
+
+/// The fields that the receiver derives from the reports of an installation. No report has them, and no catalogue lists them.
+pub(crate) fn derived_fields() -> &'static [Field] {
+    static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
+        // A test shows that this file is valid.
+        serde_json::from_str(include_str!("derived.json")).unwrap_or_default()
+    });
+    &FIELDS
 }
 
 /// The field whose version this one has: `os` for `osVersion`.

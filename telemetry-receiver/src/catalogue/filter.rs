@@ -7,20 +7,29 @@ use std::fmt;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::Catalogue;
-use super::field::{Kind, name_of};
+use super::field::{Field, Kind, derived_fields, name_of};
+use crate::store::snapshot::OLDEST;
 use crate::values::ranges::Range;
-use crate::values::version::{compare_versions, release};
+use crate::values::version::{compare_versions, release, without_remarks};
 
 /// Stands for the release in a condition, and is the field of its sets. No field can have this path.
 pub(crate) const RELEASE: &str = ".release";
 
-/// The same for the largest tenth of all installations, and for those that are new since the start of the period.
+/// The same for groups that the dashboard works out for each request. This one is the largest tenth of all installations.
 pub(crate) const LARGEST: &str = ".largest";
+/// The installations that are new since the start of the period.
 pub(crate) const NEWCOMERS: &str = ".newcomers";
+/// The clusters whose nodes have different releases.
+pub(crate) const MIXED: &str = ".mixed";
+/// The installations that had a value during the period, and lack it on the last day.
+pub(crate) const LEFT: &str = ".left";
+/// The installations that had a version on one day of the period, and an older one on the next day.
+pub(crate) const WENT_BACK: &str = ".wentBack";
 
-/// Parameters of an address that have no field. `version` always means the release.
+/// Parameters of a URL that have no field. `version` always means the release.
 pub(crate) const VERSION: &str = "version";
-const GROUPS: [(&str, &str); 2] = [("_largest", LARGEST), ("_new", NEWCOMERS)];
+const GROUPS: [(&str, &str); 5] =
+    [("_largest", LARGEST), ("_new", NEWCOMERS), ("_mixed", MIXED), ("_left", LEFT), ("_back", WENT_BACK)];
 
 /// Parameters of an address that choose no installations: the days of a page, and what it compares with.
 pub(crate) const PERIOD: &str = "period";
@@ -73,6 +82,32 @@ impl Selection {
         Ok(Self(conditions))
     }
 
+    /// The names and values of its parameters, as [`Self::read`] takes them.
+    pub(crate) fn parameters(&self) -> Vec<(String, String)> {
+        self.0.iter().flat_map(Condition::parameters).collect()
+    }
+
+    /// The filter that `_left` names: its installations matched it on some day, and no longer do. Several `_left` parameters are
+    /// one filter, such as `_left=os:Debian&_left=osVersion:12`.
+    pub(crate) fn left(&self, catalogue: &Catalogue) -> Result<Self, String> {
+        let parameters: Result<Vec<_>, _> = self.texts(LEFT).map(|text| split_left(text, catalogue)).collect();
+        Self::read(parameters?, catalogue)
+    }
+
+    /// The releases or versions that `_back` names.
+    pub(crate) fn went_back(&self, catalogue: &Catalogue) -> Result<Self, String> {
+        Self::read(self.texts(WENT_BACK).map(|text| (VERSION, text)), catalogue)
+    }
+
+    /// The values of the parameters that choose this group.
+    pub(crate) fn texts(&self, group: &'static str) -> impl Iterator<Item = &str> {
+        let values = self.0.iter().flat_map(|condition| &condition.values);
+        values.filter_map(move |(field, values)| match values {
+            Values::Exactly(text) if field == group => Some(text.as_str()),
+            _ => None,
+        })
+    }
+
     pub(crate) fn conditions(&self) -> &[Condition] {
         &self.0
     }
@@ -117,6 +152,33 @@ impl Condition {
         Self { parameter, values: vec![(field.to_owned(), value)] }
     }
 
+    /// An installation has exactly this stored value of a field.
+    pub(crate) fn exactly(field: &str, value: &str) -> Self {
+        Self::new(field, Values::Exactly(value.to_owned()))
+    }
+
+    /// An installation has one of these values of a field.
+    pub(crate) fn any_of(field: &str, values: impl IntoIterator<Item = Values>) -> Self {
+        let values = values.into_iter().map(|value| (field.to_owned(), value)).collect();
+        Self { values, ..Self::exactly(field, "") }
+    }
+
+    /// An installation fulfilled these conditions on some day, and no longer does.
+    pub(crate) fn left(conditions: &[Self]) -> Self {
+        let parameters = conditions.iter().flat_map(Self::parameters);
+        Self::any_of(LEFT, parameters.map(|(name, value)| Values::Exactly(format!("{name}:{value}"))))
+    }
+
+    /// An installation went back from the release or version that these conditions name.
+    pub(crate) fn went_back(conditions: &[Self]) -> Self {
+        let parameters = conditions.iter().flat_map(Self::parameters);
+        Self::any_of(WENT_BACK, parameters.map(|(_, version)| Values::Exactly(version)))
+    }
+
+    fn parameters(&self) -> impl Iterator<Item = (String, String)> {
+        self.values.iter().map(|(field, value)| (self.parameter.clone(), value.parameter(field)))
+    }
+
     fn has_only(&self, field: &str) -> bool {
         self.values.iter().all(|(known, _)| known == field)
     }
@@ -134,14 +196,10 @@ impl Condition {
 /// Such as `environment.os=Debian&version=26.1`.
 impl fmt::Display for Selection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut separator = "";
-        for Condition { parameter, values } in &self.0 {
-            for (field, value) in values {
-                write!(f, "{separator}{}={}", encoded(parameter), encoded(&value.parameter(field)))?;
-                separator = "&";
-            }
-        }
-        Ok(())
+        let parameters = self.parameters();
+        let parts: Vec<_> =
+            parameters.iter().map(|(name, value)| format!("{}={}", encoded(name), encoded(value))).collect();
+        f.write_str(&parts.join("&"))
     }
 }
 
@@ -190,9 +248,31 @@ impl Values {
     }
 }
 
-/// Whether a version such as `26.1` belongs to `26`.
+/// Whether a version such as `26.1` or `v26.1.0` belongs to `26`.
 fn begins_with(version: &str, start: &str) -> bool {
-    version.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+    let has_start = |text: &str| text.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+    has_start(version)
+        || has_start(&release(version))
+        || without_remarks(version).is_some_and(|plain| has_start(&plain))
+}
+
+/// The field that pages and filters know by this path. A field of the product wins over a derived one.
+pub(crate) fn counted_field<'a>(catalogue: &'a Catalogue, path: &str) -> Option<&'a Field> {
+    let derived = || derived_fields().iter().find(|field| field.path == path);
+    catalogue.field(path).or_else(derived).filter(|field| field.kind != Kind::Identifier)
+}
+
+/// The field that a parameter names.
+fn field_of<'a>(parameter: &str, catalogue: &'a Catalogue) -> Option<&'a Field> {
+    counted_field(catalogue, parameter).or_else(|| counted_field(catalogue, parameter.strip_prefix(FIELD)?))
+}
+
+/// Splits the `FIELD:VALUE` of `_left`. Both parts can contain colons.
+fn split_left<'a>(text: &'a str, catalogue: &Catalogue) -> Result<(&'a str, &'a str), String> {
+    let mut splits = text.match_indices(':').map(|(colon, _)| (&text[..colon], &text[colon + 1..]));
+    splits
+        .find(|(name, _)| *name == VERSION || field_of(name, catalogue).is_some())
+        .ok_or_else(|| format!("_left has no value {text:?}. Use a field and its value, such as _left=version:26.1."))
 }
 
 /// The field and the values that a parameter means.
@@ -207,10 +287,19 @@ fn condition(name: &str, value: &str, catalogue: &Catalogue) -> Result<(String, 
     };
     let flags = ["true".to_owned(), "false".to_owned()];
     if let Some((_, group)) = GROUPS.iter().find(|(parameter, _)| *parameter == name) {
-        return Ok(((*group).to_owned(), one_of(&flags)?));
+        let values = match *group {
+            LEFT => {
+                let (inner_name, inner_value) = split_left(value, catalogue)?;
+                condition(inner_name, inner_value, catalogue)?;
+                Values::Exactly(value.to_owned())
+            }
+            WENT_BACK => Values::Exactly(value.to_owned()),
+            _ => one_of(&flags)?,
+        };
+        return Ok(((*group).to_owned(), values));
     }
-    let known = |path| catalogue.field(path).filter(|field| field.kind != Kind::Identifier);
-    let field = known(name).or_else(|| known(name.strip_prefix(FIELD)?));
+
+    let field = field_of(name, catalogue);
     let unknown =
         || format!("There is no field {name:?} in the catalogue. Use the path of a field, such as environment.os.");
     let field = field.ok_or_else(unknown)?;
@@ -223,6 +312,10 @@ fn condition(name: &str, value: &str, catalogue: &Catalogue) -> Result<(String, 
         (Kind::Version, _, Some((from, to))) => {
             let [from, to] = [from, to].map(|end| Some(end.to_owned()).filter(|end| !end.is_empty()));
             Values::Versions(from, to)
+        }
+        // As with `version`, two numbers mean a release.
+        (Kind::Version, ..) if field.path == OLDEST && release(value) == value => {
+            Values::Versions(Some(value.to_owned()), Some(value.to_owned()))
         }
         (Kind::Flag, ..) => one_of(&flags)?,
         _ => one_of(&field.labels)?,
@@ -283,6 +376,39 @@ mod tests {
             let versions = ["20.04", "22.04.1", "24.04.2", "24.10"];
             let found = versions.map(|version| system.conditions()[0].accepts("environment.osVersion", version));
             assert_eq!(found, expected, "{value}");
+        }
+    }
+
+    #[test]
+    fn the_oldest_node_is_chosen_by_its_release_or_version() {
+        let versions = ["24.10.4", "v25.0.1", "25.0.2", "25.1.0"];
+        for (value, expected) in [
+            ("..25.0", [true, true, true, false]),
+            ("25.0", [false, true, true, false]),
+            ("..25.0.1", [true, true, false, false]),
+        ] {
+            let selection = read(&[("_oldest", value)]).unwrap();
+            assert_eq!(versions.map(|version| selection.conditions()[0].accepts(OLDEST, version)), expected, "{value}");
+        }
+    }
+
+    #[test]
+    fn left_names_another_filter() {
+        let catalogue = Catalogue::built_in().unwrap();
+        let system = read(&[("environment.os", "Debian"), ("environment.osVersion", "1:12")]).unwrap();
+        let mut selection = Selection::default();
+        selection.set(&[Condition::left(system.conditions())]);
+
+        assert_eq!(selection.to_string(), "_left=environment.os%3ADebian&_left=environment.osVersion%3A1%3A12");
+        assert_eq!(selection.left(&catalogue), Ok(system));
+        assert!(read(&[("_left", "Debian")]).unwrap_err().contains("a field and its value"));
+        assert!(read(&[("_left", "environment.isKubernetes:yes")]).unwrap_err().contains("Use true, false"));
+    }
+
+    #[test]
+    fn derived_fields_are_filters() {
+        for (name, value) in [("_reports", "3.."), ("_nodes", "2.."), ("_oldest", "..25.0"), ("_mixed", "true")] {
+            assert_eq!(read(&[(name, value)]).unwrap().to_string(), format!("{name}={value}"));
         }
     }
 

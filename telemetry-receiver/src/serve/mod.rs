@@ -22,8 +22,7 @@ use self::inputs::Inputs;
 use self::server::Server;
 use self::upkeep::Upkeep;
 use crate::cli::options::ServeOptions;
-use crate::dashboard::reading::Dashboard;
-use crate::dashboard::text::Precision;
+use crate::dashboard::{Audience, Dashboard};
 use crate::files::live::Live;
 use crate::files::secrets::{self, Secrets};
 use crate::files::terminal::Failure;
@@ -69,7 +68,7 @@ pub(crate) async fn run(options: ServeOptions) -> Result<(), Failure> {
         catalogue: Arc::clone(&inputs.catalogue),
         store: store.clone(),
         catalogue_file: inputs.catalogue_file,
-        precision: if options.public { Precision::Tens } else { Precision::Exact },
+        audience: if options.public { Audience::Public } else { Audience::Private },
         url: report_server.url(),
         token_file: options.token_file.as_deref().and_then(|file| path::absolute(file).ok()),
     });

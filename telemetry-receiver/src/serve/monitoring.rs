@@ -56,9 +56,9 @@ async fn readiness(State(writer): State<Writer>) -> Response {
 }
 
 async fn read_metrics(State((store, statistics)): State<(Store, Arc<Statistics>)>) -> Response {
-    match tokio::try_join!(store.newest_report(), dashboard::headline(&store)) {
-        Ok((newest, installations)) => {
-            let text = statistics.counts().metrics(newest, installations.0);
+    match tokio::try_join!(store.newest_report(), dashboard::latest_count(&store)) {
+        Ok((newest, latest)) => {
+            let text = statistics.counts().metrics(newest, (latest.installations, latest.first_time));
             ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
         }
         Err(_) => (StatusCode::SERVICE_UNAVAILABLE, format!("{UNAVAILABLE}\n")).into_response(),

@@ -148,6 +148,11 @@ impl Range {
         Self { scale, first: index, last: index }
     }
 
+    /// All numbers above 0. A URL can't tell the first range of fractions from 0, so fractions begin at 10^-9.
+    pub(crate) fn above_zero(scale: Scale) -> Self {
+        Self { scale, first: if scale == Scale::Fractions { 2 } else { 1 }, last: i64::MAX }
+    }
+
     pub(crate) fn contains(&self, index: i64) -> bool {
         (self.first..=self.last).contains(&index)
     }
@@ -180,20 +185,21 @@ impl Range {
         (first <= last).then_some(Self { scale, first, last })
     }
 
-    /// Reads what an address says, such as `1..8`, `9..`, or the name of a time span.
+    /// Reads what a URL says, such as `1..8`, `9..`, or the name of a time span. The ends of time spans are in seconds.
     pub(crate) fn read(scale: Scale, text: &str) -> Option<Self> {
-        if scale == Scale::Spans {
+        if scale == Scale::Spans && !text.contains("..") {
             let index = SPANS.iter().position(|(_, name)| *name == text)?;
             return Some(Self::single(scale, index as i64));
         }
+
         let number = |text: &str| if text.is_empty() { Some(None) } else { text.parse().ok().map(Some) };
         let (low, high) = text.split_once("..").unwrap_or((text, text));
         if text.is_empty() { None } else { Self::between(scale, number(low)?, number(high)?) }
     }
 
-    /// What an address says to choose it.
+    /// What a URL says to choose it.
     pub(crate) fn parameter(&self) -> String {
-        if self.scale == Scale::Spans {
+        if self.scale == Scale::Spans && self.first == self.last {
             return self.name(None);
         }
         let text = |end: Option<f64>| end.map(|end| end.to_string()).unwrap_or_default();
@@ -377,6 +383,9 @@ mod tests {
         {
             assert_eq!(read(Scale::Fractions, text), Some(expected), "{text}");
         }
+        assert_eq!(read(Scale::Spans, "2592000.."), Some((6, i64::MAX)));
+        assert_eq!(read(Scale::Spans, "..3600"), Some((i64::MIN, 1)));
+        assert_eq!(read(Scale::Spans, "100.."), None);
         for text in ["", "7", "2..3", "4..8", "8..1", "1.5", "many", "inf", "NaN"] {
             assert_eq!(read(Scale::Whole, text), None, "{text}");
         }

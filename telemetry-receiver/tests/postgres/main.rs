@@ -16,8 +16,12 @@ mod manual;
 #[path = "../receiver/moving.rs"]
 mod moving;
 mod outages;
+#[path = "../receiver/page.rs"]
+mod page;
 mod passwords;
 mod pooling;
+#[path = "../receiver/recount.rs"]
+mod recount;
 #[path = "../receiver/released.rs"]
 mod released;
 mod server;

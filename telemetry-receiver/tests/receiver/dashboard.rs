@@ -1,240 +1,282 @@
-//! The pages, and the data behind their charts.
+//! The first page, and the data behind it.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
-
-use jiff::ToSpan;
-use jiff::civil::Date;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use telemetry_testkit::Fleet;
 
-use crate::support::{Receiver, ask, exported, fleet, post, report, wait_until};
-
-/// The text of a page, with one space between its parts.
-pub(crate) fn text(html: &str) -> String {
-    let body = html.split_once("</head>").unwrap().1;
-    let parts = body.split('<').map(|part| part.split_once('>').map_or(part, |(_, text)| text));
-    parts.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ")
-}
+use crate::page::Page;
+pub(crate) use crate::page::text;
+use crate::support::{Receiver, ask, exported, fleet, post, report, time, wait_until};
 
 #[track_caller]
 pub(crate) fn check_has(page: &str, expected: &str) {
     assert!(page.contains(expected), "{expected:?} is missing in:\n{page}");
 }
 
-/// A receiver with the reports of a fleet, and those reports.
+/// A receiver with the reports of a fleet, and the lines of their export.
 pub(crate) fn with_fleet(fleet: &Fleet, options: &[&str]) -> (Receiver, Vec<Value>) {
-    let (receiver, mut export) = (Receiver::with(options), Vec::new());
+    let mut export = Vec::new();
     fleet.export(&mut export).unwrap();
     let lines: Vec<Value> = serde_json::Deserializer::from_slice(&export).into_iter().map(Result::unwrap).collect();
+
+    let receiver = Receiver::with(options);
     receiver.import(&["--retention", "10000d"], lines.clone());
     (receiver, lines)
 }
 
-/// What all nodes of an installation reported on a day.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Seen {
-    release: String,
-    pub(crate) is_kubernetes: bool,
-    subscriptions: u64,
-    /// Such as `Debian 12`.
-    pub(crate) systems: BTreeSet<String>,
-    nodes: usize,
+/// The line of an export in which an installation of a shop reports these values.
+pub(crate) fn shop_line(installation: u128, days_ago: u64, version: &str, shop: Value) -> Value {
+    let mut report = report(installation, installation, version);
+    report["shop"] = shop;
+    exported(&report, days_ago, installation << 16 | u128::from(days_ago))
 }
 
-/// An independent count: who counts on each day, by identifier, with what they said last. Whoever reported only once does not.
-pub(crate) fn recount(reports: &[Value]) -> BTreeMap<Date, BTreeMap<String, Seen>> {
-    let mut days = BTreeMap::<_, BTreeMap<String, Seen>>::new();
-    for line in reports {
-        let day: Date = line["time"].as_str().unwrap()[..10].parse().unwrap();
-        let report: Value = serde_json::from_str(line["text"].as_str().unwrap()).unwrap();
-        let installation = report["database"]["firstEpochId"].to_string();
-        let seen = days.entry(day).or_default().entry(installation).or_default();
-        seen.release = report["version"].as_str().unwrap().rsplit_once('.').unwrap().0.to_owned();
-        seen.is_kubernetes |= report["environment"]["isKubernetes"] == true;
-        seen.subscriptions = seen.subscriptions.max(report["persistentSubscriptions"]["count"].as_u64().unwrap());
-        let system = ["os", "osVersion"].map(|name| report["environment"][name].as_str().unwrap_or_default());
-        seen.systems.insert(system.join(" "));
-        seen.nodes += 1;
-    }
-    let (first, last) = (*days.keys().next().unwrap(), *days.keys().next_back().unwrap());
-    let (mut fleets, mut known) = (BTreeMap::new(), BTreeMap::new());
-    for day in first.series(1.day()).take_while(|day| *day <= last) {
-        for (installation, seen) in days.remove(&day).unwrap_or_default() {
-            let reports = known.get(&installation).map_or(1, |(_, _, reports)| reports + 1);
-            known.insert(installation, (day, seen, reports));
-        }
-        let counts = |(reported, _, reports): &(Date, Seen, u32)| {
-            *reported + 7.days() >= day && (*reports > 1 || *reported < first + 7.days())
-        };
-        let fleet = known.iter().filter(|(_, seen)| counts(seen));
-        fleets.insert(day, fleet.map(|(installation, (_, seen, _))| (installation.clone(), seen.clone())).collect());
-    }
-    fleets
+/// A receiver with this catalogue and these lines of an export.
+pub(crate) fn with_lines(fields: &Value, options: &[&str], lines: impl IntoIterator<Item = Value>) -> Receiver {
+    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], options);
+    receiver.import(&["--catalogue", "catalogue"], lines);
+    receiver
 }
 
-/// Each number with a link leads to as many installations.
-pub(crate) fn check_links(receiver: &Receiver, address: &str, least: usize) {
-    let page = receiver.get(address).body;
-    // Behind the address, a link has a name.
-    let links = page.split("<td><a href=\"").skip(1).map(|rest| rest.split(['"', '>', '<']));
-    let links = links.map(|mut parts| (parts.next().unwrap().replace("&amp;", "&"), parts.nth(3).unwrap()));
-    let links: Vec<_> = links.collect();
-    assert!(links.len() >= least, "{} {page}", links.len());
-    for (link, number) in links {
-        let rows = receiver.get(&format!("/api/v1/installations.json{}", link.trim_start_matches("../"))).json();
-        let found = rows.as_array().unwrap().last().unwrap()["active"].to_string();
-        assert_eq!(number.replace(',', ""), found, "{address} {link}");
-    }
-}
-
-#[test]
-fn each_figure_equals_a_recount() {
-    let (receiver, reports) = with_fleet(&fleet(25, 30), &["--product", "KurrentDB"]);
-    let days = recount(&reports);
-    let (day, today) = days.last_key_value().unwrap();
-    let page = text(&receiver.get("/").body);
-    check_has(&page, &format!("{} installations on ", today.len()));
-    let on = |release: &str| today.values().filter(|seen| seen.release == release).count();
-    let releases: BTreeSet<_> = today.values().map(|seen| seen.release.as_str()).collect();
-    for release in &releases {
-        let count = on(release);
-        check_has(&page, &format!(" {release} {count} {}% ", (count * 200 + today.len()) / (2 * today.len())));
-    }
-    // Who came and went since the start of the period, which are whole weeks.
-    let start = *day - 21.days();
-    let (mut known, mut moved) = (BTreeSet::new(), [0; 3]);
-    let fleets: Vec<_> = days.iter().map(|(day, fleet)| (*day, fleet.keys().collect::<BTreeSet<_>>())).collect();
-    for pair in fleets.windows(2) {
-        let ((_, before), (day, now)) = (&pair[0], &pair[1]);
-        known.extend(before.iter().copied());
-        if *day > start {
-            let new = now.difference(&known).count();
-            let numbers = [new, now.difference(before).count() - new, before.difference(now).count()];
-            moved.iter_mut().zip(numbers).for_each(|(sum, number)| *sum += number);
-        }
-    }
-    let [new, back, gone] = moved;
-    check_has(&page, &format!(" since {} {new} {back} {gone} ", start.strftime("%-d %b")));
-    check_links(&receiver, "/", 12);
-
-    // The same installations with two filters.
-    let chosen: Vec<_> = today.values().filter(|seen| seen.is_kubernetes && seen.subscriptions > 0).collect();
-    let address = "environment.isKubernetes=true&persistentSubscriptions.count=1..";
-    let filtered = text(&receiver.get(&format!("/?{address}")).body);
-    check_has(&filtered, &format!("{} of {} installations", chosen.len(), today.len()));
-    check_links(&receiver, &format!("/?{address}&vs=start"), 6);
-    let rows = receiver.get(&format!("/api/v1/releases.json?{address}")).json();
-    let on_newest = |row: &&Value| row["release"] == "26.1";
-    let row = rows.as_array().unwrap().iter().rfind(on_newest).unwrap().clone();
-    assert_eq!(row["active"], chosen.iter().filter(|seen| seen.release == "26.1").count());
-
-    let rows = receiver.get("/api/v1/installations.json?period=all").json();
-    let counted: Vec<_> = rows.as_array().unwrap().iter().map(|row| row["active"].as_u64().unwrap()).collect();
-    assert_eq!(counted, days.values().map(|installations| installations.len() as u64).collect::<Vec<_>>());
-    check_has(&receiver.get("/badge.svg").body, &format!("aria-label=\"{} installations\"", today.len()));
-    check_has(&receiver.get("/metrics").body, &format!("telemetry_receiver_installations {}\n", today.len()));
-}
-
-/// A fleet that fits on a sheet of paper: 30 installations report each week. Three stop, six come, and 12 change their storage.
-#[test]
-fn a_page_compares_two_days() {
+/// 30 installations report each week. Two weeks ago, three stopped, six came, and 12 changed their storage.
+fn weekly_shops() -> Receiver {
     let fields = json!([
         { "path": "shop.storage", "type": "label" },
         { "path": "shop.backups", "type": "count" },
         { "path": "shop.users", "type": "count", "size": true },
         { "path": "shop.sales", "type": "count", "accumulates": true },
     ]);
-    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
-    let lines = [29, 22, 15, 8, 1].into_iter().flat_map(|days| {
-        let numbers = (1..=36).filter(move |number| if *number > 30 { days <= 8 } else { *number <= 27 || days >= 15 });
-        numbers.map(move |number: u128| {
-            let mut report = report(number, number, if days == 1 && number <= 10 { "2.0.1" } else { "1.0.0" });
-            report["shop"] = json!({
-                "storage": if days <= 8 && number <= 12 { "s3" } else { "disk" },
+
+    let mut lines = Vec::new();
+    for days_ago in [29, 22, 15, 8, 1] {
+        let installations =
+            if days_ago >= 15 { (1..=30).collect() } else { (1..=27).chain(31..=36).collect::<Vec<_>>() };
+        for number in installations {
+            let version = if days_ago == 1 && number <= 10 { "2.0.1" } else { "1.0.0" };
+            let shop = json!({
+                "storage": if days_ago <= 8 && number <= 12 { "s3" } else { "disk" },
                 "backups": if number <= 9 { 2 } else { 0 },
                 "users": number,
-                // One sells more than all others.
                 "sales": if number == 1 { 7000 } else { 7 },
             });
-            exported(&report, days, number << 8 | u128::from(days))
-        })
-    });
-    receiver.import(&["--catalogue", "catalogue"], lines);
-    let page = text(&receiver.get("/").body);
-    for expected in [
-        "33 installations on ",
-        // New, back and gone.
-        " 6 0 3 ",
-        " 6 of these installations are new since ",
-        " Shop storage : disk 30 100% 21 64% ",
-        " 2.0 10 30% 33 100% 1.0 23 70% 23 70% ",
-        " Shop backups 9 27% ",
-        // 1 to 27 and 31 to 36, without digits above 16.
-        " Shop users 16 17 460 580 +25% ",
-        // 32 of them sell 7 a week.
-        " Shop sales a day – – 29 32 +10% ",
-        " The sums leave out 1 installation with extreme numbers: Shop sales. ",
-    ] {
-        check_has(&page, expected);
+            lines.push(shop_line(number, days_ago, version, shop));
+        }
     }
-    check_links(&receiver, "/", 10);
-    let page = text(&receiver.get("/?shop.storage=disk").body);
-    for expected in ["21 of 33 installations (64%) on ", " Shop backups 9 27% 0 ", " −9 since "] {
-        check_has(&page, expected);
-    }
-    check_has(&text(&receiver.get("/?_new=true").body), "6 of 33 installations (18%) on ");
-    check_has(&text(&receiver.get("/fields/shop.users").body), " The 4 largest ");
-}
-
-/// 20 of 21 installations upgrade on the last day. Each sells 7 a day.
-#[test]
-fn sums_of_a_week_follow_an_upgrade() {
-    let fields = json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]);
-    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
-    let lines = (1..=9).rev().flat_map(|days| {
-        (1..=21).map(move |number: u128| {
-            let mut report = report(number, number, if days == 1 && number > 1 { "2.0.0" } else { "1.0.0" });
-            report["shop"] = json!({ "sales": 7 });
-            exported(&report, days, number << 8 | u128::from(days))
-        })
-    });
-    receiver.import(&["--catalogue", "catalogue"], lines);
-    check_has(&text(&receiver.get("/fields/shop.sales").body), " 2.0 20 140 1.0 1 7 ");
+    with_lines(&fields, &[], lines)
 }
 
 #[test]
-fn filters_are_part_of_the_address() {
+fn the_first_page_compares_two_days() {
+    let receiver = weekly_shops();
+    let page = Page::open(&receiver, "/");
+
+    assert_eq!(page.figure("Installations on Monday"), "33 | +10% | since 30 Nov | 27 first seen by 30 Nov, 6 later");
+    assert_eq!(["On 30 November", "New", "Back", "Gone"].map(|name| page.number(name)), ["30", "+6", "0", "−3"]);
+    assert_eq!(
+        page.rows("Largest changes since 30 November"),
+        ["Shop › Storage: s3 | 0 | 12 36%", "Release: 2.0 | 0 | 10 30%"]
+    );
+    assert_eq!(page.rows("Releases"), ["2.0 | 10 30% | 33 100%", "1.0 | 23 70% | 23 70%"]);
+    assert_eq!(
+        page.rows("Shop"),
+        [
+            "Backups | 9 27%",
+            "disk | 21 64%",
+            "s3 | 12 36%",
+            // 1 to 27 and 31 to 36.
+            "Users | 17 | 33 | 579 +25%",
+            // 32 of them sell 7 a week, and one sells 7,000.
+            "Sales | 33 100% | 1,030 0%",
+            "of which 1,000 from 1 installation",
+        ]
+    );
+    page.check_links(&receiver, 12);
+}
+
+#[test]
+fn a_filter_tells_who_began_and_ceased_to_match_it() {
+    let receiver = weekly_shops();
+
+    let disk = Page::open(&receiver, "/?shop.storage=disk");
+    assert_eq!(
+        disk.figure("Installations on"),
+        "21 | −30% | since 30 Nov | 64% of all 33 | 15 first seen by 30 Nov, 6 later"
+    );
+    assert_eq!(["New", "Gone", "Began", "Ceased"].map(|name| disk.number(name)), ["+6", "−3", "0", "−12"]);
+    assert!(!disk.rows("Shop").iter().any(|row| row.starts_with("disk")), "a card repeats the filter");
+
+    // These select installations, so the start shows the same ones before their change.
+    let former = Page::open(&receiver, "/fields/shop.storage?_left=shop.storage:disk&vs=start");
+    assert_eq!(former.counts("Who has it", "disk"), [12, 0, 12, 12]);
+    assert_eq!(former.texts(".chip"), ["No longer: Shop › Storage: disk ✕"]);
+
+    for (filter, installations) in [("_new=true", "6"), ("_new=false", "27"), ("_largest=true", "4")] {
+        assert_eq!(Page::open(&receiver, &format!("/?{filter}")).number("Installations on"), installations, "{filter}");
+    }
+}
+
+/// Small machines switch a feature off, and are small in every way. Their language is that of all others.
+#[test]
+fn a_number_is_cut_where_the_groups_differ_most() {
+    let size = |name: &str| json!({ "path": format!("shop.{name}"), "type": "count", "feature": false });
+    let fields = json!([
+        { "path": "shop.search", "type": "flag" },
+        { "path": "shop.language", "type": "label" },
+        { "path": "shop.memory", "type": "count", "unit": "bytes" },
+        size("cores"),
+        size("disks"),
+    ]);
+    let lines = (0..120).map(|number| {
+        let is_small = number < 30;
+        let gibibytes: u64 = [2, 4, 8, 16][usize::from(!is_small) * 2 + number as usize % 2];
+        let shop = json!({
+            "search": !is_small,
+            "language": if number % 3 == 0 { "de" } else { "en" },
+            "memory": gibibytes << 30,
+            "cores": if number < 36 { 2 } else { 8 },
+            "disks": if number < 42 { 1 } else { 4 },
+        });
+        shop_line(number + 1, 1, "1.0.0", shop)
+    });
+    let receiver = with_lines(&fields, &[], lines);
+
+    let page = Page::open(&receiver, "/?shop.search=false");
+    let expected = ["Shop › Memory: Up to 4 GiB | 30 25% | 30 100%", "Shop › Cores: Up to 2 | 36 30% | 30 100%"];
+    assert_eq!(page.rows("How they differ from all"), expected);
+    page.check_links(&receiver, 5);
+}
+
+/// 40 machines from one image share an identifier.
+#[test]
+fn copies_of_an_installation_stand_out() {
+    let line = |installation, key| exported(&report(installation, installation, "1.0.0"), 1, key);
+    let copies = (0..40).map(|copy| {
+        let mut report = report(99, 99, "1.0.0");
+        report["uptime"] = format!("{copy}.00:00:00").into();
+        exported(&report, 1, 1000 + copy)
+    });
+    let receiver = Receiver::start();
+    receiver.import(&[], (1..=20).map(|number| line(number, number)).chain(copies));
+
+    let page = Page::open(&receiver, "/");
+    assert_eq!(page.number("Installations on"), "21");
+    assert_eq!(page.figure("Reports a day"), "60 | of which 40 from 1 installation");
+    page.check_links(&receiver, 3);
+
+    for table in ["numbers", "flags", "unused"] {
+        assert!(!receiver.get(&format!("/api/v1/{table}.csv")).body.contains("\"_"), "{table} has a derived field");
+    }
+}
+
+#[test]
+fn labels_with_one_name_share_a_row() {
+    let fields = json!([{ "path": "shop.arch", "type": "label", "names": { "amd64": "x64", "x86_64": "x64" } }]);
+    let arch = |number| ["amd64", "x86_64", "x86_64", "arm64"][number as usize % 4];
+    let receiver =
+        with_lines(&fields, &[], (1..=24).map(|number| shop_line(number, 1, "1.0.0", json!({ "arch": arch(number) }))));
+
+    let page = Page::open(&receiver, "/");
+    assert_eq!(page.rows("Shop"), ["x64 | 18 75%", "arm64 | 6 25%"]);
+    assert_eq!(Page::open(&receiver, "/fields/shop.arch").rows("Who has it"), page.rows("Shop"));
+    page.check_links(&receiver, 4);
+
+    let stored: Vec<_> = receiver.table("fields/shop.arch").iter().map(|row| row["value"].clone()).collect();
+    assert_eq!(stored, ["amd64", "arm64", "x86_64"]);
+    assert_eq!(Page::open(&receiver, "/?shop.arch=amd64").number("Installations on"), "6");
+}
+
+/// With the filter `a`, the link of `b` would replace `a`, and so lead to more installations than its number says.
+#[test]
+fn a_number_has_no_link_if_no_url_selects_its_installations() {
+    let fields = json!([{ "path": "shop.plugins", "type": "labels" }]);
+    let plugins = [json!(["a"]), json!(["a", "b"]), json!(["b"])];
+    let lines = (1..=9).map(|number| shop_line(number, 1, "1.0.0", json!({ "plugins": plugins[number as usize % 3] })));
+    let receiver = with_lines(&fields, &[], lines);
+
+    let page = Page::open(&receiver, "/?shop.plugins=a");
+    assert_eq!(page.rows("Shop"), ["b | 3 of 6"]);
+    page.check_links(&receiver, 2);
+}
+
+#[test]
+fn who_stays_outlasts_the_reports() {
+    let mut lines = Vec::new();
+    for days_ago in 1..=30 {
+        lines.push(shop_line(1, days_ago, "1.0.0", json!({})));
+        // Two are new on one day, and one of them stays.
+        for (installation, days) in [(2, 1..=20), (3, 17..=20)] {
+            if days.contains(&days_ago) {
+                lines.push(shop_line(installation, days_ago, "1.0.0", json!({})));
+            }
+        }
+    }
+    let mut receiver = Receiver::with(&["--retention", "1d"]);
+    receiver.import(&[], lines);
+
+    let stays = ["December | 2 | 1 of 2 | – | –"];
+    assert_eq!(Page::open(&receiver, "/").rows("Who stays"), stays);
+    assert_eq!(Page::open(&receiver, "/?version=1.0").rows("Who stays"), stays);
+
+    // A receiver deletes nothing if its clock jumps by more than a day.
+    for days in 1..=2 {
+        let now = time(0).parse::<Timestamp>().unwrap() + SignedDuration::from_hours(24 * days);
+        receiver.set_clock(&now.to_string());
+        receiver.restart();
+        let day = (now.as_second() / 86_400).to_string();
+        wait_until(|| {
+            receiver
+                .query("SELECT value FROM setting")
+                .iter()
+                .any(|value| *value == day || *value == now.to_string()[..10])
+        });
+    }
+    wait_until(|| Page::open(&receiver, "/?version=1.0").rows("Who stays").is_empty());
+
+    let page = Page::open(&receiver, "/");
+    assert_eq!(page.rows("Who stays"), stays);
+    assert_eq!(["On 30 November", "New", "Gone"].map(|name| page.number(name)), ["1", "+2", "−1"]);
+}
+
+#[test]
+fn filters_are_part_of_the_url() {
     let (receiver, _) = with_fleet(&fleet(30, 30), &[]);
-    let page = receiver.get("/?period=30d&version=26.1&environment.isKubernetes=false").body;
-    check_has(&text(&page), "Release 26.1 ✕ On Kubernetes: No ✕ Compare with all ");
-    for link in [
-        "\"?version=26.1&amp;environment.isKubernetes=false\"",
-        "\"?period=30d&amp;vs=start&amp;version=26.1&amp;environment.isKubernetes=false\"",
-        "\"?period=30d&amp;version=26.1\"",
-        "\"api/v1/installations.csv?period=30d&amp;version=26.1&amp;environment.isKubernetes=false\"",
+    let page = Page::open(&receiver, "/?period=30d&version=26.1&environment.isKubernetes=false");
+    assert_eq!(page.texts(".chip"), ["Release: 26.1 ✕", "On Kubernetes: No ✕"]);
+    assert_eq!(page.texts("[style]"), [""; 0], "the content security policy would block it");
+
+    let links = page.links();
+    for (text, url) in [
+        ("12 weeks", "/?version=26.1&environment.isKubernetes=false"),
+        ("30 Nov", "/?period=30d&vs=start&version=26.1&environment.isKubernetes=false"),
+        ("On Kubernetes: No ✕", "/?period=30d&version=26.1"),
+        ("CSV", "/api/v1/installations.csv?period=30d&version=26.1&environment.isKubernetes=false"),
     ] {
-        check_has(&page, link);
+        assert_eq!(links.iter().find(|link| link.text == text).unwrap().url, url);
     }
-    // All links stay below the page's own path, and nothing needs a style of its own.
-    assert!(!page.contains("=\"/") && !page.contains("=\"http") && !page.contains(" style="), "{page}");
-    for (address, status, expected) in [
+
+    for (url, status, expected) in [
         ("/?period=7d", 400, "use 30d, 90d, 1y or all"),
         ("/?vs=x", 400, "use vs=start"),
-        ("/?environment.so=%3Cb%3E", 400, "no field &quot;environment.so&quot;"),
-        ("/?version=25.0.1", 200, "25.0.1 ✕"),
+        ("/?environment.so=%3Cb%3E", 400, "no field \"environment.so\""),
+        ("/?_left=Debian", 400, "Use a field and its value"),
+        ("/?version=25.0.1", 200, "Release: 25.0.1 ✕"),
+        ("/?version=9.9", 200, "No installation has all of this."),
         ("/?environment.os=Debian&environment.osVersion=12", 200, "Operating system: Debian ✕"),
         ("/releases", 200, "Largest changes since"),
         ("/api/v1/releases.csv?environment.isKubernetes=yes", 400, "Use true, false."),
-        ("/api/v1/releases.csv?version=9.9&utm_source=x", 200, "day,release,installations,first_time,active\r\n"),
-        ("/api/v1/fields/flags.csv", 200, "day,field,value,nodes,sum,installations,first_time,active\r\n"),
+        ("/api/v1/releases.csv?version=9.9&utm_source=x", 200, "day,release,installations,first_time,active"),
+        ("/api/v1/fields/flags.csv", 200, "day,field,value,nodes,sum,installations,first_time,active"),
         ("/api/v1/fields/cluster.nodeId.csv", 404, "no such page"),
-        ("/some/where", 404, "href=\"../\""),
-        ("/fields/environment.so", 404, "href=\"../\""),
     ] {
-        let reply = receiver.get(address);
-        assert_eq!(reply.status, status, "{address}");
-        assert!(reply.body.contains(expected), "{address}: {}", reply.body);
+        let reply = receiver.get(url);
+        assert_eq!(reply.status, status, "{url}");
+        check_has(&text(&reply.body), expected);
+    }
+
+    for url in ["/some/where", "/fields/environment.so"] {
+        let reply = receiver.get(url);
+        assert_eq!(reply.status, 404, "{url}");
+        check_has(&reply.body, "href=\"../\"");
     }
 }
 
@@ -249,38 +291,35 @@ fn text_from_reports_stays_text() {
     for (theme, orders) in [("<script>alert(1)</script>", 0), ("=1+1", 3), ("\"><img src=x>", 1200)] {
         assert_eq!(receiver.post(&[], &json!({ "shop": { "theme": theme, "ordersPerDay": orders } })).status, 202);
     }
-    let reply = receiver.get("/");
-    assert!(reply.head.contains("content-security-policy: default-src 'none'; style-src 'sha256-"), "{}", reply.head);
-    assert!(!reply.body.contains("<script") && !reply.body.contains("<img"), "{}", reply.body);
-    let page = text(&reply.body);
-    for expected in [
-        "3 reports today so far",
-        " Shop theme ",
-        "&lt;script&gt;alert(1)&lt;/script&gt; 1 of 3",
-        " Shop orders per day 2 of 3 ",
-    ] {
-        check_has(&page, expected);
+    check_has(&receiver.get("/").head, "content-security-policy: default-src 'none'; style-src 'sha256-");
+
+    let page = Page::open(&receiver, "/");
+    assert_eq!(page.number("Reports today so far"), "3");
+    assert_eq!(page.row("Shop", "<script>alert(1)</script>"), "1 of 3");
+    assert_eq!(page.row("Shop", "Orders per day"), "2 of 3");
+    for page in [page, Page::open(&receiver, "/fields/shop.theme")] {
+        assert_eq!(page.texts("script, img, theme"), [""; 0]);
     }
-    let csv = receiver.get("/api/v1/fields/shop.theme.csv").body;
-    assert!(csv.contains(",\"'=1+1\",1,1,0,1\r\n"), "{csv}");
-    let rows = receiver.get("/api/v1/fields/shop.theme.json").json();
-    assert!(rows.as_array().unwrap().iter().any(|row| row["value"] == "<script>alert(1)</script>"), "{rows}");
+
+    check_has(&receiver.get("/api/v1/fields/shop.theme.csv").body, ",\"'=1+1\",1,1,0,1\r\n");
+    assert!(receiver.table("fields/shop.theme").iter().any(|row| row["value"] == "<script>alert(1)</script>"));
 }
 
 #[test]
 fn an_empty_database_shows_how_to_send_a_report() {
     let receiver = Receiver::start();
-    let page = text(&receiver.get("/").body).replace("&quot;", "\"");
     let url = format!("http://{}/v1/reports", receiver.reports);
-    let command = format!("telemetry-agent send --node http://127.0.0.1:2113 --endpoint {url}");
-    check_has(&page, &command);
-    let (_, body) = page.split_once("curl --json '").unwrap();
-    let (body, rest) = body.split_once("' ").unwrap();
-    assert!(rest.starts_with(&url), "{rest}");
+
+    let commands = Page::open(&receiver, "/").texts("pre");
+    assert_eq!(commands[1], format!("telemetry-agent send --node http://127.0.0.1:2113 --endpoint {url}"));
+    let body = commands[0].strip_prefix("curl --json '").unwrap().strip_suffix(&format!("' {url}")).unwrap();
+
     assert_eq!(receiver.post(&[], body).status, 202);
-    wait_until(|| text(&receiver.get("/").body).contains("1 report today so far"));
+    wait_until(|| Page::open(&receiver, "/").text().contains("Reports today so far 1 "));
+
     let mistaken = ask(&receiver.dashboard, post(&[], body).as_bytes());
-    assert_eq!((mistaken.status, mistaken.body.contains("--listen")), (405, true));
+    assert_eq!(mistaken.status, 405);
+    check_has(&mistaken.body, "--listen");
 }
 
 /// The command is for the product of the catalogue.
@@ -291,141 +330,107 @@ fn other_products_send_their_own_report() {
         { "path": "backup.target", "type": "label", "labels": ["file", "s3"] },
     ]);
     let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &["--product", "Shelfmark"]);
-    let page = text(&receiver.get("/").body).replace("&quot;", "\"");
-    assert!(page.starts_with("Shelfmark usage") && !page.contains("Kurrent"), "{page}");
-    let body = r#"{"app":{"release":"26.1.0"},"backup":{"target":"file"}}"#;
-    check_has(&page, &format!("curl --json '{body}' "));
-    assert_eq!(receiver.post(&[], body).status, 202);
-    wait_until(|| text(&receiver.get("/").body).contains("Backup target file"));
-}
 
-/// Lines of an export, each of another installation.
-fn installations(numbers: Range<u128>, version: &'static str) -> impl Iterator<Item = Value> {
-    numbers.map(move |number| exported(&report(number, number, version), 1, number))
+    let page = Page::open(&receiver, "/").text();
+    let body = r#"{"app":{"release":"26.1.0"},"backup":{"target":"file"}}"#;
+    assert!(page.starts_with("Shelfmark usage") && !page.contains("Kurrent"), "{page}");
+    check_has(&page, &format!("curl --json '{body}' "));
+
+    assert_eq!(receiver.post(&[], body).status, 202);
+    wait_until(|| Page::open(&receiver, "/").rows("Backup") == ["file | 1 of 1", "s3 | 0"]);
 }
 
 #[test]
 fn identifiers_that_change_are_named_as_the_reason_for_0_installations() {
     let receiver = Receiver::start();
     receiver.import(&[], (1..20).map(|day| exported(&report(day.into(), day.into(), "26.1.0"), day, day.into())));
-    let page = text(&receiver.get("/").body);
+
+    let page = Page::open(&receiver, "/").text();
     check_has(&page, "has reported on one day only. If its identifier changes");
-    check_has(&page, "from the second day on which it reports.");
-}
-
-#[test]
-fn a_public_dashboard_hides_small_counts() {
-    let receiver = Receiver::with_files(&[("--password-file", "secret\n")], &["--public"]);
-    receiver.import(&[], installations(0..9, "25.0.1").chain(installations(9..24, "26.1.0")));
-    let page = text(&receiver.get("/").body);
-    // 15 of 24 are 63%.
-    for expected in ["20 installations on ", " 26.1 20 60% ", " 25.0 fewer than 10 "] {
-        check_has(&page, expected);
-    }
-    let rows = receiver.get("/api/v1/releases.json").json();
-    let counts: Vec<_> = rows.as_array().unwrap().iter().map(|row| &row["installations"]).collect();
-    assert!(counts.contains(&&json!(20)) && counts.contains(&&json!("fewer than 10")), "{rows}");
-    assert!(receiver.get("/badge.svg").body.contains("aria-label=\"20 installations\""));
-    assert_eq!((receiver.get("/metrics").status, receiver.get("/livez").status), (401, 200));
-    // Two filters could tell who somebody is.
-    let reply = receiver.get("/api/v1/installations.csv?environment.os=Debian");
-    assert!(reply.status == 400 && reply.body.contains("by release only"), "{}", reply.body);
-    assert_eq!(receiver.get("/?version=26.1").status, 200);
-    // What few installations of a release have is theirs.
-    for (release, rows) in [("25.0", 1), ("26.1", 2)] {
-        let table = receiver.get(&format!("/api/v1/numbers.csv?version={release}")).body;
-        assert_eq!(table.lines().count(), rows, "{table}");
-    }
-    assert!(!text(&receiver.get("/fields/environment.coreCount").body).contains("By release"));
-}
-
-/// Three clusters of five nodes are 15 nodes, but only 3 installations. A word that only one sender uses could tell who it is.
-#[test]
-fn a_public_dashboard_hides_values_of_few_installations() {
-    let receiver = Receiver::with(&["--public"]);
-    let line = |number: u128, installation: u128, environment: Value| {
-        let mut report = report(installation, number, "26.1.0");
-        report["environment"] = environment;
-        exported(&report, 1, number)
-    };
-    let clusters =
-        (0..15).map(|node| line(node, node / 5, json!({ "coreCount": 8, "osVersion": format!("9.{node}") })));
-    let single = (20..32).map(|node| line(node, node, json!({ "coreCount": 1, "osVersion": "12" })));
-    receiver.import(&[], clusters.chain(single));
-    let page = text(&receiver.get("/fields/environment.coreCount").body);
-    check_has(&page, " 1 10 60% 5 to 8 fewer than 10 ");
-    check_has(&page, "On the last day, 30 nodes reported.");
-    assert!(!text(&receiver.get("/fields/environment.osVersion").body).contains("9.2"));
-    for (field, rows) in [
-        (
-            "coreCount",
-            ["\"1\",10,10,10,0,10", "\"5 to 8\",fewer than 10,fewer than 10,fewer than 10,fewer than 10,fewer than 10"],
-        ),
-        (
-            "osVersion",
-            ["\"12\",10,10,0,10", "\"each other value\",fewer than 10,fewer than 10,fewer than 10,fewer than 10"],
-        ),
-    ] {
-        let csv = receiver.get(&format!("/api/v1/fields/environment.{field}.csv")).body;
-        let values: Vec<_> = csv.lines().skip(1).map(|line| line.split_once(',').unwrap().1).collect();
-        assert_eq!(values, rows);
-    }
+    check_has(&page, "from the second day on which it reports");
 }
 
 #[test]
 fn a_password_protects_all_pages() {
     let receiver = Receiver::with_files(&[("--password-file", "changeit\n")], &[]);
-    let pages = ["/", "/badge.svg", "/api/v1/installations.csv", "/none", "/metrics", "/livez"];
-    let get = |credentials: &'static str| {
-        pages.map(|path| {
+    let statuses = |credentials: &'static str| {
+        ["/", "/badge.svg", "/api/v1/installations.csv", "/none", "/metrics", "/livez"].map(|path| {
             let head = format!("GET {path} HTTP/1.1\r\nHost: x\r\nAuthorization: Basic {credentials}\r\n\r\n");
             let reply = ask(&receiver.dashboard, head.as_bytes());
             // `telemetry-agent check` recognizes the dashboard by this header.
-            assert!(reply.head.contains("telemetry-dashboard: "), "{}", reply.head);
+            check_has(&reply.head, "telemetry-dashboard: ");
             reply.status
         })
     };
+
     // A wrong password, then the right one. There is no data yet.
-    assert_eq!(get("YW55Ym9keTpvdGhlcg=="), [401, 401, 401, 401, 401, 200]);
-    assert_eq!(get("YW55Ym9keTpjaGFuZ2VpdA=="), [200, 200, 404, 404, 200, 200]);
+    assert_eq!(statuses("YW55Ym9keTpvdGhlcg=="), [401, 401, 401, 401, 401, 200]);
+    assert_eq!(statuses("YW55Ym9keTpjaGFuZ2VpdA=="), [200, 200, 404, 404, 200, 200]);
 }
 
 /// Nothing is unused before there are reports of 30 days. Failures and environments are no features.
 #[test]
 fn unused_features_name_the_releases_that_report_them() {
-    let field = |(path, kind)| json!({ "path": path, "type": kind, "labels": ["a", "b", "none"] });
-    let flags = [("shop.on", "flag"), ("shop.off", "flag"), ("shop.silent", "flag")];
-    let others = [("shop.zero", "count"), ("shop.some", "count"), ("shop.label", "label"), ("shop.failed", "count")];
-    let mut fields: Vec<_> = flags.into_iter().chain(others).map(field).collect();
-    fields.push(json!({ "path": "shop.onKubernetes", "type": "flag", "feature": false }));
-    let receiver = Receiver::with_files(&[("--catalogue", &json!(fields).to_string())], &[]);
-    let import = |lines: &[Value]| receiver.import(&["--catalogue", "catalogue"], lines.iter().cloned());
-    let line = |(number, version, shop): &(u128, &str, Value), days: u64| {
-        let mut report = report(*number, *number, version);
-        report["shop"] = shop.clone();
-        exported(&report, days, *number << 8 | u128::from(days))
+    let fields = json!([
+        { "path": "shop.on", "type": "flag" },
+        { "path": "shop.off", "type": "flag" },
+        { "path": "shop.silent", "type": "flag" },
+        { "path": "shop.zero", "type": "count" },
+        { "path": "shop.some", "type": "count" },
+        { "path": "shop.label", "type": "label", "labels": ["a", "b", "none"] },
+        { "path": "shop.failed", "type": "count" },
+        { "path": "shop.onKubernetes", "type": "flag", "feature": false },
+    ]);
+    let lines = |days_ago| {
+        let first = json!({ "on": false, "off": false, "zero": 0, "some": 0, "label": "b", "failed": 0, "onKubernetes": false });
+        [
+            shop_line(1, days_ago, "26.1.0", first),
+            shop_line(2, days_ago, "26.1.0", json!({ "some": 3 })),
+            shop_line(3, days_ago, "26.0.0", json!({ "on": true, "zero": 0 })),
+        ]
     };
-    let reports = [
-        (
-            1,
-            "26.1.0",
-            json!({ "on": false, "off": false, "zero": 0, "some": 0, "label": "b", "failed": 0, "onKubernetes": false }),
-        ),
-        (2, "26.1.0", json!({ "some": 3 })),
-        (3, "26.0.0", json!({ "on": true, "zero": 0 })),
-    ];
-    import(&reports.iter().flat_map(|report| [line(report, 29), line(report, 1)]).collect::<Vec<_>>());
+    let receiver = with_lines(&fields, &[], [lines(29), lines(1)].concat());
     assert_eq!(receiver.get("/api/v1/unused.csv").body.lines().count(), 1);
-    import(&[line(&reports[1], 30)]);
+
+    receiver.import(&["--catalogue", "catalogue"], [shop_line(2, 30, "26.1.0", json!({ "some": 3 }))]);
     let csv = receiver.get("/api/v1/unused.csv").body;
-    let rows: Vec<_> = csv.lines().map(|row| row.rsplit_once(',').unwrap().0).collect();
+    let without_days: Vec<_> = csv.lines().map(|row| row.rsplit_once(',').unwrap().0).collect();
     let expected = [
         "field,why,values,releases,installations",
         "\"shop.off\",\"never on\",\"\",\"26.1\",1",
         "\"shop.zero\",\"always 0\",\"\",\"all\",2",
         "\"shop.label\",\"never seen\",\"a\",\"26.1\",1",
     ];
-    assert_eq!(rows, expected);
-    let page = text(&receiver.get("/").body);
-    check_has(&page, " What is not used CSV Excel JSON ");
+    assert_eq!(without_days, expected);
+
+    let page = Page::open(&receiver, "/");
+    assert_eq!(["Off", "Zero", "a"].map(|name| page.row("Shop", name)), ["0"; 3]);
+}
+
+/// Each day, the store keeps only the 100 most common labels that the catalogue does not list.
+#[test]
+fn what_was_reported_is_never_unused() {
+    let plugins: Vec<_> = (100..210).map(|number| format!("plugin{number}")).collect();
+    let fields = json!([
+        { "path": "shop.listed", "type": "labels", "labels": plugins },
+        { "path": "shop.open", "type": "labels" },
+    ]);
+
+    // The last plug-in is the rarest. At first, it is the only one in the list that has no fixed labels.
+    let mut lines = Vec::new();
+    for days_ago in [31, 29, 22, 15, 8, 1] {
+        for (installation, own) in
+            [(1, &plugins[..55]), (2, &plugins[..55]), (3, &plugins[55..109]), (4, &plugins[55..])]
+        {
+            let open = if days_ago == 1 { own } else { &plugins[109..] };
+            lines.push(shop_line(installation, days_ago, "1.0.0", json!({ "listed": own, "open": open })));
+        }
+    }
+    let receiver = with_lines(&fields, &[], lines);
+
+    assert_eq!(receiver.table("unused"), [Value::Null; 0]);
+    assert!(!Page::open(&receiver, "/").rows("Shop").iter().any(|row| row.ends_with("| 0")));
+
+    let selected = Page::open(&receiver, "/fields/shop.open?shop.listed=plugin209&vs=start");
+    assert_eq!(selected.row("Who has it", "plugin209"), "1 of 1 | –");
 }

@@ -1,106 +1,175 @@
-//! The pages behind the headings, and what leads there.
+//! The pages of fields, and their Excel files.
 
 use std::collections::BTreeSet;
 use std::io::{self, Cursor};
 
-use serde_json::json;
+use scraper::{Html, Selector};
+use serde_json::{Value, json};
 use zip::ZipArchive;
 
-use crate::dashboard::{Seen, recount, text, with_fleet};
+use crate::dashboard::{shop_line, with_fleet, with_lines};
+use crate::page::Page;
+use crate::recount::{Recount, Seen};
 use crate::support::{Receiver, exported, fleet, report, wait_until};
 
-/// The cells of the second sheet of an Excel file.
-fn second_sheet(file: &[u8]) -> Vec<Vec<String>> {
+/// The cells of each sheet of an Excel file, by row.
+fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
     let mut file = ZipArchive::new(Cursor::new(file)).unwrap();
-    let mut part = |name| io::read_to_string(file.by_name(name).unwrap()).unwrap();
-    let inner = |xml: &str| xml.split_once('>').unwrap().1.split('<').next().unwrap().to_owned();
-    let texts: Vec<_> = part("xl/sharedStrings.xml").split("<t").skip(1).map(inner).collect();
-    let cell = |xml: &str| {
-        let value = xml.split_once("<v>").map(|(_, value)| value.split('<').next().unwrap().to_owned());
-        match value {
-            Some(place) if xml.contains("t=\"s\"") => texts[place.parse::<usize>().unwrap()].clone(),
-            value => value.unwrap_or_default(),
+    let mut part = |name: &str| Some(Html::parse_fragment(&io::read_to_string(file.by_name(name).ok()?).unwrap()));
+    let selector = |name| Selector::parse(name).unwrap();
+
+    let strings = part("xl/sharedStrings.xml").unwrap();
+    let strings: Vec<String> = strings.select(&selector("t")).map(|text| text.text().collect()).collect();
+
+    let mut sheets = Vec::new();
+    while let Some(sheet) = part(&format!("xl/worksheets/sheet{}.xml", sheets.len() + 1)) {
+        let mut rows = Vec::new();
+        for row in sheet.select(&selector("row")) {
+            let cells = row.child_elements().map(|cell| {
+                let value: String = cell.text().collect();
+                if cell.attr("t") == Some("s") { strings[value.parse::<usize>().unwrap()].clone() } else { value }
+            });
+            rows.push(cells.collect());
         }
-    };
-    let sheet = part("xl/worksheets/sheet2.xml");
-    sheet.split("<row ").skip(1).map(|row| row.split("<c ").skip(1).map(cell).collect()).collect()
+        sheets.push(rows);
+    }
+    sheets
 }
 
 #[test]
 fn page_excel_file_and_recount_have_the_same_numbers() {
-    let (receiver, reports) = with_fleet(&fleet(50, 15), &[]);
-    let days = recount(&reports);
-    // A week earlier, and the last day.
-    let [first, last] = [7, 14].map(|day| days.values().nth(day).unwrap());
+    let (receiver, lines) = with_fleet(&fleet(50, 15), &[]);
+    let recount = Recount::new(&lines);
+    let days = [7, 14].map(|day| recount.active.values().nth(day).unwrap());
+
     for (filter, accepts) in [
         ("", (|_| true) as fn(&&Seen) -> bool),
         ("environment.isKubernetes=false&vs=start", |seen| !seen.is_kubernetes),
     ] {
-        let page = text(&receiver.get(&format!("/fields/environment.os?{filter}")).body);
-        let file = receiver.get(&format!("/api/v1/fields/environment.os.xlsx?{filter}")).bytes;
-        let rows = second_sheet(&file);
-        let systems: BTreeSet<_> = last.values().filter(accepts).flat_map(|seen| &seen.systems).collect();
-        // Others have shorter names on the page.
-        for system in systems.into_iter().filter(|name| name.starts_with("Debian") || name.starts_with("Ubuntu")) {
-            let [then, now] = [first, last].map(|day| {
-                day.values().filter(accepts).filter(|seen| seen.systems.contains(system)).count().to_string()
-            });
-            let (_, shown) = page.split_once(&format!(" {system} ")).unwrap();
-            // With few installations, a share has two words.
-            let shown: Vec<_> = shown.split(' ').filter(|word| !word.ends_with('%')).take(2).collect();
-            assert_eq!(shown, [&then, &now], "{filter} {system} {page}");
-            let row = rows.iter().find(|row| row[0] == *system).unwrap();
-            assert_eq!([&row[1], &row[3]], [&then, &now], "{filter} {system}");
+        let page = Page::open(&receiver, &format!("/fields/environment.os?{filter}"));
+        let sheets = sheets(&receiver.get(&format!("/api/v1/fields/environment.os.xlsx?{filter}")).bytes);
+
+        for system in ["Debian 12", "Ubuntu 22.04", "Ubuntu 24.04"] {
+            let counts = days.map(|day| day.values().filter(accepts).filter(|seen| seen.system == system).count());
+            assert_eq!(page.counts("Who has it", system)[..2], counts, "{filter} {system}");
+
+            let row = sheets[1].iter().find(|row| row[0] == system).unwrap();
+            assert_eq!([row[1].parse(), row[3].parse()], counts.map(Ok), "{filter} {system}");
         }
     }
 }
 
-/// The links of a page, as addresses.
-fn links(receiver: &Receiver, page: &str) -> BTreeSet<String> {
-    let reply = receiver.get(page);
-    assert_eq!(reply.status, 200, "{page}: {}", reply.body);
-    let path = page.split('?').next().unwrap();
-    let (folder, _) = path.rsplit_once('/').unwrap();
-    let address = |link: &str| {
-        let link = link.split(['"', '#']).next().unwrap().replace("&amp;", "&");
-        match link.strip_prefix("../").or(link.strip_prefix("./")) {
-            Some(link) => format!("/{link}"),
-            None if link.starts_with('?') => format!("{path}{link}"),
-            None => format!("{folder}/{link}"),
+#[test]
+fn a_filter_that_matches_nobody_gives_an_empty_workbook() {
+    let receiver = Receiver::start();
+    receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+
+    for table in ["releases", "fields/version", "fields/environment.os", "fields/environment.coreCount", "flags"] {
+        for filter in ["version=9.9", "environment.os=Windows"] {
+            let reply = receiver.get(&format!("/api/v1/{table}.xlsx?{filter}"));
+            assert_eq!(reply.status, 200, "{table} {filter}: {}", reply.body);
+
+            let rows: Vec<_> = sheets(&reply.bytes).iter().map(Vec::len).collect();
+            assert_eq!(rows, [1], "{table} {filter} has more than the names of the columns");
         }
-    };
-    reply.body.split("href=\"").skip(1).map(address).collect()
+    }
 }
 
-/// These names mean something else in an address.
+/// 21 installations sell 7 a day, and one sells 7,000. After an upgrade, ten of them sell 14. Nothing arrives on one day.
+#[test]
+fn a_counter_has_a_total_a_day_and_an_average_for_each_release() {
+    let mut lines = Vec::new();
+    for days_ago in (1..=15).filter(|days_ago| *days_ago != 8) {
+        for number in 1..=22 {
+            let (version, sales) = match number {
+                22 => ("1.0.0", 7000),
+                1..=10 if days_ago <= 3 => ("2.0.0", 14),
+                _ => ("1.0.0", 7),
+            };
+            lines.push(shop_line(number, days_ago, version, json!({ "sales": sales })));
+        }
+    }
+    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
+    let page = Page::open(&receiver, "/fields/shop.sales");
+
+    assert_eq!(page.number("Total a day"), "7,190");
+    assert_eq!(page.rows("By release"), ["2.0 | 14 | 10", "1.0 | 7 | 12"]);
+    assert!(!page.text().contains("Had it"));
+
+    let days = page.texts(".plot title");
+    assert_eq!(days[0], "14 Dec", "a day without reports is a gap, and no 0");
+    assert_eq!(days[1], "15 Dec Total a day: 7,160 Without 1 extreme installation: 147");
+}
+
+#[test]
+fn a_system_is_shown_with_its_version() {
+    let fields = json!([{ "path": "shop.os", "type": "label" }, { "path": "shop.osVersion", "type": "version" }]);
+    let shop = |os: &str, version: Option<&str>| json!({ "os": os, "osVersion": version });
+    let mut lines: Vec<_> =
+        [shop("Debian", Some("12")), shop("Debian", Some("12")), shop("Debian", None), shop("Windows", None)]
+            .into_iter()
+            .zip(1..)
+            .map(|(shop, number)| shop_line(number, 1, "1.0.0", shop))
+            .collect();
+
+    // The nodes of this cluster have different systems.
+    for (node, shop) in [(10, shop("Debian", Some("11"))), (11, shop("Ubuntu", Some("24.04")))] {
+        let mut report = report(9, node, "1.0.0");
+        report["shop"] = shop;
+        lines.push(exported(&report, 1, node));
+    }
+    let receiver = with_lines(&fields, &[], lines);
+
+    let page = Page::open(&receiver, "/fields/shop.os");
+    assert_eq!(
+        page.rows("Who has it"),
+        ["Debian 12 | 2 of 5", "Debian | 2 of 5", "Ubuntu | 1 of 5", "Windows | 1 of 5"]
+    );
+    page.check_links(&receiver, 3);
+}
+
+/// These names mean something else in a URL.
 #[test]
 fn links_work_with_any_name() {
-    let names =
-        ["languages.C#", "period", "flags", "installations", "utm_source", "a/b", "100%", "field.x", "vs", "_", "_new"];
+    let names = [
+        "languages.C#", "period", "flags", "installations", "utm_source", "a/b", "100%", "field.x", "vs", "_", "_new",
+        "_left", "a:b",
+    ];
     let kind = |place: usize| ["label", "flag", "count"][place % 3];
-    let catalogue: Vec<_> =
+    let fields: Value =
         names.iter().enumerate().map(|(place, name)| json!({ "path": name, "type": kind(place) })).collect();
-    let receiver = Receiver::with_files(&[("--catalogue", &json!(catalogue).to_string())], &[]);
-    let lines = (1..=12).map(|number: u128| {
-        let mut report = report(number, number, "1.0.0");
-        for (place, name) in names.iter().enumerate() {
-            // Labels that say the same would share a card.
-            let is_multiple = number.is_multiple_of(place as u128 + 2);
-            report[name] = match kind(place) {
-                "label" => json!(if is_multiple { "a&b" } else { "#" }),
-                "flag" => json!(is_multiple),
-                _ => json!(number % 3),
-            };
+
+    // The values change, so that there are links to those that gave one up.
+    let mut lines = Vec::new();
+    for days_ago in [15, 8, 1] {
+        for number in 1..=6 {
+            let variant = number + u128::from(days_ago);
+            let mut report = report(number, number, "1.0.0");
+            for (place, name) in names.iter().enumerate() {
+                report[name] = match kind(place) {
+                    "label" => json!(if variant % 2 == 0 { "a&b" } else { "#:" }),
+                    "flag" => json!(variant % 2 == 0),
+                    _ => json!(variant % 2),
+                };
+            }
+            lines.push(exported(&report, days_ago, number << 8 | u128::from(days_ago)));
         }
-        exported(&report, 1, number)
-    });
-    receiver.import(&["--catalogue", "catalogue"], lines);
-    let first = links(&receiver, "/");
-    let pages: Vec<_> = first.iter().filter(|link| link.starts_with("/fields/")).collect();
-    assert_eq!(pages.len(), names.len() + 3, "{first:#?}");
-    let behind = pages.into_iter().flat_map(|page| links(&receiver, page));
-    for link in first.iter().cloned().chain(behind).collect::<BTreeSet<_>>() {
-        assert_eq!(receiver.get(&link).status, 200, "{link}");
+    }
+    let receiver = with_lines(&fields, &[], lines);
+
+    let urls = |page: &Page| page.links().into_iter().map(|link| link.url).collect::<BTreeSet<_>>();
+    let mut all = urls(&Page::open(&receiver, "/"));
+    let field_urls: Vec<_> = all.iter().filter(|url| url.starts_with("/fields/")).cloned().collect();
+    // The others are the release, the system, the cores and the reports.
+    assert_eq!(field_urls.len(), names.len() + 4, "{field_urls:#?}");
+
+    for url in field_urls {
+        let page = Page::open(&receiver, &url);
+        page.check_links(&receiver, 1);
+        all.extend(urls(&page).into_iter().filter(|url| !url.contains("period=") || !url.starts_with("/fields/")));
+    }
+    for url in all {
+        assert_eq!(receiver.get(&url).status, 200, "{url}");
     }
 }
 
@@ -112,5 +181,6 @@ fn only_reports_with_dropped_fields_count_as_such() {
         report["extra"] = extra;
         assert_eq!(receiver.post(&[], &report).status, 202);
     }
-    wait_until(|| text(&receiver.get("/").body).contains(" 1 report of the day had fields "));
+
+    wait_until(|| Page::open(&receiver, "/").text().contains(" 1 report of the day had fields "));
 }

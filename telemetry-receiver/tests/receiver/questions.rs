@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use crate::dashboard::check_links;
+use crate::dashboard::with_lines;
+use crate::page::Page;
 use crate::support::{Receiver, exported, time, uuid};
 
 /// A field with the values that its installations report, the smallest first.
@@ -13,7 +14,7 @@ struct Field {
     kind: &'static str,
     /// Of several nodes, the largest value counts. Otherwise each does.
     is_largest: bool,
-    /// As in a report, as the API names it, and as an address chooses it.
+    /// Each as a report has it, as a download names it, and as a URL selects it.
     values: &'static [[&'static str; 3]],
 }
 
@@ -99,44 +100,59 @@ impl Random {
 fn node(random: &mut Random, installation: u128, node: u128, said: &mut Said) -> Value {
     let mut own = Map::new();
     let mut report = json!({ "cluster": { "nodeId": uuid(node) }, "database": { "firstEpochId": uuid(installation) } });
+
     for field in &FIELDS {
         if field.path != "version" && random.below(5) == 0 {
             continue;
         }
+
         let place = random.below(field.values.len());
         let places = said.entry(field.path).or_default();
         places.insert(place);
         if field.is_largest {
             *places = places.last().copied().into_iter().collect();
         }
-        let value: Value = serde_json::from_str(field.values[place][0]).unwrap();
+
+        let [reported, ..] = field.values[place];
+        let value: Value = serde_json::from_str(reported).unwrap();
         match field.path.trim_end_matches("[]").strip_prefix("x.") {
             Some(name) => _ = own.insert(name.to_owned(), value),
             None => report[field.path] = value,
         }
     }
+
     report["x"] = own.into();
     report
 }
 
-/// On the first and on the last day, most installations report. `true` marks a first report.
-fn fleet(random: &mut Random, lines: &mut Vec<Value>) -> [(String, Vec<(Said, bool)>); 2] {
-    let (mut known, mut key) = (BTreeSet::new(), 0);
+/// An installation on a day.
+struct Installation {
+    said: Said,
+    is_first_report: bool,
+}
+
+/// Two days, on each of which most installations report. Adds their reports to the lines of an export.
+fn fleet(random: &mut Random, lines: &mut Vec<Value>) -> [(String, Vec<Installation>); 2] {
+    let mut known = BTreeSet::new();
     [10, 1].map(|days_ago| {
-        let mut day = Vec::new();
-        for installation in (1..=60).filter(|_| random.below(6) > 0).collect::<Vec<_>>() {
+        let mut installations = Vec::new();
+        for installation in 1..=60 {
+            if random.below(6) == 0 {
+                continue;
+            }
+
             let mut said = Said::new();
             for number in 0..[1, 1, 1, 3][random.below(4)] {
-                key += 1;
-                lines.push(exported(&node(random, installation, installation << 8 | number, &mut said), days_ago, key));
+                let report = node(random, installation, installation << 8 | number, &mut said);
+                lines.push(exported(&report, days_ago, lines.len() as u128 + 1));
             }
-            day.push((said, known.insert(installation) && days_ago == 1));
+            installations.push(Installation { said, is_first_report: known.insert(installation) && days_ago == 1 });
         }
-        (time(days_ago)[..10].to_owned(), day)
+        (time(days_ago)[..10].to_owned(), installations)
     })
 }
 
-/// Up to two conditions, each with one or two values: as an address, and as places by field.
+/// Up to two conditions, each with one or two values: as the parameters of a URL, and as places by field.
 fn question(random: &mut Random) -> (String, Said) {
     let mut wanted = Said::new();
     for _ in 0..random.below(3) {
@@ -144,11 +160,15 @@ fn question(random: &mut Random) -> (String, Said) {
         let places = (0..=random.below(2)).map(|_| random.below(field.values.len())).collect();
         wanted.insert(field.path, places);
     }
-    let conditions = FIELDS.iter().filter_map(|field| Some((field, wanted.get(field.path)?)));
-    let address = conditions.flat_map(|(field, places)| {
-        places.iter().map(|place| format!("&{}={}", encode(field.path), encode(field.values[*place][2])))
-    });
-    (address.collect(), wanted)
+
+    let mut parameters = String::new();
+    for field in &FIELDS {
+        for place in wanted.get(field.path).into_iter().flatten() {
+            let [.., selector] = field.values[*place];
+            parameters += &format!("&{}={}", encode(field.path), encode(selector));
+        }
+    }
+    (parameters, wanted)
 }
 
 fn encode(text: &str) -> String {
@@ -165,40 +185,46 @@ fn rows(receiver: &Receiver, address: &str) -> Vec<Value> {
 
 #[test]
 fn random_questions_have_the_right_answers() {
-    let catalogue: Vec<_> = FIELDS.iter().map(|field| json!({ "path": field.path, "type": field.kind })).collect();
+    let catalogue: Value = FIELDS.iter().map(|field| json!({ "path": field.path, "type": field.kind })).collect();
     for seed in 1..=2 {
-        let (mut random, mut lines) = (Random(seed), Vec::new());
+        let mut random = Random(seed);
+        let mut lines = Vec::new();
         let days = fleet(&mut random, &mut lines);
-        let receiver = Receiver::with_files(&[("--catalogue", &json!(catalogue).to_string())], &[]);
-        receiver.import(&["--catalogue", "catalogue"], lines);
+        let receiver = with_lines(&catalogue, &[], lines);
+
         for _ in 0..30 {
-            let (address, wanted) = question(&mut random);
-            let is_chosen = |(said, _): &&(Said, bool)| {
-                wanted.iter().all(|(field, places)| said.get(field).is_some_and(|said| !said.is_disjoint(places)))
-            };
-            let field = &FIELDS[random.below(FIELDS.len())];
-            let counted = rows(&receiver, &format!("/api/v1/installations.json?period=30d{address}"));
-            let values = rows(&receiver, &format!("/api/v1/fields/{}.json?period=30d{address}", encode(field.path)));
-            for (day, installations) in &days {
-                let chosen: Vec<_> = installations.iter().filter(is_chosen).collect();
-                let new = chosen.iter().filter(|(_, is_new)| *is_new).count();
-                let row = counted.iter().find(|row| row["day"] == **day).unwrap();
-                assert_eq!(
-                    (&row["installations"], &row["first_time"]),
-                    (&json!(chosen.len()), &json!(new)),
-                    "{seed} {day} {address}"
-                );
-                for (place, [_, name, _]) in field.values.iter().enumerate() {
-                    let expected = chosen
-                        .iter()
-                        .filter(|(said, _)| said.get(field.path).is_some_and(|said| said.contains(&place)));
-                    let row = values.iter().find(|row| row["day"] == **day && row["value"] == *name);
-                    let found = row.map_or(0, |row| row["installations"].as_u64().unwrap());
-                    assert_eq!(found, expected.count() as u64, "{seed} {day} {} {name} {address}", field.path);
-                }
-            }
+            check_question(&receiver, &mut random, &days);
         }
-        check_links(&receiver, "/", 20);
-        check_links(&receiver, "/?x.on=true", 15);
+        Page::open(&receiver, "/").check_links(&receiver, 20);
+        Page::open(&receiver, "/?x.on=true").check_links(&receiver, 15);
+    }
+}
+
+/// Asks how many installations match a random filter, and which values of a random field they have.
+fn check_question(receiver: &Receiver, random: &mut Random, days: &[(String, Vec<Installation>)]) {
+    let (parameters, wanted) = question(random);
+    let field = &FIELDS[random.below(FIELDS.len())];
+    let counted = rows(receiver, &format!("/api/v1/installations.json?period=30d{parameters}"));
+    let values = rows(receiver, &format!("/api/v1/fields/{}.json?period=30d{parameters}", encode(field.path)));
+
+    let matches = |installation: &&Installation| {
+        wanted.iter().all(|(path, places)| installation.said.get(path).is_some_and(|said| !said.is_disjoint(places)))
+    };
+    for (day, installations) in days {
+        let selected: Vec<_> = installations.iter().filter(matches).collect();
+        let first_time = selected.iter().filter(|installation| installation.is_first_report).count();
+
+        let row = counted.iter().find(|row| row["day"] == **day).unwrap();
+        assert_eq!(row["installations"], selected.len(), "{day} {parameters}");
+        assert_eq!(row["first_time"], first_time, "{day} {parameters}");
+
+        for (place, [_, name, _]) in field.values.iter().enumerate() {
+            let said = selected.iter().filter_map(|installation| installation.said.get(field.path));
+            let expected = said.filter(|places| places.contains(&place)).count();
+
+            let row = values.iter().find(|row| row["day"] == **day && row["value"] == *name);
+            let found = row.map_or(0, |row| row["installations"].as_u64().unwrap());
+            assert_eq!(found, expected as u64, "{day} {} {name} {parameters}", field.path);
+        }
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::dashboard::text;
+use crate::page::Page;
 use crate::support::{Receiver, command, exported, query_file, report, uuid, wait_until, write_database};
 
 /// What commit 583a358 stored: three reports of two installations, one of them with the key 1.
@@ -162,8 +162,12 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
     }
 
     // How many came and left is stored for all installations only. For a release, it is known for the last week.
-    let is_week = " since 14 Dec 0 2 1 −2 ";
-    wait_until(|| text(&receiver.get("/?period=all&version=25.0").body).contains(is_week));
+    let page = || Page::open(&receiver, "/?period=all&version=25.0");
+    wait_until(|| page().text().contains("On 14 December"));
+    assert_eq!(
+        ["New", "Back", "Gone", "Began", "Ceased"].map(|name| page().number(name)),
+        ["0", "+2", "−1", "0", "−2"]
+    );
 }
 
 #[test]

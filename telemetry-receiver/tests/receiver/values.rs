@@ -33,7 +33,7 @@ fn an_installation_with_several_values_counts_once() {
     let receiver =
         with(&[("sizes[]", "count"), ("volume", "label"), ("os", "label"), ("osVersion", "version")], reports);
     let page = text(&receiver.get("/").body);
-    check_has(&page, " X sizes 20 100% X volume ssd 20 100% hdd 10 50% ");
+    check_has(&page, " X Sizes 20 100% Volume ssd 20 100% hdd 10 50% ");
     check_has(&text(&receiver.get("/fields/x.sizes%5B%5D").body), " Any 20 100% ");
     let erase = ["erase", "--day", &time(1)[..10], "--where", "x.os=Debian", "--dry-run", "--catalogue", "catalogue"];
     check_has(&receiver.succeed(&erase), "20 installations");
@@ -68,8 +68,8 @@ fn texts_stay_as_they_are() {
     });
     let receiver = with(&[("wait", "label"), ("system", "label")], reports);
     let page = text(&receiver.get("/").body);
-    check_has(&page, " X wait 5 6 of 12 PT30S 6 of 12 ");
-    check_has(&page, " X system Linux 6 of 12 linux 6 of 12 ");
+    check_has(&page, " X Wait 5 6 of 12 PT30S 6 of 12 ");
+    check_has(&page, " System Linux 6 of 12 linux 6 of 12 ");
     check_has(&receiver.get("/api/v1/fields/x.wait.csv").body, "\"PT30S\",6,6,0,6\r\n");
     let chosen = receiver.get("/api/v1/installations.json?x.wait=PT30S").json();
     assert_eq!(chosen[0]["installations"], 6);

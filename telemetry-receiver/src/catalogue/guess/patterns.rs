@@ -5,7 +5,6 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 
-pub(crate) use super::names::words;
 use crate::catalogue::value::{self, MAX_LABEL_LENGTH};
 use crate::values::version::without_remarks;
 

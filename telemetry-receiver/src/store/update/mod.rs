@@ -68,7 +68,6 @@ impl Transaction {
     /// Whether an upgrade is under way, so that days may lack their sets and filters don't work on them yet.
     ///
     /// That is the case while old reports move, and afterwards until their days are counted.
-    #[allow(dead_code, reason = "the dashboard does not ask yet")]
     pub(crate) async fn is_updating(&mut self) -> sqlx::Result<bool> {
         if self.setting(UPDATE_SETTING).await?.is_some() {
             return Ok(true);

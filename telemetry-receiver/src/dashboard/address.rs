@@ -1,0 +1,88 @@
+//! The parameters of a URL: the period, the filters, and what the page compares with.
+
+use std::fmt;
+
+use crate::catalogue::Catalogue;
+use crate::catalogue::filter::{AGAINST, NEWCOMERS, PERIOD, Selection, is_ignored};
+
+/// Pages show the whole weeks of a period, and downloads all of its days.
+pub(super) const PERIODS: [Period; 4] = [
+    Period { parameter: "30d", title: "4 weeks", days: 30 },
+    Period { parameter: "90d", title: "12 weeks", days: 90 },
+    Period { parameter: "1y", title: "52 weeks", days: 365 },
+    Period { parameter: "all", title: "All", days: i32::MAX as i64 },
+];
+const DEFAULT_PERIOD: Period = PERIODS[1];
+
+#[derive(Clone, Debug)]
+pub(super) struct Address {
+    pub(super) period: Period,
+    pub(super) selection: Selection,
+    /// Whether a filtered page compares with the start of the period, and not with all installations.
+    pub(super) is_against_start: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Period {
+    /// Its value in a URL.
+    parameter: &'static str,
+    pub(super) title: &'static str,
+    pub(super) days: i64,
+}
+
+impl Address {
+    pub(super) fn read(parameters: &[(String, String)], catalogue: &Catalogue) -> Result<Self, String> {
+        let mut period = DEFAULT_PERIOD;
+        let mut is_against_start = false;
+        let mut filters = Vec::new();
+
+        for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
+            match name.as_str() {
+                PERIOD => {
+                    let known = PERIODS.into_iter().find(|period| period.parameter == value);
+                    period = known.ok_or("Unknown period: use 30d, 90d, 1y or all.")?;
+                }
+                AGAINST if value == "start" => is_against_start = true,
+                AGAINST => return Err("Unknown comparison: use vs=start, or leave it out.".to_owned()),
+                name if is_ignored(name) => {}
+                name => filters.push((name, value.as_str())),
+            }
+        }
+
+        Ok(Self { period, selection: Selection::read(filters, catalogue)?, is_against_start })
+    }
+
+    pub(super) fn is_filtered(&self) -> bool {
+        !self.selection.is_empty()
+    }
+
+    /// Whether it selects only installations that did not count at the start of the period.
+    pub(super) fn selects_newcomers(&self) -> bool {
+        self.selection.has(NEWCOMERS) && self.selection.texts(NEWCOMERS).all(|value| value == "true")
+    }
+
+    /// A copy with one change.
+    pub(super) fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
+        let mut changed = self.clone();
+        change(&mut changed);
+        changed
+    }
+}
+
+/// Writes the query string, which is a relative link and so also works behind a proxy.
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut parts = Vec::new();
+        if self.period != DEFAULT_PERIOD {
+            parts.push(format!("{PERIOD}={}", self.period.parameter));
+        }
+        if self.is_filtered() {
+            if self.is_against_start {
+                parts.push(format!("{AGAINST}=start"));
+            }
+            parts.push(self.selection.to_string());
+        }
+
+        write!(f, "?{}", parts.join("&"))
+    }
+}

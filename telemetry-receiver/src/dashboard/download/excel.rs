@@ -1,0 +1,161 @@
+//! Excel files. The first sheet has the table. For a field, the second one has its chart, ready for slides.
+
+use std::slice;
+
+use rust_xlsxwriter::{
+    Chart as ExcelChart, ChartLegendPosition, ExcelDateTime, Format, Workbook, Worksheet, XlsxError,
+};
+
+use super::table::{Cell, Table};
+use crate::catalogue::field::Field;
+use crate::dashboard::audience::{Share, Shown};
+use crate::dashboard::error::PageError;
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::field::details::{self, Details};
+use crate::dashboard::page::{Chart, Point};
+use crate::dashboard::query::Query;
+
+const CHART_SHEET: &str = "Chart";
+
+/// The first row below the chart.
+const BELOW_CHART: u32 = 29;
+
+pub(super) struct ChartSheet {
+    title: String,
+    /// Such as `31 of 200 installations: On Kubernetes`.
+    subtitle: String,
+    /// Each value in both groups.
+    groups: Table,
+    /// The numbers of the chart: a row for each day, and a column for each line.
+    days: Table,
+}
+
+impl ChartSheet {
+    /// `None` if there is nothing to draw, or nothing that the audience may see.
+    pub(super) async fn read(query: &Query<'_>, field: &Field) -> Result<Option<Self>, PageError> {
+        let comparison = details::comparison(query, field).await?;
+        let context = Context { query, comparison: &comparison, home: "" };
+        let Some(details) = Details::read(&context, field).await? else { return Ok(None) };
+
+        let chart = details.chart(&context);
+        if chart.series.iter().flat_map(|series| &series.points).all(Option::is_none) {
+            return Ok(None);
+        }
+        Ok(Some(Self {
+            title: context.field_name(field).plain(),
+            subtitle: subtitle(&context),
+            groups: groups(&context, &details),
+            days: days(&chart),
+        }))
+    }
+}
+
+pub(super) fn workbook(table: &Table, chart: Option<&ChartSheet>) -> Result<Vec<u8>, XlsxError> {
+    let mut workbook = Workbook::new();
+    let sheet = workbook.add_worksheet();
+    write_table(sheet, 0, table)?;
+    sheet.set_freeze_panes(1, 0)?;
+
+    if let Some(chart) = chart {
+        write_chart(workbook.add_worksheet(), chart)?;
+    }
+    workbook.save_to_buffer()
+}
+
+fn subtitle(context: &Context<'_>) -> String {
+    let all = context.installations(context.comparison.everybody.size());
+    let conditions = context.query.address.selection.conditions();
+    if conditions.is_empty() {
+        return format!("All {all}");
+    }
+
+    let filters: Vec<_> =
+        conditions.iter().map(|condition| context.filter_name(slice::from_ref(condition)).plain()).collect();
+    format!("{} of {all}: {}", context.count(context.comparison.selected.size()), filters.join(", "))
+}
+
+fn groups(context: &Context<'_>, details: &Details<'_>) -> Table {
+    let cells = |share: Option<Share>| match share {
+        Some(share) => [share.count, share.of].map(|number| context.audience().count(number).into()),
+        None => [Cell::Unknown, Cell::Unknown],
+    };
+    let rows = details.values.iter().map(|value| {
+        let mut row = vec![Cell::Text(value.name.clone())];
+        row.extend(cells(value.baseline));
+        row.extend(cells(value.selected));
+        row
+    });
+
+    let (baseline, selected) = context.group_names();
+    let columns = ["", &baseline.unwrap_or_default(), "of", &selected, "of"].map(str::to_owned);
+    Table { columns: columns.into(), rows: rows.collect() }
+}
+
+fn days(chart: &Chart) -> Table {
+    let mut columns = vec!["day".to_owned()];
+    columns.extend(chart.series.iter().map(|series| series.name.clone()));
+
+    let rows = chart.days.iter().enumerate().map(|(index, day)| {
+        let numbers = chart.series.iter().map(|series| match series.points[index] {
+            Some(Point::Installations(shown)) => shown.into(),
+            Some(Point::Amount(amount)) => Cell::Number(amount.round() as i64),
+            None => Cell::Unknown,
+        });
+        [Cell::Day(*day)].into_iter().chain(numbers).collect()
+    });
+    Table { columns, rows: rows.collect() }
+}
+
+fn write_chart(sheet: &mut Worksheet, content: &ChartSheet) -> Result<(), XlsxError> {
+    sheet.set_name(CHART_SHEET)?;
+    sheet.write_string_with_format(0, 0, &content.title, &Format::new().set_bold())?;
+    sheet.write_string(1, 0, &content.subtitle)?;
+
+    let names_row = BELOW_CHART + content.groups.rows.len() as u32 + 2;
+    let last_row = names_row + content.days.rows.len() as u32;
+    write_table(sheet, BELOW_CHART, &content.groups)?;
+    write_table(sheet, names_row, &content.days)?;
+
+    let mut chart = ExcelChart::new_line();
+    for column in 1..content.days.columns.len() as u16 {
+        chart
+            .add_series()
+            .set_name((CHART_SHEET, names_row, column))
+            .set_categories((CHART_SHEET, names_row + 1, 0, last_row, 0))
+            .set_values((CHART_SHEET, names_row + 1, column, last_row, column));
+    }
+
+    let days_between_dates = (content.days.rows.len() / 6).max(1);
+    chart.title().set_name(&content.title);
+    chart.legend().set_position(ChartLegendPosition::Bottom);
+    chart.x_axis().set_date_axis(true).set_num_format("d mmm").set_major_unit(days_between_dates as f64);
+    sheet.insert_chart(3, 0, chart.set_width(960).set_height(480))?;
+    Ok(())
+}
+
+/// A text such as `24.10` stays a text.
+fn write_table(sheet: &mut Worksheet, first_row: u32, table: &Table) -> Result<(), XlsxError> {
+    let bold = Format::new().set_bold();
+    for (column, name) in (0..).zip(&table.columns) {
+        sheet.write_string_with_format(first_row, column, name, &bold)?.set_column_width(column, 16)?;
+    }
+
+    let date = Format::new().set_num_format("yyyy-mm-dd");
+    for (row, cells) in (first_row + 1..).zip(&table.rows) {
+        for (column, cell) in (0..).zip(cells) {
+            match cell {
+                Cell::Day(day) => sheet.write_datetime_with_format(
+                    row,
+                    column,
+                    ExcelDateTime::parse_from_str(&day.to_string())?,
+                    &date,
+                )?,
+                Cell::Text(text) => sheet.write_string(row, column, text)?,
+                Cell::Number(number) => sheet.write_number(row, column, *number as f64)?,
+                Cell::Hidden => sheet.write_string(row, column, Shown::FewerThanTen.to_string())?,
+                Cell::Unknown => continue,
+            };
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,57 @@
+//! The data behind the pages, as CSV, JSON and Excel files.
+//!
+//! Programs read these files. So released columns keep their names, places and values, and new ones come last.
+
+mod excel;
+mod table;
+mod tables;
+
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
+
+use self::excel::ChartSheet;
+use super::error::PageError;
+use super::query::Query;
+use crate::catalogue::field::Kind;
+use crate::catalogue::filter::counted_field;
+
+const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+
+/// The file with this name, such as `releases` or `fields/environment.os`.
+pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> Result<Response, PageError> {
+    let catalogue = query.catalogue;
+    let path = name.strip_prefix("fields/");
+    let field = path.and_then(|path| counted_field(catalogue, path));
+
+    // The tables of several fields have released URLs below `fields/`, too.
+    let (table, charted_field) = match (field, path.unwrap_or(name)) {
+        (Some(field), _) => (tables::field(query, field).await?, Some(field)),
+        (None, "releases") => (tables::releases(query).await?, catalogue.field(catalogue.release())),
+        (None, "installations") => (tables::installations(query).await?, None),
+        (None, "unused") => (tables::unused(query).await?, None),
+        (None, "flags") => (tables::fields(query, &[Kind::Flag]).await?, None),
+        (None, "counts" | "numbers") => {
+            (tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?, None)
+        }
+        _ => return Err(PageError::NO_PAGE),
+    };
+
+    match extension {
+        "csv" => Ok(([(CONTENT_TYPE, "text/csv; charset=utf-8")], table.csv()).into_response()),
+        "json" => Ok(([(CONTENT_TYPE, "application/json")], table.json()).into_response()),
+        "xlsx" => {
+            let chart = match charted_field {
+                Some(field) => ChartSheet::read(query, field).await?,
+                None => None,
+            };
+
+            // Excel has limits, such as a million rows.
+            let file = excel::workbook(&table, chart.as_ref()).map_err(|cause| {
+                PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("Excel can't have this: {cause}"))
+            })?;
+            Ok(([(CONTENT_TYPE, XLSX)], file).into_response())
+        }
+        _ => Err(PageError::NO_PAGE),
+    }
+}

@@ -1,0 +1,114 @@
+//! A table of a download, as CSV and as JSON.
+
+use serde_json::{Map, Value};
+
+use crate::dashboard::audience::{Audience, Shown};
+use crate::values::day::Day;
+
+pub(super) struct Table {
+    pub(super) columns: Vec<String>,
+    pub(super) rows: Vec<Vec<Cell>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Cell {
+    Day(Day),
+    Text(String),
+    Number(i64),
+    /// Too few for a public dashboard.
+    Hidden,
+    Unknown,
+}
+
+impl Table {
+    /// CSV by RFC 4180, with one line of names.
+    pub(super) fn csv(&self) -> String {
+        let rows = self.rows.iter().map(|row| row.iter().map(Cell::csv).collect::<Vec<_>>().join(","));
+        [self.columns.join(",")].into_iter().chain(rows).map(|line| line + "\r\n").collect()
+    }
+
+    /// A list with an object for each row.
+    pub(super) fn json(&self) -> String {
+        let object =
+            |row: &Vec<Cell>| self.columns.iter().cloned().zip(row.iter().map(Cell::json)).collect::<Map<_, _>>();
+        format!("{:#}\n", Value::from(self.rows.iter().map(object).collect::<Vec<_>>()))
+    }
+}
+
+impl Cell {
+    /// A number as the audience may see it.
+    pub(super) fn number(audience: Audience, number: Option<i64>) -> Self {
+        let Some(number) = number else { return Self::Unknown };
+        match audience.count(number.unsigned_abs()).into() {
+            Self::Number(size) => Self::Number(size * number.signum()),
+            hidden => hidden,
+        }
+    }
+
+    fn csv(&self) -> String {
+        match self {
+            Self::Day(day) => day.to_string(),
+            Self::Text(text) => csv_text(text),
+            Self::Number(number) => number.to_string(),
+            Self::Hidden => Shown::FewerThanTen.to_string(),
+            Self::Unknown => String::new(),
+        }
+    }
+
+    fn json(&self) -> Value {
+        match self {
+            Self::Day(day) => day.to_string().into(),
+            Self::Text(text) => text.as_str().into(),
+            Self::Number(number) => (*number).into(),
+            Self::Hidden => Shown::FewerThanTen.to_string().into(),
+            Self::Unknown => Value::Null,
+        }
+    }
+}
+
+impl From<Shown> for Cell {
+    fn from(shown: Shown) -> Self {
+        match shown {
+            Shown::Number(number) => Self::Number(number.cast_signed()),
+            Shown::FewerThanTen => Self::Hidden,
+        }
+    }
+}
+
+/// Spreadsheets run a text that begins like a formula, and an apostrophe makes it a text again. In many countries, they also
+/// begin a new cell at a semicolon, even inside of quotes.
+fn csv_text(text: &str) -> String {
+    let mut safe = String::with_capacity(text.len() + 2);
+    let mut begins_cell = true;
+
+    for character in text.chars() {
+        if begins_cell && ['=', '+', '-', '@', '\t', '\r', '\n', '＝', '＋', '－', '＠'].contains(&character) {
+            safe.push('\'');
+        }
+        begins_cell = [';', '\t', '\r', '\n'].contains(&character) || (begins_cell && character == '"');
+        safe.push(character);
+    }
+
+    format!("\"{}\"", safe.replace('"', "\"\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_is_never_a_formula() {
+        for (text, expected) in [
+            ("Ubuntu", r#""Ubuntu""#),
+            ("a\"b,c", r#""a""b,c""#),
+            ("=HYPERLINK(\"x\")", r#""'=HYPERLINK(""x"")""#),
+            ("@SUM(1)", r#""'@SUM(1)""#),
+            ("-1", r#""'-1""#),
+            ("x;=1+1;", r#""x;'=1+1;""#),
+            ("x;\"=1+1", r#""x;""'=1+1""#),
+            ("x;y-1", r#""x;y-1""#),
+        ] {
+            assert_eq!(csv_text(text), expected);
+        }
+    }
+}

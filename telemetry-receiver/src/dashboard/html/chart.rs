@@ -1,0 +1,179 @@
+//! Charts over time, as SVG that stretches to any width.
+
+use maud::{Markup, Render, html};
+
+use super::colour_class;
+use crate::dashboard::format::{ALL_DIGITS, short_day};
+use crate::dashboard::page::{Chart, ChartKind, Point, Series};
+
+/// The height of the drawing in its own units. In these units, two days are 1 apart.
+const HEIGHT: f64 = 200.0;
+
+/// The axis names up to so many days after the first one.
+const DATES: usize = 4;
+
+/// The label of a band takes about this part of the chart's height, and twice this part of its width.
+const LABEL_SHARE: usize = 20;
+
+/// The height of a series on each day. `None` is a gap.
+type Heights = Vec<Option<f64>>;
+
+/// A single day makes no chart.
+impl Render for Chart {
+    fn render(&self) -> Markup {
+        let has_points = self.series.iter().flat_map(|series| &series.points).any(Option::is_some);
+        if self.days.len() < 2 || !has_points {
+            return html! {};
+        }
+
+        let width = self.days.len() - 1;
+        let edges = upper_edges(self);
+        let top = round_top(edges.iter().flatten().flatten().copied().fold(0.0, f64::max));
+        let dates = width.min(DATES);
+        let has_legend = self.kind != ChartKind::Bands && self.series.len() > 1;
+
+        html! {
+            div.plot {
+                div.y aria-hidden="true" { @for height in [top, top / 2.0, 0.0] { span { (self.unit.amount(height, ALL_DIGITS)) } } }
+                svg role="img" aria-label=(description(self)) {
+                    svg viewBox={ "0 0 " (width) " " (HEIGHT) } preserveAspectRatio="none" {
+                        path.rule d=(format!("M0 0H{width}M0 {}H{width}M0 {HEIGHT}H{width}", HEIGHT / 2.0)) {}
+                        (shapes(self, &edges, top))
+                        @for index in 0..=width { (tooltip(self, index)) }
+                    }
+                    @if self.kind == ChartKind::Bands {
+                        @for (series, edge) in self.series.iter().zip(&edges) { (band_label(series, edge, top)) }
+                    }
+                }
+                div.x aria-hidden="true" { @for step in 0..=dates { span { (short_day(self.days[width * step / dates])) } } }
+            }
+            @if has_legend {
+                p.legend {
+                    @for series in &self.series { span { span class={ "key " (colour_class(series.colour)) } {} (series.name) } }
+                }
+            }
+        }
+    }
+}
+
+/// The height of each series. That of a band includes the bands below it.
+fn upper_edges(chart: &Chart) -> Vec<Heights> {
+    let mut edges = Vec::new();
+    let mut floor = vec![0.0; chart.days.len()];
+
+    for series in chart.series.iter().rev() {
+        let heights =
+            series.points.iter().zip(&floor).map(|(point, floor)| Some(floor + point.as_ref()?.height().max(0.0)));
+        let edge: Heights = heights.collect();
+        if chart.kind == ChartKind::Bands {
+            floor = edge.iter().map(|height| height.unwrap_or_default()).collect();
+        }
+        edges.push(edge);
+    }
+
+    edges.reverse();
+    edges
+}
+
+/// The lowest number with a round half that has room for this one.
+fn round_top(highest: f64) -> f64 {
+    let steps = [2.0, 4.0, 6.0, 8.0, 10.0, 12.0, 16.0];
+    let mut tops = (0..=f64::MAX_10_EXP).flat_map(|power| steps.map(|step| step * 10_f64.powi(power)));
+    tops.find(|top| *top >= highest).unwrap_or(highest)
+}
+
+/// Each band covers the lower part of the one before it.
+fn shapes(chart: &Chart, edges: &[Heights], top: f64) -> Markup {
+    html! {
+        @if let (ChartKind::Area, Some(first)) = (chart.kind, edges.first()) { path.area d=(area(first, top)) {} }
+        @for (series, edge) in chart.series.iter().zip(edges) {
+            @let colour = colour_class(series.colour);
+            @if chart.kind == ChartKind::Bands {
+                path class={ "band " (colour) } d=(area(edge, top)) {}
+            } @else {
+                path class={ "line " (colour) } d=(line(edge, top)) {}
+            }
+        }
+    }
+}
+
+/// `h0` makes a dot of a single day between two gaps.
+fn line(heights: &Heights, top: f64) -> String {
+    runs(heights, top).map(|(_, points)| format!("M{points}h0")).collect()
+}
+
+fn area(heights: &Heights, top: f64) -> String {
+    runs(heights, top).map(|(first_day, points)| format!("M{first_day} {HEIGHT}L{points}V{HEIGHT}Z")).collect()
+}
+
+/// The stretches between gaps: the index of the first day of each, and its coordinates.
+fn runs(heights: &Heights, top: f64) -> impl Iterator<Item = (usize, String)> {
+    let days: Vec<_> = heights.iter().enumerate().collect();
+    let run = |days: &[(usize, &Option<f64>)]| {
+        let points =
+            days.iter().filter_map(|(x, height)| Some(format!("{x} {:.1}", HEIGHT - HEIGHT * (**height)? / top)));
+        Some((days.first()?.0, points.collect::<Vec<_>>().join(" ")))
+    };
+    days.split(|(_, height)| height.is_none()).filter_map(run).collect::<Vec<_>>().into_iter()
+}
+
+/// The name of a band where it has most room, if that is enough.
+fn band_label(series: &Series, edge: &Heights, top: f64) -> Markup {
+    let width = edge.len() - 1;
+    let reach = (width / LABEL_SHARE).max(1);
+    let upper = |index: usize| edge[index].unwrap_or_default();
+    let lower = |index: usize| upper(index) - series.points[index].map_or(0.0, Point::height);
+
+    let places = (reach..=width - reach).map(|centre| {
+        let around = centre - reach..=centre + reach;
+        let floor = around.clone().map(lower).fold(0.0, f64::max);
+        let room = around.map(upper).fold(top, f64::min) - floor;
+        (centre, floor, room)
+    });
+    let best = places.max_by(|(.., one), (.., other)| one.total_cmp(other));
+
+    html! {
+        @if let Some((centre, floor, room)) = best.filter(|(.., room)| *room > top / (LABEL_SHARE - 1) as f64) {
+            @let x = 100.0 * centre as f64 / width as f64;
+            @let y = 100.0 - 100.0 * (floor + room / 2.0) / top;
+            text x=(format!("{x:.1}%")) y=(format!("{y:.1}%")) { (series.name) }
+        }
+    }
+}
+
+/// The numbers of a day, which a browser shows where the pointer is.
+fn tooltip(chart: &Chart, index: usize) -> Markup {
+    let left = (index as f64 - 0.5).max(0.0);
+    let right = (index as f64 + 0.5).min((chart.days.len() - 1) as f64);
+
+    let mut lines = vec![short_day(chart.days[index])];
+    for series in &chart.series {
+        let Some(text) = series.points[index].map(|point| point.text(&chart.unit)) else { continue };
+        if chart.kind != ChartKind::Bands || text != "0" {
+            lines.push(format!("{}: {text}", series.name));
+        }
+    }
+    html! { rect x=(left) width=(right - left) height=(HEIGHT) { title { (lines.join("\n")) } } }
+}
+
+/// What a screen reader says: the first and the last number of each series.
+fn description(chart: &Chart) -> String {
+    let describe = |series: &Series| {
+        let mut texts = series.points.iter().flatten().map(|point| point.text(&chart.unit));
+        let first = texts.next()?;
+        let last = texts.next_back().unwrap_or_else(|| first.clone());
+        Some(format!("{}: {first}, then {last}", series.name))
+    };
+    chart.series.iter().filter_map(describe).collect::<Vec<_>>().join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_day_is_a_gap_and_no_0() {
+        let heights = vec![Some(1.0), Some(2.0), None, Some(0.0)];
+        assert_eq!(line(&heights, 2.0), "M0 100.0 1 0.0h0M3 200.0h0");
+    }
+}

@@ -1,0 +1,244 @@
+//! The third layer: templates that draw the structs of [`page`](super::page), without scripts.
+//!
+//! The content security policy blocks `style` attributes, so colours are classes and lengths are attributes of SVG.
+
+mod chart;
+pub(super) mod images;
+mod table;
+
+use maud::{DOCTYPE, Markup, PreEscaped, Render, html};
+
+use super::page::field::FieldPage;
+use super::page::frame::{Frame, Tab};
+use super::page::home::HomePage;
+use super::page::setup::{FirstSteps, NewFields};
+use super::page::{Card, Colour, Figure, Name, Text};
+
+/// The only style of all pages. Their content security policy names its hash.
+pub(super) const STYLE: &str = include_str!("style.css");
+
+pub(super) fn home(page: &HomePage) -> Markup {
+    let headline = &page.headline;
+    let body = html! {
+        article.headline {
+            div.figures {
+                div.first { (headline.installations) }
+                @if !headline.movement.is_empty() { div.group { @for figure in &headline.movement { (figure) } } }
+                @if !headline.volume.is_empty() { div.group.volume { @for figure in &headline.volume { (figure) } } }
+            }
+            (headline.chart)
+        }
+        @if let Some(message) = &page.message { p.empty { (message) } }
+        (side_by_side(page.differences.as_ref(), page.stays.as_ref()))
+        @if let Some(releases) = &page.releases { (releases) }
+        @if !page.stacks.is_empty() {
+            div.stacks { @for stack in &page.stacks { div { @for card in stack { (card) } } } }
+        }
+        @if let Some(new_fields) = &page.new_fields { (new_fields) }
+    };
+    framed(&page.frame, &page.frame.title, &body)
+}
+
+pub(super) fn field(page: &FieldPage) -> Markup {
+    let body = html! {
+        article.large {
+            div.figures {
+                header { h2 { (page.name) } p { (page.description) } }
+                div.group { @for figure in &page.figures { (figure) } }
+            }
+            @if let Some(chart) = &page.chart { (chart) }
+            @if let Some(message) = &page.message { p.empty { (message) } }
+        }
+        @if let Some(values) = &page.values { (values) }
+        (side_by_side(page.stays.as_ref(), page.by_release.as_ref()))
+    };
+    framed(&page.frame, &format!("{} – {}", page.name.plain(), page.frame.title), &body)
+}
+
+pub(super) fn first_steps(steps: &FirstSteps) -> Markup {
+    let body = html! {
+        header { h1 { (steps.title) } }
+        main {
+            article.prose {
+                h2 { "Send the first report" }
+                p { "Run this on the machine of the receiver:" }
+                pre { (steps.curl) }
+                @if let Some(agent) = &steps.agent {
+                    p { "Or send the report of a KurrentDB node:" }
+                    pre { (agent) }
+                }
+                p { "Then " a href="?" { "load this page again" } "." }
+            }
+        }
+    };
+    document(&steps.title, "", &body)
+}
+
+/// `home` is the relative path to the first page.
+pub(super) fn error(message: &str, home: &str) -> Markup {
+    let body = html! {
+        main { div.empty { h1 { (message) } p { a href=(home) { "Back to the dashboard" } } } }
+    };
+    document("Usage", home, &body)
+}
+
+fn document(title: &str, home: &str, body: &Markup) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width";
+                title { (title) }
+                link rel="icon" href={ (home) "icon.svg" };
+                style { (PreEscaped(STYLE)) }
+            }
+            body { (body) }
+        }
+    }
+}
+
+fn framed(frame: &Frame, title: &str, content: &Markup) -> Markup {
+    let body = html! {
+        header {
+            h1 { a.back[!frame.home_path.is_empty()] href=(frame.home_url) { (frame.title) } }
+            @if !frame.filters.is_empty() {
+                div.filters {
+                    @for chip in &frame.filters {
+                        a.chip href=(chip.url) title="Remove this filter" { (chip.name) " " i { "✕" } }
+                    }
+                    @if !frame.baselines.is_empty() {
+                        div.compare { "Compare with " (tabs("Compare with", &frame.baselines)) }
+                    }
+                }
+            }
+            div.tools {
+                @if !frame.periods.is_empty() { (tabs("Period", &frame.periods)) }
+                (downloads(frame))
+            }
+        }
+        main { (content) }
+        footer { (frame.footer.join(" ")) }
+    };
+    document(title, frame.home_path, &body)
+}
+
+fn tabs(name: &str, tabs: &[Tab]) -> Markup {
+    html! {
+        nav aria-label=(name) {
+            @for tab in tabs {
+                a href=(tab.link.url) aria-label=(tab.link.label) aria-current=[tab.is_current.then_some("true")] { (tab.name) }
+            }
+        }
+    }
+}
+
+fn downloads(frame: &Frame) -> Markup {
+    html! {
+        details.menu {
+            summary { "Download" }
+            div {
+                table {
+                    @for download in &frame.downloads {
+                        tr {
+                            th scope="row" { (download.name) }
+                            @for (format, link) in &download.files {
+                                td { a href=(link.url) aria-label=(link.label) { (format) } }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Two cards share the width of the page. One alone takes all of it.
+fn side_by_side(left: Option<&Card>, right: Option<&Card>) -> Markup {
+    html! {
+        @if left.is_some() || right.is_some() {
+            div.row { @for card in left.into_iter().chain(right) { (card) } }
+        }
+    }
+}
+
+/// The class that sets `--colour`.
+fn colour_class(colour: Colour) -> String {
+    match colour {
+        Colour::Numbered(number) => format!("c{number}"),
+        Colour::Grey => "grey".to_owned(),
+    }
+}
+
+impl Render for Card {
+    fn render(&self) -> Markup {
+        let tables = html! { @for table in &self.tables { (table) } };
+        html! {
+            article {
+                header { h2 { (self.title) } @if !self.note.is_empty() { p { (self.note) } } }
+                @match &self.chart {
+                    Some(chart) => div.split { (chart) div { (tables) } },
+                    None => (tables),
+                }
+                @if let Some(message) = &self.message { p.empty { (message) } }
+            }
+        }
+    }
+}
+
+impl Render for Figure {
+    fn render(&self) -> Markup {
+        html! {
+            div.figure {
+                p { (self.name) }
+                strong { (self.value) }
+                @if let Some(growth) = &self.growth { " " b { (growth) } }
+                @if !self.beside.is_empty() { " " span { (self.beside) } }
+                @for line in &self.below { small { @for text in line { (text) } } }
+            }
+        }
+    }
+}
+
+impl Render for Name {
+    fn render(&self) -> Markup {
+        html! {
+            @if let Some(colour) = self.colour { span class={ "key " (colour_class(colour)) } {} }
+            @if let Some(section) = &self.section { i { (section) " ›" } " " }
+            (self.title)
+            @if let Some(value) = &self.value { ": " b { (value) } }
+            @if let Some(note) = &self.note { " " small { (note) } }
+        }
+    }
+}
+
+impl Render for Text {
+    fn render(&self) -> Markup {
+        html! {
+            @match &self.link {
+                Some(link) => a href=(link.url) aria-label=(link.label) { (self.words) },
+                None => (self.words),
+            }
+        }
+    }
+}
+
+impl Render for NewFields {
+    fn render(&self) -> Markup {
+        html! {
+            article.prose {
+                h2 { "New fields" }
+                @match self {
+                    Self::Lines { advice, lines } => {
+                        p { (advice) }
+                        pre.copy { (lines) }
+                    }
+                    Self::Command(command) => {
+                        p { "Reports have fields that the catalogue lacks. If you have reports in a file, this command describes them:" }
+                        pre { (command) }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Tables, with their bars and tinted cells.
+
+use maud::{Markup, Render, html};
+
+use crate::dashboard::page::{Cell, Column, Row, Table, TableKind};
+
+/// So many rows are behind "more". Downloads have all rows, also if senders make up hundreds of versions.
+const MORE_ROWS: usize = 80;
+
+/// Even the bar of a tiny share is so many percent long, so that it differs from none.
+const SHORTEST_BAR: f64 = 1.5;
+
+/// The classes of tinted cells go from `t0` to this one.
+const DARKEST_TINT: f64 = 5.0;
+
+impl Render for Table {
+    fn render(&self) -> Markup {
+        let visible = self.visible_rows();
+        let others = &self.rows[visible.len()..];
+        let more = &others[..others.len().min(MORE_ROWS)];
+
+        html! {
+            @if let Some(heading) = &self.heading { h3 { (heading) } }
+            (table(self, visible, self.total.as_ref()))
+            @if !more.is_empty() {
+                details {
+                    summary { (more.len()) @if more.len() < others.len() { " of " (others.len()) } " more" }
+                    (table(self, more, None))
+                }
+            }
+            @if let Some(footnote) = &self.footnote { p.footnote { (footnote) } }
+        }
+    }
+}
+
+fn table(table: &Table, rows: &[Row], total: Option<&Row>) -> Markup {
+    html! {
+        table class=(class(table.kind)) {
+            @if !table.columns.is_empty() {
+                thead { tr { td {} @for column in &table.columns { (column) } } }
+            }
+            tbody {
+                @for row in rows {
+                    tr { (row) }
+                    @for part in &row.parts { tr.part { (part) } }
+                    @if !row.remark.is_empty() {
+                        tr.remark { td colspan=(row.cells.len() + 1) { @for text in &row.remark { (text) } } }
+                    }
+                }
+                @if let Some(total) = total { tr.sum { (total) } }
+            }
+        }
+    }
+}
+
+fn class(kind: TableKind) -> &'static str {
+    match kind {
+        TableKind::Differences => "compared",
+        TableKind::Stays => "stays",
+        TableKind::Releases => "releases",
+        TableKind::Features | TableKind::Labels => "shares",
+        TableKind::Numbers => "numbers",
+        TableKind::Values => "compared values",
+        TableKind::History => "compared history",
+        TableKind::ByRelease => "by",
+        TableKind::Matrix => "matrix",
+    }
+}
+
+impl Render for Column {
+    fn render(&self) -> Markup {
+        html! {
+            @match self {
+                Self::Bar => td.bar {},
+                Self::Named(name) => th scope="col" { (name) },
+                Self::Selected(name) => th scope="col" { span.key.fill {} (name) },
+                Self::Baseline(name) => th scope="col" { span.key.tick {} (name) },
+                Self::Pair { name, beside } => th.pair scope="col" { (name) " " i { (beside) } },
+            }
+        }
+    }
+}
+
+/// The cells of the row itself.
+impl Render for Row {
+    fn render(&self) -> Markup {
+        html! { th scope="row" { (self.name) } @for cell in &self.cells { (cell) } }
+    }
+}
+
+impl Render for Cell {
+    fn render(&self) -> Markup {
+        html! {
+            @match self {
+                Self::Number(number) => td { (number) },
+                Self::Pair { number, beside } => td.pair { (number) " " i { (beside) } },
+                Self::Bar { length, mark } => td.bar { @if let Some(length) = length { (bar(*length, *mark)) } },
+                Self::Tinted { text, percent, base } => {
+                    @let tint = percent.map(|percent| format!(" t{}", (DARKEST_TINT * percent / 100.0).round()));
+                    td class={ "tint" (tint.unwrap_or_default()) } { (text) @if !base.is_empty() { " " small { (base) } } }
+                }
+            }
+        }
+    }
+}
+
+fn bar(length: f64, mark: Option<f64>) -> Markup {
+    html! {
+        svg aria-hidden="true" {
+            rect y="3" width="100%" height="6" rx="2" {}
+            @if length > 0.0 {
+                rect.fill y="3" width=(format!("{:.1}%", length.max(SHORTEST_BAR))) height="6" rx="2" {}
+            }
+            @if let Some(mark) = mark {
+                @let x = format!("{mark:.1}%");
+                line x1=(x) x2=(x) y2="12" {}
+            }
+        }
+    }
+}

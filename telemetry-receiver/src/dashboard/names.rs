@@ -1,0 +1,168 @@
+//! What pages call sections, fields and values.
+
+use super::format::{ALL_DIGITS, Unit, capitalized};
+use crate::catalogue::Catalogue;
+use crate::catalogue::field::{Field, Kind};
+use crate::catalogue::filter::{Condition, Values, counted_field};
+use crate::catalogue::guess::names::words;
+use crate::values::ranges::{Range, Scale};
+
+/// The release of reports without a version.
+pub(super) const UNKNOWN: &str = "Unknown";
+
+/// The name of all numbers above 0.
+pub(super) const ANY_NUMBER: &str = "Any";
+
+/// Words of a path that are written in capitals.
+const ABBREVIATIONS: [&str; 16] =
+    ["api", "cpu", "db", "dns", "gpu", "http", "id", "ip", "ldap", "os", "saml", "sql", "sso", "tcp", "tls", "url"];
+
+/// Where the first page shows a field.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct FieldName {
+    /// The card. `None` if the field belongs to no section of the report.
+    pub(super) section: Option<String>,
+    /// The row.
+    pub(super) title: String,
+}
+
+impl FieldName {
+    /// The first part of a path names the section, and the rest names the field, unless the catalogue has a title.
+    pub(super) fn new(field: &Field, catalogue: &Catalogue) -> Self {
+        let (section, rest) = match field.path.split_once('.') {
+            Some((section, rest)) if !stands_for_section(section, rest, catalogue) => (Some(phrase(section)), rest),
+            Some((section, _)) => (None, section),
+            None => (None, field.path.as_str()),
+        };
+
+        // The numbers have their unit already.
+        let own = phrase(rest);
+        let own = match Unit::of(field) {
+            Unit::Bytes { .. } => own.trim_end_matches(" bytes"),
+            Unit::Seconds => own.trim_end_matches(" seconds"),
+            Unit::Other(_) => &own,
+        };
+        Self { section, title: field.title.clone().unwrap_or_else(|| own.to_owned()) }
+    }
+}
+
+/// The name of some values of one field, such as `25.0 and older`, or `Debian 12` for a label and its version.
+pub(super) fn of_values(catalogue: &Catalogue, conditions: &[Condition]) -> String {
+    let of_condition = |condition: &Condition| {
+        let mut names = Vec::new();
+        for (path, values) in &condition.values {
+            // The catalogue can give one name to several stored values.
+            let name = name(counted_field(catalogue, path), values);
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        names.join(" or ")
+    };
+    conditions.iter().map(of_condition).collect::<Vec<_>>().join(" ")
+}
+
+/// Whether a section has nothing to say but this field, as in `gossip.*` or `connectors.enabled`. A card for it would repeat itself.
+fn stands_for_section(section: &str, rest: &str, catalogue: &Catalogue) -> bool {
+    let is_inside = |field: &&Field| field.path.split_once('.').is_some_and(|(first, _)| first == section);
+    ["*", "enabled"].contains(&rest) && catalogue.fields().iter().filter(is_inside).count() == 1
+}
+
+/// `CPU cores` for `cpuCores`. A path without any word, such as `*`, stays as it is.
+fn phrase(path: &str) -> String {
+    let mut words = words(&path.replace("enabled", "_enabled"));
+    for word in &mut words {
+        if ABBREVIATIONS.contains(&word.as_str()) {
+            word.make_ascii_uppercase();
+        }
+    }
+
+    if words.is_empty() { path.to_owned() } else { capitalized(&words.join(" ")) }
+}
+
+fn name(field: Option<&Field>, values: &Values) -> String {
+    match (values, field) {
+        (Values::Exactly(value), Some(field)) if field.kind == Kind::Flag => {
+            if value == "true" { "Yes" } else { "No" }.to_owned()
+        }
+        (Values::Exactly(value), _) if value.is_empty() => UNKNOWN.to_owned(),
+        (Values::Exactly(value), field) => field.and_then(|field| field.names.get(value)).unwrap_or(value).clone(),
+        (Values::Range(range), Some(field)) => {
+            let name = name_of_range(range, &Unit::of(field));
+            // Catalogues know ranges of bytes by the names that downloads have.
+            field.names.get(&name.replace("iB", "B")).cloned().unwrap_or(name)
+        }
+        (Values::Range(range), None) => range.parameter(),
+        (Values::Versions(Some(from), Some(to)), _) if from == to => from.clone(),
+        (Values::Versions(Some(from), Some(to)), _) => format!("{from} to {to}"),
+        (Values::Versions(Some(from), None), _) => format!("{from} and newer"),
+        (Values::Versions(None, Some(to)), _) => format!("{to} and older"),
+        (Values::Versions(None, None), _) => ANY_NUMBER.to_owned(),
+    }
+}
+
+/// Such as `5 to 16`, `Over 256` or `2 to 4 GiB`.
+fn name_of_range(range: &Range, unit: &Unit) -> String {
+    if range.scale == Scale::Spans && range.first == range.last {
+        return capitalized(&range.name(None));
+    }
+    if range.scale != Scale::Spans && *range == Range::above_zero(range.scale) {
+        return ANY_NUMBER.to_owned();
+    }
+
+    let amount = |number| unit.amount(number, ALL_DIGITS);
+    let is_whole = range.scale == Scale::Whole;
+    let end_below = range.low().map(|low| if is_whole && range.first > 0 { low - 1.0 } else { low });
+    // Sizes are powers of two, so "2 to 4 GiB" reads better than the number of the first byte.
+    let is_bytes = matches!(unit, Unit::Bytes { .. });
+    let low = if is_bytes { end_below } else { range.low() };
+
+    match (low, range.high()) {
+        (Some(0.0), Some(0.0)) if is_whole && matches!(unit, Unit::Bytes { exponent: 1.. }) => {
+            format!("Under {}", amount(1.0))
+        }
+        (None, None) => ANY_NUMBER.to_owned(),
+        (Some(low), None) if range.first <= 0 => format!("{} or more", amount(low)),
+        (Some(low), None) => format!("Over {}", amount(end_below.unwrap_or(low))),
+        (Some(low), Some(high)) if low == high => amount(low),
+        (None | Some(0.0), Some(high)) => format!("Up to {}", amount(high)),
+        (Some(low), Some(high)) => {
+            let low = amount(low);
+            let high = amount(high);
+            let shared_unit = high.trim_start_matches(|letter: char| letter.is_ascii_digit() || "-,.".contains(letter));
+            format!("{} to {high}", low.strip_suffix(shared_unit).unwrap_or(&low))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_path_names_the_card_and_the_row() {
+        let expected = [
+            ("info.withoutASecondFactor", Some("Info"), "Without a second factor"),
+            ("host.cpuCores", Some("Host"), "CPU cores"),
+            ("host.memoryBytes", Some("Host"), "Memory"),
+            ("plugins[].name", Some("Plugins"), "Name"),
+            ("licensing.enabled", Some("Licensing"), "Enabled"),
+            ("licensing.isTrial", Some("Licensing"), "Is trial"),
+            ("autoScavenge.enabled", None, "Auto scavenge"),
+            ("SAMLenabled", None, "SAML enabled"),
+            ("num_open_files", None, "Num open files"),
+            ("größe", None, "Größe"),
+            ("loans.*", None, "Loans"),
+        ];
+        let fields = expected.map(|(path, ..)| json!({ "path": path, "type": "count", "unit": "bytes" }));
+        let mut catalogue = Catalogue::default();
+        catalogue.add(&json!(fields).to_string()).unwrap();
+
+        for (path, section, title) in expected {
+            let name = FieldName::new(catalogue.field(path).unwrap(), &catalogue);
+            assert_eq!((name.section.as_deref(), name.title.as_str()), (section, title), "{path}");
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! "By release": what a field looks like in each of the newest releases.
+
+use super::details::Details;
+use crate::catalogue::filter::RELEASE;
+use crate::dashboard::audience::FEW;
+use crate::dashboard::format::{PERCENTILE_DIGITS, Unit, plural};
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::{COLOURS, Card, Cell, Column, Name, Row, Table, TableKind, Text};
+use crate::dashboard::query::choices::{self, Choice, Shape};
+use crate::dashboard::query::group::{Distribution, Group};
+use crate::dashboard::query::totals::has_total;
+
+const TITLE: &str = "By release";
+
+/// The selected installations with one release.
+struct Release<'g> {
+    choice: &'g Choice,
+    installations: u64,
+    values: Distribution<'g>,
+}
+
+/// `None` unless two releases report the field.
+pub(super) fn card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
+    if details.path == RELEASE {
+        return None;
+    }
+
+    let group = |name: &String| {
+        let choice = Choice::release(name);
+        Some((context.comparison.selected.filtered(&choice.conditions)?, choice))
+    };
+    let groups: Vec<(Group, Choice)> = choices::releases(context.query).iter().filter_map(group).collect();
+    let releases = groups.iter().filter_map(|(group, choice)| {
+        Some(Release { choice, installations: group.size(), values: group.distribution(details.path)? })
+    });
+    let releases: Vec<_> = releases.take(COLOURS).collect();
+    if releases.len() < 2 {
+        return None;
+    }
+
+    match details.shape {
+        Shape::Counter if has_total(details.field) && context.audience().sees_totals() => {
+            averages(context, details, &releases)
+        }
+        Shape::Feature | Shape::Counter => users(context, details, &releases),
+        Shape::Size => percentiles(context, details, &releases),
+        Shape::Labels => matrix(context, details, &releases),
+    }
+}
+
+fn averages(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_>]) -> Option<Card> {
+    let field = details.field;
+    let averages: Vec<_> =
+        releases.iter().map(|release| details.totals.per_installation(field, release.choice)).collect();
+    let highest = averages.iter().flatten().copied().fold(f64::MIN_POSITIVE, f64::max);
+
+    let rows = releases.iter().zip(averages).map(|(release, average)| {
+        let length = if release.installations >= FEW { average.map(|average| 100.0 * average / highest) } else { None };
+        let amount =
+            average.map_or_else(Text::dash, |average| Unit::of(field).amount(average, PERCENTILE_DIGITS).into());
+        row(context, release, vec![Cell::Bar { length, mark: None }, Cell::Number(amount)])
+    });
+
+    let mut note = "A day, in the last 7 days".to_owned();
+    if let Some(extremes) = details.totals.extremes(field) {
+        note += &format!(", without {} extreme {}", extremes.len(), plural("installation", extremes.len()));
+    }
+    Card::with_table(TITLE, note, table(context, vec![Column::Bar, Column::named("Per installation")], rows))
+}
+
+fn users(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_>]) -> Option<Card> {
+    let rows = releases.iter().map(|release| {
+        let users = release.values.share(&Choice::users(details.field));
+        row(context, release, vec![context.bar(users, None), context.share_cell(users, None)])
+    });
+    Card::with_table(TITLE, "", table(context, vec![Column::Bar, Column::named("Have it")], rows))
+}
+
+fn percentiles(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_>]) -> Option<Card> {
+    let rows = releases.iter().map(|release| {
+        let cells = context.percentiles(details.field, &release.values).map(|text| Cell::Number(text.into()));
+        row(context, release, cells.into())
+    });
+    Card::with_table(TITLE, "", table(context, vec![Column::named("Median"), Column::named("90th percentile")], rows))
+}
+
+/// A row for each value, and a column for each release.
+fn matrix(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_>]) -> Option<Card> {
+    let columns = releases.iter().map(|release| Column::named(context.value_name(release.choice)));
+
+    let mut rows = Vec::new();
+    for value in details.values.iter().filter(|value| value.selected.is_some_and(|share| share.count > 0)) {
+        let cell = |release: &Release<'_>| match context
+            .tinted_cell(release.values.share(&value.choice).unwrap_or_default())
+        {
+            // The last row has the base of each percentage.
+            Cell::Tinted { text, percent: Some(percent), .. } => {
+                Cell::Tinted { text, percent: Some(percent), base: String::new() }
+            }
+            cell => cell,
+        };
+        rows.push(Row::new(Name::new(value.name.as_str()), releases.iter().map(cell).collect()));
+    }
+
+    let sizes = releases.iter().map(|release| size_cell(context, release)).collect();
+    let mut table = Table::new(TableKind::Matrix, columns.collect(), rows);
+    table.total = Some(Row::new(Name::new(context.heading_of_counts()), sizes));
+    Card::with_table(TITLE, "Share of the installations with this release", table)
+}
+
+/// A table whose last column has the number of installations.
+fn table(context: &Context<'_>, mut columns: Vec<Column>, rows: impl Iterator<Item = Row>) -> Table {
+    columns.push(Column::named(context.heading_of_counts()));
+    Table::new(TableKind::ByRelease, columns, rows.collect())
+}
+
+fn row(context: &Context<'_>, release: &Release<'_>, mut cells: Vec<Cell>) -> Row {
+    cells.push(size_cell(context, release));
+    Row::new(Name::new(context.value_name(release.choice)), cells)
+}
+
+fn size_cell(context: &Context<'_>, release: &Release<'_>) -> Cell {
+    Cell::Number(context.count_link(release.installations, release.choice))
+}

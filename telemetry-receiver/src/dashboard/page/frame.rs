@@ -1,0 +1,167 @@
+//! What surrounds every page: the filters and periods above it, and the rules of counting below it.
+
+use std::slice;
+
+use jiff::Timestamp;
+
+use super::context::Context;
+use super::{Link, Name};
+use crate::dashboard::address::{Address, PERIODS};
+use crate::dashboard::audience::Audience;
+use crate::dashboard::format::{capitalized, long_day, plural, short_day};
+use crate::dashboard::query::Intake;
+
+const FORMATS: [(&str, &str); 3] = [("CSV", "csv"), ("Excel", "xlsx"), ("JSON", "json")];
+
+#[derive(Debug)]
+pub(crate) struct Frame {
+    /// Such as `KurrentDB usage`.
+    pub(crate) title: String,
+    /// The relative path from this page to the first one, and the URL of that one with the same filters.
+    pub(crate) home_path: &'static str,
+    pub(crate) home_url: String,
+    pub(crate) filters: Vec<Chip>,
+    /// What a filtered page can compare with.
+    pub(crate) baselines: Vec<Tab>,
+    pub(crate) periods: Vec<Tab>,
+    pub(crate) downloads: Vec<Download>,
+    /// Whole sentences.
+    pub(crate) footer: Vec<String>,
+}
+
+/// A filter that is on.
+#[derive(Debug)]
+pub(crate) struct Chip {
+    pub(crate) name: Name,
+    /// The same page without this filter.
+    pub(crate) url: String,
+}
+
+#[derive(Debug)]
+pub(crate) struct Tab {
+    pub(crate) name: String,
+    pub(crate) link: Link,
+    pub(crate) is_current: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct Download {
+    pub(crate) name: String,
+    /// By the name of the format.
+    pub(crate) files: Vec<(&'static str, Link)>,
+}
+
+/// `KurrentDB usage`.
+pub(super) fn title(product: &str) -> String {
+    if product.is_empty() { "Usage".to_owned() } else { format!("{product} usage") }
+}
+
+impl Frame {
+    pub(super) async fn read(context: &Context<'_>, downloads: Vec<Download>) -> sqlx::Result<Self> {
+        let intake = context.query.intake().await?;
+        Ok(Self {
+            title: title(&intake.product),
+            home_path: context.home,
+            home_url: format!("{}{}", context.home, context.query.address),
+            filters: filters(context),
+            baselines: baselines(context),
+            periods: periods(context),
+            downloads,
+            footer: footer(context, &intake),
+        })
+    }
+}
+
+impl Download {
+    /// `table` is the path of its files below `/api/v1`, without an extension.
+    pub(super) fn new(context: &Context<'_>, name: &str, table: &str) -> Self {
+        let file = |(format, extension)| {
+            let url = format!("{}api/v1/{table}.{extension}{}", context.home, context.query.address);
+            (format, Link { url, label: format!("{name} as {format}") })
+        };
+        Self { name: name.to_owned(), files: FORMATS.map(file).into() }
+    }
+}
+
+impl Tab {
+    fn new(name: String, label: String, address: &Address, is_current: bool) -> Self {
+        Self { name, link: Link { url: address.to_string(), label }, is_current }
+    }
+}
+
+fn filters(context: &Context<'_>) -> Vec<Chip> {
+    let address = &context.query.address;
+    let chips = address.selection.conditions().iter().map(|condition| Chip {
+        name: context.filter_name(slice::from_ref(condition)),
+        url: address.with(|address| address.selection.remove(&condition.parameter)).to_string(),
+    });
+    chips.collect()
+}
+
+fn baselines(context: &Context<'_>) -> Vec<Tab> {
+    let address = &context.query.address;
+    let Some(start) = context.query.past() else { return Vec::new() };
+    if !address.is_filtered() {
+        return Vec::new();
+    }
+
+    let tab = |(name, is_against_start): (String, bool)| {
+        let label = format!("Compare with {name}");
+        let changed = address.with(|address| address.is_against_start = is_against_start);
+        Tab::new(name, label, &changed, is_against_start == address.is_against_start)
+    };
+    [("All".to_owned(), false), (short_day(start), true)].map(tab).into()
+}
+
+fn periods(context: &Context<'_>) -> Vec<Tab> {
+    if context.query.start.is_none() {
+        return Vec::new();
+    }
+
+    let address = &context.query.address;
+    let tabs = PERIODS.map(|period| {
+        let changed = address.with(|address| address.period = period);
+        Tab::new(period.title.to_owned(), period.title.to_owned(), &changed, period == address.period)
+    });
+    tabs.into()
+}
+
+fn footer(context: &Context<'_>, intake: &Intake) -> Vec<String> {
+    let is_private = context.audience() == Audience::Private;
+    let everybody = &context.comparison.everybody;
+    let mut sentences = Vec::new();
+    let mut say = |sentence: &str| sentences.push(sentence.to_owned());
+
+    if is_private {
+        say("Select an underlined number to see only these installations, or a name to see its page.");
+    }
+
+    if everybody.size() > 0 && !context.comparison.has_persistent_identifiers() {
+        say("An installation counts on the day of its report, because the reports have no persistent identifier.");
+    } else {
+        say(
+            "An installation counts from the second day on which it reports, until a week has passed without a report.",
+        );
+        say("A cluster counts once.");
+        if everybody.unrecognised() > 0 {
+            let who = capitalized(&context.installations(everybody.unrecognised()));
+            say(&format!("{who} without a persistent identifier counted only on the day, and never as new or gone."));
+        }
+    }
+
+    say("Shares are of those that report the field. Large percentiles and totals are estimates. Days are in UTC.");
+    if !is_private {
+        say("Numbers and shares are rounded to tens.");
+    } else if intake.incomplete_reports > 0 {
+        let reports =
+            format!("{} {}", context.count(intake.incomplete_reports), plural("report", intake.incomplete_reports));
+        say(&format!("{reports} of the day had fields that don't fit the catalogue."));
+        say("The responses to senders name them, and so does import.");
+    }
+
+    if let Some(newest) = intake.newest_report {
+        let time = Timestamp::try_from(newest).unwrap_or_default().strftime("%H:%M");
+        say(&format!("The newest report came on {} at {time} UTC.", long_day(newest.into())));
+    }
+    sentences
+}

@@ -1,0 +1,134 @@
+//! The first page.
+
+use std::path::Path;
+
+use super::context::Context;
+use super::frame::{Download, Frame};
+use super::headline::Headline;
+use super::releases::{self, Bands};
+use super::setup::NewFields;
+use super::{Card, Name, Row, Table, TableKind, sections, stays};
+use crate::catalogue::field::Field;
+use crate::catalogue::filter::{MIXED, RELEASE, counted_field};
+use crate::dashboard::audience::FEW;
+use crate::dashboard::error::PageError;
+use crate::dashboard::format::long_day;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::choices;
+use crate::dashboard::query::comparison::{Baseline, Comparison};
+use crate::dashboard::query::differences::{self, Difference};
+use crate::dashboard::query::overview::Overview;
+use crate::dashboard::query::totals::Totals;
+use crate::store::snapshot::{NODES, OLDEST, REPORTS};
+
+/// The name of each download, and of its files.
+const DOWNLOADS: [(&str, &str); 5] = [
+    ("Installations", "installations"),
+    ("Releases", "releases"),
+    ("Flags", "flags"),
+    ("Numbers", "numbers"),
+    ("Unused features", "unused"),
+];
+
+#[derive(Debug)]
+pub(crate) struct HomePage {
+    pub(crate) frame: Frame,
+    pub(crate) headline: Headline,
+    /// Why the page has no cards.
+    pub(crate) message: Option<String>,
+    pub(crate) differences: Option<Card>,
+    pub(crate) stays: Option<Card>,
+    pub(crate) releases: Option<Card>,
+    /// A card for each section of the report, in stacks of about equal height.
+    pub(crate) stacks: Vec<Vec<Card>>,
+    pub(crate) new_fields: Option<NewFields>,
+}
+
+impl HomePage {
+    /// `catalogue_file` is where the reader can add new fields.
+    pub(crate) async fn read(query: &Query<'_>, catalogue_file: Option<&Path>) -> Result<Self, PageError> {
+        let on_cards = choices::fields_on_cards(query.catalogue);
+        let mut fields = on_cards.clone();
+        for path in [REPORTS, NODES].into_iter().filter(|path| query.catalogue.field(path).is_none()) {
+            fields.extend(counted_field(query.catalogue, path));
+        }
+
+        let mut sets = [RELEASE, OLDEST, MIXED].map(str::to_owned).to_vec();
+        sets.extend(fields.iter().flat_map(|field| choices::sets_of(field, query.catalogue)));
+        let comparison = Comparison::read(query, &sets).await?;
+        let totals = Totals::read(query, &comparison, &fields).await?;
+        let bands = Bands::new(query);
+        let overview = Overview::read(query, &comparison, &bands.choices).await?;
+
+        let context = Context { query, comparison: &comparison, home: "" };
+        let downloads = DOWNLOADS.map(|(name, table)| Download::new(&context, name, table));
+        let mut page = Self {
+            frame: Frame::read(&context, downloads.into()).await?,
+            headline: Headline::new(&context, &overview, &totals),
+            message: why_empty(&context),
+            differences: None,
+            stays: None,
+            releases: None,
+            stacks: Vec::new(),
+            new_fields: NewFields::read(query, catalogue_file).await?,
+        };
+
+        if page.message.is_none() {
+            page.differences = differences_card(&context, &fields, &overview);
+            page.stays = stays::by_month(&context, &overview);
+            page.releases = releases::card(&context, &bands, &overview.trend);
+            page.stacks = sections::stacks(sections::cards(&context, &on_cards, &totals));
+        }
+        Ok(page)
+    }
+}
+
+fn why_empty(context: &Context<'_>) -> Option<String> {
+    let noun = context.query.timeline.noun;
+    match context.comparison.selected.size() {
+        0 if context.query.address.is_filtered() => Some(format!("No {noun} has all of this. Remove a filter above.")),
+        0 => Some(
+            "Each installation of the last week has reported on one day only. If its identifier changes, mark another one \
+             in the catalogue."
+                .to_owned(),
+        ),
+        size if !context.audience().may_show(size) => Some(format!("More is shown when at least 10 {noun}s report.")),
+        _ => None,
+    }
+}
+
+fn differences_card(context: &Context<'_>, fields: &[&Field], overview: &Overview) -> Option<Card> {
+    let comparison = context.comparison;
+    if comparison.other()?.size() < FEW {
+        return None;
+    }
+
+    let found = differences::find(context.query, comparison, fields, overview.newcomers);
+    let rows: Vec<_> = found.iter().map(|difference| difference_row(context, difference)).collect();
+    let title = match comparison.baseline {
+        Baseline::Start(start, _) => format!("Largest changes since {}", long_day(start)),
+        Baseline::Everybody | Baseline::Nothing => "How they differ from all".to_owned(),
+    };
+
+    let mut card = Card { title: Name::new(title), ..Card::default() };
+    if !rows.is_empty() {
+        card.tables.push(Table::new(TableKind::Differences, context.compared_columns(), rows));
+    } else if comparison.selected.size() < FEW {
+        card.message = Some("These are too few to tell a difference from chance.".to_owned());
+    } else {
+        card.message = Some("No share differs by at least 2 points, 5 installations and 3 standard errors.".to_owned());
+    }
+    Some(card)
+}
+
+fn difference_row(context: &Context<'_>, difference: &Difference) -> Row {
+    let catalogue = context.query.catalogue;
+    let conditions = &difference.choice.conditions;
+    let mut name = context.filter_name(conditions);
+
+    let path = conditions.iter().flat_map(|condition| condition.fields().into_iter()).next().unwrap_or_default();
+    if let Some(field) = counted_field(catalogue, if path == RELEASE { catalogue.release() } else { path }) {
+        name.title = context.field_link(field, &name.title.words);
+    }
+    Row::new(name, context.compared_cells(&difference.choice, Some(difference.selected), Some(difference.baseline)))
+}

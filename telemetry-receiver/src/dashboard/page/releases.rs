@@ -1,0 +1,112 @@
+//! The card of releases, and their chart.
+
+use super::context::Context;
+use super::{COLOURS, Card, Cell, Chart, ChartKind, Colour, Column, Name, Row, Table, TableKind, Text};
+use crate::catalogue::filter::{Condition, MIXED, RELEASE, Values};
+use crate::dashboard::audience::Share;
+use crate::dashboard::format::Unit;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::choices::{self, Choice};
+use crate::dashboard::query::overview::TrendDay;
+use crate::store::snapshot::OLDEST;
+
+/// The releases of the period. They don't depend on the filter, so a release keeps its colour from page to page.
+pub(super) struct Bands {
+    /// The newest first. That of installations without a version is empty.
+    pub(super) releases: Vec<String>,
+    /// The bands of the chart: one for each release with a colour, and one for all others.
+    pub(super) choices: Vec<Choice>,
+}
+
+impl Bands {
+    pub(super) fn new(query: &Query<'_>) -> Self {
+        let releases = choices::releases(query);
+        let (coloured, others) = releases.split_at(releases.len().min(COLOURS));
+
+        let mut choices: Vec<_> = coloured.iter().map(|name| Choice::release(name)).collect();
+        if !others.is_empty() {
+            choices.push(Choice::new(Condition::any_of(RELEASE, others.iter().cloned().map(Values::Exactly))));
+        }
+        Self { releases, choices }
+    }
+
+    /// `trend` has the counts of [`Self::choices`].
+    pub(super) fn chart(&self, context: &Context<'_>, trend: &[TrendDay]) -> Chart {
+        let mut series = Vec::new();
+        for (index, choice) in self.choices.iter().enumerate() {
+            let counts = || trend.iter().map(|day| day.counts[index]);
+            if counts().any(|count| count > Some(0)) {
+                let name = if index < COLOURS { context.value_name(choice) } else { "Older".to_owned() };
+                series.push(context.series(name, colour(index), counts()));
+            }
+        }
+
+        Chart { kind: ChartKind::Bands, days: trend.iter().map(|day| day.day).collect(), series, unit: Unit::NONE }
+    }
+}
+
+/// The colour of the release at this index.
+pub(super) fn colour(index: usize) -> Colour {
+    if index < COLOURS { Colour::Numbered(index) } else { Colour::Grey }
+}
+
+pub(super) fn card(context: &Context<'_>, bands: &Bands, trend: &[TrendDay]) -> Option<Card> {
+    let distribution = context.comparison.selected.distribution(RELEASE)?;
+    let mut rows = Vec::new();
+    for (index, release) in bands.releases.iter().enumerate() {
+        let choice = Choice::release(release);
+        let Some(share) = distribution.share(&choice).filter(|share| share.count > 0) else { continue };
+
+        let name = Name { colour: Some(colour(index)), ..Name::new(context.value_name(&choice)) };
+        rows.push(Row::new(
+            name,
+            vec![context.share_cell(Some(share), Some(&choice)), this_and_older(context, release)],
+        ));
+    }
+
+    let has_no_version = distribution.values().iter().all(|(release, _)| release.is_empty());
+    let mixed = mixed_row(context);
+    let repeats_the_headline = rows.len() == 1 && context.is_filtered_by_release() && mixed.is_none();
+    if has_no_version || repeats_the_headline {
+        return None;
+    }
+
+    let note = if mixed.is_some() {
+        "A cluster counts by its newest node, and under “This and older” by its oldest"
+    } else {
+        ""
+    };
+    let columns = vec![Column::named(context.heading_of_counts()), Column::named("This and older")];
+    let table = Table { total: mixed, ..Table::new(TableKind::Releases, columns, rows) };
+
+    let catalogue = context.query.catalogue;
+    let title = match catalogue.field(catalogue.release()) {
+        Some(field) => context.field_link(field, "Releases"),
+        None => "Releases".into(),
+    };
+    Some(Card { chart: Some(bands.chart(context, trend)), ..Card::with_table(title, note, table)? })
+}
+
+/// Who is still affected by a fault of a release: a cluster is, as long as one of its nodes has it.
+fn this_and_older(context: &Context<'_>, release: &str) -> Cell {
+    if release.is_empty() {
+        return Cell::Number(Text::default());
+    }
+
+    let selected = &context.comparison.selected;
+    let choice = Choice::new(Condition::new(OLDEST, Values::Versions(None, Some(release.to_owned()))));
+    let share = selected.distribution(OLDEST).and_then(|oldest| oldest.share(&choice));
+    context.share_cell(share.map(|share| Share { of: selected.size(), ..share }), Some(&choice))
+}
+
+/// The clusters that are half updated, if there are any.
+fn mixed_row(context: &Context<'_>) -> Option<Row> {
+    let choice = Choice::new(Condition::exactly(MIXED, "true"));
+    let share = context.comparison.selected.distribution(MIXED)?.share(&choice)?;
+    if share.count == 0 {
+        return None;
+    }
+
+    let cells = vec![context.share_cell(Some(share), Some(&choice)), Cell::Number(Text::default())];
+    Some(Row::new(Name::new("Mixed releases"), cells))
+}

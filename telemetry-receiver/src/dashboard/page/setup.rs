@@ -1,0 +1,123 @@
+//! Help with setting up: the first steps before any report, and the fields that the catalogue lacks.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use super::frame;
+use crate::catalogue::Catalogue;
+use crate::catalogue::field::{Field, Kind};
+use crate::catalogue::guess::Line;
+use crate::dashboard::Dashboard;
+use crate::dashboard::audience::Audience;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::timeline::REPORT;
+use crate::store::database::PRODUCT;
+
+/// Commands that send a first report. They work as they are printed.
+#[derive(Debug)]
+pub(crate) struct FirstSteps {
+    pub(crate) title: String,
+    pub(crate) curl: String,
+    /// `None` if the catalogue describes another product than KurrentDB.
+    pub(crate) agent: Option<String>,
+}
+
+/// What to do about fields that reports have and the catalogue lacks.
+#[derive(Debug)]
+pub(crate) enum NewFields {
+    /// Lines to add to the catalogue.
+    Lines { advice: String, lines: String },
+    /// Without identifiers, the receiver can't know that several installations sent a name, so it stores none. This command
+    /// finds them in a file.
+    Command(String),
+}
+
+impl FirstSteps {
+    pub(crate) async fn read(dashboard: &Dashboard, catalogue: &Catalogue) -> sqlx::Result<Self> {
+        let product = dashboard.store.setting(PRODUCT).await?.unwrap_or_default();
+        let origin = dashboard.url.replace("0.0.0.0", "127.0.0.1").replace("[::]", "[::1]");
+        let endpoint = format!("{origin}/v1/reports");
+
+        let mut curl = "curl".to_owned();
+        if origin.starts_with("https") {
+            // The certificate is for the public name, not for this address.
+            curl += " --insecure";
+        }
+        if let Some(file) = &dashboard.token_file {
+            curl += &format!(" --oauth2-bearer \"$(head -n 1 '{}')\"", file.display());
+        }
+        curl += &format!(" --json '{}' {endpoint}", example_report(catalogue));
+
+        let is_kurrentdb = catalogue.fields().iter().all(|field| field.is_built_in);
+        let agent =
+            is_kurrentdb.then(|| format!("telemetry-agent send --node http://127.0.0.1:2113 --endpoint {endpoint}"));
+        Ok(Self { title: frame::title(&product), curl, agent })
+    }
+}
+
+impl NewFields {
+    /// `None` if the catalogue has all fields. The public never sees names that senders made up.
+    pub(super) async fn read(query: &Query<'_>, file: Option<&Path>) -> sqlx::Result<Option<Self>> {
+        if query.audience == Audience::Public {
+            return Ok(None);
+        }
+        let unknown = query.store.unknown_fields().await?;
+
+        let mut fields: Vec<_> =
+            unknown.known().filter(|(path, _)| query.catalogue.describes(path).is_none()).collect();
+        fields.sort_unstable();
+        let mut lines: Vec<_> = fields.into_iter().map(|(path, kind)| Line::new(path, kind)).collect();
+        lines.sort_by_key(Line::is_ignored);
+
+        if !lines.is_empty() {
+            let lines: String = lines.iter().map(|line| format!("{line},\n")).collect();
+            let mut advice = "Three or more installations send them, and the catalogue lacks them. ".to_owned();
+            advice += &match file {
+                Some(file) => format!(
+                    "Add these lines to the end of {}. The receiver then stores the fields from the next report on.",
+                    file.display()
+                ),
+                None => "Write these lines into a file, and start the receiver with --catalogue FILE.".to_owned(),
+            };
+            if lines.contains("\"label") {
+                advice += " A label takes any short word, unless you list its \"labels\".";
+            }
+            return Ok(Some(Self::Lines { advice, lines }));
+        }
+
+        if query.timeline.noun == REPORT && unknown.has_unidentified(query.timeline.last) {
+            let known = file.filter(|file| file.exists()).map(|file| format!(" --catalogue '{}'", file.display()));
+            let command =
+                format!("telemetry-receiver catalogue reports.jsonl{} > new-catalogue.json", known.unwrap_or_default());
+            return Ok(Some(Self::Command(command)));
+        }
+        Ok(None)
+    }
+}
+
+/// A report with the release and one more field of the product.
+fn example_report(catalogue: &Catalogue) -> Value {
+    let mut own_fields =
+        catalogue.fields().iter().filter(|field| !field.is_built_in && !field.path.contains(['*', '[']));
+    let own = own_fields.find_map(|field| Some((field.path.as_str(), example_value(field)?)));
+
+    let mut report = json!({});
+    for (path, value) in [(catalogue.release(), json!("26.1.0")), own.unwrap_or(("environment.coreCount", json!(8)))] {
+        let mut place = &mut report;
+        for name in path.split('.') {
+            place = &mut place[name];
+        }
+        *place = value;
+    }
+    report
+}
+
+fn example_value(field: &Field) -> Option<Value> {
+    match field.kind {
+        Kind::Flag => Some(json!(true)),
+        Kind::Count | Kind::Integer => Some(json!(8)),
+        Kind::Label => field.labels.first().map(|label| json!(label)),
+        _ => None,
+    }
+}

@@ -1,0 +1,254 @@
+//! The structs of whole pages, read from a small store.
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::field::FieldPage;
+use super::home::HomePage;
+use super::{Card, Cell, ChartKind, Colour, Column, Point, Row, TableKind, Text};
+use crate::catalogue::Catalogue;
+use crate::dashboard::audience::{Audience, Shown};
+use crate::dashboard::error::PageError;
+use crate::dashboard::query::Query;
+use crate::store::database::{Location, Store};
+use crate::store::report::NewReport;
+use crate::values::day::Day;
+use crate::values::identifier::Key;
+use crate::values::version::release;
+
+/// The reports are of days 1 to 15, so a page compares day 15 with day 8.
+const DAYS: i64 = 15;
+
+/// Day 0 is 2026-01-01.
+fn day(number: i64) -> Day {
+    Day(20_454 + number)
+}
+
+struct Product {
+    store: Store,
+    catalogue: Catalogue,
+    _directory: TempDir,
+}
+
+impl Product {
+    /// `nodes` returns the report of each node of an installation on a day.
+    async fn new(fields: Value, installations: u32, nodes: impl Fn(u32, i64) -> Vec<Value>) -> Self {
+        let mut catalogue = Catalogue::default();
+        catalogue.add(r#"[{"path": "version", "type": "version"}]"#).unwrap();
+        catalogue.add(&fields.to_string()).unwrap();
+
+        let directory = tempfile::tempdir().unwrap();
+        let key = Key::read_or_create(&directory.path().join("key")).unwrap();
+        let store = Store::open_or_create(&Location::File(directory.path().join("db")), &key).await.unwrap();
+        store.note_fields(&catalogue).await.unwrap();
+
+        let mut reports = Vec::new();
+        for (number, installation) in (1..=DAYS).flat_map(|number| (0..installations).map(move |id| (number, id))) {
+            for (node, fields) in nodes(installation, number).into_iter().enumerate() {
+                reports.push(NewReport {
+                    key: format!("{installation} {node} {number}"),
+                    day: day(number),
+                    received: day(number).0 * 86_400,
+                    installation: format!("installation {installation}"),
+                    node: format!("node {installation} {node}"),
+                    release: fields["version"].as_str().map(release).unwrap_or_default(),
+                    fields: fields.to_string(),
+                    ..NewReport::default()
+                });
+            }
+        }
+        store.take(&[reports]).await.unwrap();
+        store.count_days(day(DAYS + 1)).await.unwrap();
+        Self { store, catalogue, _directory: directory }
+    }
+
+    async fn query(&self, parameters: &[(&str, &str)]) -> Query<'_> {
+        let parameters: Vec<_> = parameters.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+        Query::open(&self.store, Audience::Private, &self.catalogue, &parameters).await.unwrap().unwrap()
+    }
+
+    async fn home(&self, parameters: &[(&str, &str)]) -> HomePage {
+        HomePage::read(&self.query(parameters).await, None).await.unwrap()
+    }
+
+    async fn field(&self, path: &str) -> FieldPage {
+        FieldPage::read(&self.query(&[]).await, self.catalogue.field(path).unwrap()).await.unwrap()
+    }
+}
+
+/// The numbers of a row, each followed by its link.
+fn numbers(row: &Row) -> Vec<String> {
+    let describe = |text: &Text| match &text.link {
+        Some(link) => format!("{} {}", text.words, link.url),
+        None => text.words.clone(),
+    };
+    let numbers = row.cells.iter().filter_map(|cell| match cell {
+        Cell::Number(number) | Cell::Pair { number, .. } => Some(describe(number)),
+        Cell::Bar { .. } | Cell::Tinted { .. } => None,
+    });
+    numbers.collect()
+}
+
+fn names(rows: &[Row]) -> Vec<String> {
+    rows.iter().map(|row| row.name.plain()).collect()
+}
+
+fn card<'p>(page: &'p HomePage, title: &str) -> &'p Card {
+    page.stacks.iter().flatten().find(|card| card.title.plain() == title).unwrap()
+}
+
+#[tokio::test]
+async fn a_half_updated_cluster_is_still_affected_by_its_oldest_node() {
+    let nodes = |installation, _| {
+        let versions: &[_] = match installation {
+            0..4 => &["1.0.3"],
+            4..7 => &["1.0.3", "2.0.0"],
+            _ => &["2.0.0"],
+        };
+        versions.iter().map(|version| json!({ "version": version, "host.cores": 4 })).collect()
+    };
+    let product = Product::new(json!([{ "path": "host.cores", "type": "count" }]), 30, nodes).await;
+    let page = product.home(&[]).await;
+
+    let releases = &page.releases.as_ref().unwrap().tables[0];
+    assert_eq!(names(&releases.rows), ["2.0", "1.0"]);
+    assert_eq!(numbers(&releases.rows[1]), ["4 ?version=1.0", "7 ?_oldest=..1.0"]);
+    assert_eq!(numbers(releases.total.as_ref().unwrap()), ["3 ?_mixed=true", ""]);
+
+    let sizes = &card(&page, "Host").tables[0];
+    assert_eq!(numbers(&sizes.rows[0]), ["4", "4", "120"]);
+    assert_eq!(sizes.footnote.as_deref(), Some("A cluster counts with its largest node."));
+}
+
+#[tokio::test]
+async fn a_card_has_features_labels_sizes_and_counters_in_this_order() {
+    let fields = json!([
+        { "path": "shop.orders", "type": "count", "accumulates": true },
+        { "path": "shop.products", "type": "count" },
+        { "path": "shop.staff", "type": "label", "labels": ["1", "11+", "2-10"] },
+        { "path": "shop.coupons", "type": "count" },
+        { "path": "shop.newsletter", "type": "flag" },
+        { "path": "theme", "type": "label" },
+    ]);
+    let nodes = |installation: u32, _| {
+        let mut report = json!({
+            "version": "1.0.0",
+            "shop.orders": 2,
+            // 38 of 40 are 95%, so this is a size. 37 are fewer, so that is a feature.
+            "shop.products": if installation < 38 { 10 } else { 0 },
+            "shop.coupons": if installation < 37 { 10 } else { 0 },
+            "shop.staff": if installation < 30 { "11+" } else { "1" },
+            "theme": "dark",
+        });
+        if installation < 25 {
+            report["shop.newsletter"] = false.into();
+        }
+        vec![report]
+    };
+    let page = Product::new(fields, 40, nodes).await.home(&[]).await;
+
+    let tables = &card(&page, "Shop").tables;
+    let kinds: Vec<_> = tables.iter().map(|table| table.kind).collect();
+    assert_eq!(kinds, [TableKind::Features, TableKind::Labels, TableKind::Numbers, TableKind::Numbers]);
+    assert_eq!(names(&tables[0].rows), ["Coupons", "Newsletter"]);
+    assert_eq!(tables[0].rows[1].name.note.as_deref(), Some("of 25"));
+    assert_eq!(names(&tables[1].rows), ["1", "2-10", "11+"]);
+    assert_eq!(numbers(&tables[1].rows[1]), ["0"]);
+    assert_eq!(numbers(&tables[2].rows[0]), ["10", "10", "380"]);
+    assert_eq!(numbers(&tables[3].rows[0]), ["40 ?shop.orders=1..", "80"]);
+
+    // The only field without a section names its card.
+    assert_eq!(names(&card(&page, "Theme").tables[0].rows), ["dark"]);
+}
+
+#[tokio::test]
+async fn counters_and_time_spans_are_no_changes_over_time() {
+    let fields = json!([
+        { "path": "uptime", "type": "time span" },
+        { "path": "errors", "type": "count", "accumulates": true },
+    ]);
+    let nodes = |installation, day| {
+        let is_upgraded = installation < 20 && day > 10;
+        let report = match is_upgraded {
+            true => json!({ "version": "2.0.0", "uptime": "PT7200S", "errors": 5 }),
+            false => json!({ "version": "1.0.0", "uptime": "PT900000S", "errors": 0 }),
+        };
+        vec![report]
+    };
+    let product = Product::new(fields, 40, nodes).await;
+
+    let changes = product.home(&[]).await.differences.unwrap();
+    assert_eq!(names(&changes.tables[0].rows), ["Release: 2.0"]);
+
+    let differences = product.home(&[("version", "1.0")]).await.differences.unwrap();
+    assert_eq!(names(&differences.tables[0].rows), ["Uptime: Over 6 hours", "Errors: Any"]);
+    assert_eq!(numbers(&differences.tables[0].rows[0]), ["20", "20 ?version=1.0&uptime=21600.."]);
+}
+
+#[tokio::test]
+async fn the_page_of_releases_tells_who_went_back() {
+    let nodes = |installation, day| {
+        let version = match (installation, day) {
+            (_, ..10) | (0..3, 12..) => "1.9.0",
+            (3..5, 14..) => "1.10.1",
+            _ => "1.10.0",
+        };
+        vec![json!({ "version": version })]
+    };
+    let page = Product::new(json!([{ "path": "x", "type": "flag" }]), 20, nodes).await.field("version").await;
+
+    let table = &page.values.unwrap().tables[0];
+    assert_eq!(table.columns[3..], ["Had it", "No longer", "Went back"].map(Column::named));
+    assert_eq!(names(&table.rows), ["1.10", "1.9"]);
+
+    let release = &table.rows[0];
+    assert_eq!(release.name.colour, Some(Colour::Numbered(0)));
+    assert_eq!(numbers(release), ["0", "17 ../?version=1.10", "20", "3 ../?_left=version%3A1.10", "3 ../?_back=1.10"]);
+    assert_eq!(names(&release.parts), ["1.10.1", "1.10.0"]);
+    assert_eq!(numbers(&release.parts[1])[2..], ["20", "5 ../?_left=version%3A1.10.0", "3 ../?_back=1.10.0"]);
+}
+
+#[tokio::test]
+async fn a_day_on_which_nobody_reported_a_field_is_a_gap() {
+    let nodes = |_, day| match day {
+        ..14 => vec![json!({ "version": "1.0.0" })],
+        _ => vec![json!({ "version": "2.0.0", "sso": false })],
+    };
+    let page = Product::new(json!([{ "path": "sso", "type": "flag" }]), 3, nodes).await.field("sso").await;
+
+    let chart = page.chart.unwrap();
+    let nobody = Some(Point::Installations(Shown::Number(0)));
+    assert_eq!(chart.kind, ChartKind::Area);
+    assert_eq!(chart.days, (8..=15).map(day).collect::<Vec<_>>());
+    assert_eq!(chart.series[0].points, [None, None, None, None, None, None, nobody, nobody]);
+}
+
+/// An upgrade leaves days with the counts of the earlier release, until it has counted them again.
+#[tokio::test]
+async fn a_filtered_page_says_that_the_update_is_running() {
+    let nodes = |_, _| vec![json!({ "version": "1.0.0", "sso": true })];
+    let product = Product::new(json!([{ "path": "sso", "type": "flag" }]), 3, nodes).await;
+    let change = async |statement: &'static str| {
+        let mut transaction = product.store.begin().await.unwrap();
+        transaction.execute(statement, []).await.unwrap();
+        transaction.commit().await.unwrap();
+    };
+    let error = async |name: &str, value: &str| {
+        let parameters = [(name.to_owned(), value.to_owned())];
+        match Query::open(&product.store, Audience::Private, &product.catalogue, &parameters).await {
+            Ok(query) => HomePage::read(&query.unwrap(), None).await.err(),
+            Err(error) => Some(error),
+        }
+    };
+
+    change("DELETE FROM telemetry_set").await;
+    assert_eq!(error("sso", "true").await, Some(PageError::DELETED));
+
+    change("UPDATE telemetry_day SET counted = NULL").await;
+    assert_eq!(error("sso", "true").await, Some(PageError::UPDATING));
+    assert_eq!(error("version", "1.0").await, Some(PageError::UPDATING));
+
+    // The counts are enough for all installations, but no number leads to a filter.
+    let page = product.home(&[]).await;
+    assert_eq!(numbers(&card(&page, "General").tables[0].rows[0]), ["3"]);
+}

@@ -1,0 +1,73 @@
+//! The two groups of installations that a page puts side by side.
+
+use super::Query;
+use super::group::Group;
+use crate::dashboard::error::PageError;
+use crate::values::day::Day;
+
+pub(crate) struct Comparison {
+    /// The selected installations on the last day.
+    pub(crate) selected: Group,
+    /// All installations on the last day.
+    pub(crate) everybody: Group,
+    pub(crate) baseline: Baseline,
+}
+
+/// What the selected installations are compared with.
+pub(crate) enum Baseline {
+    /// The same selection at the start of the period.
+    Start(Day, Group),
+    /// All installations of the last day.
+    Everybody,
+    /// Without a filter, there is nothing to compare in the first two weeks.
+    Nothing,
+}
+
+impl Comparison {
+    /// Reads both groups with their values of these fields.
+    pub(crate) async fn read(query: &Query<'_>, fields: &[String]) -> Result<Self, PageError> {
+        let fields: Vec<_> = fields.iter().map(String::as_str).collect();
+        let Some(selected) = query.group(query.timeline.last, &fields).await? else {
+            let is_updating = query.snapshot.lock().await.is_updating().await?;
+            return Err(if is_updating { PageError::UPDATING } else { PageError::DELETED });
+        };
+
+        let is_filtered = query.address.is_filtered();
+        let baseline = match query.past() {
+            Some(start) if !is_filtered || query.address.is_against_start => {
+                query.group(start, &fields).await?.map_or(Baseline::Nothing, |group| Baseline::Start(start, group))
+            }
+            _ if is_filtered => Baseline::Everybody,
+            _ => Baseline::Nothing,
+        };
+
+        let everybody = if is_filtered { selected.everybody() } else { selected.clone() };
+        Ok(Self { selected, everybody, baseline })
+    }
+
+    /// The installations of the baseline.
+    pub(crate) fn other(&self) -> Option<&Group> {
+        match &self.baseline {
+            Baseline::Start(_, group) => Some(group),
+            Baseline::Everybody => Some(&self.everybody),
+            Baseline::Nothing => None,
+        }
+    }
+
+    pub(crate) fn is_over_time(&self) -> bool {
+        matches!(self.baseline, Baseline::Start(..))
+    }
+
+    /// Whether any installation can be recognised on another day. Otherwise, nobody is new, gone or staying.
+    pub(crate) fn has_persistent_identifiers(&self) -> bool {
+        self.everybody.unrecognised() < self.everybody.size()
+    }
+
+    /// The groups that decide which rows a field has. Those of all installations are the same with every filter.
+    pub(super) fn row_sources(&self) -> Vec<&Group> {
+        match &self.baseline {
+            Baseline::Start(_, group) => vec![&self.everybody, group],
+            Baseline::Everybody | Baseline::Nothing => vec![&self.everybody],
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! The days that the dashboard knows, and how many installations count on each.
+
+use std::collections::BTreeMap;
+
+use crate::dashboard::address::Period;
+use crate::store::calendar::WEEK;
+use crate::store::database::Store;
+use crate::store::database::driver::Transaction;
+use crate::store::snapshot::{ALL, Count};
+use crate::values::day::Day;
+
+pub(crate) const INSTALLATION: &str = "installation";
+pub(crate) const REPORT: &str = "report";
+
+pub(crate) struct Timeline {
+    /// The installations of each day until the last one, with a count for each release.
+    pub(super) totals: BTreeMap<Day, Vec<Count>>,
+    pub(crate) first: Day,
+    /// The newest complete day with reports, or today before the first day is complete.
+    pub(crate) last: Day,
+    /// What is counted: [`INSTALLATION`], or [`REPORT`] if nothing tells installations apart.
+    pub(crate) noun: &'static str,
+}
+
+/// The number at the top of the dashboard, for the badge and for `/metrics`.
+pub(crate) struct LatestCount {
+    pub(crate) installations: u64,
+    /// How many reported for the first time on that day.
+    pub(crate) first_time: u64,
+    pub(crate) noun: &'static str,
+}
+
+pub(crate) async fn latest_count(store: &Store) -> sqlx::Result<LatestCount> {
+    let Some((timeline, _)) = Timeline::read(store).await? else {
+        return Ok(LatestCount { installations: 0, first_time: 0, noun: INSTALLATION });
+    };
+
+    let first_time: i64 = timeline.totals_of(timeline.last).iter().filter_map(|count| count.first_time).sum();
+    Ok(LatestCount {
+        installations: timeline.installations(timeline.last),
+        first_time: first_time.unsigned_abs(),
+        noun: timeline.noun,
+    })
+}
+
+/// How many installations counted. Days of early releases lack this number, and have those that reported again instead.
+pub(super) fn active(count: &Count) -> Option<u64> {
+    let reported_again = || Some(count.installations? - count.first_time.unwrap_or_default());
+    count.active.or_else(reported_again)?.try_into().ok()
+}
+
+impl Timeline {
+    /// The timeline, and the snapshot of the database that it describes. `None` without reports.
+    pub(super) async fn read(store: &Store) -> sqlx::Result<Option<(Self, Transaction)>> {
+        if let Some((timeline, mut snapshot)) = Self::read_counted(store).await?
+            && timeline.last < Day::today()
+            && !snapshot.is_partial(timeline.last).await?
+        {
+            return Ok(Some((timeline, snapshot)));
+        }
+
+        // On the first day, a visitor sees a report at once. If this count fails, the page shows the one before it, and the
+        // next regular count logs the error.
+        let _ = store.count_today().await;
+        Self::read_counted(store).await
+    }
+
+    /// How many installations count on a day, whatever the filter is.
+    pub(crate) fn installations(&self, day: Day) -> u64 {
+        self.totals_of(day).iter().filter_map(active).sum()
+    }
+
+    pub(super) fn totals_of(&self, day: Day) -> &[Count] {
+        self.totals.get(&day).map_or(&[], Vec::as_slice)
+    }
+
+    /// The earliest usable day of a period. It has the weekday of the last day, and is never in the first week of data, in
+    /// which weekly reporters are still missing.
+    pub(super) fn start(&self, period: Period, is_usable: impl Fn(Day) -> bool) -> Option<Day> {
+        let available_weeks = (self.last.0 - self.first.0) / WEEK - 1;
+        let weeks = available_weeks.min(period.days / WEEK);
+        (1..=weeks).rev().map(|week| Day(self.last.0 - WEEK * week)).find(|day| is_usable(*day))
+    }
+
+    async fn read_counted(store: &Store) -> sqlx::Result<Option<(Self, Transaction)>> {
+        let today = Day::today();
+        let mut snapshot = store.snapshot().await?;
+        let mut totals = BTreeMap::<_, Vec<_>>::new();
+        for count in snapshot.counts(Day(0)..=today, &[ALL]).await? {
+            totals.entry(count.day).or_default().push(count);
+        }
+
+        let with_reports = totals.iter().filter(|(_, counts)| counts.iter().any(|count| count.nodes > Some(0)));
+        let with_reports: Vec<_> = with_reports.map(|(day, _)| *day).collect();
+        let Some(&last) = with_reports.iter().rfind(|day| **day < today).or(with_reports.last()) else {
+            return Ok(None);
+        };
+        totals.retain(|day, _| *day <= last);
+
+        let first = totals.keys().next().copied().unwrap_or(last);
+        let is_identified = totals.values().flatten().any(|count| count.installations > Some(0));
+        let noun = if is_identified { INSTALLATION } else { REPORT };
+        Ok(Some((Self { totals, first, last, noun }, snapshot)))
+    }
+}

@@ -1,0 +1,149 @@
+//! A dashboard that anybody can read.
+
+use serde_json::{Value, json};
+
+use crate::dashboard::{check_has, shop_line, with_lines};
+use crate::page::Page;
+use crate::support::{Receiver, exported, report};
+
+#[test]
+fn small_counts_are_hidden_and_others_rounded() {
+    let receiver = Receiver::with_files(&[("--password-file", "secret\n")], &["--public"]);
+    let version = |number| if number < 9 { "25.0.1" } else { "26.1.0" };
+    receiver.import(&[], (0..24).map(|number| exported(&report(number, number, version(number)), 1, number)));
+
+    // 15 of 24 are 63%.
+    let page = Page::open(&receiver, "/");
+    assert_eq!(page.number("Installations on"), "20");
+    assert_eq!(page.rows("Releases"), ["26.1 | 20 60% | 20 100%", "25.0 | fewer than 10 | fewer than 10"]);
+    let counts: Vec<_> = receiver.table("releases").iter().map(|row| row["installations"].clone()).collect();
+    assert_eq!(counts, [json!(20), json!("fewer than 10")]);
+    check_has(&receiver.get("/badge.svg").body, "aria-label=\"20 installations\"");
+    assert_eq!(receiver.get("/metrics").status, 401);
+    assert_eq!(receiver.get("/livez").status, 200);
+
+    // Two filters could tell who somebody is.
+    for filter in ["environment.os=Debian", "_oldest=..25.0", "_back=26.1", "version=26.1.0"] {
+        let reply = receiver.get(&format!("/api/v1/installations.csv?{filter}"));
+        assert_eq!(reply.status, 400, "{filter}");
+        check_has(&reply.body, "by release only");
+    }
+    for link in page.links() {
+        assert_eq!(receiver.get(&link.url).status, 200, "{}", link.url);
+    }
+
+    // What the few installations of a release have is theirs.
+    for (release, lines) in [("25.0", 1), ("26.1", 2)] {
+        let table = receiver.get(&format!("/api/v1/numbers.csv?version={release}")).body;
+        assert_eq!(table.lines().count(), lines, "{table}");
+    }
+    assert_eq!(Page::open(&receiver, "/fields/environment.coreCount").rows("By release"), [""; 0]);
+}
+
+/// Three clusters of five nodes are 15 nodes, but only 3 installations. A version that only one sender has could tell who it is.
+#[test]
+fn values_of_few_installations_are_hidden() {
+    let line = |node: u128, installation: u128, environment: Value| {
+        let mut report = report(installation, node, "26.1.0");
+        report["environment"] = environment;
+        exported(&report, 1, node)
+    };
+    let clusters =
+        (0..15).map(|node| line(node, 1 + node / 5, json!({ "coreCount": 8, "osVersion": format!("9.{node}") })));
+    let singles = (20..32).map(|node| line(node, node, json!({ "coreCount": 1, "osVersion": "12" })));
+    let receiver = Receiver::with(&["--public"]);
+    receiver.import(&[], clusters.chain(singles));
+
+    let cores = Page::open(&receiver, "/fields/environment.coreCount");
+    assert_eq!(cores.rows("Who has it"), ["1 | 10 80%", "5 to 8 | fewer than 10"]);
+    assert_eq!(Page::open(&receiver, "/fields/environment.osVersion").rows("Who has it"), ["12 | 10 80%"]);
+
+    let hidden = |columns| ",fewer than 10".repeat(columns);
+    for (field, rows) in [
+        ("coreCount", ["\"1\",10,10,10,0,10".to_owned(), format!("\"5 to 8\"{}", hidden(5))]),
+        ("osVersion", ["\"12\",10,10,0,10".to_owned(), format!("\"each other value\"{}", hidden(4))]),
+    ] {
+        let csv = receiver.get(&format!("/api/v1/fields/environment.{field}.csv")).body;
+        let without_days: Vec<_> = csv.lines().skip(1).map(|line| line.split_once(',').unwrap().1).collect();
+        assert_eq!(without_days, rows);
+    }
+}
+
+/// The fields of [`shops`].
+const PATHS: [&str; 7] = ["shop.db", "shop.theme", "shop.sso", "shop.beta", "shop.jobs", "shop.users", "shop.sales"];
+
+/// A public receiver with 44 installations on release 1.0, and one on 2.4 that has this version and these settings.
+fn shops(version: &str, settings: &Value) -> Receiver {
+    let fields = json!([
+        { "path": "shop.db", "type": "label", "labels": ["sqlite", "oracle", "mysql"] },
+        { "path": "shop.theme", "type": "label" },
+        { "path": "shop.sso", "type": "flag" },
+        { "path": "shop.beta", "type": "flag" },
+        { "path": "shop.jobs", "type": "count" },
+        { "path": "shop.users", "type": "count", "feature": false },
+        { "path": "shop.sales", "type": "count", "accumulates": true },
+    ]);
+
+    let mut lines = Vec::new();
+    for days_ago in [36, 29, 22, 15, 8, 1] {
+        // With 14 and 24, one installation more changes a rounded number.
+        for number in 1..=44 {
+            let db = if number <= 14 { "oracle" } else { "sqlite" };
+            let shop = json!({ "db": db, "theme": "dark", "sso": number <= 24, "jobs": 0, "users": 3, "sales": 7 });
+            lines.push(shop_line(number, days_ago, "1.0.0", shop));
+        }
+        lines.push(shop_line(99, days_ago, version, settings.clone()));
+    }
+    with_lines(&fields, &["--public"], lines)
+}
+
+#[test]
+fn no_response_tells_the_settings_of_one_installation() {
+    let one = shops(
+        "2.4.0",
+        &json!({ "db": "oracle", "theme": "acme", "sso": true, "beta": true, "jobs": 5, "users": 9000 }),
+    );
+    let other =
+        shops("2.4.1", &json!({ "db": "mysql", "sso": false, "beta": false, "jobs": 0, "users": 1, "sales": 70_000 }));
+
+    let fields = PATHS.iter().chain(&["version", "_reports", "_nodes", "_oldest"]).map(|path| format!("fields/{path}"));
+    let tables = ["installations", "releases", "flags", "counts", "numbers", "unused"].map(str::to_owned);
+    let mut routes = vec![String::new(), "badge.svg".to_owned()];
+    for name in fields.chain(tables) {
+        routes.extend(["csv", "json", "xlsx"].map(|extension| format!("api/v1/{name}.{extension}")));
+        routes.push(name);
+    }
+
+    for route in routes {
+        for parameters in ["version=2.4", "version=2..&vs=start&period=all"] {
+            let url = format!("/{route}?{parameters}");
+            let [one, other] = [&one, &other].map(|receiver| receiver.get(&url));
+            assert_eq!(one.status, 200, "{url}");
+            assert!(one.bytes == other.bytes, "{url} differs:\n{}\n{}", one.body, other.body);
+        }
+    }
+
+    // Without a filter, a field that only this installation reports is its secret, too.
+    for url in ["/fields/shop.beta", "/api/v1/fields/shop.beta.csv", "/api/v1/fields/shop.beta.xlsx"] {
+        assert!(one.get(url).bytes == other.get(url).bytes, "{url} differs");
+    }
+    assert!(!other.get("/api/v1/unused.csv").body.contains("shop.beta"));
+    assert!(!Page::open(&other, "/").text().contains("Beta"));
+}
+
+#[test]
+fn pages_have_no_totals_and_no_extreme_installations() {
+    let receiver = shops("2.4.0", &json!({ "users": 9000, "sales": 70_000 }));
+
+    // The 90th percentile of 45 installations would describe four of them.
+    let page = Page::open(&receiver, "/");
+    assert_eq!(page.row("Shop", "Users"), "3 | –");
+    assert_eq!(page.row("Shop", "Sales"), "50 100%");
+
+    for url in ["/", "/fields/shop.users", "/fields/shop.sales", "/fields/_reports"] {
+        let main = Page::open(&receiver, url).texts("main").concat();
+        for private in ["Total", "of which", "extreme", "9,000", "10,000"] {
+            assert!(!main.contains(private), "{url} has {private}: {main}");
+        }
+    }
+}

@@ -1,0 +1,283 @@
+//! The figures of the pages, compared with a count of the raw reports that shares no code with the receiver.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::ToSpan;
+use jiff::civil::Date;
+use serde_json::Value;
+
+use crate::dashboard::with_fleet;
+use crate::page::Page;
+use crate::support::{Receiver, fleet};
+
+/// What the nodes of an installation reported on a day.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Seen {
+    /// The first two numbers of each node's version.
+    releases: BTreeSet<(u32, u32)>,
+    pub(crate) is_kubernetes: bool,
+    has_atom_pub: bool,
+    subscriptions: u64,
+    cores: u64,
+    /// Such as `Debian 12`.
+    pub(crate) system: String,
+    nodes: u64,
+}
+
+pub(crate) struct Recount {
+    /// The installations that count on each day, with what they said last.
+    pub(crate) active: BTreeMap<Date, BTreeMap<String, Seen>>,
+    /// The days on which each installation reported.
+    reported: BTreeMap<String, Vec<Date>>,
+    first: Date,
+    last: Date,
+    /// Whole weeks before the last day, and not in the first week.
+    start: Date,
+}
+
+type Filter = fn(&Seen) -> bool;
+
+/// Filters as a URL has them, and as this count applies them.
+const FILTERS: [(&str, Filter); 3] = [
+    ("", |_| true),
+    ("version=25.0..", |seen| seen.newest() >= (25, 0)),
+    ("environment.isKubernetes=false&persistentSubscriptions.count=1..", |seen| {
+        !seen.is_kubernetes && seen.subscriptions > 0
+    }),
+];
+
+#[test]
+fn each_figure_equals_a_recount() {
+    let (receiver, mut lines) = with_fleet(&fleet(70, 80), &["--product", "KurrentDB"]);
+    let recount = Recount::new(&lines);
+    check_figures(&receiver, &recount);
+
+    // The fleet has all that is compared.
+    let went_back = recount.went_back((25, 1));
+    assert!(!went_back.is_empty());
+    assert!(recount.today().values().any(|seen| seen.releases.len() > 1));
+    assert!(["New", "Back", "Gone"].iter().all(|name| recount.movement(|_| true)[name] > 0));
+
+    let by_day = receiver.table("installations");
+    let counted: Vec<_> = by_day.iter().map(|row| row["active"].as_u64().unwrap() as usize).collect();
+    assert_eq!(counted, recount.active.values().map(BTreeMap::len).collect::<Vec<_>>());
+    let today = recount.today().len();
+    assert!(receiver.get("/badge.svg").body.contains(&format!("aria-label=\"{today} installations\"")));
+    assert!(receiver.get("/metrics").body.contains(&format!("telemetry_receiver_installations {today}\n")));
+
+    for (url, least) in [
+        ("/", 25),
+        ("/?version=25.1..&vs=start", 15),
+        ("/?_back=25.1&vs=start", 5),
+        ("/fields/version", 8),
+        ("/fields/environment.os?environment.isKubernetes=false", 5),
+        ("/fields/uptime?period=30d", 4),
+    ] {
+        Page::open(&receiver, url).check_links(&receiver, least);
+    }
+
+    let erased = went_back.first().unwrap();
+    receiver.succeed(&["erase", "--installation", erased]);
+    lines.retain(|line| !line["text"].as_str().unwrap().contains(erased));
+    check_figures(&receiver, &Recount::new(&lines));
+}
+
+fn check_figures(receiver: &Receiver, recount: &Recount) {
+    for (parameters, filter) in FILTERS {
+        let home = Page::open(receiver, &format!("/?{parameters}"));
+        check_headline(&home, recount, filter, parameters);
+        check_releases(&home, recount, filter);
+        assert_eq!(home.row("Who stays", "All"), recount.stays(filter), "{parameters}");
+
+        let releases = Page::open(receiver, &format!("/fields/version?{parameters}&vs=start"));
+        check_history(&releases, recount, filter, "25.1", |seen| seen.newest() == (25, 1));
+        let went_back = recount.went_back((25, 1)).into_iter().filter(|id| recount.today().get(id).is_some_and(filter));
+        assert_eq!(releases.counts("Who has it", "25.1")[4], went_back.count(), "{parameters}");
+
+        let flag = Page::open(receiver, &format!("/fields/configuration.enableAtomPubOverHttp?{parameters}&vs=start"));
+        check_history(&flag, recount, filter, "Yes", |seen| seen.has_atom_pub);
+        assert_eq!(
+            flag.row("Who stays", "No"),
+            recount.stays(|seen| filter(seen) && !seen.has_atom_pub),
+            "{parameters}"
+        );
+    }
+}
+
+fn check_headline(home: &Page, recount: &Recount, filter: Filter, parameters: &str) {
+    let selected: Vec<_> = recount.today().values().filter(|seen| filter(seen)).collect();
+    let at_start = recount.active[&recount.start].values().filter(|seen| filter(seen)).count();
+    assert_eq!(home.number("Installations on"), selected.len().to_string(), "{parameters}");
+    assert_eq!(home.number("On "), at_start.to_string(), "{parameters}");
+
+    let movement = recount.movement(filter);
+    let names =
+        if parameters.is_empty() { &["New", "Back", "Gone"][..] } else { &["New", "Back", "Gone", "Began", "Ceased"] };
+    for name in names {
+        let shown = home.number(name);
+        assert_eq!(shown.trim_start_matches(['+', '−']), movement[name].to_string(), "{name} {parameters}");
+    }
+
+    let nodes: u64 = selected.iter().map(|seen| seen.nodes).sum();
+    let clusters = selected.iter().filter(|seen| seen.nodes > 1).count();
+    assert_eq!(home.figure("Nodes"), format!("{nodes} | with {clusters} clusters"), "{parameters}");
+
+    // Each node sends one report a day.
+    let mut reports = 0;
+    for (day, active) in recount.active.range(recount.last - 6.days()..) {
+        let senders = active.iter().filter(|(id, seen)| filter(seen) && recount.reported[*id].contains(day));
+        reports += senders.map(|(_, seen)| seen.nodes).sum::<u64>();
+    }
+    let shown: f64 = home.number("Reports a day").parse().unwrap();
+    assert!((shown - reports as f64 / 7.0).abs() <= 0.5, "{shown} for {reports} in a week with {parameters}");
+
+    // Numbers up to 128 are stored exactly.
+    let mut cores: Vec<_> = selected.iter().map(|seen| seen.cores).collect();
+    cores.sort_unstable();
+    let percentile = |percent: usize| cores[(cores.len() * percent).div_ceil(100) - 1];
+    let expected = [percentile(50), percentile(90), cores.iter().sum()].map(|number| number as usize);
+    assert_eq!(home.counts("Environment", "Processor cores"), expected, "{parameters}");
+}
+
+fn check_releases(home: &Page, recount: &Recount, filter: Filter) {
+    let selected: Vec<_> = recount.today().values().filter(|seen| filter(seen)).collect();
+    for release in selected.iter().map(|seen| seen.newest()).collect::<BTreeSet<_>>() {
+        let with_it = selected.iter().filter(|seen| seen.newest() == release).count();
+        let affected = selected.iter().filter(|seen| seen.releases.iter().any(|node| *node <= release)).count();
+        assert_eq!(home.counts("Releases", &format!("{}.{}", release.0, release.1)), [with_it, affected]);
+    }
+
+    let mixed = selected.iter().filter(|seen| seen.releases.len() > 1).count();
+    if mixed > 0 {
+        assert_eq!(home.counts("Releases", "Mixed releases"), [mixed]);
+    } else {
+        assert!(!home.text().contains("Mixed releases"));
+    }
+}
+
+/// Checks who had a value at the start, has it today, had it on any day, and no longer has it.
+fn check_history(page: &Page, recount: &Recount, filter: Filter, row: &str, has_it: Filter) {
+    let with_value = |day| recount.active[&day].values().filter(|seen| filter(seen) && has_it(seen)).count();
+    let had_it =
+        |id: &String| recount.active.range(recount.start..).any(|(_, active)| active.get(id).is_some_and(has_it));
+    let had = recount.today().iter().filter(|(id, seen)| filter(seen) && had_it(id)).count();
+
+    let now = with_value(recount.last);
+    assert_eq!(page.counts("Who has it", row)[..4], [with_value(recount.start), now, had, had - now], "{row}");
+}
+
+impl Seen {
+    fn newest(&self) -> (u32, u32) {
+        *self.releases.last().unwrap()
+    }
+
+    fn add(&mut self, report: &Value) {
+        let mut numbers = report["version"].as_str().unwrap().split('.').map(|number| number.parse().unwrap());
+        self.releases.insert((numbers.next().unwrap(), numbers.next().unwrap()));
+
+        let environment = &report["environment"];
+        self.is_kubernetes |= environment["isKubernetes"] == true;
+        self.cores = self.cores.max(environment["coreCount"].as_u64().unwrap());
+        self.system = ["os", "osVersion"].map(|name| environment[name].as_str().unwrap_or_default()).join(" ");
+
+        self.has_atom_pub |= report["configuration"]["enableAtomPubOverHttp"] == true;
+        self.subscriptions = self.subscriptions.max(report["persistentSubscriptions"]["count"].as_u64().unwrap());
+        self.nodes += 1;
+    }
+}
+
+impl Recount {
+    /// Counts the lines of an export.
+    pub(crate) fn new(lines: &[Value]) -> Self {
+        let mut by_day = BTreeMap::<Date, BTreeMap<String, Seen>>::new();
+        for line in lines {
+            let day = line["time"].as_str().unwrap()[..10].parse().unwrap();
+            let report: Value = serde_json::from_str(line["text"].as_str().unwrap()).unwrap();
+            let id = report["database"]["firstEpochId"].as_str().unwrap().to_owned();
+            by_day.entry(day).or_default().entry(id).or_default().add(&report);
+        }
+        let first = *by_day.keys().next().unwrap();
+        let last = *by_day.keys().next_back().unwrap();
+        let start = last - ((last - first).get_days() / 7 - 1).min(12).weeks();
+
+        let mut recount = Self { active: BTreeMap::new(), reported: BTreeMap::new(), first, last, start };
+        let mut said_last = BTreeMap::new();
+        for day in first.series(1.day()).take_while(|day| *day <= last) {
+            for (id, seen) in by_day.remove(&day).unwrap_or_default() {
+                recount.reported.entry(id.clone()).or_default().push(day);
+                said_last.insert(id, seen);
+            }
+
+            let counts =
+                |days: &[Date]| days[days.len() - 1] + 7.days() >= day && (days.len() > 1 || day < first + 7.days());
+            let mut active = said_last.clone();
+            active.retain(|id, _| counts(&recount.reported[id]));
+            recount.active.insert(day, active);
+        }
+        recount
+    }
+
+    fn today(&self) -> &BTreeMap<String, Seen> {
+        &self.active[&self.last]
+    }
+
+    /// The day of the second report. Who reports in the first week was there before the receiver, and is never new.
+    fn new_on(&self, id: &str) -> Option<Date> {
+        let days = &self.reported[id];
+        if days[0] < self.first + 7.days() { None } else { days.get(1).copied() }
+    }
+
+    /// By the names of the figures.
+    fn movement(&self, filter: Filter) -> BTreeMap<&'static str, usize> {
+        let mut counts = BTreeMap::from(["New", "Back", "Gone", "Began", "Ceased"].map(|name| (name, 0)));
+        for (&day, now) in self.active.range(self.start + 1.day()..) {
+            let before = &self.active[&(day - 1.day())];
+            for (id, days) in &self.reported {
+                let name = match (before.get(id).map(filter), now.get(id).map(filter)) {
+                    (None, Some(true)) if self.new_on(id) == Some(day) => "New",
+                    (None, Some(true)) if days[1] < day => "Back",
+                    (Some(true), None) => "Gone",
+                    (Some(false), Some(true)) => "Began",
+                    (Some(true), Some(false)) => "Ceased",
+                    _ => continue,
+                };
+                *counts.get_mut(name).unwrap() += 1;
+            }
+        }
+        counts
+    }
+
+    /// The row of "Who stays" for those that matched a filter when they were new.
+    fn stays(&self, filter: impl Fn(&Seen) -> bool) -> String {
+        let mut cohort: Vec<_> = self.reported.keys().filter_map(|id| Some((id, self.new_on(id)?))).collect();
+        cohort.retain(|(id, day)| filter(&self.active[day][*id]));
+
+        let cells = [1, 4, 8].map(|weeks: i64| {
+            let week = |new_on: Date| new_on + weeks.weeks()..=new_on + weeks.weeks() + 6.days();
+            let old_enough: Vec<_> = cohort.iter().filter(|(_, day)| *week(*day).end() <= self.last).collect();
+            let reported_then =
+                |(id, new_on): &&&(&String, Date)| self.reported[*id].iter().any(|day| week(*new_on).contains(day));
+            let stayed = old_enough.iter().filter(reported_then).count();
+
+            match old_enough.len() {
+                0 => "–".to_owned(),
+                few @ ..20 => format!("{stayed} of {few}"),
+                many => format!("{}% of {many}", (200 * stayed + many) / (2 * many)),
+            }
+        });
+        format!("{} | {}", cohort.len(), cells.join(" | "))
+    }
+
+    /// Who had a release on one day, and an older one on the next.
+    fn went_back(&self, release: (u32, u32)) -> BTreeSet<String> {
+        let mut found = BTreeSet::new();
+        for (&day, now) in self.active.range(self.start + 1.day()..) {
+            for (id, seen) in &self.active[&(day - 1.day())] {
+                if seen.newest() == release && now.get(id).is_some_and(|seen| seen.newest() < release) {
+                    found.insert(id.clone());
+                }
+            }
+        }
+        found
+    }
+}
