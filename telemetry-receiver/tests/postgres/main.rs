@@ -20,6 +20,7 @@ mod outages;
 mod page;
 mod passwords;
 mod pooling;
+#[allow(dead_code, reason = "some of it is for the tests of single fields")]
 #[path = "../receiver/recount.rs"]
 mod recount;
 #[path = "../receiver/released.rs"]
