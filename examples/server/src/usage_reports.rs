@@ -65,9 +65,42 @@ async fn respond(State(page): State<Arc<Page>>, method: Method, headers: HeaderM
 
 #[cfg(test)]
 mod tests {
-    use usage_telemetry::PublishedCatalogue;
+    use std::io::{BufRead, BufReader};
+    use std::net::TcpListener;
+    use std::sync::mpsc::{Receiver, channel};
+    use std::time::Duration;
+
+    use usage_telemetry::{EnvVars, PublishedCatalogue};
 
     use super::*;
+
+    /// Returns the URL of an endpoint, and a channel for the request line and the headers of its first request.
+    fn listen() -> (String, Receiver<Vec<String>>) {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/v1/reports", listener.local_addr().unwrap());
+        let (sender, receiver) = channel();
+
+        std::thread::spawn(move || {
+            let (connection, _) = listener.accept().unwrap();
+            let lines = BufReader::new(connection).lines().map(Result::unwrap);
+            sender.send(lines.take_while(|line| !line.is_empty()).collect())
+        });
+        (url, receiver)
+    }
+
+    #[test]
+    fn reports_are_posted_with_the_servers_own_client() {
+        tracing_subscriber::fmt().with_test_writer().init();
+        let (url, receiver) = listen();
+        let directory = tempfile::tempdir().unwrap();
+
+        let not_opted_out = EnvVars::from([("DO_NOT_TRACK", "0")]);
+        let running = telemetry(directory.path(), Some(&url)).env_vars(not_opted_out).start();
+        let _pending = running.report_now();
+
+        let head = receiver.recv_timeout(Duration::from_secs(60)).expect("no report was posted");
+        assert!(head.iter().any(|header| header == "from: support@orbit.example"), "{head:?}");
+    }
 
     #[test]
     fn telemetry_is_configured_without_errors() {
