@@ -1,7 +1,6 @@
-//! The address of a node, which is never that of a cloud's metadata service.
+//! The address of a node: a URL or a Unix socket.
 
 use std::fmt;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
 
 use percent_encoding::percent_decode_str;
@@ -9,6 +8,7 @@ use telemetry_http_client::text;
 use url::{Host, Position, Url};
 
 use crate::credentials::Credentials;
+use crate::metadata_service;
 
 /// The address of a node's HTTP interface.
 #[derive(Clone)]
@@ -19,7 +19,7 @@ pub struct NodeAddress {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Transport {
-    /// It contains neither user nor password.
+    /// A URL without user and password.
     Url(Url),
     /// A Unix socket. The node grants all rights to its clients.
     Socket(PathBuf),
@@ -35,10 +35,12 @@ impl NodeAddress {
     /// If it is not the address of a node.
     pub fn parse(text: &str) -> Result<Self, NodeAddressError> {
         let text = text::http_address(text);
+
         // The URL parser removes these characters, which can result in another address.
         if text.contains(|character: char| character.is_control() || character.is_whitespace()) {
             return Err(NodeAddressError::Unreadable);
         }
+
         match text.strip_prefix("unix:") {
             Some(path) => Self::from_socket(Path::new(path)),
             None if text.starts_with('/') && !text.starts_with("//") => Self::from_socket(Path::new(&*text)),
@@ -51,8 +53,11 @@ impl NodeAddress {
             return Err(NodeAddressError::SocketUnsupported);
         }
 
-        let transport = Transport::Socket(path.to_owned());
-        if path.is_absolute() { Ok(Self { transport, credentials: None }) } else { Err(NodeAddressError::Relative) }
+        if !path.is_absolute() {
+            return Err(NodeAddressError::Relative);
+        }
+
+        Ok(Self { transport: Transport::Socket(path.to_owned()), credentials: None })
     }
 
     fn from_url(mut url: Url) -> Result<Self, NodeAddressError> {
@@ -62,9 +67,10 @@ impl NodeAddress {
         if url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
             return Err(NodeAddressError::Path);
         }
-        if is_metadata_service(&url) {
+        if metadata_service::is_service_url(&url) {
             return Err(NodeAddressError::MetadataService);
         }
+
         let credentials = take_credentials(&mut url)?;
         Ok(Self { transport: Transport::Url(url), credentials })
     }
@@ -73,13 +79,13 @@ impl NodeAddress {
         &self.transport
     }
 
-    /// The user and the password that stood in the address.
+    /// Returns the user and the password that were part of the URL.
     #[must_use]
     pub fn credentials(&self) -> Option<&Credentials> {
         self.credentials.as_ref()
     }
 
-    /// Host and port for the header `Host`.
+    /// Returns host and port for the header `Host`.
     pub(crate) fn authority(&self) -> &str {
         match &self.transport {
             Transport::Url(url) => &url[Position::BeforeHost..Position::AfterPort],
@@ -109,25 +115,18 @@ impl NodeAddress {
     }
 }
 
-fn is_metadata_service(url: &Url) -> bool {
-    match url.host() {
-        Some(Host::Domain(name)) => is_service_name(name),
-        Some(Host::Ipv4(address)) => is_service_address(IpAddr::from(address)),
-        Some(Host::Ipv6(address)) => is_service_address(IpAddr::from(address)),
-        None => false,
-    }
-}
-
 /// Removes user and password from the address, so that no message shows them.
 fn take_credentials(url: &mut Url) -> Result<Option<Credentials>, NodeAddressError> {
     let decoded = |text: &str| percent_decode_str(text).decode_utf8().map(String::from);
     let user = decoded(url.username()).map_err(|_| NodeAddressError::Credentials)?;
     let password = url.password().map(decoded).transpose().map_err(|_| NodeAddressError::Credentials)?;
+
     let credentials = match (user, password) {
         (user, None) if user.is_empty() => None,
         (user, Some(password)) if !user.is_empty() => Some(Credentials::new(user, password)),
         _ => return Err(NodeAddressError::Credentials),
     };
+
     // These calls fail only for addresses without a host, which can't have credentials.
     let _ = url.set_username("");
     let _ = url.set_password(None);
@@ -177,61 +176,11 @@ pub enum NodeAddressError {
     SocketUnsupported,
 }
 
-/// The text, because `main` and `unwrap` show errors with `Debug`.
+/// Shows the same text as `Display`, because `main` and `unwrap` show errors with `Debug`.
 impl fmt::Debug for NodeAddressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
-}
-
-/// Names of metadata services, which give credentials to any client.
-const METADATA_NAMES: [&str; 6] = [
-    "metadata", "metadata.google.internal", "metadata.goog", "metadata.azure.internal", "instance-data",
-    "instance-data.ec2.internal",
-];
-
-/// Alibaba, Oracle and Azure. The addresses of other clouds are link-local.
-const METADATA_V4: [Ipv4Addr; 3] =
-    [Ipv4Addr::new(100, 100, 100, 200), Ipv4Addr::new(192, 0, 0, 192), Ipv4Addr::new(168, 63, 129, 16)];
-
-/// Amazon and Google.
-const METADATA_V6: [Ipv6Addr; 2] =
-    [Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254), Ipv6Addr::new(0xfd20, 0xce, 0, 0, 0, 0, 0, 0x254)];
-
-/// Prefixes of IPv6 addresses whose last four bytes are an IPv4 address: mapped, compatible, translated and NAT64.
-const CARRIERS: [[u16; 6]; 4] = [[0, 0, 0, 0, 0, 0xffff], [0; 6], [0, 0, 0, 0, 0xffff, 0], [0x64, 0xff9b, 0, 0, 0, 0]];
-
-/// Whether this is the name of a metadata service.
-pub(crate) fn is_service_name(name: &str) -> bool {
-    METADATA_NAMES.iter().any(|known| name.trim_end_matches('.').eq_ignore_ascii_case(known))
-}
-
-/// Whether this can be the address of a metadata service, in any notation.
-pub(crate) fn is_service_address(address: IpAddr) -> bool {
-    match address {
-        IpAddr::V4(address) => address.is_link_local() || METADATA_V4.contains(&address),
-        IpAddr::V6(address) => {
-            address.is_unicast_link_local()
-                || METADATA_V6.contains(&address)
-                || carried(address).is_some_and(|address| is_service_address(address.into()))
-        }
-    }
-}
-
-/// Returns the IPv4 address inside an IPv6 address. 6to4 (`2002::/16`) has it after the prefix, and local NAT64
-/// (`64:ff9b:1::/48`) at the end.
-fn carried(address: Ipv6Addr) -> Option<Ipv4Addr> {
-    let segments @ [prefix @ .., high, low] = address.segments();
-    match segments {
-        [0x2002, high, low, ..] => Some(v4(high, low)),
-        [0x64, 0xff9b, 1, ..] => Some(v4(high, low)),
-        _ => CARRIERS.contains(&prefix).then(|| v4(high, low)),
-    }
-}
-
-fn v4(high: u16, low: u16) -> Ipv4Addr {
-    let ([a, b], [c, d]) = (high.to_be_bytes(), low.to_be_bytes());
-    Ipv4Addr::new(a, b, c, d)
 }
 
 #[cfg(test)]
@@ -249,12 +198,15 @@ mod tests {
         check("http://127.0.0.1:2113", Ok("http://127.0.0.1:2113"));
         check("https://node.example.com:2113/ \r\n", Ok("https://node.example.com:2113"));
         check("localhost:2113", Ok("http://localhost:2113"));
+
         for (error, texts) in [
             (NodeAddressError::Unreadable, ["localhost", "http://exa\nmple.com", "https://１６９.254.169.254"]),
             (NodeAddressError::Path, ["http://127.0.0.1/web", "http://127.0.0.1/?a", "http://127.0.0.1/#a"]),
             (NodeAddressError::Scheme, ["esdb://127.0.0.1:2113", "file:///etc/passwd", "data:,x"]),
         ] {
-            texts.into_iter().for_each(|text| check(text, Err(error)));
+            for text in texts {
+                check(text, Err(error));
+            }
         }
     }
 
@@ -283,6 +235,7 @@ mod tests {
         let addresses = ["169.254.169.254", "0xa9fea9fe", "2852039166", "169.254.43518", "169.254.169.254."];
         let others =
             ["%31%36%39.254.169.254", "user:x@169.254.169.254", "[::ffff:a9fe:a9fe]", "METADATA.google.internal."];
+
         for host in addresses.iter().chain(&others) {
             check(&format!("http://{host}"), Err(NodeAddressError::MetadataService));
         }
@@ -294,6 +247,7 @@ mod tests {
         let found = address.as_ref().map(|address| address.credentials().cloned());
         let expected = expected.map(|own| own.map(|(user, password)| Credentials::new(user, password)));
         assert_eq!(found.map_err(|error| *error), expected);
+
         let shown =
             format!("{address:?} {:?}", address.as_ref().map(|address| (address.to_string(), address.credentials())));
         assert!(!shown.contains("canary"), "{shown}");
@@ -304,6 +258,7 @@ mod tests {
         check_credentials("http://127.0.0.1:2113", Ok(None));
         check_credentials("http://ops:canary@127.0.0.1:2113", Ok(Some(("ops", "canary"))));
         check_credentials("http://o%40ps:canary%2F%3A%C3%A9@127.0.0.1", Ok(Some(("o@ps", "canary/:é"))));
+
         for text in ["ops:", "canary", ":canary", "ops:canary%ff"] {
             check_credentials(&format!("http://{text}@127.0.0.1"), Err(NodeAddressError::Credentials));
         }
@@ -313,41 +268,12 @@ mod tests {
     fn loopback_is_this_machine() {
         let check =
             |text, expected| assert_eq!(NodeAddress::parse(text).unwrap().is_on_this_machine(), expected, "{text}");
+
         for text in ["http://127.0.0.1", "http://0x7f.1", "http://LOCALHOST", "http://[::ffff:127.0.0.1]"] {
             check(text, true);
         }
-        ["http://10.0.0.1", "http://node.example.com"].iter().for_each(|text| check(text, false));
-    }
-
-    #[track_caller]
-    fn check_service(address: &str, expected: bool) {
-        assert_eq!(is_service_address(address.parse().unwrap()), expected, "{address}");
-    }
-
-    #[test]
-    fn metadata_services_have_known_addresses() {
-        for address in ["169.254.169.254", "169.254.0.0", "169.254.255.255", "100.100.100.200", "168.63.129.16"] {
-            check_service(address, true);
-        }
-        for address in ["fe80::1", "febf::1", "fd00:ec2::254", "fd20:ce::254"] {
-            check_service(address, true);
-        }
-        for address in ["::ffff:169.254.169.254", "::169.254.169.254", "64:ff9b::169.254.169.254", "::ffff:6464:64c8"] {
-            check_service(address, true);
-        }
-        for address in ["64:ff9b:1::a9fe:a9fe", "2002:a9fe:a9fe::", "2002:a9fe:a9fe::1", "::ffff:0:a9fe:a9fe"] {
-            check_service(address, true);
-        }
-        assert!(is_service_name("Metadata.azure.internal."));
-    }
-
-    #[test]
-    fn other_addresses_are_nodes() {
-        for address in ["127.0.0.1", "169.253.1.1", "169.255.1.1", "10.0.0.1", "192.168.1.1", "100.100.100.201"] {
-            check_service(address, false);
-        }
-        for address in ["::1", "::ffff:127.0.0.1", "fec0::1", "fd00:ec2::255", "2001:db8::a9fe:a9fe", "2002:a00:1::"] {
-            check_service(address, false);
+        for text in ["http://10.0.0.1", "http://node.example.com"] {
+            check(text, false);
         }
     }
 }

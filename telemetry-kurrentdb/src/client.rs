@@ -16,7 +16,8 @@ use telemetry_node_reader::source::Response;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::connection::{ConnectError, Route};
+use crate::connect_error::ConnectError;
+use crate::connection::Route;
 use crate::endpoint::{Endpoint, EndpointError, INFO};
 
 /// The number of concurrent requests to a node that is not slow.

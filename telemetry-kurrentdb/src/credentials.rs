@@ -24,8 +24,7 @@ enum Password {
     File(PathBuf),
 }
 
-/// The longest password file, in bytes.
-const LARGEST: u64 = 4 * 1024;
+const MAX_PASSWORD_BYTES: u64 = 4 * 1024;
 
 impl Credentials {
     /// Takes a user and a password.
@@ -51,12 +50,13 @@ impl Credentials {
         matches!(&self.password, Password::File(path) if file::is_exposed(path))
     }
 
-    /// The value of the header `Authorization` (RFC 7617).
+    /// Returns the value of the header `Authorization` (RFC 7617).
     pub(crate) fn header(&self) -> Result<HeaderValue, PasswordError> {
         let password = match &self.password {
             Password::Known(password) => password.clone(),
             Password::File(path) => read(path)?,
         };
+
         let encoded = BASE64_STANDARD.encode(format!("{}:{password}", self.user));
         let mut header = HeaderValue::try_from(format!("Basic {encoded}")).map_err(|_| PasswordError::TooLong)?;
         header.set_sensitive(true);
@@ -66,7 +66,7 @@ impl Credentials {
 
 fn read(path: &Path) -> Result<String, PasswordError> {
     let unreadable = |cause| PasswordError::Unreadable { path: path.to_owned(), cause };
-    let password = file::read_value(path, LARGEST).map_err(unreadable)?;
+    let password = file::read_value(path, MAX_PASSWORD_BYTES).map_err(unreadable)?;
     if password.is_empty() { Err(PasswordError::Empty { path: path.to_owned() }) } else { Ok(password) }
 }
 
@@ -111,7 +111,8 @@ impl Authority {
     /// If the file has no usable certificates now.
     pub fn of_file(path: &Path) -> Result<Self, AuthorityError> {
         let authority = Self(path.to_owned());
-        authority.roots().map(|_| authority)
+        authority.roots()?;
+        Ok(authority)
     }
 
     pub(crate) fn file(&self) -> &Path {
@@ -146,7 +147,7 @@ pub enum AuthorityError {
         /// The problem, and how to fix it.
         problem: String,
     },
-    /// It has no certificates. Now [`Unusable`](Self::Unusable) says why.
+    /// It has no certificates. This crate reports that as [`Unusable`](Self::Unusable).
     #[error("the CA file {} has no certificates in PEM form", path.display())]
     Invalid {
         /// The file.
@@ -156,15 +157,18 @@ pub enum AuthorityError {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::fs;
+
+    use super::*;
 
     #[track_caller]
     fn check(content: &[u8], expected: Result<&str, &str>) {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), content).unwrap();
+
         let header = |credentials: Credentials| credentials.header().unwrap();
         let shown = |error: PasswordError| error.to_string().replace(file.path().to_str().unwrap(), "FILE");
+
         let found = Credentials::of_file("ops", file.path()).map(header).map_err(shown);
         let expected = expected.map(|password| header(Credentials::new("ops", password))).map_err(str::to_owned);
         assert_eq!(found, expected, "{}", content.escape_ascii());
@@ -175,6 +179,7 @@ mod tests {
         check(b"\xef\xbb\xbf change it \r\n", Ok(" change it "));
         check(b"\r\n", Err("the password file FILE is empty: write the password into it"));
         check(&[b'x'; 4097], Err("the password file FILE can't be read: it is larger than 4 KiB"));
+
         let lines = "the password file FILE can't be read: it has more than one line: remove the others";
         check(b"pass\nword\n", Err(lines));
     }
@@ -187,6 +192,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), "changeit").unwrap();
         let credentials = Credentials::of_file("ops", file.path()).unwrap();
+
         for (mode, expected) in [(0o604, true), (0o640, false)] {
             fs::set_permissions(file.path(), fs::Permissions::from_mode(mode)).unwrap();
             assert_eq!(credentials.are_readable_by_others(), expected, "{mode:o}");

@@ -1,6 +1,6 @@
 //! Why a node can't be read at all.
 
-use crate::connection::ConnectError;
+use crate::connect_error::ConnectError;
 use crate::endpoint::EndpointError;
 
 /// Why a node can't be read at all: the error of its first endpoint, `/info`. Its text is one line.

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use telemetry_core::testing::PRODUCT;
-use telemetry_core::{Builder, Identifier, Reading, Supplied, Telemetry};
+use telemetry_core::{Builder, Identifier, Reading, Section, Supplied, Telemetry};
 use telemetry_providers::cluster::{Cluster, NodeState};
 use telemetry_providers::configuration::{AuthenticationType, AuthorizationType, Configuration, RunProjections};
 use telemetry_providers::database::Database;
@@ -22,62 +22,63 @@ fn read<T: FromStr<Err: Debug>>(text: &str) -> Reading<T> {
     text.parse::<T>().unwrap().into()
 }
 
-/// Supplies what a server knows of itself.
-fn server(host: Builder) -> Builder {
-    host.supply(async |_| Ok(Release { version: read("23.10.0.0"), tag: read("oss-v23.10.0"), ..Release::default() }))
-        .supply(async |_| Ok(Uptime { uptime: Duration::new(71, 11_573_200).into() }))
-        .supply(async |_| {
-            Ok(Configuration {
-                cluster_size: 1.into(),
-                enable_atom_pub_over_http: true.into(),
-                enable_external_tcp: true.into(),
-                insecure: false.into(),
-                run_projections: RunProjections::None.into(),
-                ..Configuration::default()
-            })
-        })
-        .supply(async |_| {
-            Ok(Environment {
-                core_count: 24.into(),
-                is_container: false.into(),
-                is_kubernetes: false.into(),
-                processor_architecture: Architecture::X64.into(),
-                total_disk_space: 1_000_186_310_656.into(),
-                total_memory: 68_631_052_288.into(),
-                ..Environment::default()
-            })
-        })
+/// Supplies a section with fixed values.
+fn with<S: Section + Clone + Send + Sync>(host: Builder, section: S) -> Builder {
+    host.supply(async move |_cx| Ok(section.clone()))
 }
 
-/// Supplies the state of its cluster and its database.
-fn cluster(host: Builder) -> Builder {
+/// Returns a host with the values of the server in the specified message.
+fn specified_server() -> Builder {
     let node: Identifier = "81e9ca2a-8acc-41ed-b9d0-65a652b36801".parse().unwrap();
-    host.supply(async move |_| {
-        Ok(Cluster { leader_id: node.into(), node_id: node.into(), node_state: NodeState::Leader.into() })
-    })
-    .supply(async move |_| Ok(Gossip::of([(node, NodeState::Leader)])))
-    .supply(async |_| {
-        Ok(Database {
-            epoch_number: 29.into(),
-            first_epoch_id: read("b02f1ba6-98a3-473f-ade7-dcd1476b2149"),
-            active_chunk_number: 2.into(),
-        })
-    })
-    .supply(async |_| Ok(PersistentSubscriptions { count: 0 }))
-    .supply(async |_| {
-        Ok(Projections {
-            standard_projection_count: 5,
-            standard_projection_running_count: 5,
-            total_count: 5,
-            total_running_count: 5,
-            ..Projections::default()
-        })
-    })
+
+    let release = Release { version: read("23.10.0.0"), tag: read("oss-v23.10.0"), ..Release::default() };
+    let cluster = Cluster { leader_id: node.into(), node_id: node.into(), node_state: NodeState::Leader.into() };
+    let configuration = Configuration {
+        cluster_size: 1.into(),
+        enable_atom_pub_over_http: true.into(),
+        enable_external_tcp: true.into(),
+        insecure: false.into(),
+        run_projections: RunProjections::None.into(),
+        ..Configuration::default()
+    };
+    let database = Database {
+        epoch_number: 29.into(),
+        first_epoch_id: read("b02f1ba6-98a3-473f-ade7-dcd1476b2149"),
+        active_chunk_number: 2.into(),
+    };
+    let environment = Environment {
+        core_count: 24.into(),
+        is_container: false.into(),
+        is_kubernetes: false.into(),
+        processor_architecture: Architecture::X64.into(),
+        total_disk_space: 1_000_186_310_656.into(),
+        total_memory: 68_631_052_288.into(),
+        ..Environment::default()
+    };
+    let projections = Projections {
+        standard_projection_count: 5,
+        standard_projection_running_count: 5,
+        total_count: 5,
+        total_running_count: 5,
+        ..Projections::default()
+    };
+
+    let mut host = Telemetry::builder(PRODUCT).discover();
+    host = with(host, release);
+    host = with(host, Uptime { uptime: Duration::new(71, 11_573_200).into() });
+    host = with(host, cluster);
+    host = with(host, configuration);
+    host = with(host, database);
+    host = with(host, environment);
+    host = with(host, Gossip::of([(node, NodeState::Leader)]));
+    host = with(host, PersistentSubscriptions { count: 0 });
+    with(host, projections)
 }
 
 #[test]
 fn reports_equal_the_specified_message() {
-    let report = cluster(server(Telemetry::builder(PRODUCT).discover())).preview().unwrap().into_report();
+    let report = specified_server().preview().unwrap().into_report();
+
     let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();
     assert_eq!(without_added_fields(report.text()), specified);
 }
@@ -85,24 +86,21 @@ fn reports_equal_the_specified_message() {
 /// The server of the specified message does not have these fields.
 #[test]
 fn newer_servers_report_more_fields() {
-    let report = Telemetry::builder(PRODUCT)
-        .provider(Supplied::<Release>::default())
-        .supply(async |_| {
-            Ok(Release { tag: read("ee-v25.0.0"), edition: Edition::Enterprise.into(), ..Release::default() })
-        })
-        .provider(Supplied::<Configuration>::default())
-        .supply(async |_| {
-            Ok(Configuration {
-                disable_tls: true.into(),
-                authorization_type: AuthorizationType::Internal.into(),
-                authentication_type: AuthenticationType::Ldaps.into(),
-                ..Configuration::default()
-            })
-        })
-        .provider(Supplied::<Environment>::default())
-        .supply(async |_| {
-            Ok(Environment { os: OperatingSystem::Ubuntu.into(), os_version: read("24.04"), ..Environment::default() })
-        });
+    let release = Release { tag: read("ee-v25.0.0"), edition: Edition::Enterprise.into(), ..Release::default() };
+    let configuration = Configuration {
+        disable_tls: true.into(),
+        authorization_type: AuthorizationType::Internal.into(),
+        authentication_type: AuthenticationType::Ldaps.into(),
+        ..Configuration::default()
+    };
+    let environment =
+        Environment { os: OperatingSystem::Ubuntu.into(), os_version: read("24.04"), ..Environment::default() };
+
+    let mut host = Telemetry::builder(PRODUCT);
+    host = with(host.provider(Supplied::<Release>::default()), release);
+    host = with(host.provider(Supplied::<Configuration>::default()), configuration);
+    host = with(host.provider(Supplied::<Environment>::default()), environment);
+
     let expected = r#"{
   "tag": "ee-v25.0.0",
   "edition": "ee",
@@ -116,5 +114,5 @@ fn newer_servers_report_more_fields() {
     "osVersion": "24.04"
   }
 }"#;
-    assert_eq!(report.preview().unwrap().report().text(), expected);
+    assert_eq!(host.preview().unwrap().report().text(), expected);
 }

@@ -1,7 +1,7 @@
 //! The libraries as others compile them: with few features, with the oldest dependencies, and as packages of a registry.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -13,8 +13,10 @@ use crate::workspace;
 /// Compiles each package without features and with each feature alone.
 pub(crate) fn check_each_feature() -> Result<()> {
     for (package, features) in packages_with_features()? {
-        compile_with(&package, "")?;
-        features.iter().try_for_each(|feature| compile_with(&package, feature))?;
+        compile_with(&package, &[])?;
+        for feature in &features {
+            compile_with(&package, &[feature])?;
+        }
     }
     Ok(())
 }
@@ -22,31 +24,43 @@ pub(crate) fn check_each_feature() -> Result<()> {
 /// Compiles each package with each pair of features.
 pub(crate) fn check_feature_pairs() -> Result<()> {
     for (package, features) in packages_with_features()? {
-        for (index, one) in features.iter().enumerate() {
-            features.iter().skip(index + 1).try_for_each(|other| compile_with(&package, &format!("{one},{other}")))?;
+        for (index, first) in features.iter().enumerate() {
+            for second in &features[index + 1..] {
+                compile_with(&package, &[first, second])?;
+            }
         }
     }
     Ok(())
 }
 
-/// All features of a package, except `default`.
-pub(crate) fn features_of(package: &str) -> Result<Vec<String>> {
+/// Returns all features of a package, except `default`.
+pub(crate) fn features_of(name: &str) -> Result<Vec<String>> {
     let packages = workspace::packages()?;
-    Ok(features(packages.iter().find(|candidate| candidate["name"] == package).context("there is no such package")?))
+    let package = packages.iter().find(|package| package["name"] == name);
+
+    Ok(features(package.with_context(|| format!("there is no package {name}"))?))
 }
 
-/// Packages, and the features that their code mentions. Other features only add dependencies, which are checked themselves.
+/// Returns the packages that have features, each with those that its code mentions.
+///
+/// Other features only add dependencies, and these are checked themselves.
 fn packages_with_features() -> Result<Vec<(String, Vec<String>)>> {
-    let (shell, mut packages) = (workspace::shell()?, Vec::new());
+    let mut packages = Vec::new();
+
     for package in workspace::packages()? {
-        let (name, manifest) = package["name"].as_str().zip(package["manifest_path"].as_str()).context("no name")?;
-        let (mut features, source) = (features(&package), Path::new(manifest).with_file_name("src"));
-        if !features.is_empty() {
-            let conditions = cmd!(shell, "grep --recursive --no-filename feature {source}").quiet().ignore_status();
-            let conditions = conditions.read()?;
-            features.retain(|feature| conditions.contains(&format!("feature = \"{feature}\"")));
-            packages.push((name.to_owned(), features));
+        let mut features = features(&package);
+        if features.is_empty() {
+            continue;
         }
+
+        let name = package["name"].as_str().context("a package has no name")?;
+        let manifest = package["manifest_path"].as_str().context("a package has no manifest")?;
+        let sources = files_below(&Path::new(manifest).with_file_name("src"))?;
+        let sources = sources.iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs"));
+        let code = sources.map(fs::read_to_string).collect::<Result<String, _>>()?;
+
+        features.retain(|feature| code.contains(&format!("feature = \"{feature}\"")));
+        packages.push((name.to_owned(), features));
     }
     Ok(packages)
 }
@@ -56,79 +70,112 @@ fn features(package: &Value) -> Vec<String> {
     features.filter(|feature| *feature != "default").cloned().collect()
 }
 
-fn compile_with(package: &str, features: &str) -> Result<()> {
+/// Fails on errors and on warnings.
+fn compile_with(package: &str, features: &[&str]) -> Result<()> {
     let shell = workspace::shell()?;
-    // The features of other projects' crates stay the same, so that Cargo does not check them again.
+    let features: Vec<_> = features.iter().map(|feature| format!("{package}/{feature}")).collect();
+    let features = features.join(",");
+
+    // With `workspace-hack`, other projects' crates keep their features, so that Cargo does not check them again.
     let packages = ["--package", package, "--package", "workspace-hack"];
-    let features: String = features.split_terminator(',').map(|feature| format!("{package}/{feature},")).collect();
     let check = cmd!(shell, "cargo check --quiet {packages...} --no-default-features --features={features}");
     let output = check.quiet().ignore_status().output()?;
+
     let printed = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success() && printed.is_empty(), "{package} with the features {features:?}:\n{printed}");
     Ok(())
 }
 
-/// The libraries that a server embeds. The others are their dependencies.
-const LIBRARIES: &str = r#"["telemetry-kurrentdb", "telemetry-providers", "usage-telemetry"]"#;
+/// Returns the files in a directory and in all directories below it.
+fn files_below(directory: &Path) -> Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
 
-/// Works on a copy of the committed files without tests, because these and the programs need later versions.
-pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()> {
-    let (shell, scratch, target) = (workspace::shell()?, tempfile::tempdir()?, workspace::target()?.join("lowest"));
-    let copy = scratch.path();
-    workspace::copy_source(copy)?;
-    let manifest = copy.join("Cargo.toml");
-    let text = fs::read_to_string(&manifest)?;
-    let (_, rest) = text.split_once("members = [").context("no members")?;
-    let (members, _) = rest.split_once(']').context("no members")?;
-    fs::write(&manifest, text.replacen(&format!("[{members}]"), LIBRARIES, 1))?;
-    remove_tests(copy)?;
-    fs::remove_file(copy.join("Cargo.lock"))?;
-    shell.change_dir(copy);
-    let mut check = cmd!(shell, "cargo check --workspace --all-features -Z direct-minimal-versions");
-    if let Some(toolchain) = older_toolchain {
-        check = check.env("RUSTUP_TOOLCHAIN", toolchain).env("RUSTFLAGS", "--cfg telemetry_without_graviola");
-    }
-    // Stable compilers need it for `-Z`.
-    Ok(check.env("RUSTC_BOOTSTRAP", "1").env("CARGO_TARGET_DIR", target).run()?)
-}
-
-/// Removes the dependencies of tests from all manifests in the directory.
-fn remove_tests(directory: &Path) -> Result<()> {
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         if path.is_dir() {
-            remove_tests(&path)?;
-        } else if path.ends_with("Cargo.toml") {
-            let text = fs::read_to_string(&path)?;
-            let tables = text.split_inclusive("\n\n").filter(|table| !table.starts_with("[dev-dependencies]"));
-            fs::write(&path, tables.collect::<String>())?;
+            files.extend(files_below(&path)?);
+        } else {
+            files.push(path);
         }
+    }
+    Ok(files)
+}
+
+/// The libraries that a server embeds. The others are their dependencies.
+const LIBRARIES: &str = r#"["telemetry-kurrentdb", "telemetry-providers", "usage-telemetry"]"#;
+
+/// Compiles the libraries with the lowest versions of their dependencies that the manifests allow.
+///
+/// This works on a copy of the committed files without programs and tests, because those need later versions.
+pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()> {
+    let scratch = tempfile::tempdir()?;
+    let copy = scratch.path();
+    workspace::copy_source(copy)?;
+    keep_only_libraries(&copy.join("Cargo.toml"))?;
+    remove_dev_dependencies(copy)?;
+    fs::remove_file(copy.join("Cargo.lock"))?;
+
+    let shell = workspace::shell()?;
+    shell.change_dir(copy);
+
+    // A stable compiler accepts `-Z` only with `RUSTC_BOOTSTRAP`.
+    let mut check = cmd!(shell, "cargo check --workspace --all-features -Z direct-minimal-versions")
+        .env("RUSTC_BOOTSTRAP", "1")
+        .env("CARGO_TARGET_DIR", workspace::target()?.join("lowest"));
+    if let Some(toolchain) = older_toolchain {
+        check = check.env("RUSTUP_TOOLCHAIN", toolchain).env("RUSTFLAGS", "--cfg telemetry_without_graviola");
+    }
+    Ok(check.run()?)
+}
+
+/// Replaces the members in the manifest of a workspace.
+fn keep_only_libraries(manifest: &Path) -> Result<()> {
+    let text = fs::read_to_string(manifest)?;
+    let (before, rest) = text.split_once("members = [").context("the workspace has no members")?;
+    let (_members, after) = rest.split_once(']').context("the list of members does not end")?;
+
+    Ok(fs::write(manifest, format!("{before}members = {LIBRARIES}{after}"))?)
+}
+
+/// Removes the dependencies of tests from all manifests. A blank line ends each of their tables.
+fn remove_dev_dependencies(directory: &Path) -> Result<()> {
+    for manifest in files_below(directory)?.iter().filter(|file| file.ends_with("Cargo.toml")) {
+        let text = fs::read_to_string(manifest)?;
+        let tables = text.split_inclusive("\n\n").filter(|table| !table.starts_with("[dev-dependencies]"));
+        fs::write(manifest, tables.collect::<String>())?;
     }
     Ok(())
 }
 
-/// Publishes nothing. Checks what a registry asks for, and that the packages have all files that their code needs.
+/// Checks what a registry asks for, and that the packages have all files that their code needs. It publishes nothing.
 pub(crate) fn check_published() -> Result<()> {
     let shell = workspace::shell()?;
+
     // Without `--no-verify`, Cargo would compile all dependencies again for each crate.
     workspace::succeed(&mut cmd!(shell, "cargo publish --dry-run --workspace --no-verify --allow-dirty").into())?;
-    compile(&published_crates()?)
+
+    compile_packages(&published_crates()?)
 }
 
-/// Crates for tests and tools are not published.
+/// Returns the names of all crates except those for tests and tools.
 fn published_crates() -> Result<Vec<String>> {
     let packages = workspace::packages()?;
     let published = packages.iter().filter(|package| package["publish"].is_null());
     Ok(published.filter_map(|package| package["name"].as_str().map(str::to_owned)).collect())
 }
 
-/// Compiles the packages together, in a workspace that has no other file.
-fn compile(crates: &[String]) -> Result<()> {
-    let (shell, packages) = (workspace::shell()?, workspace::target()?.join("package"));
-    let (names, unpacked) = (crates.iter().flat_map(|name| ["--package", name]), packages.join("unpacked"));
-    workspace::succeed(&mut cmd!(shell, "cargo package --no-verify --allow-dirty {names...}").into())?;
+/// Unpacks the packages of these crates into a workspace that has no other file, and compiles them there.
+fn compile_packages(crates: &[String]) -> Result<()> {
+    let shell = workspace::shell()?;
+    let selection = crates.iter().flat_map(|name| ["--package", name]);
+    workspace::succeed(&mut cmd!(shell, "cargo package --no-verify --allow-dirty {selection...}").into())?;
+
+    let packages = workspace::target()?.join("package");
+    let unpacked = packages.join("unpacked");
     shell.remove_path(&unpacked)?;
     shell.create_dir(&unpacked)?;
+
+    // The packages depend on each other by version, so a patch leads from the registry to each directory.
     let mut manifest = format!("[workspace]\nresolver = \"3\"\nmembers = [\"*-{VERSION}\"]\n\n[patch.crates-io]\n");
     for name in crates {
         let package = packages.join(format!("{name}-{VERSION}.crate"));
@@ -137,6 +184,7 @@ fn compile(crates: &[String]) -> Result<()> {
     }
     shell.write_file(unpacked.join("Cargo.toml"), manifest)?;
     shell.copy_file("Cargo.lock", &unpacked)?;
+
     shell.change_dir(&unpacked);
     workspace::succeed(&mut cmd!(shell, "cargo check --workspace").env("CARGO_TARGET_DIR", workspace::target()?).into())
 }
