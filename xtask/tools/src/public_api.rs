@@ -1,4 +1,8 @@
 //! `cargo xtask public-api`: the public items of all library crates, to which changes may only add.
+//!
+//! Two lists have one line for each item that programs may rely on. An item enters a list when the documentation
+//! shows it. Hiding it later with `#[doc(hidden)]` does not end the promise: it must still exist, unchanged. An item
+//! that is hidden from the start, such as a helper of a macro, is never listed and may change.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,52 +15,91 @@ use xshell::cmd;
 use crate::workspace::{self, ALL};
 
 /// The items of the first release that is covered. Nothing changes this file.
-const RELEASED: &str = "xtask/public-api/e03b98a.txt";
+const RELEASED: &str = "xtask/public-api/released.txt";
 
 /// The items that were added since.
 const ADDED: &str = "xtask/public-api/added.txt";
 
+/// Libraries that only this workspace uses.
+const INTERNAL_LIBRARIES: [&str; 3] = ["telemetry_testkit", "workspace_hack", "xtask"];
+
+/// Traits that the compiler implements automatically and programs rarely name, and negative implementations.
+const UNLISTED_IMPLEMENTATIONS: [&str; 6] =
+    ["Freeze for", "StructuralPartialEq for", "Unpin for", "UnsafeUnpin for", "UnwindSafe for", "impl !"];
+
+/// One line for each item, such as `pub fn telemetry_core::Counter::add(&self, u64)`.
 type Items = BTreeSet<String>;
 
 /// Adds new items to the list.
 pub(crate) fn write() -> Result<()> {
     let mut added = read(ADDED)?;
     added.extend(new_items()?);
+
     let text: String = added.iter().map(|item| format!("{item}\n")).collect();
     Ok(fs::write(workspace::root()?.join(ADDED), text)?)
 }
 
-/// Checks that every listed item exists, and that every item is listed. Building the documentation checks its links, too.
+/// Checks that every listed item exists, and that every documented item is listed. Building the documentation checks
+/// its links, too.
 pub(crate) fn check() -> Result<()> {
     let new = new_items()?;
-    ensure!(new.is_empty(), "new public items, run `cargo xtask public-api` and commit {ADDED}:{}", block(&new));
+    ensure!(new.is_empty(), "new public items, run `cargo xtask public-api` and commit {ADDED}:{}", indented(&new));
     Ok(())
 }
 
-/// The items that are in no list, if they and the missing ones break no program.
+/// The public items of the workspace as it is now.
+struct Api {
+    /// The items that the documentation shows.
+    documented: Items,
+    /// Every item that a program can name, including hidden ones.
+    all: Items,
+}
+
 fn new_items() -> Result<Vec<String>> {
     let listed = &read(RELEASED)? | &read(ADDED)?;
-    let current = current()?;
-    let exists =
-        |item: &String| current.contains(item) || current.contains(&item.replacen("pub fn", "pub const fn", 1));
+
+    // rustdoc runs twice, because only it knows which implementations disappear with a hidden type or trait.
+    let documented = items_of_workspace("--deny warnings")?;
+    let all = &items_of_workspace("--document-hidden-items")? | &documented;
+    compare(&Api { documented, all }, &listed)
+}
+
+/// Returns the documented items that are not listed yet. Fails if a change would break programs.
+fn compare(api: &Api, listed: &Items) -> Result<Vec<String>> {
+    // A function that has become `const` still serves its callers.
+    let exists = |item: &str| api.all.contains(item) || api.all.contains(&item.replacen("pub fn", "pub const fn", 1));
     let missing: Vec<_> = listed.iter().filter(|item| !exists(item)).cloned().collect();
     ensure!(
         missing.is_empty(),
         "these public items are missing or have changed:{}\nKeep the old ones working and mark them #[deprecated]. \
          If `main` never had an item, delete its line in {ADDED}.",
-        block(&missing)
+        indented(&missing)
     );
-    let new: Vec<_> = current.difference(&listed).cloned().collect();
-    let breaking: Vec<_> = new.iter().filter(|item| breaks_programs(item, &listed)).cloned().collect();
+
+    let breaking: Vec<_> = api.all.difference(listed).filter(|item| breaks_programs(item, listed)).cloned().collect();
     ensure!(
         breaking.is_empty(),
         "programs that match or build these types stop compiling with a new variant or field:{}",
-        block(&breaking)
+        indented(&breaking)
     );
-    Ok(new)
+
+    Ok(api.documented.difference(listed).cloned().collect())
 }
 
-fn block(items: &[String]) -> String {
+/// Whether this is another variant or field of a type whose variants or fields programs can name completely.
+fn breaks_programs(item: &str, listed: &Items) -> bool {
+    // Only variants and fields have their path right after `pub`. Other items have a keyword there.
+    let member = item.strip_prefix("pub ").and_then(|item| item.split([' ', '(']).next());
+    let Some((parent, _)) = member.and_then(|path| path.rsplit_once("::")) else { return false };
+
+    let has_members = listed.iter().any(|item| item.starts_with(&format!("pub {parent}::")));
+    let is_non_exhaustive = listed
+        .iter()
+        .any(|item| item.starts_with("#[non_exhaustive]") && item.split([' ', '<']).any(|word| word == parent));
+    has_members && !is_non_exhaustive
+}
+
+fn indented(items: &[String]) -> String {
     items.iter().map(|item| format!("\n  {item}")).collect()
 }
 
@@ -65,19 +108,21 @@ fn read(list: &str) -> Result<Items> {
     Ok(text.lines().map(str::to_owned).collect())
 }
 
-fn current() -> Result<Items> {
-    let (shell, root) = (workspace::shell()?, workspace::root()?);
+/// The Cargo features of all libraries, and the items that rustdoc finds with these flags.
+fn items_of_workspace(rustdoc_flags: &str) -> Result<Items> {
+    let shell = workspace::shell()?;
     cmd!(shell, "cargo doc --quiet {ALL...} --no-deps")
-        .env("RUSTDOC", root.join("xtask/public-api/rustdoc"))
-        .env("RUSTDOCFLAGS", "--deny warnings -Z unstable-options --output-format json")
+        .env("RUSTDOC", workspace::root()?.join("xtask/public-api/rustdoc"))
+        .env("RUSTDOCFLAGS", format!("-Z unstable-options --output-format json {rustdoc_flags}"))
         .run()?;
-    let (documentation, mut items) = (workspace::target()?.join("doc"), Items::new());
+    let documentation = workspace::target()?.join("doc");
+
+    let mut items = Items::new();
     for package in workspace::packages()? {
-        if let Some(library) = library(&package) {
-            let features = package["features"].as_object().into_iter().flat_map(serde_json::Map::keys);
-            items.extend(features.map(|feature| format!("feature {library}/{feature}")));
-            items.extend(items_of(&library, &documentation.join(format!("{library}.json")))?);
-        }
+        let Some(library) = library(&package) else { continue };
+        let features = package["features"].as_object().into_iter().flat_map(serde_json::Map::keys);
+        items.extend(features.map(|feature| format!("feature {library}/{feature}")));
+        items.extend(items_of_library(&library, &documentation.join(format!("{library}.json")))?);
     }
     Ok(items)
 }
@@ -86,36 +131,34 @@ fn current() -> Result<Items> {
 fn library(package: &Value) -> Option<String> {
     let targets = package["targets"].as_array()?;
     let library = targets.iter().find(|target| target["kind"][0] == "lib" || target["kind"][0] == "proc-macro")?;
-    library["name"]
-        .as_str()
-        .map(|name| name.replace('-', "_"))
-        .filter(|name| !["telemetry_testkit", "workspace_hack", "xtask"].contains(&name.as_str()))
+    let name = library["name"].as_str()?.replace('-', "_");
+    (!INTERNAL_LIBRARIES.contains(&name.as_str())).then_some(name)
 }
 
-fn items_of(library: &str, json: &Path) -> Result<Items> {
+fn items_of_library(library: &str, json: &Path) -> Result<Items> {
     let api = public_api::Builder::from_rustdoc_json(json)
         .omit_blanket_impls(true)
         .build()
         .context("rustdoc's JSON can't be read: does public-api fit the pinned toolchain?")?;
-    let (mut items, mut methods) = (Items::new(), None);
+
+    let mut items = Items::new();
+    // The methods of `impl Trait for Type` follow that line. They are left out, because the trait lists them.
+    let mut trait_method_prefix = None;
     for item in api.items().map(ToString::to_string) {
         if item.starts_with("impl") {
-            methods = implementing_type(&item).map(|name| format!("fn {name}::"));
+            trait_method_prefix = implementing_type(&item).map(|name| format!("fn {name}::"));
         }
-        // The list of the trait has its methods.
-        let is_of_trait = methods.as_ref().is_some_and(|methods| item.contains(methods));
-        if !is_of_trait && !UNNAMED.iter().any(|name| item.contains(name)) {
-            // Private fields are shown as `(_)`.
-            let item = item.split("(_").next().unwrap_or_default();
-            items.insert(without_modules(item, library));
+        let is_trait_method = trait_method_prefix.as_ref().is_some_and(|prefix| item.contains(prefix));
+        if is_trait_method || UNLISTED_IMPLEMENTATIONS.iter().any(|name| item.contains(name)) {
+            continue;
         }
+
+        // Private fields are shown as `(_)`.
+        let item = item.split("(_").next().unwrap_or_default();
+        items.insert(without_modules(item, library));
     }
     Ok(items)
 }
-
-/// Traits that the compiler implements automatically and programs rarely name, and negative implementations.
-const UNNAMED: [&str; 6] =
-    ["Freeze for", "StructuralPartialEq for", "Unpin for", "UnsafeUnpin for", "UnwindSafe for", "impl !"];
 
 /// The type of `impl Trait for Type where …`.
 fn implementing_type(item: &str) -> Option<&str> {
@@ -123,44 +166,83 @@ fn implementing_type(item: &str) -> Option<&str> {
     name.split(" where ").next()
 }
 
-/// Names types as programs do: the modules that define them are private, and may change. An item keeps its own path.
+/// Removes the modules from the types that an item mentions, because the modules that define them are private and may
+/// change. The item keeps its own path.
+///
+/// `pub fn acme::disk::size(&std::path::Path) -> acme::units::Bytes` becomes
+/// `pub fn acme::disk::size(&Path) -> acme::Bytes`.
 fn without_modules(item: &str, library: &str) -> String {
-    let (mut short, mut is_own) = (String::new(), !item.starts_with("impl"));
+    let mut short = String::new();
+    let mut is_in_own_path = !item.starts_with("impl");
     for (index, part) in item.split_inclusive("::").enumerate() {
-        let path = part.strip_suffix("::").unwrap_or_default();
-        let name = path.rsplit(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
-        let before = path.strip_suffix(name).unwrap_or_default();
+        // A part such as `Path) -> acme::` ends with a name, which may be that of a module.
+        let text = part.strip_suffix("::").unwrap_or_default();
+        let name = text.rsplit(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
+        let before_name = text.strip_suffix(name).unwrap_or_default();
         let is_module = name.starts_with(|letter: char| letter.is_ascii_lowercase());
-        is_own &= is_module && (index == 0 || before.is_empty());
-        short.push_str(if is_module && !is_own && name != library { before } else { part });
+
+        is_in_own_path &= is_module && (index == 0 || before_name.is_empty());
+        let is_removed = is_module && !is_in_own_path && name != library;
+        short.push_str(if is_removed { before_name } else { part });
     }
     short
-}
-
-/// Whether this is another variant or field of a type whose variants or fields programs can name completely.
-fn breaks_programs(item: &str, listed: &Items) -> bool {
-    let member = item.strip_prefix("pub ").and_then(|item| item.split([' ', '(']).next());
-    let Some((parent, _)) = member.and_then(|path| path.rsplit_once("::")) else { return false };
-    let has_members = listed.iter().any(|item| item.starts_with(&format!("pub {parent}::")));
-    let is_open =
-        |item: &String| item.starts_with("#[non_exhaustive]") && item.split([' ', '<']).any(|word| word == parent);
-    has_members && !listed.iter().any(is_open)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn items(lines: &[&str]) -> Items {
+        lines.iter().map(|line| (*line).to_owned()).collect()
+    }
+
+    fn api(documented: &[&str], hidden: &[&str]) -> Api {
+        Api { documented: items(documented), all: &items(documented) | &items(hidden) }
+    }
+
+    #[test]
+    fn a_listed_item_may_be_hidden_but_not_removed() {
+        let listed = items(&["pub fn acme::start()"]);
+
+        assert!(compare(&api(&[], &["pub fn acme::start()"]), &listed).is_ok());
+
+        let error = compare(&api(&[], &[]), &listed).unwrap_err().to_string();
+        assert!(error.contains("missing or have changed:\n  pub fn acme::start()"), "{error}");
+    }
+
+    #[test]
+    fn only_documented_items_are_new() {
+        let api = api(&["pub fn acme::start()"], &["pub fn acme::helper_of_a_macro()"]);
+
+        assert_eq!(compare(&api, &Items::new()).unwrap(), ["pub fn acme::start()"]);
+    }
+
+    #[test]
+    fn a_hidden_type_gets_no_new_variant() {
+        let listed = items(&["pub enum acme::State", "pub acme::State::On"]);
+        let api = api(&[], &["pub enum acme::State", "pub acme::State::On", "pub acme::State::Off"]);
+
+        let error = compare(&api, &listed).unwrap_err().to_string();
+        assert!(error.contains("new variant or field:\n  pub acme::State::Off"), "{error}");
+    }
+
+    #[test]
+    fn mentioned_types_lose_their_modules() {
+        let item = "pub fn acme::disk::size(&std::path::Path) -> acme::units::Bytes";
+
+        assert_eq!(without_modules(item, "acme"), "pub fn acme::disk::size(&Path) -> acme::Bytes");
+    }
+
     #[test]
     fn new_variants_and_fields_break_programs_if_the_type_is_exhaustive() {
-        let listed = [
+        let listed = items(&[
             "pub enum acme::State",
             "pub acme::State::On",
             "#[non_exhaustive] pub enum acme::Error<T>",
             "pub acme::Error::Lost(T)",
             "pub struct acme::Closed",
-        ];
-        let listed = listed.map(str::to_owned).into();
+        ]);
+
         let check = |item: &str, breaks: bool| assert_eq!(breaks_programs(item, &listed), breaks, "{item}");
         check("pub acme::State::Off(u8)", true);
         check("pub acme::Error::Found", false);
