@@ -86,11 +86,16 @@ pub enum AbsenceCause {
 }
 
 impl Absence {
-    getters! {
-        /// The path in the report: `version`, `cluster` or `cluster.nodeState`.
-        &path: str;
-        /// Why it is missing.
-        &cause: AbsenceCause;
+    /// The path in the report: `version`, `cluster` or `cluster.nodeState`.
+    #[must_use]
+    pub fn path(&self) -> &str {
+        &self.path
+    }
+
+    /// Why it is missing.
+    #[must_use]
+    pub fn cause(&self) -> &AbsenceCause {
+        &self.cause
     }
 }
 

@@ -69,12 +69,17 @@ impl Notice {
         self.parts.iter()
     }
 
-    getters! {
-        /// Whether a local channel has taken the notice. Only observers get the final value; local channels run before it
-        /// is known.
-        is_taken: bool;
-        /// When the next report is due by the wall clock; `None` for a single report.
-        next_due: Option<SystemTime>;
+    /// Whether a local channel has taken the notice. Only observers get the final value; local channels run before it
+    /// is known.
+    #[must_use]
+    pub fn is_taken(&self) -> bool {
+        self.is_taken
+    }
+
+    /// When the next report is due by the wall clock; `None` for a single report.
+    #[must_use]
+    pub fn next_due(&self) -> Option<SystemTime> {
+        self.next_due
     }
 }
 
@@ -94,13 +99,22 @@ pub struct ReportEvent {
 }
 
 impl ReportEvent {
-    getters! {
-        /// What will happen to the report.
-        &disposition: Disposition;
-        /// Whether consent was granted when the report was made. Without a remote channel, the disposition does not tell.
-        has_consent: bool;
-        /// The report. Remote channels send its text byte for byte.
-        &report: Report;
+    /// What will happen to the report.
+    #[must_use]
+    pub fn disposition(&self) -> &Disposition {
+        &self.disposition
+    }
+
+    /// Whether consent was granted when the report was made. Without a remote channel, the disposition does not tell.
+    #[must_use]
+    pub fn has_consent(&self) -> bool {
+        self.has_consent
+    }
+
+    /// The report. Remote channels send its text byte for byte.
+    #[must_use]
+    pub fn report(&self) -> &Report {
+        &self.report
     }
 }
 
@@ -171,17 +185,34 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    getters! {
-        /// The destination.
-        &destination: Destination;
-        /// The number of the attempt, from 1.
-        number: u32;
-        /// The error.
-        &error: DeliverError;
-        /// The time until the next attempt.
-        wait: Duration;
-        /// The idempotency key of the report.
-        idempotency_key: Identifier;
+    /// The destination.
+    #[must_use]
+    pub fn destination(&self) -> &Destination {
+        &self.destination
+    }
+
+    /// The number of the attempt, from 1.
+    #[must_use]
+    pub fn number(&self) -> u32 {
+        self.number
+    }
+
+    /// The error.
+    #[must_use]
+    pub fn error(&self) -> &DeliverError {
+        &self.error
+    }
+
+    /// The time until the next attempt.
+    #[must_use]
+    pub fn wait(&self) -> Duration {
+        self.wait
+    }
+
+    /// The idempotency key of the report.
+    #[must_use]
+    pub fn idempotency_key(&self) -> Identifier {
+        self.idempotency_key
     }
 }
 
@@ -205,9 +236,10 @@ pub struct Delay {
 }
 
 impl Delay {
-    getters! {
-        /// How long the server has been running.
-        uptime: Duration;
+    /// How long the server has been running.
+    #[must_use]
+    pub fn uptime(&self) -> Duration {
+        self.uptime
     }
 
     /// Until when the report waits, by the wall clock.

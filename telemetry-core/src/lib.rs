@@ -94,36 +94,6 @@
 
 #![cfg_attr(not(feature = "engine"), allow(dead_code, unused_imports, reason = "only the engine uses these parts"))]
 
-/// Declares a public method for each field. `name: Type` returns a copy, `&name: Type` a reference, and `const` makes it callable in
-/// constants.
-macro_rules! getters {
-    () => {};
-    ($(#[$meta:meta])* &$name:ident: $type:ty; $($others:tt)*) => {
-        $(#[$meta])*
-        #[must_use]
-        pub fn $name(&self) -> &$type {
-            &self.$name
-        }
-        getters! { $($others)* }
-    };
-    ($(#[$meta:meta])* $name:ident: $type:ty; $($others:tt)*) => {
-        $(#[$meta])*
-        #[must_use]
-        pub fn $name(&self) -> $type {
-            self.$name
-        }
-        getters! { $($others)* }
-    };
-    ($(#[$meta:meta])* const $name:ident: $type:ty; $($others:tt)*) => {
-        $(#[$meta])*
-        #[must_use]
-        pub const fn $name(&self) -> $type {
-            self.$name
-        }
-        getters! { $($others)* }
-    };
-}
-
 mod absence;
 #[cfg(feature = "engine")]
 mod catalogue;

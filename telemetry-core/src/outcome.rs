@@ -93,21 +93,42 @@ pub struct LocalReceipt {
 }
 
 impl Outcome {
-    getters! {
-        /// Whether it was sent.
-        &status: DeliveryStatus;
-        /// The values that are missing from the report.
-        &absent: [Absence];
-        /// The receipts of the local channels that took the report.
-        &receipts: [LocalReceipt];
-        /// The idempotency key. `None` if no report was composed, or if the system provided no random numbers.
-        idempotency_key: Option<Identifier>;
-        /// Whether consent was temporarily unknown. Telemetry makes another report when a consent source knows, except in the
-        /// hour before the next due time.
-        is_postponed: bool;
-        /// Whether to log it as a warning: something broke just now or has been broken for another week, or a receiver's
-        /// receipt differs from the report.
-        is_worth_a_warning: bool;
+    /// Whether it was sent.
+    #[must_use]
+    pub fn status(&self) -> &DeliveryStatus {
+        &self.status
+    }
+
+    /// The values that are missing from the report.
+    #[must_use]
+    pub fn absent(&self) -> &[Absence] {
+        &self.absent
+    }
+
+    /// The receipts of the local channels that took the report.
+    #[must_use]
+    pub fn receipts(&self) -> &[LocalReceipt] {
+        &self.receipts
+    }
+
+    /// The idempotency key. `None` if no report was composed, or if the system provided no random numbers.
+    #[must_use]
+    pub fn idempotency_key(&self) -> Option<Identifier> {
+        self.idempotency_key
+    }
+
+    /// Whether consent was temporarily unknown. Telemetry makes another report when a consent source knows, except in the
+    /// hour before the next due time.
+    #[must_use]
+    pub fn is_postponed(&self) -> bool {
+        self.is_postponed
+    }
+
+    /// Whether to log it as a warning: something broke just now or has been broken for another week, or a receiver's
+    /// receipt differs from the report.
+    #[must_use]
+    pub fn is_worth_a_warning(&self) -> bool {
+        self.is_worth_a_warning
     }
 
     /// When the next report is due by the wall clock; `None` if no schedule continues.
@@ -149,11 +170,16 @@ impl Outcome {
 }
 
 impl DeliveryResult {
-    getters! {
-        /// Where the channel sends.
-        &destination: Destination;
-        /// The number of attempts; 0 if the channel failed to open.
-        attempts: u32;
+    /// Where the channel sends.
+    #[must_use]
+    pub fn destination(&self) -> &Destination {
+        &self.destination
+    }
+
+    /// The number of attempts; 0 if the channel failed to open.
+    #[must_use]
+    pub fn attempts(&self) -> u32 {
+        self.attempts
     }
 
     /// The result of the last attempt.
@@ -167,11 +193,16 @@ impl DeliveryResult {
 }
 
 impl LocalReceipt {
-    getters! {
-        /// The channel's name with its crate.
-        &channel: Line;
-        /// The receipt.
-        &receipt: Receipt;
+    /// The channel's name with its crate.
+    #[must_use]
+    pub fn channel(&self) -> &Line {
+        &self.channel
+    }
+
+    /// The receipt.
+    #[must_use]
+    pub fn receipt(&self) -> &Receipt {
+        &self.receipt
     }
 }
 

@@ -44,11 +44,16 @@ impl Receipt {
         Self { sha256: Some(sha256), ..self }
     }
 
-    getters! {
-        /// The SHA-256, if there is one.
-        sha256: Option<[u8; 32]>;
-        /// Whether the hash matches the report; `None` without a hash, and for local channels.
-        comparison: Option<ReceiptComparison>;
+    /// The SHA-256, if there is one.
+    #[must_use]
+    pub fn sha256(&self) -> Option<[u8; 32]> {
+        self.sha256
+    }
+
+    /// Whether the hash matches the report; `None` without a hash, and for local channels.
+    #[must_use]
+    pub fn comparison(&self) -> Option<ReceiptComparison> {
+        self.comparison
     }
 
     /// The SHA-256 as hexadecimal digits.

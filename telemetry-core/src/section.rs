@@ -6,16 +6,6 @@ use std::fmt;
 use crate::value::{DisclosableMap, Kind, Value};
 use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 
-/// Declares a method for each field that returns the value with another content of this field. Only derives call it.
-macro_rules! setters {
-    ($($setter:ident: $field:ident;)*) => { $(
-        #[must_use]
-        pub const fn $setter(self, text: &'static str) -> Self {
-            Self { $field: Some(text), ..self }
-        }
-    )* };
-}
-
 /// One section of the report, or a part of one. Derive it.
 ///
 /// A section is a struct with named fields, or with a single unnamed `BTreeMap<Identifier, impl Label>`. Type
@@ -102,23 +92,52 @@ pub struct Declaration {
 }
 
 impl Declaration {
-    getters! {
-        /// The section's name in the report.
-        const name: &'static str;
-        /// The section's doc comment.
-        const meaning: &'static str;
-        /// Where its fields are in the report.
-        const placement: Placement;
-        /// Its fields, or the labels of its map.
-        const shape: Shape;
-        /// The crate that declares it.
-        const origin: Origin;
-        /// Why it is collected. Only a hand-written declaration can omit it.
-        const reason: Option<&'static str>;
-        /// The first version of the declaring crate that has it.
-        const since: Option<&'static str>;
-        /// What replaces it, if it is deprecated.
-        const deprecated: Option<&'static str>;
+    /// The section's name in the report.
+    #[must_use]
+    pub const fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// The section's doc comment.
+    #[must_use]
+    pub const fn meaning(&self) -> &'static str {
+        self.meaning
+    }
+
+    /// Where its fields are in the report.
+    #[must_use]
+    pub const fn placement(&self) -> Placement {
+        self.placement
+    }
+
+    /// Its fields, or the labels of its map.
+    #[must_use]
+    pub const fn shape(&self) -> Shape {
+        self.shape
+    }
+
+    /// The crate that declares it.
+    #[must_use]
+    pub const fn origin(&self) -> Origin {
+        self.origin
+    }
+
+    /// Why it is collected. Only a hand-written declaration can omit it.
+    #[must_use]
+    pub const fn reason(&self) -> Option<&'static str> {
+        self.reason
+    }
+
+    /// The first version of the declaring crate that has it.
+    #[must_use]
+    pub const fn since(&self) -> Option<&'static str> {
+        self.since
+    }
+
+    /// What replaces it, if it is deprecated.
+    #[must_use]
+    pub const fn deprecated(&self) -> Option<&'static str> {
+        self.deprecated
     }
 
     /// Its fields. All entries of a map are one field with the name `*`.
@@ -171,7 +190,20 @@ impl Declaration {
         Self { name, meaning, placement, shape, origin, reason: None, since: None, deprecated: None }
     }
 
-    setters! { with_reason: reason; with_since: since; with_deprecated: deprecated; }
+    #[must_use]
+    pub const fn with_reason(self, reason: &'static str) -> Self {
+        Self { reason: Some(reason), ..self }
+    }
+
+    #[must_use]
+    pub const fn with_since(self, since: &'static str) -> Self {
+        Self { since: Some(since), ..self }
+    }
+
+    #[must_use]
+    pub const fn with_deprecated(self, deprecated: &'static str) -> Self {
+        Self { deprecated: Some(deprecated), ..self }
+    }
 }
 
 /// Where the fields of a section are in the report.
@@ -242,27 +274,64 @@ pub struct Field {
 }
 
 impl Field {
-    getters! {
-        /// The field's name in the report.
-        const name: &'static str;
-        /// The field's doc comment.
-        const meaning: &'static str;
-        /// The type of its value.
-        const kind: Kind;
-        /// Whether it may be absent.
-        const optional: bool;
-        /// Whether it counts since the last report: a receiver adds its values up instead of replacing them.
-        const accumulates: bool;
-        /// The rank of this field among the identifiers of an installation; the lowest rank that a report has counts.
-        const installation: Option<u8>;
-        /// The unit of a number.
-        const unit: Option<&'static str>;
-        /// Why it is collected, if the section's reason is not enough.
-        const reason: Option<&'static str>;
-        /// The first version of the declaring crate that has it, if later than its section.
-        const since: Option<&'static str>;
-        /// What replaces it, if it is deprecated.
-        const deprecated: Option<&'static str>;
+    /// The field's name in the report.
+    #[must_use]
+    pub const fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// The field's doc comment.
+    #[must_use]
+    pub const fn meaning(&self) -> &'static str {
+        self.meaning
+    }
+
+    /// The type of its value.
+    #[must_use]
+    pub const fn kind(&self) -> Kind {
+        self.kind
+    }
+
+    /// Whether it may be absent.
+    #[must_use]
+    pub const fn optional(&self) -> bool {
+        self.optional
+    }
+
+    /// Whether it counts since the last report: a receiver adds its values up instead of replacing them.
+    #[must_use]
+    pub const fn accumulates(&self) -> bool {
+        self.accumulates
+    }
+
+    /// The rank of this field among the identifiers of an installation; the lowest rank that a report has counts.
+    #[must_use]
+    pub const fn installation(&self) -> Option<u8> {
+        self.installation
+    }
+
+    /// The unit of a number.
+    #[must_use]
+    pub const fn unit(&self) -> Option<&'static str> {
+        self.unit
+    }
+
+    /// Why it is collected, if the section's reason is not enough.
+    #[must_use]
+    pub const fn reason(&self) -> Option<&'static str> {
+        self.reason
+    }
+
+    /// The first version of the declaring crate that has it, if later than its section.
+    #[must_use]
+    pub const fn since(&self) -> Option<&'static str> {
+        self.since
+    }
+
+    /// What replaces it, if it is deprecated.
+    #[must_use]
+    pub const fn deprecated(&self) -> Option<&'static str> {
+        self.deprecated
     }
 
     /// An example as it appears in a report, without quotation marks.
@@ -320,7 +389,25 @@ impl Field {
         Self { unit: Some(unit), ..self }
     }
 
-    setters! { with_example: example; with_reason: reason; with_since: since; with_deprecated: deprecated; }
+    #[must_use]
+    pub const fn with_example(self, example: &'static str) -> Self {
+        Self { example: Some(example), ..self }
+    }
+
+    #[must_use]
+    pub const fn with_reason(self, reason: &'static str) -> Self {
+        Self { reason: Some(reason), ..self }
+    }
+
+    #[must_use]
+    pub const fn with_since(self, since: &'static str) -> Self {
+        Self { since: Some(since), ..self }
+    }
+
+    #[must_use]
+    pub const fn with_deprecated(self, deprecated: &'static str) -> Self {
+        Self { deprecated: Some(deprecated), ..self }
+    }
 }
 
 /// The declaration of a field without its name and meaning, and the function that returns its value.
@@ -351,11 +438,16 @@ impl Origin {
         Self { name, version }
     }
 
-    getters! {
-        /// The crate's name.
-        const name: &'static str;
-        /// The crate's version.
-        const version: &'static str;
+    /// The crate's name.
+    #[must_use]
+    pub const fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// The crate's version.
+    #[must_use]
+    pub const fn version(&self) -> &'static str {
+        self.version
     }
 }
 

@@ -25,15 +25,28 @@ impl Preview {
         self.report
     }
 
-    getters! {
-        /// The report.
-        &report: Report;
-        /// Whether it may be sent.
-        consent: Consent;
-        /// Where it would be sent if consent is granted. Empty if no remote channel is usable.
-        &destinations: [Destination];
-        /// When the next report is due; `None` if telemetry does not run.
-        next_due: Option<Instant>;
+    /// The report.
+    #[must_use]
+    pub fn report(&self) -> &Report {
+        &self.report
+    }
+
+    /// Whether it may be sent.
+    #[must_use]
+    pub fn consent(&self) -> Consent {
+        self.consent
+    }
+
+    /// Where it would be sent if consent is granted. Empty if no remote channel is usable.
+    #[must_use]
+    pub fn destinations(&self) -> &[Destination] {
+        &self.destinations
+    }
+
+    /// When the next report is due; `None` if telemetry does not run.
+    #[must_use]
+    pub fn next_due(&self) -> Option<Instant> {
+        self.next_due
     }
 }
 
@@ -76,15 +89,28 @@ impl Status {
         Self { consent, is_running: true, next_due: None, last: None, stuck_providers: 0 }
     }
 
-    getters! {
-        /// The consent known without the host's consent sources, which run before each report.
-        consent: Consent;
-        /// Whether telemetry's thread runs.
-        is_running: bool;
-        /// When the next report is due.
-        next_due: Option<Instant>;
-        /// How many providers are still blocked by an earlier report.
-        stuck_providers: usize;
+    /// The consent known without the host's consent sources, which run before each report.
+    #[must_use]
+    pub fn consent(&self) -> Consent {
+        self.consent
+    }
+
+    /// Whether telemetry's thread runs.
+    #[must_use]
+    pub fn is_running(&self) -> bool {
+        self.is_running
+    }
+
+    /// When the next report is due.
+    #[must_use]
+    pub fn next_due(&self) -> Option<Instant> {
+        self.next_due
+    }
+
+    /// How many providers are still blocked by an earlier report.
+    #[must_use]
+    pub fn stuck_providers(&self) -> usize {
+        self.stuck_providers
     }
 
     /// When the next report is due, by the wall clock.

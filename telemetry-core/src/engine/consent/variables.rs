@@ -20,11 +20,16 @@ pub struct OptOutVariable {
 }
 
 impl OptOutVariable {
-    getters! {
-        /// The variable's name.
-        &name: Line;
-        /// The consent that this variable expresses. An unset variable grants it.
-        consent: Consent;
+    /// The variable's name.
+    #[must_use]
+    pub fn name(&self) -> &Line {
+        &self.name
+    }
+
+    /// The consent that this variable expresses. An unset variable grants it.
+    #[must_use]
+    pub fn consent(&self) -> Consent {
+        self.consent
     }
 
     /// Its value; `None` if it is not set.
