@@ -37,12 +37,12 @@ use crate::{Declaration, Disclosable, Kind, Label, Origin, Reading, Section};
 ///
 /// let report = Telemetry::builder(PRODUCT).discover().preview()?.into_report();
 /// assert!(report.text().contains("\"10 to 59\": 1"));
-/// # Ok::<(), telemetry_core::PreviewError>(())
+/// # Ok::<(), telemetry_core::host::PreviewError>(())
 /// ```
 ///
 /// # Counts in reports
 ///
-/// - Each report contains the counts since the last one that a remote channel took. If no channel takes it, the next
+/// - Each report contains the counts since the last one that a remote sink took. If no sink takes it, the next
 ///   report contains them, too. If an answer is lost, counts may arrive twice.
 /// - A preview changes nothing.
 /// - Without consent, each report in the log discards its counts, and the first report with consent has none. The same
@@ -50,6 +50,7 @@ use crate::{Declaration, Disclosable, Kind, Label, Origin, Reading, Section};
 ///   telemetry on never reveals earlier use.
 /// - Counts survive a restart if the host names a [state directory](crate::Builder::state_dir). Otherwise the process
 ///   loses those that no report has delivered.
+#[doc(alias = "metric", alias = "increment")]
 pub struct Counter(Counts<[AtomicU64; 1]>);
 
 /// Counts by label, as [`Counter`] does. The report has an object from label to number, without zeros.

@@ -1,18 +1,30 @@
-//! Events for local channels and observers.
+//! What telemetry tells [local sinks](crate::LocalSink) and [observers](crate::Builder::observe).
+//!
+//! Each event is a [`LogEvent`], whose `Display` writes the text for operators. They come in this order:
+//!
+//! 1. The [`Notice`] says what is collected, who gets it, and how to opt out.
+//! 2. A [`ReportEvent`] has the [`Report`] before it is sent.
+//! 3. An [`Attempt`] follows for each failed attempt to send it that will be retried.
+//! 4. The [`Outcome`] says whether it arrived, or else [why not](NotSent), and which values were [absent](Absence).
+//!
+//! Steps 2 to 4 repeat for each report.
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-#[cfg(feature = "engine")]
-use crate::NotSent;
 use crate::absence::by_cause;
 use crate::text::{HumanDuration, joined};
-use crate::{Absence, DeliverError, Destination, Identifier, Line, Outcome};
+use crate::{DeliverError, Destination, Identifier};
 
-/// An event for local channels and observers. Clones share their content.
+pub use crate::absence::{Absence, AbsenceCause};
+pub use crate::outcome::{DeliveryResult, DeliveryStatus, LocalReceipt, NotSent, Outcome};
+pub use crate::receipt::ReceiptComparison;
+pub use crate::text::Line;
+
+/// An event for local sinks and observers. Clones share their content.
 ///
-/// [`LogEvent::Notice`] comes first, and again before each report until a local channel has taken it. Then each
+/// [`LogEvent::Notice`] comes first, and again before each report until a local sink has taken it. Then each
 /// report causes [`LogEvent::Report`], a [`LogEvent::Attempt`] for each failed attempt that is retried, and one
 /// [`LogEvent::Outcome`].
 #[derive(Clone, Debug)]
@@ -64,12 +76,12 @@ impl Notice {
         self.lines.iter()
     }
 
-    /// The sections and channels of the program with their crates, for troubleshooting.
+    /// The sections and sinks of the program with their crates, for troubleshooting.
     pub fn parts(&self) -> impl Iterator<Item = &Line> {
         self.parts.iter()
     }
 
-    /// Whether a local channel has taken the notice. Only observers get the final value; local channels run before it
+    /// Whether a local sink has taken the notice. Only observers get the final value; local sinks run before it
     /// is known.
     #[must_use]
     pub fn is_taken(&self) -> bool {
@@ -90,7 +102,7 @@ impl fmt::Display for Notice {
     }
 }
 
-/// A report for a local channel. `Display` writes the heading, a line feed and the text.
+/// A report for a local sink. `Display` writes the heading, a line feed and the text.
 #[derive(Clone, Debug)]
 pub struct ReportEvent {
     pub(crate) disposition: Arc<Disposition>,
@@ -105,13 +117,13 @@ impl ReportEvent {
         &self.disposition
     }
 
-    /// Whether consent was granted when the report was made. Without a remote channel, the disposition does not tell.
+    /// Whether consent was granted when the report was made. Without a remote sink, the disposition does not tell.
     #[must_use]
     pub fn has_consent(&self) -> bool {
         self.has_consent
     }
 
-    /// The report. Remote channels send its text byte for byte.
+    /// The report. Remote sinks send its text byte for byte.
     #[must_use]
     pub fn report(&self) -> &Report {
         &self.report
@@ -130,11 +142,11 @@ impl fmt::Display for ReportEvent {
 pub enum Disposition {
     /// It will be sent to these destinations.
     Sending(Vec<Destination>),
-    /// Not sent: no remote channel is configured.
+    /// Not sent: no remote sink is configured.
     NoEndpoint,
     /// Not sent: every receiver has answered 410.
     Gone,
-    /// Not sent: no configured remote channel is usable.
+    /// Not sent: no configured remote sink is usable.
     Unusable,
     /// Not sent: opted out.
     OptedOut,

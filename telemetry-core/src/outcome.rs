@@ -7,7 +7,7 @@ use crate::absence::by_cause;
 use crate::text::joined;
 use crate::{Absence, DeliverError, Destination, Identifier, Line, Receipt};
 
-/// The outcome of a report. `Display` writes one line that ends with the hash of its record, if a local channel
+/// The outcome of a report. `Display` writes one line that ends with the hash of its record, if a local sink
 /// returned one.
 ///
 /// `{:#}` adds the idempotency key and the time of the next report. For logs, [`Outcome::summary`] and [`Outcome::details`] are
@@ -28,11 +28,11 @@ pub struct Outcome {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DeliveryStatus {
-    /// Handed to every remote channel. Each result can be a failure; see [`Outcome::is_delivered`].
+    /// Handed to every remote sink. Each result can be a failure; see [`Outcome::is_delivered`].
     Sent(Vec<DeliveryResult>),
     /// Interrupted by a stop or an opt-out while sending.
     CutOff {
-        /// The result of each channel. For an unfinished one, its progress.
+        /// The result of each sink. For an unfinished one, its progress.
         results: Vec<DeliveryResult>,
         /// Why it was interrupted.
         why: NotSent,
@@ -56,7 +56,7 @@ impl DeliveryStatus {
         }
     }
 
-    /// The result of each remote channel. Empty if the report was not sent.
+    /// The result of each remote sink. Empty if the report was not sent.
     #[must_use]
     pub fn results(&self) -> &[DeliveryResult] {
         match self {
@@ -75,7 +75,7 @@ impl DeliveryStatus {
     }
 }
 
-/// The result of one remote channel.
+/// The result of one remote sink.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeliveryResult {
     pub(crate) destination: Destination,
@@ -85,7 +85,7 @@ pub struct DeliveryResult {
     pub(crate) missed: u32,
 }
 
-/// The receipt of one local channel.
+/// The receipt of one local sink.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalReceipt {
     pub(crate) channel: Line,
@@ -105,7 +105,7 @@ impl Outcome {
         &self.absent
     }
 
-    /// The receipts of the local channels that took the report.
+    /// The receipts of the local sinks that took the report.
     #[must_use]
     pub fn receipts(&self) -> &[LocalReceipt] {
         &self.receipts
@@ -143,7 +143,7 @@ impl Outcome {
         matches!(&self.status, DeliveryStatus::Sent(results) if results.iter().all(|delivery| delivery.result.is_ok()))
     }
 
-    /// Whether something needs a fix: a receiver or every log failed to take the report, or no channel is usable.
+    /// Whether something needs a fix: a receiver or every log failed to take the report, or no sink is usable.
     #[must_use]
     pub fn is_broken(&self) -> bool {
         match &self.status {
@@ -170,13 +170,13 @@ impl Outcome {
 }
 
 impl DeliveryResult {
-    /// Where the channel sends.
+    /// Where the sink sends.
     #[must_use]
     pub fn destination(&self) -> &Destination {
         &self.destination
     }
 
-    /// The number of attempts; 0 if the channel failed to open.
+    /// The number of attempts; 0 if the sink failed to open.
     #[must_use]
     pub fn attempts(&self) -> u32 {
         self.attempts
@@ -193,7 +193,7 @@ impl DeliveryResult {
 }
 
 impl LocalReceipt {
-    /// The channel's name with its crate.
+    /// The sink's name with its crate.
     #[must_use]
     pub fn channel(&self) -> &Line {
         &self.channel
@@ -282,9 +282,9 @@ impl fmt::Display for DeliveryResult {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NotSent {
-    /// No remote channel is configured.
+    /// No remote sink is configured.
     NoEndpoint,
-    /// No configured remote channel is usable. The line has the reason for each.
+    /// No configured remote sink is usable. The line has the reason for each.
     Unusable(Line),
     /// Every receiver has answered 410. The engine does not ask again before a restart.
     Gone,
@@ -294,9 +294,9 @@ pub enum NotSent {
     ConsentUnknown(Line),
     /// No section could be collected.
     Empty,
-    /// No local channel took the report or the notice. The line has each channel's answer.
+    /// No local sink took the report or the notice. The line has each sink's answer.
     NotLogged(Line),
-    /// A local channel failed to write the report. The line has the channel and the reason.
+    /// A local sink failed to write the report. The line has the sink and the reason.
     LogFailed(Line),
     /// The system provides no random numbers, so a receiver could not recognize a repeated report.
     NoIdempotencyKey,
@@ -332,7 +332,7 @@ impl NotSent {
         }
     }
 
-    /// Whether something needs a fix: no log took the report, or no channel works.
+    /// Whether something needs a fix: no log took the report, or no sink works.
     pub(crate) fn is_broken(&self) -> bool {
         matches!(
             self,

@@ -1,4 +1,4 @@
-//! What channels return: where they send, receipts, and errors.
+//! What sinks return: where they send, receipts, and errors.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{Line, hex};
 
-/// A channel's confirmation of a delivery.
+/// A sink's confirmation of a delivery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
     words: Line,
@@ -36,7 +36,7 @@ impl Receipt {
 
     /// Adds a SHA-256 to the receipt.
     ///
-    /// For a local channel it identifies what it wrote, and the outcome's text ends with it. For a remote channel it
+    /// For a local sink it identifies what it wrote, and the outcome's text ends with it. For a remote sink it
     /// is the hash that the receiver returned. The engine compares it with the report, and the outcome has the
     /// result.
     #[must_use]
@@ -50,7 +50,7 @@ impl Receipt {
         self.sha256
     }
 
-    /// Whether the hash matches the report; `None` without a hash, and for local channels.
+    /// Whether the hash matches the report; `None` without a hash, and for local sinks.
     #[must_use]
     pub fn comparison(&self) -> Option<ReceiptComparison> {
         self.comparison
@@ -88,7 +88,7 @@ impl Receipt {
     }
 }
 
-/// Why a channel can't be opened.
+/// Why a sink can't be opened.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct OpenError(Line);
@@ -119,7 +119,7 @@ impl From<io::Error> for OpenError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DeliverError {
-    /// No connection, or it broke. For a local channel: writing failed. Retried.
+    /// No connection, or it broke. For a local sink: writing failed. Retried.
     #[error("{0}")]
     Unreachable(Line),
     /// The receiver got the request, but gave no answer. So it may have taken the report. Retried.
@@ -139,7 +139,7 @@ pub enum DeliverError {
     /// The receiver never wants reports again, like HTTP 410.
     #[error("{0}")]
     Gone(Line),
-    /// The receiver or the channel rejects this report, or a local channel does not write such events.
+    /// The receiver or the sink rejects this report, or a local sink does not write such events.
     #[error("{0}")]
     Refused(Line),
 }
@@ -151,7 +151,7 @@ impl From<io::Error> for DeliverError {
     }
 }
 
-/// Where a remote channel sends.
+/// Where a remote sink sends.
 ///
 /// ```
 /// use telemetry_core::Destination;

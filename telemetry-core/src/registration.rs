@@ -1,10 +1,10 @@
-//! Registration: how a program finds the sections and channels of all linked crates.
+//! Registration: how a program finds the sections and sinks of all linked crates.
 
 use crate::counter::CounterRegistration;
 use crate::provider::ProviderRegistration;
 use crate::sink::SinkRegistration;
 
-/// One registered section or channel.
+/// One registered section or sink.
 #[doc(hidden)]
 #[derive(Debug)]
 pub enum Registration {

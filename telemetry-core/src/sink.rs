@@ -1,4 +1,4 @@
-//! Sinks: the channels that log and send reports.
+//! Sinks: the sinks that log and send reports.
 
 use std::any::TypeId;
 use std::fmt;
@@ -7,35 +7,36 @@ use std::sync::Arc;
 
 use crate::{DeliverError, Destination, Identifier, Line, LogEvent, OpenError, Origin, Receipt, Report, SinkContext};
 
-/// An output channel: a [`LocalSink`] or a [`RemoteSink`], depending on `Channel`.
+/// An output sink: a [`LocalSink`] or a [`RemoteSink`], depending on `Channel`.
 ///
 /// # Behaviour
 ///
-/// The engine opens a channel for each report and drops it afterwards, on its own thread, local channels first. Each
-/// call has 10 s. At the deadline the engine cancels an async wait. If a channel blocks its thread, the engine leaves
-/// it behind and does not open it again until it returns. A panic counts as a failed delivery. Other channels are not
+/// The engine opens a sink for each report and drops it afterwards, on its own thread, local sinks first. Each
+/// call has 10 s. At the deadline the engine cancels an async wait. If a sink blocks its thread, the engine leaves
+/// it behind and does not open it again until it returns. A panic counts as a failed delivery. Other sinks are not
 /// affected.
+#[doc(alias = "channel", alias = "exporter", alias = "transport", alias = "output")]
 pub trait Sink: Sized + 'static {
     /// [`Local`] or [`Remote`].
     type Channel: Channel;
 
-    /// Opens the channel for one report; `None` if the host has not configured it.
+    /// Opens the sink for one report; `None` if the host has not configured it.
     ///
     /// # Errors
     ///
-    /// If it is configured but can't be opened. A local channel then prevents sending, and the other local channels
-    /// log one warning. For a remote channel the outcome has the error.
+    /// If it is configured but can't be opened. A local sink then prevents sending, and the other local sinks
+    /// log one warning. For a remote sink the outcome has the error.
     fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError>;
 }
 
-/// A channel that stays on this machine, where the operator can see it: a log.
+/// A sink that stays on this machine, where the operator can see it: a log.
 ///
 /// It gets every [`LogEvent`](crate::LogEvent), the notice first.
 ///
 /// **Return `Ok` only if an operator can read the event there.** The engine sends a report only if at least one local
-/// channel has taken the notice and the report. Return [`DeliverError::Refused`] for events that the channel does not
+/// sink has taken the notice and the report. Return [`DeliverError::Refused`] for events that the sink does not
 /// write by design. Return [`DeliverError::Unreachable`] if writing failed: the report is not sent then, even if
-/// other channels have taken it, and they log one warning.
+/// other sinks have taken it, and they log one warning.
 ///
 /// ```
 /// use telemetry_core::{
@@ -67,6 +68,7 @@ pub trait Sink: Sized + 'static {
 ///
 /// register_sink!(LastReport);
 /// ```
+#[doc(alias = "log")]
 pub trait LocalSink: Sink<Channel = Local> {
     /// Writes an event.
     ///
@@ -75,7 +77,7 @@ pub trait LocalSink: Sink<Channel = Local> {
     /// Why the event was not written.
     fn deliver(&mut self, delivery: Delivery<Local>) -> impl Future<Output = Result<Receipt, DeliverError>>;
 
-    /// Why the channel would not take a report now, such as a filter that hides it. For
+    /// Why the sink would not take a report now, such as a filter that hides it. For
     /// [`Builder::check`](crate::Builder::check), which writes nothing. Default: nothing is known.
     #[must_use]
     fn obstacle(cx: &SinkContext) -> Option<Line> {
@@ -88,18 +90,18 @@ pub trait LocalSink: Sink<Channel = Local> {
     ///
     /// # Errors
     ///
-    /// Why the channel can't be used, although it is configured. No report would be sent then.
+    /// Why the sink can't be used, although it is configured. No report would be sent then.
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
         let _ = cx;
         Ok(())
     }
 }
 
-/// A channel that leaves this machine, or may leave it.
+/// A sink that leaves this machine, or may leave it.
 ///
-/// The engine opens it only with consent, and after the local channels have taken the notice and the report.
+/// The engine opens it only with consent, and after the local sinks have taken the notice and the report.
 /// `deliver` makes one attempt. The engine retries at most twice, also after it cancelled an attempt at the deadline.
-/// Don't retry or follow redirects in a channel.
+/// Don't retry or follow redirects in a sink.
 ///
 /// ```
 /// use telemetry_core::{
@@ -147,13 +149,13 @@ pub trait RemoteSink: Sink<Channel = Remote> {
     /// Where it would send, without opening it. `None` if the host has not configured it; it is never opened then.
     fn destination(cx: &SinkContext) -> Option<Destination>;
 
-    /// Whether the channel can be used with these settings. If not, it is never opened, and the log, each outcome and
+    /// Whether the sink can be used with these settings. If not, it is never opened, and the log, each outcome and
     /// [`Builder::check`](crate::Builder::check) say why. Called before `destination`, also without consent: connect to nothing.
     /// Default: it can.
     ///
     /// # Errors
     ///
-    /// Why the channel can't be used, although it is configured, and how to fix that.
+    /// Why the sink can't be used, although it is configured, and how to fix that.
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
         let _ = cx;
         Ok(())
@@ -167,7 +169,7 @@ pub trait RemoteSink: Sink<Channel = Remote> {
     fn deliver(&mut self, delivery: Delivery<Remote>) -> impl Future<Output = Result<Receipt, DeliverError>>;
 }
 
-/// Whether a channel is [`Local`] or [`Remote`].
+/// Whether a sink is [`Local`] or [`Remote`].
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a telemetry channel",
     label = "use `Local` or `Remote`",
@@ -178,11 +180,11 @@ pub trait Channel: sealed::Sealed {
     type Payload: fmt::Debug + Send;
 }
 
-/// A channel on this machine that the operator can see.
+/// A sink on this machine that the operator can see.
 #[derive(Debug)]
 pub enum Local {}
 
-/// A channel that sends the logged text elsewhere.
+/// A sink that sends the logged text elsewhere.
 #[derive(Debug)]
 pub enum Remote {}
 
@@ -207,7 +209,7 @@ impl sealed::Sealed for Local {}
 
 impl sealed::Sealed for Remote {}
 
-/// A report for a remote channel.
+/// A report for a remote sink.
 #[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct RemoteReport {
@@ -217,7 +219,7 @@ pub struct RemoteReport {
     pub(crate) schema_id: Arc<str>,
 }
 
-/// An event or a report for a channel. Only the engine creates one.
+/// An event or a report for a sink. Only the engine creates one.
 #[derive(Debug)]
 pub struct Delivery<C: Channel> {
     payload: C::Payload,

@@ -1,6 +1,6 @@
 //! Helpers for tests of providers, sinks and hosts.
 //!
-//! They need the feature `engine`, which is on by default. A crate that only contributes a section or a channel lists
+//! They need the feature `engine`, which is on by default. A crate that only contributes a section or a sink lists
 //! `telemetry-core` with `default-features = false` in `[dependencies]`, and without it in `[dev-dependencies]`.
 //!
 //! [`collect`] runs a provider without a report:
@@ -193,7 +193,7 @@ fn on_a_thread<T: Send>(work: impl AsyncFnOnce() -> T + Send) -> T {
     result.unwrap_or_else(|payload| resume_unwind(payload))
 }
 
-/// Everything that the channels of a host received, in order. Clones share it.
+/// Everything that the sinks of a host received, in order. Clones share it.
 ///
 /// Add it as a setting: [`LocalTranscript`] and [`RemoteTranscript`] write into it. It uses no network. Beside a sink
 /// under test, it shows the events around that sink's attempts.
@@ -201,7 +201,8 @@ fn on_a_thread<T: Send>(work: impl AsyncFnOnce() -> T + Send) -> T {
 /// ```
 /// use std::time::Duration;
 /// use telemetry_core::testing::{LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written};
-/// use telemetry_core::{Destination, EnvVars, Section, Supplied, Telemetry};
+/// use telemetry_core::host::EnvVars;
+/// use telemetry_core::{Destination, Section, Supplied, Telemetry};
 ///
 /// /// Sales.
 /// #[derive(Section)]
@@ -229,7 +230,7 @@ fn on_a_thread<T: Send>(work: impl AsyncFnOnce() -> T + Send) -> T {
 ///     panic!("{written:#?}");
 /// };
 /// assert_eq!(text, body);
-/// # Ok::<(), telemetry_core::NoReplyError>(())
+/// # Ok::<(), telemetry_core::host::NoReplyError>(())
 /// ```
 #[derive(Clone, Debug, Default)]
 pub struct Transcript {
@@ -268,7 +269,7 @@ pub enum Written {
     Delay(String),
     /// Reports were switched on or off.
     Consent(String),
-    /// The remote channel was opened.
+    /// The remote sink was opened.
     Opened,
     /// One attempt to send a report.
     Delivery {
@@ -281,11 +282,11 @@ pub enum Written {
     },
 }
 
-/// A local channel that writes into the host's [`Transcript`].
+/// A local sink that writes into the host's [`Transcript`].
 #[derive(Debug)]
 pub struct LocalTranscript(Transcript);
 
-/// A remote channel that writes into the host's [`Transcript`] and answers as configured there.
+/// A remote sink that writes into the host's [`Transcript`] and answers as configured there.
 #[derive(Debug)]
 pub struct RemoteTranscript(Transcript);
 
@@ -296,7 +297,7 @@ impl Transcript {
         Self::default()
     }
 
-    /// A transcript with a remote channel that sends to `destination`.
+    /// A transcript with a remote sink that sends to `destination`.
     #[must_use]
     pub fn to(destination: Destination) -> Self {
         Self { destination: Some(destination), shared: Arc::default() }
@@ -309,7 +310,7 @@ impl Transcript {
         self
     }
 
-    /// Makes the local channel reject the first entries. The transcript still records them.
+    /// Makes the local sink reject the first entries. The transcript still records them.
     #[must_use]
     pub fn rejecting_first(self, entries: usize) -> Self {
         self.held().to_reject = entries;

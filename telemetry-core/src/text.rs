@@ -8,10 +8,11 @@ use std::time::{Duration, SystemTime};
 /// Everything else is escaped, so that an answer from a node or receiver can't forge a log line.
 ///
 /// ```
-/// use telemetry_core::Line;
+/// use telemetry_core::event::Line;
 ///
 /// assert_eq!(Line::new("gone\n\u{1b}[31m é").to_string(), r"gone\n\u{1b}[31m \u{e9}");
 /// ```
+#[doc(alias = "sanitize", alias = "escape")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line(String);
 

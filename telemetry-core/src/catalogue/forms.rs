@@ -6,7 +6,7 @@ use std::iter::empty;
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{Catalogue, CatalogueField, ListedSection, roles};
+use super::fields::{Catalogue, CatalogueField, ListedSection, roles};
 use crate::text::joined;
 use crate::value::version;
 use crate::{Declaration, Kind, Placement, Sensitivity, Shape, Version, hex};

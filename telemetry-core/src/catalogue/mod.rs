@@ -1,142 +1,19 @@
-//! The catalogue: every field that a build can send, with its declaration.
+//! The catalogue: every field that a program can send, with its type, its meaning and the reason to collect it.
+//!
+//! - `#[derive(Section)]` writes the [`Declaration`] of a section from its struct and its doc comments.
+//! - A [`Catalogue`] lists the declarations of a program as a table, as Markdown, as JSON or as a JSON Schema. Operators
+//!   read it before they agree, and receivers check reports with it.
+//! - A [`PublishedCatalogue`] is the JSON of another release. Comparing the two shows what an upgrade changes.
 
+#[cfg(feature = "engine")]
+mod fields;
+#[cfg(feature = "engine")]
 mod forms;
-pub(crate) mod published;
+#[cfg(feature = "engine")]
+mod published;
 
-use crate::engine::exclusions::Exclusions;
-use crate::engine::registry::Registry;
-use crate::{Declaration, Field, Kind, Origin, Sensitivity, Shape};
-
-/// Every field that can be sent, from the declarations alone. No provider runs.
-///
-/// ```standalone_crate
-/// use telemetry_core::{Catalogue, Reading, Section, Supplied, register_provider};
-///
-/// /// Sales.
-/// #[derive(Section)]
-/// #[section(reason = "Tells which editions to keep on sale")]
-/// pub struct Sales {
-///     /// Memory that the licence server holds.
-///     #[section(unit = "bytes", example = 4096)]
-///     pub memory: Reading<u64>,
-/// }
-///
-/// register_provider!(Supplied<Sales>);
-///
-/// let catalogue = Catalogue::of_linked();
-/// let paths: Vec<_> = catalogue.fields().map(|field| field.path).collect();
-/// assert_eq!(paths, ["sales.memory"]);
-/// assert!(catalogue.markdown().contains("Memory that the licence server holds."));
-/// ```
-#[derive(Clone, Debug)]
-pub struct Catalogue {
-    /// In the order of the report.
-    sections: Vec<ListedSection>,
-}
-
-/// A section with the fields that can be sent. Of several parts, the largest describes the section.
-#[derive(Clone, Debug)]
-struct ListedSection {
-    declaration: Declaration,
-    fields: Vec<CatalogueField>,
-}
-
-/// One field that can be sent.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct CatalogueField {
-    /// The path in the report: `version`, `cluster.nodeState`, or `gossip.*` for each entry of a map.
-    pub path: String,
-    /// The type of its value.
-    pub kind: Kind,
-    /// The kind of information that the value can reveal.
-    pub sensitivity: Sensitivity,
-    /// Whether it counts since the last report: a receiver adds its values up instead of replacing them.
-    pub accumulates: bool,
-    /// Its rank among the fields that identify the installation; the lowest rank that a report has counts.
-    pub installation: Option<u8>,
-    /// The unit of a number.
-    pub unit: Option<&'static str>,
-    /// The field's description.
-    pub meaning: &'static str,
-    /// Why it is collected: the field's reason, or that of its section.
-    pub reason: Option<&'static str>,
-    /// The first version of the declaring crate that has it.
-    pub since: Option<&'static str>,
-    /// What replaces it, if the field or its section is deprecated.
-    pub deprecated: Option<&'static str>,
-    /// An example as it appears in a report, without quotation marks.
-    pub example: &'static str,
-    /// Whether it may be absent although its section is there.
-    pub optional: bool,
-    /// The section's description.
-    pub section_meaning: &'static str,
-    /// The crate that declares it.
-    pub origin: Origin,
-}
-
-impl Catalogue {
-    /// The catalogue of all crates that are linked into this program, without conflicting sections.
-    /// [`Builder::catalogue`] also considers what a host adds or excludes.
-    ///
-    /// [`Builder::catalogue`]: crate::Builder::catalogue
-    #[must_use]
-    pub fn of_linked() -> Self {
-        let mut registry = Registry::default();
-        registry.discover();
-        Self::from_sections(registry.declarations().into_iter(), &Exclusions::default())
-    }
-
-    /// The catalogue of these sections, without excluded fields.
-    pub(crate) fn from_sections(sections: impl Iterator<Item = Declaration>, exclusions: &Exclusions) -> Self {
-        let mut parts: Vec<_> = sections.filter(|part| exclusions.section_cause(part).is_none()).collect();
-        parts.sort_by_key(Declaration::order);
-        let listed = |parts: &[Declaration]| {
-            let fields = parts.iter().flat_map(|part| {
-                let fields = part.fields().into_iter().filter(|field| exclusions.cause(part, field).is_none());
-                fields.map(|field| CatalogueField::new(parts, part, &field))
-            });
-            ListedSection { declaration: parts[0], fields: fields.collect() }
-        };
-        Self { sections: parts.chunk_by(Declaration::is_same_section).map(listed).collect() }
-    }
-
-    /// All fields in the order of the report.
-    pub fn fields(&self) -> impl Iterator<Item = CatalogueField> {
-        self.sections.iter().flat_map(|section| section.fields.iter().cloned())
-    }
-}
-
-impl CatalogueField {
-    /// A field of one of these parts of a section.
-    fn new(parts: &[Declaration], part: &Declaration, field: &Field) -> Self {
-        let is_map = matches!(part.shape(), Shape::Map { .. });
-        Self {
-            path: part.path(field),
-            kind: field.kind(),
-            sensitivity: if is_map { Sensitivity::Identifies } else { field.kind().sensitivity() },
-            accumulates: field.accumulates(),
-            installation: field.installation(),
-            unit: field.unit(),
-            meaning: field.meaning(),
-            reason: field.reason().or(part.reason()),
-            since: field.since().or(part.since()),
-            deprecated: field.deprecated().or(part.deprecated()),
-            example: field.example(),
-            // Each part may be absent.
-            optional: field.optional() || parts.len() > 1,
-            section_meaning: parts[0].meaning(),
-            origin: part.origin(),
-        }
-    }
-}
-
-/// The parts that a field plays for a receiver, besides its value.
-fn roles(field: &CatalogueField) -> impl Iterator<Item = String> + use<> {
-    let accumulates = field.accumulates.then(|| "Counts since the last report".to_owned());
-    let installation = field.installation.map(|rank| match rank {
-        1 => "Identifies the installation".to_owned(),
-        rank => format!("Identifies the installation (rank {rank})"),
-    });
-    accumulates.into_iter().chain(installation)
-}
+#[cfg(feature = "engine")]
+pub use self::fields::{Catalogue, CatalogueField};
+#[cfg(feature = "engine")]
+pub use self::published::{CatalogueAspect, CatalogueChange, ParseCatalogueError, PublishedCatalogue};
+pub use crate::section::{Declaration, Field, Origin, Placement, Shape};

@@ -11,13 +11,13 @@ use crate::text::joined;
 /// A catalogue that this or an older version wrote with [`Catalogue::json`].
 ///
 /// ```
-/// use telemetry_core::PublishedCatalogue;
+/// use telemetry_core::catalogue::PublishedCatalogue;
 ///
 /// let older: PublishedCatalogue = r#"[{ "path": "sales.count", "type": "count" }]"#.parse()?;
 /// let newer: PublishedCatalogue = r#"[{ "path": "sales.count", "type": "integer" }]"#.parse()?;
 /// let changes: Vec<_> = newer.diff(&older).iter().map(ToString::to_string).collect();
 /// assert_eq!(changes, ["widened: sales.count: a count became an integer"]);
-/// # Ok::<(), telemetry_core::ParseCatalogueError>(())
+/// # Ok::<(), telemetry_core::catalogue::ParseCatalogueError>(())
 /// ```
 #[derive(Clone, Debug)]
 pub struct PublishedCatalogue {

@@ -130,30 +130,30 @@ pub enum ConfigError {
     /// The program has no section.
     #[error("no telemetry section is linked into this program: name a provider crate in `link!` and call `discover()`")]
     NothingLinked,
-    /// The program has no local channel, so nothing can be sent.
+    /// The program has no local sink, so nothing can be sent.
     #[error(
         "no local telemetry channel is linked into this program, and what is not logged is not sent: \
          name the crate of a log sink in `link!` and call `discover()`, or pass one to `sink`"
     )]
     NoLocalChannel,
-    /// No local channel would take a report now, so nothing would be sent.
+    /// No local sink would take a report now, so nothing would be sent.
     #[error("no telemetry log takes reports, and what is not logged is not sent: {why}")]
     HiddenLog {
-        /// The obstacle of each channel.
+        /// The obstacle of each sink.
         why: Line,
     },
-    /// A local channel can't be used, so nothing would be sent.
+    /// A local sink can't be used, so nothing would be sent.
     #[error("a telemetry log can't be used, and what is not logged is not sent: {why}")]
     UnusableLog {
-        /// The channel with its crate, and its reason.
+        /// The sink with its crate, and its reason.
         why: Line,
     },
-    /// A remote channel can't be used. The others still get reports.
+    /// A remote sink can't be used. The others still get reports.
     #[error("Telemetry channel {channel} can't be used: {why}")]
     UnusableChannel {
-        /// The channel with its crate.
+        /// The sink with its crate.
         channel: Line,
-        /// The channel's reason.
+        /// The sink's reason.
         why: Line,
     },
     /// A first report or interval under an hour, with a receiver on another machine.

@@ -93,7 +93,7 @@ impl CounterField {
     }
 }
 
-/// Subtracts the counts that a remote channel took or that must not be sent.
+/// Subtracts the counts that a remote sink took or that must not be sent.
 pub(crate) fn use_up(reported: &[Reported], consent: Consent, is_taken: bool) {
     for Reported { counted, is_in_report, is_excluded } in reported {
         let (counter, may_be_sent) = (counted.field.counter, consent.is_granted() && !is_excluded);

@@ -70,6 +70,7 @@ impl Telemetry {
     ///
     /// With a receiver on another machine, a request within an hour of the start or the last report collects nothing
     /// and returns [`NotSent::TooFrequent`](crate::NotSent::TooFrequent).
+    #[doc(alias = "flush", alias = "send")]
     pub fn report_now(&self) -> Reply<Outcome> {
         self.0.requests.report()
     }
@@ -106,6 +107,7 @@ impl Telemetry {
     }
 
     /// Stops telemetry and waits at most `bound`. Each handle that stops it keeps its own bound.
+    #[doc(alias = "shutdown")]
     #[must_use = "telemetry that was abandoned is worth a line in the log"]
     pub fn stop(&self, bound: Duration) -> Stopped {
         self.0.requests.stop();

@@ -1,4 +1,4 @@
-//! The log of a report: the local channels, then the observers.
+//! The log of a report: the local sinks, then the observers.
 
 use std::fmt::Display;
 
@@ -12,14 +12,14 @@ use crate::{
     Report, ReportEvent, SinkContext,
 };
 
-/// A report that at least one local channel has taken, and none has failed to write. Only [`Log::report`] makes one, and nothing else
+/// A report that at least one local sink has taken, and none has failed to write. Only [`Log::report`] makes one, and nothing else
 /// can be sent.
 pub(crate) struct Logged {
     report: Report,
     receipts: Vec<LocalReceipt>,
 }
 
-/// Everything that gets each event of a report: local channels, even if they failed to open, then observers.
+/// Everything that gets each event of a report: local sinks, even if they failed to open, then observers.
 pub(crate) struct Log<'a> {
     listeners: Vec<Listener>,
     warnings: &'a Warnings,
@@ -27,7 +27,7 @@ pub(crate) struct Log<'a> {
 
 struct Listener {
     name: String,
-    /// Why the channel would not take a report now. `None` for observers, which don't decide whether a report is logged.
+    /// Why the sink would not take a report now. `None` for observers, which don't decide whether a report is logged.
     obstacle: Option<fn(&SinkContext) -> Option<Line>>,
     thread: ChannelThread<Local>,
     /// Whether the host has configured it, or why it can't be opened.
@@ -39,9 +39,9 @@ struct Listener {
 #[derive(Default)]
 pub(crate) struct LogResult {
     receipts: Vec<LocalReceipt>,
-    /// The answers of channels that did not take it.
+    /// The answers of sinks that did not take it.
     answers: Vec<Line>,
-    /// The errors of channels that should have taken it.
+    /// The errors of sinks that should have taken it.
     failed: Vec<Line>,
 }
 
@@ -120,7 +120,7 @@ impl Log<'_> {
         }
     }
 
-    /// Why no report can be logged now, so that none is sent; `None` if the channels may take it.
+    /// Why no report can be logged now, so that none is sent; `None` if the sinks may take it.
     pub(crate) async fn obstacle(&mut self, cx: &SinkContext) -> Option<Line> {
         let mut obstacles = Vec::new();
         for listener in &mut self.listeners {
@@ -171,7 +171,7 @@ impl LogResult {
     }
 }
 
-/// A channel refuses events that it does not write by design.
+/// A sink refuses events that it does not write by design.
 fn is_failure(error: &DeliverError) -> bool {
     !matches!(error, DeliverError::Refused(_))
 }
@@ -188,7 +188,7 @@ impl Listener {
         Self { name, obstacle, thread, opened, failure }
     }
 
-    /// `None` if the host has not configured the channel.
+    /// `None` if the host has not configured the sink.
     async fn notify(&mut self, event: LogEvent) -> Option<Result<Receipt, DeliverError>> {
         let answer = match &self.opened {
             Ok(false) => return None,
@@ -209,7 +209,7 @@ impl Listener {
     }
 }
 
-/// The thread on which a channel is opened, used and dropped.
+/// The thread on which a sink is opened, used and dropped.
 pub(crate) type ChannelThread<C> = Worker<Option<OpenSink<C>>>;
 
 type OpenSink<C> = PanicSafe<Box<dyn DynSink<C>>>;
@@ -217,7 +217,7 @@ type OpenSink<C> = PanicSafe<Box<dyn DynSink<C>>>;
 type Opened<C> = Result<Option<Box<dyn DynSink<C>>>, OpenError>;
 
 impl<C: Channel + 'static> ChannelThread<C> {
-    /// Opens the channel. Returns whether the host has configured it.
+    /// Opens the sink. Returns whether the host has configured it.
     pub(crate) async fn open(&mut self, open: impl FnOnce() -> Opened<C> + Send + 'static) -> Result<bool, Line> {
         let call = async move |sink: &mut Option<OpenSink<C>>| {
             *sink = open()?.map(PanicSafe::new);

@@ -16,7 +16,7 @@ use super::status::Preview;
 use super::worker::CALL_TIMEOUT;
 use crate::{Context, Delay, Disposition, LogEvent, NotSent, Outcome, Report, ReportEvent};
 
-/// How long channels and observers have to take an outcome after a stop.
+/// How long sinks and observers have to take an outcome after a stop.
 const LAST_OUTCOME_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// How far a report has come.
@@ -115,7 +115,7 @@ impl Engine {
         self.next_due.wait_for_server(uptime).then_some(uptime)
     }
 
-    /// Hands the notice, then the report, to the local channels.
+    /// Hands the notice, then the report, to the local sinks.
     async fn log(&self, draft: &Draft<'_>, log: &mut Log<'_>) -> Result<Logged, NotSent> {
         let Draft { report, consent, .. } = draft;
         // A log that was missing at the start may be available now.

@@ -96,7 +96,7 @@ impl Engine {
         }
     }
 
-    /// Attempts to send the report until the channel takes it, there is no further attempt, or consent is no longer granted.
+    /// Attempts to send the report until the sink takes it, there is no further attempt, or consent is no longer granted.
     async fn attempt(
         &self,
         (logged, key): (&Logged, Identifier),

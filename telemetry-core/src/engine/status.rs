@@ -37,7 +37,7 @@ impl Preview {
         self.consent
     }
 
-    /// Where it would be sent if consent is granted. Empty if no remote channel is usable.
+    /// Where it would be sent if consent is granted. Empty if no remote sink is usable.
     #[must_use]
     pub fn destinations(&self) -> &[Destination] {
         &self.destinations

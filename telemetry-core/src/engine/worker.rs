@@ -16,7 +16,7 @@ use crate::context::SharedSource;
 use crate::panic_safe::{self, STACK_SIZE, catch_panic, catch_panic_async};
 use crate::{AbsenceCause, Context};
 
-/// How long a provider, source or observer of the host has, and each call to a channel. Also the limit of a whole collection.
+/// How long a provider, source or observer of the host has, and each call to a sink. Also the limit of a whole collection.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a cancelled call has to return.
@@ -33,7 +33,7 @@ pub(crate) struct WorkerThreads {
     id: TelemetryId,
 }
 
-/// Whether the last thread of one provider or channel is still running. That thread holds a clone.
+/// Whether the last thread of one provider or sink is still running. That thread holds a clone.
 #[derive(Clone, Default)]
 pub(crate) struct InFlight(Arc<()>);
 
@@ -250,7 +250,7 @@ struct OwnedRuntime {
 
 impl SharedRuntime {
     pub(crate) fn new() -> io::Result<Self> {
-        // A channel's name resolution may start threads.
+        // A sink's name resolution may start threads.
         let runtime = runtime::Builder::new_current_thread().enable_all().thread_stack_size(STACK_SIZE).build()?;
         Ok(Self(Arc::new(OwnedRuntime { handle: runtime.handle().clone(), runtime: Some(runtime) })))
     }

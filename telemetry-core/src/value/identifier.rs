@@ -8,13 +8,14 @@ use uuid::Uuid;
 /// A UUID, written as 36 lower-case characters.
 ///
 /// ```
-/// use telemetry_core::Identifier;
+/// use telemetry_core::value::Identifier;
 ///
 /// let node: Identifier = "81E9CA2A-8ACC-41ED-B9D0-65A652B36801".parse()?;
 /// assert_eq!(node.to_string(), "81e9ca2a-8acc-41ed-b9d0-65a652b36801");
 /// assert!("node-7.example.com".parse::<Identifier>().is_err());
-/// # Ok::<(), telemetry_core::ParseIdentifierError>(())
+/// # Ok::<(), telemetry_core::value::ParseIdentifierError>(())
 /// ```
+#[doc(alias = "uuid")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identifier(Uuid);
 

@@ -55,7 +55,8 @@ pub trait Label: Copy + 'static {
 ///
 /// ```
 /// use std::collections::BTreeMap;
-/// use telemetry_core::{Section, distribution};
+/// use telemetry_core::value::distribution;
+/// use telemetry_core::Section;
 ///
 /// telemetry_core::ranges!(Megabytes: 1, 10, 100);
 ///
@@ -70,6 +71,7 @@ pub trait Label: Copy + 'static {
 /// let indexes = Indexes { sizes: distribution([3, 7, 250]) };
 /// assert_eq!(indexes.sizes, BTreeMap::from([(3.into(), 2), (250.into(), 1)]));
 /// ```
+#[doc(alias = "histogram", alias = "buckets")]
 pub fn distribution<L: Label + Ord + From<u64>>(values: impl IntoIterator<Item = u64>) -> BTreeMap<L, u64> {
     let mut counts = BTreeMap::new();
     for value in values {
@@ -85,7 +87,8 @@ const MOST_BYTES: usize = 8192;
 /// A label for each combination of two labels, such as `GET 2xx`. A [`CounterBy`](crate::CounterBy) counts by both with it.
 ///
 /// ```
-/// use telemetry_core::{CounterBy, Label, Pair};
+/// use telemetry_core::value::Pair;
+/// use telemetry_core::{CounterBy, Label};
 ///
 /// #[derive(Clone, Copy, Label)]
 /// enum Method {

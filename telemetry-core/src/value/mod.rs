@@ -1,12 +1,26 @@
-//! The types that a report can contain.
+//! The types that the fields of a section can have.
 //!
-//! [`Disclosable`] is sealed: flags, whole numbers, [`Identifier`]s, [`Version`]s, [`Tag`]s, [`TimeSpan`]s, labels
-//! (see [`Label`]), lists of labels (`BTreeSet<L>`), counts by label (`BTreeMap<L, u64>`), counters of use ([`Counter`](crate::Counter)) and [`Reading`]s
-//! of them. Free text does not compile.
+//! None of them can hold free text, so no name, path or address gets into a report by accident. A field of any other type,
+//! such as `String` or `f64`, does not compile.
+//!
+//! | For | Use | In the report |
+//! |---|---|---|
+//! | yes or no | `bool` | `true` |
+//! | a whole number | `u8` to `u64`, or `i8` to `i64` | `4096` |
+//! | a duration | [`TimeSpan`] | `"01:30:00"` |
+//! | a UUID | [`Identifier`] | `"81e9ca2a-8acc-41ed-b9d0-65a652b36801"` |
+//! | a version | [`Version`] | `"24.10.1-rc.2"` |
+//! | a release tag | [`Tag`] | `"oss-v23.10.0"` |
+//! | one value from a fixed list | an enum `L` that derives [`Label`] | `"Csv"` |
+//! | several values from that list | `BTreeSet<L>` | `["Csv", "Parquet"]` |
+//! | a number for each value of that list | `BTreeMap<L, u64>` | `{ "Csv": 3 }` |
+//! | how often something is used | [`Counter`](crate::Counter) | `17` |
+//! | the same for each value of a list | [`CounterBy<L>`](crate::CounterBy) | `{ "Csv": 17 }` |
+//! | a value that may be absent | [`Reading<T>`] instead of `Option<T>` | the value, or no field |
 
 mod identifier;
 pub(crate) mod label;
-mod reading;
+pub(crate) mod reading;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod version;
@@ -17,12 +31,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use self::label::Label;
 
 pub use identifier::{Identifier, ParseIdentifierError};
+pub use label::{Pair, distribution};
 pub use reading::{Kind, Reading, Sensitivity, TimeSpan};
 pub use version::{ParseTagError, ParseVersionError, Tag, Version};
 
 /// A type that a report can contain.
 ///
 /// The trait is sealed. The [module](self) lists its types.
+#[doc(alias = "allowed type", alias = "field type")]
 #[diagnostic::on_unimplemented(
     message = "a telemetry report can't contain `{Self}`",
     label = "this type could hold free text, or its value has no exact form",

@@ -101,6 +101,7 @@ impl Kind {
 /// assert_eq!(gpu.memory, Reading::Value(8_589_934_592));
 /// assert_eq!(gpu.is_own_driver, Reading::Absent(CollectError::NotSupplied));
 /// ```
+#[doc(alias = "optional", alias = "absent")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reading<T> {
     /// The value.
@@ -175,11 +176,12 @@ impl<T> From<Option<T>> for Reading<T> {
 ///
 /// ```
 /// use std::time::Duration;
-/// use telemetry_core::TimeSpan;
+/// use telemetry_core::value::TimeSpan;
 ///
 /// assert_eq!(TimeSpan::from(Duration::from_secs(3600)).to_string(), "01:00:00");
 /// assert_eq!(TimeSpan::from(Duration::new(90_000, 12_345_678)).to_string(), "1.01:00:00.0123456");
 /// ```
+#[doc(alias = "duration")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TimeSpan(Duration);
 

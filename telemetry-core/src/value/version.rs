@@ -22,7 +22,7 @@ use crate::Label;
 /// something else, such as an address.
 ///
 /// ```
-/// use telemetry_core::Version;
+/// use telemetry_core::value::Version;
 ///
 /// for text in ["23.10.0.0", "25.0.0.1673-build.1", "26.2.0-prerelease", "6.8.0-45-generic", "1.2.3-1+deb12u3"] {
 ///     assert_eq!(text.parse::<Version>()?.to_string(), text);
@@ -30,7 +30,7 @@ use crate::Label;
 /// for text in ["unknown_version", "1-johnsmith", "1.0+host7", "1.0-db.example.com"] {
 ///     assert!(text.parse::<Version>().is_err());
 /// }
-/// # Ok::<(), telemetry_core::ParseVersionError>(())
+/// # Ok::<(), telemetry_core::value::ParseVersionError>(())
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Version(Box<str>);
@@ -46,10 +46,10 @@ impl Version {
     /// as its release.
     ///
     /// ```
-    /// # use telemetry_core::Version;
+    /// # use telemetry_core::value::Version;
     /// let version: Version = "24.10.1-rc.2".parse()?;
     /// assert!(version.is_at_least(&[24, 2]) && version.is_at_least(&[24, 10, 1, 0]) && !version.is_at_least(&[25]));
-    /// # Ok::<(), telemetry_core::ParseVersionError>(())
+    /// # Ok::<(), telemetry_core::value::ParseVersionError>(())
     /// ```
     #[must_use]
     pub fn is_at_least(&self, numbers: &[u32]) -> bool {
@@ -91,7 +91,8 @@ pub(crate) const MAX_LENGTH: usize = 64;
 /// something else.
 ///
 /// ```
-/// use telemetry_core::{Label, Tag};
+/// use telemetry_core::value::Tag;
+/// use telemetry_core::Label;
 ///
 /// /// Prefixes of the version.
 /// #[derive(Clone, Copy, Label)]
@@ -106,7 +107,7 @@ pub(crate) const MAX_LENGTH: usize = 64;
 /// for text in ["acme-v1.0", "john-smith-v1", "db-master.example.com"] {
 ///     assert!(text.parse::<Tag<Prefix>>().is_err());
 /// }
-/// # Ok::<(), telemetry_core::ParseTagError>(())
+/// # Ok::<(), telemetry_core::value::ParseTagError>(())
 /// ```
 pub struct Tag<P> {
     text: Box<str>,

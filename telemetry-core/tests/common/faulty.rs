@@ -1,4 +1,4 @@
-//! A channel with one fault.
+//! A sink with one fault.
 
 use std::future::pending;
 use std::panic::panic_any;
@@ -12,7 +12,7 @@ pub enum Call {
     Destination,
     Open,
     Notice,
-    /// The delivery of a report, to a local or a remote channel.
+    /// The delivery of a report, to a local or a remote sink.
     Report,
     Outcome,
     Drop,
@@ -39,12 +39,12 @@ pub enum Act {
     Block,
 }
 
-/// A setting: the fault of a [`Faulty`] channel. Everything else works.
+/// A setting: the fault of a [`Faulty`] sink. Everything else works.
 #[derive(Clone)]
 pub struct Fault {
     pub act: Act,
     pub at: &'static [Call],
-    /// Opens when the channel acts.
+    /// Opens when the sink acts.
     pub at_work: Gate,
     /// Ends a block. Without it, a block lasts forever.
     pub release: Option<Gate>,
@@ -96,7 +96,7 @@ pub fn block() -> ! {
     }
 }
 
-/// A local or a remote channel with the [`Fault`] in the host's settings.
+/// A local or a remote sink with the [`Fault`] in the host's settings.
 pub struct Faulty<C>(Fault, PhantomData<C>);
 
 impl<C: Channel + 'static> Sink for Faulty<C> {

@@ -36,7 +36,7 @@ impl Wake for Gate {
 }
 
 /// Blocks telemetry's thread until the gate opens: it wakes a host that requested a report. Telemetry must be waiting for a
-/// channel to take the notice.
+/// sink to take the notice.
 pub fn hold_end(telemetry: &Telemetry) -> Gate {
     let release = Gate::default();
     let waker = Waker::from(Arc::new(release.clone()));

@@ -125,17 +125,17 @@ pub fn elsewhere() -> Destination {
     Destination::new("https", "telemetry.example.com", 443)
 }
 
-/// A host without sections, channels and variables.
+/// A host without sections, sinks and variables.
 pub fn bare() -> Builder {
     Telemetry::builder(PRODUCT).env_vars(EnvVars::from([("UNRELATED", "1")]))
 }
 
-/// A host without sections, whose channels write into `transcript`.
+/// A host without sections, whose sinks write into `transcript`.
 pub fn channels(transcript: &Transcript) -> Builder {
     bare().setting(transcript.clone()).sink::<LocalTranscript>().sink::<RemoteTranscript>()
 }
 
-/// A host with `alpha`, whose channels write into `transcript`.
+/// A host with `alpha`, whose sinks write into `transcript`.
 pub fn host(transcript: &Transcript) -> Builder {
     channels(transcript).provider(alpha())
 }
@@ -177,7 +177,7 @@ impl Drop for Running {
     }
 }
 
-/// Makes `count` reports, and returns everything that the channels wrote.
+/// Makes `count` reports, and returns everything that the sinks wrote.
 #[track_caller]
 pub fn reports(host: Builder, transcript: &Transcript, count: usize) -> Vec<Written> {
     let telemetry = start(host);

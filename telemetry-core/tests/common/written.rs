@@ -1,4 +1,4 @@
-//! Picks the notice, outcomes and warnings from the entries of a host's channels.
+//! Picks the notice, outcomes and warnings from the entries of a host's sinks.
 
 use super::*;
 

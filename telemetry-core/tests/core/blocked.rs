@@ -1,4 +1,4 @@
-//! Channels and providers that never return. Everything else continues. Most tests wait 10 s.
+//! Sinks and providers that never return. Everything else continues. Most tests wait 10 s.
 
 use std::future::pending;
 use std::sync::Arc;

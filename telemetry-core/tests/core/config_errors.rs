@@ -107,7 +107,7 @@ fn an_unused_setting_is_one_warning() {
     let line = "no section or channel reads the telemetry setting core::config_errors::Unread<telemetry_core::context::\
                 Providers>: link the crate that does, or remove the setting";
     assert_eq!(warnings(&written), [line]);
-    // Channels read their settings only when a report is sent.
+    // Sinks read their settings only when a report is sent.
     let transcript = Transcript::to(nearby());
     let unknown = Consent::unknown("for now");
     // For the notice, and for the first report.

@@ -1,4 +1,4 @@
-//! A report goes to all local channels first, and then unchanged to remote ones.
+//! A report goes to all local sinks first, and then unchanged to remote ones.
 
 use crate::common::faulty::{Act, Call, DELIVERIES, Fault, Faulty};
 use crate::common::*;
@@ -38,7 +38,7 @@ fn without_a_local_channel_no_remote_one_is_opened() {
     assert_eq!(outcomes.map(|outcome| outcome.is_worth_a_warning()), [true, false]);
 }
 
-/// Makes a report with only a faulty local channel, which is not sent. Then makes two with a working one beside it, which gets
+/// Makes a report with only a faulty local sink, which is not sent. Then makes two with a working one beside it, which gets
 /// `written_in_order`.
 #[track_caller]
 fn check_local(act: Act, at: &'static [Call], why: &str, written_in_order: &str) {
@@ -88,7 +88,7 @@ fn a_failure_after_the_report_is_one_warning() {
     }
 }
 
-/// Makes two reports with a faulty remote channel beside a working one, which is not concerned.
+/// Makes two reports with a faulty remote sink beside a working one, which is not concerned.
 #[track_caller]
 fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
     let transcript = Transcript::to(nearby());
@@ -111,7 +111,7 @@ fn a_faulty_remote_channel_is_a_failed_delivery() {
     check_remote(Act::Panic, &[Call::Destination], "");
 }
 
-// Deliveries that a stop or an opt-out interrupts. The outcome has the progress of each channel.
+// Deliveries that a stop or an opt-out interrupts. The outcome has the progress of each sink.
 
 const FAULTY: &str = "Telemetry report not delivered to http://127.0.0.9:80";
 const NOT_DELIVERED: &str = "Telemetry report not delivered to http://localhost:8080";
@@ -142,7 +142,7 @@ fn an_end_between_attempts_reports_the_last_result() {
     check(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out, for now"));
 }
 
-/// Opts out while a channel is sending that never returns. Returns the outcome.
+/// Opts out while a sink is sending that never returns. Returns the outcome.
 fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, Outcome) {
     let fault = Fault::new(act, DELIVERIES);
     let telemetry = start(host(transcript).setting(fault.clone()).sink::<Faulty<Remote>>());

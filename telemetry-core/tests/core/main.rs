@@ -1,4 +1,4 @@
-//! Tests of the core. Tests that register sections or channels have a program of their own.
+//! Tests of the core. Tests that register sections or sinks have a program of their own.
 
 #![allow(missing_docs, unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "tests")]
 

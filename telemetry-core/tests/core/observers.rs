@@ -1,4 +1,4 @@
-//! Observers get each event after the local channels, and can't affect anything else.
+//! Observers get each event after the local sinks, and can't affect anything else.
 
 use std::sync::{Arc, Mutex};
 

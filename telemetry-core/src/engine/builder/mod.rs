@@ -1,4 +1,4 @@
-//! The builder: sections, channels and settings of a host.
+//! The builder: sections, sinks and settings of a host.
 
 mod start;
 
@@ -41,7 +41,7 @@ use crate::{
 ///
 /// let preview = Telemetry::builder(PRODUCT).values(|| Ok(Sales { licence_count: 7 })).preview()?;
 /// assert!(preview.report().text().contains("\"licenceCount\": 7"));
-/// # Ok::<(), telemetry_core::PreviewError>(())
+/// # Ok::<(), telemetry_core::host::PreviewError>(())
 /// ```
 #[must_use = "call `start`"]
 pub struct Builder {
@@ -113,6 +113,7 @@ impl Builder {
     /// Opts out, whatever the environment says. There is no way to opt in: any opt-out wins.
     ///
     /// A host that restarts telemetry uses this to keep an earlier [`Telemetry::opt_out`].
+    #[doc(alias = "optout", alias = "DO_NOT_TRACK")]
     pub fn opt_out(mut self) -> Self {
         self.host = Consent::OptedOut(OptOut::Host);
         self
@@ -122,6 +123,7 @@ impl Builder {
     /// that does nothing.
     ///
     /// An [opt-out](Builder::opt_out) still logs reports.
+    #[doc(alias = "turn off")]
     pub fn disable(mut self) -> Self {
         self.is_disabled = true;
         self.opt_out()
@@ -151,6 +153,7 @@ impl Builder {
 
     /// Adds a setting that [`Builder::setting`] replaces, whichever comes first. For crates that prepare a builder for their
     /// users.
+    #[doc(hidden)]
     pub fn default_setting<T: Setting>(mut self, setting: T) -> Self {
         self.settings.insert_default(setting);
         self
@@ -190,6 +193,7 @@ impl Builder {
 
     /// Like [`Builder::consent`], for a server that can be opted out itself, such as `the node` beside an agent. The notice
     /// then says that reports go to their destination "unless the node is opted out".
+    #[doc(hidden)]
     pub fn consent_from(
         mut self,
         server: &'static str,
@@ -204,16 +208,18 @@ impl Builder {
     /// A scheduled report waits until the server has been running as long as the first report waits after the start. So a
     /// server that runs for less than an hour is never reported. If `source` returns `None`, only the time since the start of
     /// telemetry counts.
+    #[doc(hidden)]
     pub fn server_uptime(mut self, source: impl AsyncFn(&Context) -> Option<Duration> + Send + Sync + 'static) -> Self {
         self.server_uptime = Some(Source::new(shared(source)));
         self
     }
 
-    /// Calls `observer` with each event, after the local channels, on its own thread. Observers run in the order in
+    /// Calls `observer` with each event, after the local sinks, on its own thread. Observers run in the order in
     /// which you add them and can't change anything.
     ///
     /// An observer that panics or does not return within 10 s causes one warning. It gets no more events until it
     /// returns.
+    #[doc(alias = "callback", alias = "hook", alias = "listener")]
     pub fn observe(mut self, observer: impl Fn(&LogEvent) + Send + Sync + 'static) -> Self {
         let function = LogFunction::new(move |event| {
             observer(event);
@@ -229,6 +235,7 @@ impl Builder {
     /// An excluded path is not collected, previewed or sent. Excluding a required field excludes its section. For an
     /// unknown path [`Builder::check`] returns an error, and nothing is sent until you correct it: the intended field
     /// might still be in the report.
+    #[doc(alias = "exclude", alias = "omit", alias = "redact")]
     pub fn without(mut self, path: impl Into<String>) -> Self {
         self.exclusions.add(path.into());
         self
@@ -275,6 +282,7 @@ impl Builder {
     /// [preview](Builder::preview) and a [single report](Builder::report_once) can use the directory of a running program; they
     /// don't have its counts. After an opt-out, telemetry deletes the counts, and no later
     /// report uses the identifier; see [`Telemetry::former_identifiers`].
+    #[doc(alias = "persist", alias = "data directory", alias = "storage")]
     pub fn state_dir(mut self, directory: impl Into<PathBuf>) -> Self {
         self.installation = Arc::new(InstallationId::new(Some(NOT_STARTED)));
         self.state_dir = Some(Directory::new(directory.into()));
@@ -287,7 +295,7 @@ impl Builder {
         self
     }
 
-    /// Adds a local channel that is a function. It gets each event as text, the notice first.
+    /// Adds a local sink that is a function. It gets each event as text, the notice first.
     ///
     /// A report is sent only if the function returned `Ok` for the notice and for the report, so return it only if an operator
     /// can read the text.

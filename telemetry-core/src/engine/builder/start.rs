@@ -25,7 +25,7 @@ use crate::text::joined;
 use crate::{Context, Declaration, Line, NotSent, Outcome, SinkContext};
 
 impl Builder {
-    /// Finds configuration errors. Asks remote channels where they send, and local ones whether they can be used, which takes at
+    /// Finds configuration errors. Asks remote sinks where they send, and local ones whether they can be used, which takes at
     /// most 10 s. Call it after you have set up the log.
     ///
     /// [`Builder::start`] never fails: it omits the affected parts and logs one warning for each.
@@ -36,14 +36,15 @@ impl Builder {
     pub fn check(&self) -> Result<(), ConfigErrors> {
         let (openers, cx) = (self.registry.openers(), SinkContext::new(self.settings.clone()));
         let answers = run::with_threads(async |threads| ask_channels(&openers, |_| true, &cx, &threads).await);
-        // A channel that does not answer is no error in the configuration. `start` logs why.
+        // A sink that does not answer is no error in the configuration. `start` logs why.
         let answers = answers.unwrap_or_default().into_iter().map(|answer| answer.unwrap_or((Ok(None), None)));
         let answers: Vec<_> = answers.collect();
         let errors = [self.config_errors(&answers), self.log_errors(&answers)].concat();
         if errors.is_empty() { Ok(()) } else { Err(ConfigErrors(errors)) }
     }
 
-    /// Each channel with its crate, such as `Journal (acme-journal 1.0.0)`.
+    /// Each sink with its crate, such as `Journal (acme-journal 1.0.0)`.
+    #[doc(hidden)]
     pub fn channels(&self) -> impl Iterator<Item = Line> {
         self.registry.sinks.iter().map(Line::new)
     }
@@ -95,12 +96,14 @@ impl Builder {
 impl Builder {
     /// The consent that the host and the variables express. Does not ask the host's consent sources, which run before
     /// each report.
+    #[doc(hidden)]
     #[must_use]
     pub fn decided(&self) -> Consent {
         self.decision().and(self.initial_consent).consent
     }
 
     /// The variables that can opt out of this host's telemetry, set or not.
+    #[doc(hidden)]
     #[must_use]
     pub fn opt_out_variables(&self) -> Vec<OptOutVariable> {
         variables::read(&self.product, &self.variables)
@@ -122,11 +125,12 @@ impl Builder {
         run::spawn(consent, requests, installation, (!is_disabled).then_some(engine))
     }
 
-    /// Composes the report that would be sent now. Opens no channel and writes nothing. Takes up to 10 s.
+    /// Composes the report that would be sent now. Opens no sink and writes nothing. Takes up to 10 s.
     ///
     /// # Errors
     ///
     /// [`PreviewError::NoThread`] if the process has no threads or file descriptors left.
+    #[doc(alias = "dry run")]
     pub fn preview(self) -> Result<Preview, PreviewError> {
         let (decision, requests) = self.final_decision();
         let asked = Arc::clone(&requests);
@@ -171,7 +175,7 @@ impl Builder {
         threads: WorkerThreads,
     ) -> Engine {
         let sinks = SinkContext::new(self.settings.clone());
-        // Local channels say it when they open. Until then, a dead disk delays nothing.
+        // Local sinks say it when they open. Until then, a dead disk delays nothing.
         let is_remote = |opener: &Opener| matches!(opener, Opener::Remote { .. });
         let answers = ask_channels(&self.registry.openers(), is_remote, &sinks, &threads).await;
         let answers: Vec<_> = answers.into_iter().map(|answer| answer.unwrap_or_else(|why| (Err(why), None))).collect();

@@ -52,6 +52,7 @@ pub enum OptOut {
 }
 
 /// Why consent is unknown. `Display` completes the sentence "consent unknown, …".
+#[doc(alias = "unknown consent")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Doubt {

@@ -176,7 +176,7 @@ fn opt_out(product: &str) -> &'static str {
 /// The environment variables that telemetry reads: this process's, or given ones.
 ///
 /// ```
-/// use telemetry_core::EnvVars;
+/// use telemetry_core::host::EnvVars;
 ///
 /// let variables = EnvVars::from([("DO_NOT_TRACK", "1")]);
 /// assert!(variables.get("DO_NOT_TRACK").is_some());

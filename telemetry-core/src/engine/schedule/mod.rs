@@ -20,6 +20,7 @@ use crate::{DeliverError, Destination, Identifier};
 ///
 /// Time while the machine sleeps does not count. A process that was suspended past several due times makes one report
 /// when it continues, and the next at the next due time.
+#[doc(alias = "interval")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Schedule {
     first: Duration,
