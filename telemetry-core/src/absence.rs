@@ -97,6 +97,10 @@ impl Absence {
     pub fn cause(&self) -> &AbsenceCause {
         &self.cause
     }
+
+    pub(crate) fn new(path: impl Into<String>, cause: impl Into<AbsenceCause>) -> Self {
+        Self { path: path.into(), cause: cause.into() }
+    }
 }
 
 impl fmt::Display for Absence {
@@ -111,22 +115,18 @@ impl From<CollectError> for AbsenceCause {
     }
 }
 
-impl Absence {
-    pub(crate) fn new(path: impl Into<String>, cause: impl Into<AbsenceCause>) -> Self {
-        Self { path: path.into(), cause: cause.into() }
-    }
-}
-
 /// The paths with the same cause, and that cause in brackets: `uptime, database (it took longer than 5 s)`.
 pub(crate) fn by_cause(absences: &[Absence]) -> impl Iterator<Item = String> {
+    // The causes keep the order in which they first appear.
     let mut causes: Vec<&AbsenceCause> = Vec::new();
     for Absence { cause, .. } in absences {
         if !causes.contains(&cause) {
             causes.push(cause);
         }
     }
+
     causes.into_iter().map(|cause| {
-        let paths: Vec<_> = absences.iter().filter(|own| own.cause == *cause).map(Absence::path).collect();
+        let paths: Vec<_> = absences.iter().filter(|absence| absence.cause == *cause).map(Absence::path).collect();
         format!("{} ({cause})", joined(&paths, ", "))
     })
 }
@@ -158,7 +158,7 @@ pub enum CollectError {
     Invalid(&'static str),
 }
 
-/// Lets `?` return errors. A text in the program becomes [`CollectError::Unavailable`]. Errors of the standard library become a
+/// Lets `?` return errors. A string literal becomes [`CollectError::Unavailable`]. Errors of the standard library become a
 /// constant text for their kind, because their own text could contain collected values.
 ///
 /// ```
@@ -207,6 +207,7 @@ impl ConstantText for io::Error {
     }
 }
 
+/// For each error type, the variant of `CollectError` and the text that it becomes.
 macro_rules! constant_texts {
     ($($error:ty: $kind:ident $text:literal;)*) => { $(
         impl ConstantText for $error {

@@ -43,7 +43,7 @@ use crate::{Declaration, Disclosable, Kind, Label, Origin, Reading, Section};
 /// # Counts in reports
 ///
 /// - Each report contains the counts since the last one that a remote sink took. If no sink takes it, the next
-///   report contains them, too. If an answer is lost, counts may arrive twice.
+///   report contains them, too. If a response is lost, counts may arrive twice.
 /// - A preview changes nothing.
 /// - Without consent, each report in the log discards its counts, and the first report with consent has none. The same
 ///   holds for fields that the operator excluded or that are [held back](crate::Builder::hold_back). Switching
@@ -56,10 +56,10 @@ pub struct Counter(Counts<[AtomicU64; 1]>);
 /// Counts by label, as [`Counter`] does. The report has an object from label to number, without zeros.
 ///
 /// There can be 256 labels. To count by size or duration, declare [`ranges!`](crate::ranges).
-pub struct CounterBy<L>(Counts<[AtomicU64; MOST_LABELS]>, PhantomData<fn(L)>);
+pub struct CounterBy<L>(Counts<[AtomicU64; MAX_LABELS]>, PhantomData<fn(L)>);
 
 /// Unused labels cost nothing: a static of zeros is not in the binary, and its pages are not in memory.
-const MOST_LABELS: usize = 256;
+const MAX_LABELS: usize = 256;
 
 /// The counts of one field, as the engine reads and subtracts them.
 #[doc(hidden)]
@@ -67,7 +67,7 @@ const MOST_LABELS: usize = 256;
 pub struct Counts<T: ?Sized = [AtomicU64]> {
     /// Whether it contains use that must not be reported.
     is_withheld: AtomicBool,
-    /// One for each label; only the first of a [`Counter`].
+    /// One for each label. A [`Counter`] has only one.
     by_label: T,
 }
 
@@ -93,7 +93,7 @@ impl<L: Label> CounterBy<L> {
     /// A counter with 0 for each label. [`Section`] derives a `new` for the whole section.
     #[must_use]
     pub const fn new() -> Self {
-        const { assert!(L::NAMES.len() <= MOST_LABELS, "a `CounterBy` has at most 256 labels") };
+        const { assert!(L::NAMES.len() <= MAX_LABELS, "a `CounterBy` has at most 256 labels") };
         Self(Counts::new(), PhantomData)
     }
 
@@ -116,16 +116,17 @@ impl<const N: usize> Counts<[AtomicU64; N]> {
 
 impl Counts {
     pub(crate) fn add(&self, index: usize, count: u64) {
-        if let Some(own) = self.by_label.get(index) {
-            own.fetch_add(count, Ordering::Relaxed);
+        if let Some(counter) = self.by_label.get(index) {
+            counter.fetch_add(count, Ordering::Relaxed);
         }
     }
 
     /// Subtracts these counts. Later ones stay.
     #[allow(deprecated, reason = "Rust 1.99 calls `fetch_update` `try_update`")]
     pub(crate) fn subtract(&self, counts: &[u64]) {
-        for (own, count) in self.by_label.iter().zip(counts) {
-            let _ = own.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |own| Some(own.saturating_sub(*count)));
+        for (counter, count) in self.by_label.iter().zip(counts) {
+            // Unlike `fetch_sub`, this can't wrap around if two instances of telemetry subtract the same counts.
+            let _ = counter.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |now| Some(now.saturating_sub(*count)));
         }
     }
 
@@ -204,14 +205,14 @@ pub trait CounterSection: Section + Sync {
 
 /// The object-safe form of [`CounterSection`].
 pub(crate) trait DynCounterSection: Sync {
-    fn section(&self) -> TypeId;
+    fn section_type(&self) -> TypeId;
     fn declaration(&self) -> Declaration;
     fn values(&self) -> Values;
     fn counters(&self) -> Vec<&Counts>;
 }
 
 impl<S: CounterSection> DynCounterSection for S {
-    fn section(&self) -> TypeId {
+    fn section_type(&self) -> TypeId {
         TypeId::of::<S>()
     }
 

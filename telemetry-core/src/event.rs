@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use crate::absence::by_cause;
+use crate::outcome::DueTime;
 use crate::text::{HumanDuration, joined};
 use crate::{DeliverError, Destination, Identifier};
 
@@ -24,9 +25,7 @@ pub use crate::text::Line;
 
 /// An event for local sinks and observers. Clones share their content.
 ///
-/// [`LogEvent::Notice`] comes first, and again before each report until a local sink has taken it. Then each
-/// report causes [`LogEvent::Report`], a [`LogEvent::Attempt`] for each failed attempt that is retried, and one
-/// [`LogEvent::Outcome`].
+/// The [module](self) lists their order. The notice is repeated before each report until a local sink has taken it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum LogEvent {
@@ -61,7 +60,7 @@ impl fmt::Display for LogEvent {
     }
 }
 
-/// The lines of the notice.
+/// The notice, which tells operators what is collected, who gets it, and how to opt out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
     pub(crate) lines: Arc<[Line]>,
@@ -144,7 +143,7 @@ pub enum Disposition {
     Sending(Vec<Destination>),
     /// Not sent: no remote sink is configured.
     NoEndpoint,
-    /// Not sent: every receiver has answered 410.
+    /// Not sent: every receiver wants no more reports (HTTP 410).
     Gone,
     /// Not sent: no configured remote sink is usable.
     Unusable,
@@ -242,8 +241,7 @@ impl fmt::Display for Attempt {
 /// A scheduled report that waits until its server has been running long enough.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delay {
-    /// Also as text.
-    pub(crate) next_due: Option<(SystemTime, String)>,
+    pub(crate) next_due: Option<DueTime>,
     pub(crate) uptime: Duration,
 }
 
@@ -257,13 +255,13 @@ impl Delay {
     /// Until when the report waits, by the wall clock.
     #[must_use]
     pub fn next_due(&self) -> Option<SystemTime> {
-        self.next_due.as_ref().map(|(time, _)| *time)
+        self.next_due.as_ref().map(|due| due.time)
     }
 }
 
 impl fmt::Display for Delay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let until = self.next_due.as_ref().map_or("later", |(_, text)| text);
+        let until = self.next_due.as_ref().map_or("later", |due| &due.text);
         write!(f, "Telemetry report waits until {until}: the server started {} ago", HumanDuration(self.uptime))
     }
 }

@@ -11,6 +11,6 @@ pub use crate::engine::config_error::{ConfigError, ConfigErrors};
 pub use crate::engine::consent::variables::EnvVars;
 pub use crate::engine::consent::{Doubt, OptOut};
 pub use crate::engine::handle::Stopped;
-pub use crate::engine::requests::{NoReplyError, Reply};
+pub use crate::engine::reply::{NoReplyError, Reply};
 pub use crate::engine::schedule::ScheduleError;
 pub use crate::engine::status::{Preview, PreviewError, Status};

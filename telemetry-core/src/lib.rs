@@ -229,9 +229,7 @@ pub use sink::{Delivery, Local, LocalSink, Remote, RemoteSink, Sink};
 
 // For hosts.
 #[cfg(feature = "engine")]
-pub use engine::{
-    builder::Builder, consent::Consent, consent::variables::Product, handle::Telemetry, schedule::Schedule,
-};
+pub use engine::{builder::Builder, consent::Consent, handle::Telemetry, product::Product, schedule::Schedule};
 
 // The items of the modules can be imported from the root, too. The documentation shows each once, in its module.
 #[cfg(feature = "engine")]

@@ -1,7 +1,7 @@
 //! The outcome of a report: what happened, and what was missing.
 
 use std::fmt;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Instant, SystemTime};
 
 use crate::absence::by_cause;
 use crate::text::joined;
@@ -18,8 +18,7 @@ pub struct Outcome {
     pub(crate) absent: Vec<Absence>,
     pub(crate) receipts: Vec<LocalReceipt>,
     pub(crate) idempotency_key: Option<Identifier>,
-    /// Also as text.
-    pub(crate) next_due: Option<(SystemTime, String)>,
+    pub(crate) next_due: Option<DueTime>,
     pub(crate) is_worth_a_warning: bool,
     pub(crate) is_postponed: bool,
 }
@@ -134,7 +133,7 @@ impl Outcome {
     /// When the next report is due by the wall clock; `None` if no schedule continues.
     #[must_use]
     pub fn next_due(&self) -> Option<SystemTime> {
-        self.next_due.as_ref().map(|(time, _)| *time)
+        self.next_due.as_ref().map(|due| due.time)
     }
 
     /// Whether every receiver took the report.
@@ -206,6 +205,14 @@ impl LocalReceipt {
     }
 }
 
+/// When the next report is due, by the wall clock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct DueTime {
+    pub(crate) time: SystemTime,
+    /// The time for the log. The engine formats it, because this crate has no calendar without that feature.
+    pub(crate) text: String,
+}
+
 /// Such as `2026-11-29T18:51:04Z`; `None` if the clock is too far off to format the time.
 #[cfg(feature = "engine")]
 pub(crate) fn rfc3339(time: SystemTime) -> Option<String> {
@@ -223,10 +230,14 @@ impl Outcome {
     /// Further lines for a log: one for each cause of absent fields, then the idempotency key, the time of the next report and the
     /// hash of the recorded report.
     pub fn details(&self) -> impl Iterator<Item = Line> {
-        let absent = by_cause(&self.absent).map(|group| Line::new(format_args!("Absent from the report: {group}")));
-        let reference = joined(self.reference().chain(self.records()), "; ");
-        let reference = (!reference.is_empty()).then(|| Line::new(format_args!("Telemetry report {reference}")));
-        absent.chain(reference)
+        let mut lines: Vec<_> =
+            by_cause(&self.absent).map(|group| format!("Absent from the report: {group}")).collect();
+
+        let references = [self.key_and_next_due(), self.record_hashes()].concat();
+        if !references.is_empty() {
+            lines.push(format!("Telemetry report {}", references.join("; ")));
+        }
+        lines.into_iter().map(Line::from)
     }
 
     fn delivery(&self) -> String {
@@ -237,25 +248,37 @@ impl Outcome {
         }
     }
 
-    /// The idempotency key and the next due time.
-    fn reference(&self) -> impl Iterator<Item = String> {
-        let key = self.idempotency_key.map(|key| format!("key {key}"));
-        let sooner = if self.is_postponed { "as soon as consent is known, or " } else { "" };
-        let next_due = self.next_due.as_ref().map(|(_, text)| format!("next report {sooner}at {text}"));
-        key.into_iter().chain(next_due)
+    fn key_and_next_due(&self) -> Vec<String> {
+        let mut parts = Vec::new();
+        if let Some(key) = self.idempotency_key {
+            parts.push(format!("key {key}"));
+        }
+        if let Some(next_due) = &self.next_due {
+            let sooner = if self.is_postponed { "as soon as consent is known, or " } else { "" };
+            parts.push(format!("next report {sooner}at {}", next_due.text));
+        }
+        parts
     }
 
-    fn records(&self) -> impl Iterator<Item = String> {
-        self.receipts.iter().filter_map(|local| Some(format!("record {}", local.receipt.sha256_hex()?)))
+    /// The hash of each record that a local sink has written.
+    fn record_hashes(&self) -> Vec<String> {
+        let hashes = self.receipts.iter().filter_map(|local| local.receipt.sha256_hex());
+        hashes.map(|hash| format!("record {hash}")).collect()
     }
 }
 
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let absent = (!self.absent.is_empty()).then(|| format!("absent: {}", joined(by_cause(&self.absent), ", ")));
-        let reference = f.alternate().then(|| self.reference()).into_iter().flatten();
-        let parts = [self.delivery()].into_iter().chain(absent).chain(reference).chain(self.records());
-        f.write_str(&joined(parts, "; "))
+        let mut parts = vec![self.delivery()];
+        if !self.absent.is_empty() {
+            parts.push(format!("absent: {}", joined(by_cause(&self.absent), ", ")));
+        }
+        if f.alternate() {
+            parts.extend(self.key_and_next_due());
+        }
+        parts.extend(self.record_hashes());
+
+        f.write_str(&parts.join("; "))
     }
 }
 
@@ -269,6 +292,7 @@ impl fmt::Display for DeliveryResult {
         if *attempts > 1 {
             write!(f, " ({attempts} attempts)")?;
         }
+
         match (result, missed) {
             (Err(DeliverError::Gone(_)), _) => f.write_str("; it is not asked again before a restart"),
             (Err(_), _) | (Ok(_), 0) => Ok(()),
@@ -286,7 +310,7 @@ pub enum NotSent {
     NoEndpoint,
     /// No configured remote sink is usable. The line has the reason for each.
     Unusable(Line),
-    /// Every receiver has answered 410. The engine does not ask again before a restart.
+    /// Every receiver wants no more reports (HTTP 410). The engine does not ask again before a restart.
     Gone,
     /// Opted out. The line says by what.
     OptedOut(Line),
@@ -352,11 +376,11 @@ impl fmt::Display for NotSent {
             Self::OptedOut(how) => write!(f, "opted out, {how}"),
             Self::ConsentUnknown(why) => write!(f, "consent unknown, {why}"),
             Self::Empty => f.write_str("no section could be collected"),
-            Self::NotLogged(said) => {
-                let separator = if said.as_str().is_empty() { "" } else { "; " };
-                write!(f, "{NOT_LOGGED}{separator}{said}")
+            Self::NotLogged(answers) => {
+                let separator = if answers.as_str().is_empty() { "" } else { "; " };
+                write!(f, "{NOT_LOGGED}{separator}{answers}")
             }
-            Self::LogFailed(said) => write!(f, "a log could not write it, and what is not logged is not sent; {said}"),
+            Self::LogFailed(why) => write!(f, "a log could not write it, and what is not logged is not sent; {why}"),
             Self::NoIdempotencyKey => {
                 f.write_str("the system provides no random numbers, which receivers need to recognize repeated reports")
             }

@@ -26,7 +26,7 @@ pub(crate) async fn catch_panic_async<T>(future: impl Future<Output = T>) -> Res
     .await
 }
 
-/// A third-party value whose destructor may panic. Only that destructor removes it.
+/// A third-party value whose destructor may panic. The `Option` is `None` only while it is dropped.
 pub(crate) struct PanicSafe<T>(Option<T>);
 
 impl<T> PanicSafe<T> {
@@ -66,6 +66,7 @@ fn leak(payload: Box<dyn Any + Send>) -> PanicError {
 /// host's `RUST_MIN_STACK` could make it too large to allocate.
 pub(crate) const STACK_SIZE: usize = 2 << 20;
 
-pub(crate) fn named(name: impl Into<String>) -> Builder {
+/// Prepares a thread for third-party code.
+pub(crate) fn thread_named(name: impl Into<String>) -> Builder {
     Builder::new().name(name.into()).stack_size(STACK_SIZE)
 }

@@ -13,7 +13,7 @@ use crate::{Line, hex};
 /// A sink's confirmation of a delivery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    words: Line,
+    text: Line,
     sha256: Option<[u8; 32]>,
     comparison: Option<ReceiptComparison>,
 }
@@ -30,8 +30,8 @@ pub enum ReceiptComparison {
 impl Receipt {
     /// Creates a receipt with a short text, such as `HTTP 202`.
     #[must_use]
-    pub fn new(words: &str) -> Self {
-        Self { words: Line::new(words), sha256: None, comparison: None }
+    pub fn new(text: &str) -> Self {
+        Self { text: Line::new(text), sha256: None, comparison: None }
     }
 
     /// Adds a SHA-256 to the receipt.
@@ -66,12 +66,12 @@ impl Receipt {
 /// The text, and whether the hash matches the report.
 impl fmt::Display for Receipt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.words.fmt(f)?;
+        self.text.fmt(f)?;
         match (self.comparison, self.sha256_hex()) {
             (Some(ReceiptComparison::Matches), _) => f.write_str(", receipt matches"),
-            (Some(ReceiptComparison::Differs), Some(said)) => write!(
+            (Some(ReceiptComparison::Differs), Some(hash)) => write!(
                 f,
-                ", receipt differs (the receiver got a text with the SHA-256 {said}: check for a proxy that changes reports)"
+                ", receipt differs (the receiver got a text with the SHA-256 {hash}: check for a proxy that changes reports)"
             ),
             _ => Ok(()),
         }
@@ -82,9 +82,11 @@ impl fmt::Display for Receipt {
 impl Receipt {
     /// Compares the hash, if there is one, with the hash of the sent text.
     pub(crate) fn compared_with(self, sent: &str) -> Self {
-        let matches = |said| <[u8; 32]>::from(Sha256::digest(sent)) == said;
-        let compare = |said| if matches(said) { ReceiptComparison::Matches } else { ReceiptComparison::Differs };
-        Self { comparison: self.sha256.map(compare), ..self }
+        let Some(received) = self.sha256 else { return self };
+
+        let matches = received == <[u8; 32]>::from(Sha256::digest(sent));
+        let comparison = if matches { ReceiptComparison::Matches } else { ReceiptComparison::Differs };
+        Self { comparison: Some(comparison), ..self }
     }
 }
 
@@ -100,7 +102,7 @@ impl OpenError {
         Self(Line::new(why))
     }
 
-    /// The line.
+    /// The reason.
     #[must_use]
     pub fn line(&self) -> &Line {
         &self.0

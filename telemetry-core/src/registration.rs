@@ -45,7 +45,7 @@ macro_rules! register_provider {
 macro_rules! register_values {
     ($section:ty, $read:expr) => {
         const _: () = {
-            // The section may have any usual name.
+            // The odd name keeps this struct from hiding the section, whose name is in the same scope.
             #[derive(Default)]
             struct __ValuesOfSection;
 
@@ -104,6 +104,8 @@ macro_rules! ranges {
 }
 
 /// Registers a sink, so that [`Builder::discover`](crate::Builder::discover) finds it.
+///
+/// The host has to name the crate in [`link!`](crate::link). The crate's documentation has [an example](crate#add-a-sink).
 #[macro_export]
 macro_rules! register_sink {
     ($sink:ty) => {

@@ -6,12 +6,12 @@ use std::fmt;
 use crate::value::{DisclosableMap, Kind, Value};
 use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 
-/// One section of the report, or a part of one. Derive it.
+/// A top-level object of the report, or a part of one. Derive it.
 ///
 /// A section is a struct with named fields, or with a single unnamed `BTreeMap<Identifier, impl Label>`. Type
 /// parameters and lifetimes are not allowed. The struct and every field need a doc comment: operators read it before
 /// they agree. The whole comment goes into the catalogue, so put examples and links elsewhere. Use [`Reading`](crate::Reading) for a
-/// field that may be absent.
+/// field that may be absent. The module [`value`](crate::value) lists the types that a field can have.
 ///
 /// ```
 /// use telemetry_core::{Reading, Section};
@@ -22,7 +22,7 @@ use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 /// pub struct AcmeGpu {
 ///     /// Processors that the driver lists.
 ///     pub device_count: u64,
-///     /// Their memory, all together.
+///     /// Their total memory.
 ///     #[section(unit = "bytes", example = 17_179_869_184, since = "0.2.0")]
 ///     pub total_memory: u64,
 ///     /// Whether a driver is loaded.
@@ -45,7 +45,7 @@ use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 /// #[derive(telemetry_core::Section)]
 /// #[section(name = "acmeGpu", reason = "Tells which models fit")]
 /// struct GpuMemory {
-///     /// Free memory, all together.
+///     /// Their total free memory.
 ///     #[section(unit = "bytes")]
 ///     free_memory: u64,
 /// }
@@ -64,7 +64,8 @@ use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 /// | both | `deprecated = "…"` | what replaces it; it is still sent |
 /// | field | `reason = "…"` | why this field is collected, if the section's reason is not enough |
 /// | field | `unit = "bytes"` | the unit of a whole number |
-/// | field | `installation` | this identifier tells which reports come from one installation; `installation = 2` counts if a report lacks the first |
+/// | field | `installation` | this identifier tells which reports come from one installation |
+/// | field | `installation = 2` | this identifier tells it if a report lacks the first one |
 /// | field | `example = 4096` | a value of the field's type |
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a telemetry section",
@@ -150,7 +151,7 @@ impl Declaration {
         }
     }
 
-    /// The absence of each field, if all of it is absent.
+    /// An absence for each of its fields.
     pub(crate) fn absences(&self, cause: impl Into<AbsenceCause>) -> Vec<Absence> {
         let cause = cause.into();
         self.fields().iter().map(|field| Absence::new(self.path(field), cause.clone())).collect()
@@ -169,14 +170,30 @@ impl Declaration {
         }
     }
 
-    /// The order of the report: top-level fields first, then the sections by name. Of several parts, the largest is first.
-    pub(crate) fn order(&self) -> (bool, &'static str, Reverse<usize>, &'static str, &'static str) {
+    pub(crate) fn order(&self) -> ReportOrder {
         let fields = self.fields();
-        let first = fields.first().map(Field::name).unwrap_or_default();
-        (self.placement == Placement::Object, self.name, Reverse(fields.len()), self.origin.name(), first)
+        ReportOrder {
+            is_object: self.placement == Placement::Object,
+            name: self.name,
+            field_count: Reverse(fields.len()),
+            crate_name: self.origin.name(),
+            first_field: fields.first().map(Field::name).unwrap_or_default(),
+        }
     }
 }
 
+/// Sorts sections as a report has them: top-level fields first, then the sections by name. Of several parts of one section,
+/// the largest is first. The derived comparison follows the order of these fields.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ReportOrder {
+    is_object: bool,
+    name: &'static str,
+    field_count: Reverse<usize>,
+    crate_name: &'static str,
+    first_field: &'static str,
+}
+
+/// For the code that `#[derive(Section)]` generates.
 #[doc(hidden)]
 impl Declaration {
     #[must_use]
@@ -344,6 +361,7 @@ impl Field {
     }
 }
 
+/// For the code that `#[derive(Section)]` generates.
 #[doc(hidden)]
 impl Field {
     #[must_use]

@@ -7,7 +7,10 @@ use std::sync::Arc;
 
 use crate::{DeliverError, Destination, Identifier, Line, LogEvent, OpenError, Origin, Receipt, Report, SinkContext};
 
-/// An output sink: a [`LocalSink`] or a [`RemoteSink`], depending on `Channel`.
+/// The code for one output of reports, such as a log or an HTTP endpoint.
+///
+/// This trait opens it. A sink also implements [`LocalSink`] or [`RemoteSink`], which deliver. The crate's documentation
+/// has [an example](crate#add-a-sink).
 ///
 /// # Behaviour
 ///
@@ -17,7 +20,7 @@ use crate::{DeliverError, Destination, Identifier, Line, LogEvent, OpenError, Or
 /// affected.
 #[doc(alias = "channel", alias = "exporter", alias = "transport", alias = "output")]
 pub trait Sink: Sized + 'static {
-    /// [`Local`] or [`Remote`].
+    /// [`Local`] for a [`LocalSink`], or [`Remote`] for a [`RemoteSink`].
     type Channel: Channel;
 
     /// Opens the sink for one report; `None` if the host has not configured it.
@@ -77,8 +80,10 @@ pub trait LocalSink: Sink<Channel = Local> {
     /// Why the event was not written.
     fn deliver(&mut self, delivery: Delivery<Local>) -> impl Future<Output = Result<Receipt, DeliverError>>;
 
-    /// Why the sink would not take a report now, such as a filter that hides it. For
-    /// [`Builder::check`](crate::Builder::check), which writes nothing. Default: nothing is known.
+    /// Why the sink would [refuse](DeliverError::Refused) a report now, such as a filter that hides it.
+    ///
+    /// Reports are still sent if another local sink takes them. If the sink is broken, say so in [`check`](Self::check)
+    /// instead. The notice and [`Builder::check`](crate::Builder::check) use the answer. By default, there is no obstacle.
     #[must_use]
     fn obstacle(cx: &SinkContext) -> Option<Line> {
         let _ = cx;
@@ -108,37 +113,39 @@ pub trait LocalSink: Sink<Channel = Local> {
 ///     DeliverError, Delivery, Destination, OpenError, Receipt, Remote, RemoteSink, Setting, Sink, SinkContext, Sinks,
 ///     register_sink,
 /// };
+/// use tokio::io::AsyncWriteExt;
+/// use tokio::net::TcpStream;
 ///
-/// /// The socket of a relay on this machine; the host passes it to `Builder::setting`.
-/// #[derive(Clone, Debug)]
-/// pub struct RelaySocket(pub std::path::PathBuf);
+/// /// The host name of a relay. A server passes it to `Builder::setting`.
+/// pub struct RelayHost(pub String);
 ///
-/// impl Setting for RelaySocket {
+/// impl Setting for RelayHost {
 ///     type Reader = Sinks;
 /// }
 ///
-/// /// Hands reports to the relay.
-/// #[derive(Debug)]
-/// struct Relay(std::path::PathBuf);
+/// /// Hands reports to the relay, if the server names one.
+/// struct Relay {
+///     host: String,
+/// }
+///
+/// const PORT: u16 = 7000;
 ///
 /// impl Sink for Relay {
 ///     type Channel = Remote;
 ///
 ///     fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
-///         Ok(cx.setting().map(|RelaySocket(path)| Self(path.clone())))
+///         Ok(cx.setting().map(|RelayHost(host)| Self { host: host.clone() }))
 ///     }
 /// }
 ///
 /// impl RemoteSink for Relay {
 ///     fn destination(cx: &SinkContext) -> Option<Destination> {
-///         cx.setting().map(|RelaySocket(path)| Destination::socket("unix", path))
+///         cx.setting().map(|RelayHost(host)| Destination::new("tcp", host, PORT))
 ///     }
 ///
 ///     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
-///         let unreachable = |error: std::io::Error| DeliverError::Unreachable(error.to_string().into());
-///         let mut relay = tokio::net::UnixStream::connect(&self.0).await.map_err(unreachable)?;
-///         let written = tokio::io::AsyncWriteExt::write_all(&mut relay, delivery.body().as_bytes()).await;
-///         written.map_err(unreachable)?;
+///         let mut relay = TcpStream::connect((self.host.as_str(), PORT)).await?;
+///         relay.write_all(delivery.body().as_bytes()).await?;
 ///         Ok(Receipt::new("written"))
 ///     }
 /// }
@@ -149,9 +156,10 @@ pub trait RemoteSink: Sink<Channel = Remote> {
     /// Where it would send, without opening it. `None` if the host has not configured it; it is never opened then.
     fn destination(cx: &SinkContext) -> Option<Destination>;
 
-    /// Whether the sink can be used with these settings. If not, it is never opened, and the log, each outcome and
-    /// [`Builder::check`](crate::Builder::check) say why. Called before `destination`, also without consent: connect to nothing.
-    /// Default: it can.
+    /// Whether the sink can be used with these settings. By default, it can.
+    ///
+    /// If not, it is never opened, and the log, each outcome and [`Builder::check`](crate::Builder::check) say why. This is
+    /// called before `destination`, and also without consent, so it must not connect to anything.
     ///
     /// # Errors
     ///
@@ -180,11 +188,11 @@ pub trait Channel: sealed::Sealed {
     type Payload: fmt::Debug + Send;
 }
 
-/// A sink on this machine that the operator can see.
+/// Marks a [`LocalSink`], which stays on this machine.
 #[derive(Debug)]
 pub enum Local {}
 
-/// A sink that sends the logged text elsewhere.
+/// Marks a [`RemoteSink`], which sends the logged text elsewhere.
 #[derive(Debug)]
 pub enum Remote {}
 
@@ -219,7 +227,8 @@ pub struct RemoteReport {
     pub(crate) schema_id: Arc<str>,
 }
 
-/// An event or a report for a sink. Only the engine creates one.
+/// What a sink delivers: an event for a local one, or a report for a remote one. Only the engine creates one, so no code
+/// can send a report that was not logged.
 #[derive(Debug)]
 pub struct Delivery<C: Channel> {
     payload: C::Payload,
@@ -277,7 +286,7 @@ impl Delivery<Remote> {
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct SinkRegistration {
-    pub(crate) sink: fn() -> TypeId,
+    pub(crate) sink_type: fn() -> TypeId,
     pub(crate) name: &'static str,
     pub(crate) origin: Origin,
     pub(crate) opener: Opener,
@@ -286,11 +295,11 @@ pub struct SinkRegistration {
 impl SinkRegistration {
     #[must_use]
     pub const fn new<S: Deliver<<S as Sink>::Channel>>(name: &'static str, origin: Origin) -> Self {
-        Self { sink: TypeId::of::<S>, name, origin, opener: S::OPENER }
+        Self { sink_type: TypeId::of::<S>, name, origin, opener: S::OPENER }
     }
 }
 
-/// How to open a sink.
+/// The functions of a sink that the engine calls before it has an instance.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub enum Opener {
@@ -306,7 +315,16 @@ pub enum Opener {
     },
 }
 
-pub(crate) type Open<C> = fn(&SinkContext) -> Result<Option<Box<dyn DynSink<C>>>, OpenError>;
+impl Opener {
+    pub(crate) fn is_remote(&self) -> bool {
+        matches!(self, Self::Remote { .. })
+    }
+}
+
+/// [`Sink::open`] without the sink's type.
+pub(crate) type Open<C> = fn(&SinkContext) -> Opened<C>;
+
+pub(crate) type Opened<C> = Result<Option<Box<dyn DynSink<C>>>, OpenError>;
 
 /// A [`LocalSink`] or a [`RemoteSink`].
 #[diagnostic::on_unimplemented(

@@ -23,14 +23,19 @@ impl Line {
     /// Escapes `text` and truncates it at the limit.
     #[must_use]
     pub fn new(text: impl fmt::Display) -> Self {
-        let escaped = |character: char| match character {
-            ' '..='~' => character.to_string(),
-            _ => character.escape_default().to_string(),
-        };
-        let mut written = String::new();
-        // `to_string` would panic on an error.
-        let _ = fmt::write(&mut written, format_args!("{text}"));
-        let mut line: String = written.chars().take(Self::MAX_LENGTH).map(escaped).collect();
+        // `to_string` would panic if a third party's `Display` returns an error.
+        let mut unescaped = String::new();
+        let _ = fmt::write(&mut unescaped, format_args!("{text}"));
+
+        let mut line = String::new();
+        for character in unescaped.chars().take(Self::MAX_LENGTH) {
+            match character {
+                ' '..='~' => line.push(character),
+                _ => line.extend(character.escape_default()),
+            }
+        }
+
+        // The line is ASCII now, so this can't split a character.
         line.truncate(Self::MAX_LENGTH);
         Self(line)
     }
@@ -58,7 +63,7 @@ pub(crate) fn joined(items: impl IntoIterator<Item: fmt::Display>, separator: &s
     items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(separator)
 }
 
-/// A duration in its two largest units.
+/// A duration in its two largest units, such as `22 h 50 min`.
 pub(crate) struct HumanDuration(pub(crate) Duration);
 
 impl HumanDuration {
@@ -71,16 +76,25 @@ impl HumanDuration {
 
 impl fmt::Display for HumanDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const MINUTE: u64 = 60;
+        const HOUR: u64 = 60 * MINUTE;
+        const DAY: u64 = 24 * HOUR;
+        const TWO_DAYS: u64 = 2 * DAY;
+
         let seconds = self.0.as_secs();
-        let (large, small) = match seconds {
+        let ((large, large_unit), (small, small_unit)) = match seconds {
             0 if !self.0.is_zero() => return write!(f, "{} ms", self.0.as_millis()),
-            0..60 => return write!(f, "{seconds} s"),
-            60..3600 => ((seconds / 60, "min"), (seconds % 60, "s")),
-            3600..172_800 => ((seconds / 3600, "h"), (seconds / 60 % 60, "min")),
-            _ => ((seconds / 86_400, "days"), (seconds / 3600 % 24, "h")),
+            0..MINUTE => return write!(f, "{seconds} s"),
+            MINUTE..HOUR => ((seconds / MINUTE, "min"), (seconds % MINUTE, "s")),
+            HOUR..TWO_DAYS => ((seconds / HOUR, "h"), (seconds % HOUR / MINUTE, "min")),
+            _ => ((seconds / DAY, "days"), (seconds % DAY / HOUR, "h")),
         };
-        write!(f, "{} {}", large.0, large.1)?;
-        if small.0 == 0 { Ok(()) } else { write!(f, " {} {}", small.0, small.1) }
+
+        write!(f, "{large} {large_unit}")?;
+        if small > 0 {
+            write!(f, " {small} {small_unit}")?;
+        }
+        Ok(())
     }
 }
 
@@ -102,11 +116,17 @@ pub mod hex {
     /// Reads two digits for each byte. `None` if there are other characters, or another number of digits.
     #[must_use]
     pub fn decode<const LENGTH: usize>(text: &str) -> Option<[u8; LENGTH]> {
-        let digit = |byte: u8| u8::try_from(char::from(byte).to_digit(16)?).ok();
-        let pairs = text.as_bytes().chunks(2);
-        let byte = |pair: &[u8]| if let [high, low] = *pair { Some((digit(high)? << 4) | digit(low)?) } else { None };
-        let bytes: Option<Vec<_>> = pairs.map(byte).collect();
-        bytes?.try_into().ok()
+        if text.len() != 2 * LENGTH {
+            return None;
+        }
+
+        // `from_str_radix` would accept a sign.
+        let digit = |character: u8| u8::try_from(char::from(character).to_digit(16)?).ok();
+        let mut bytes = [0; LENGTH];
+        for (byte, pair) in bytes.iter_mut().zip(text.as_bytes().chunks(2)) {
+            *byte = (digit(pair[0])? << 4) | digit(pair[1])?;
+        }
+        Some(bytes)
     }
 }
 

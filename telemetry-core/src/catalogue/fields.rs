@@ -83,26 +83,32 @@ impl Catalogue {
     pub fn of_linked() -> Self {
         let mut registry = Registry::default();
         registry.discover();
-        Self::from_sections(registry.declarations().into_iter(), &Exclusions::default())
-    }
-
-    /// The catalogue of these sections, without excluded fields.
-    pub(crate) fn from_sections(sections: impl Iterator<Item = Declaration>, exclusions: &Exclusions) -> Self {
-        let mut parts: Vec<_> = sections.filter(|part| exclusions.section_cause(part).is_none()).collect();
-        parts.sort_by_key(Declaration::order);
-        let listed = |parts: &[Declaration]| {
-            let fields = parts.iter().flat_map(|part| {
-                let fields = part.fields().into_iter().filter(|field| exclusions.cause(part, field).is_none());
-                fields.map(|field| CatalogueField::new(parts, part, &field))
-            });
-            ListedSection { declaration: parts[0], fields: fields.collect() }
-        };
-        Self { sections: parts.chunk_by(Declaration::is_same_section).map(listed).collect() }
+        Self::new(&registry, &Exclusions::default())
     }
 
     /// All fields in the order of the report.
     pub fn fields(&self) -> impl Iterator<Item = CatalogueField> {
         self.sections.iter().flat_map(|section| section.fields.iter().cloned())
+    }
+
+    pub(crate) fn new(registry: &Registry, exclusions: &Exclusions) -> Self {
+        let mut parts = registry.declarations();
+        parts.retain(|part| exclusions.section_cause(part).is_none());
+
+        // The declarations are in the order of the report, so the parts of one section are next to each other.
+        let sections = parts.chunk_by(Declaration::is_same_section).map(|parts| ListedSection::new(parts, exclusions));
+        Self { sections: sections.collect() }
+    }
+}
+
+impl ListedSection {
+    fn new(parts: &[Declaration], exclusions: &Exclusions) -> Self {
+        let mut fields = Vec::new();
+        for part in parts {
+            let included = part.fields().into_iter().filter(|field| exclusions.cause(part, field).is_none());
+            fields.extend(included.map(|field| CatalogueField::new(parts, part, &field)));
+        }
+        Self { declaration: parts[0], fields }
     }
 }
 
@@ -113,6 +119,7 @@ impl CatalogueField {
         Self {
             path: part.path(field),
             kind: field.kind(),
+            // The keys of a map are identifiers.
             sensitivity: if is_map { Sensitivity::Identifies } else { field.kind().sensitivity() },
             accumulates: field.accumulates(),
             installation: field.installation(),
@@ -122,20 +129,50 @@ impl CatalogueField {
             since: field.since().or(part.since()),
             deprecated: field.deprecated().or(part.deprecated()),
             example: field.example(),
-            // Each part may be absent.
+            // Each part has its own provider, which may fail while the others don't.
             optional: field.optional() || parts.len() > 1,
             section_meaning: parts[0].meaning(),
             origin: part.origin(),
         }
     }
+
+    pub(super) fn annotations(&self) -> Annotations {
+        let mut roles = Vec::new();
+        if self.accumulates {
+            roles.push("Counts since the last report".to_owned());
+        }
+        match self.installation {
+            None => {}
+            Some(1) => roles.push("Identifies the installation".to_owned()),
+            Some(rank) => roles.push(format!("Identifies the installation (rank {rank})")),
+        }
+
+        Annotations { roles, reason: self.reason, since: self.since, deprecated: self.deprecated }
+    }
 }
 
-/// The parts that a field plays for a receiver, besides its value.
-pub(super) fn roles(field: &CatalogueField) -> impl Iterator<Item = String> + use<> {
-    let accumulates = field.accumulates.then(|| "Counts since the last report".to_owned());
-    let installation = field.installation.map(|rank| match rank {
-        1 => "Identifies the installation".to_owned(),
-        rank => format!("Identifies the installation (rank {rank})"),
-    });
-    accumulates.into_iter().chain(installation)
+/// What the Markdown and the schema say about a field or a section, besides its type and its meaning.
+pub(super) struct Annotations {
+    /// What a receiver does with the field, besides storing its value.
+    pub(super) roles: Vec<String>,
+    pub(super) reason: Option<&'static str>,
+    pub(super) since: Option<&'static str>,
+    pub(super) deprecated: Option<&'static str>,
+}
+
+impl Annotations {
+    pub(super) fn of_section(section: &Declaration) -> Self {
+        Self { roles: Vec::new(), reason: section.reason(), since: section.since(), deprecated: section.deprecated() }
+    }
+
+    /// Leaves out what the field's section says already.
+    pub(super) fn without_those_of(self, section: &Declaration) -> Self {
+        let if_different = |of_field, of_section| if of_field == of_section { None } else { of_field };
+        Self {
+            roles: self.roles,
+            reason: if_different(self.reason, section.reason()),
+            since: if_different(self.since, section.since()),
+            deprecated: if_different(self.deprecated, section.deprecated()),
+        }
+    }
 }

@@ -8,9 +8,15 @@
 #[cfg(feature = "engine")]
 mod fields;
 #[cfg(feature = "engine")]
-mod forms;
+mod json;
+#[cfg(feature = "engine")]
+mod markdown;
 #[cfg(feature = "engine")]
 mod published;
+#[cfg(feature = "engine")]
+mod schema;
+#[cfg(feature = "engine")]
+mod table;
 
 #[cfg(feature = "engine")]
 pub use self::fields::{Catalogue, CatalogueField};

@@ -5,7 +5,8 @@ use std::str::FromStr;
 
 use serde_json::{Map, Value};
 
-use super::{Catalogue, forms};
+use super::Catalogue;
+use super::json::json_field;
 use crate::text::joined;
 
 /// A catalogue that this or an older version wrote with [`Catalogue::json`].
@@ -29,7 +30,24 @@ impl PublishedCatalogue {
     /// The changes since `older`: in the order of the report, then the removed fields.
     #[must_use]
     pub fn diff(&self, older: &Self) -> Vec<CatalogueChange> {
-        changes(&self.fields, &older.fields)
+        let mut changes = Vec::new();
+        for field in &self.fields {
+            match older.field(&field.path) {
+                Some(earlier) => changes.extend(field.changes_since(earlier)),
+                None => changes.push(CatalogueChange::Added { path: field.path.clone() }),
+            }
+        }
+
+        for earlier in &older.fields {
+            if self.field(&earlier.path).is_none() {
+                changes.push(CatalogueChange::Removed { path: earlier.path.clone() });
+            }
+        }
+        changes
+    }
+
+    fn field(&self, path: &str) -> Option<&PublishedField> {
+        self.fields.iter().find(|field| field.path == path)
     }
 }
 
@@ -43,9 +61,7 @@ impl Catalogue {
 
 impl From<&Catalogue> for PublishedCatalogue {
     fn from(catalogue: &Catalogue) -> Self {
-        Self {
-            fields: catalogue.fields().filter_map(|field| PublishedField::read(forms::json_field(&field))).collect(),
-        }
+        Self { fields: catalogue.fields().filter_map(|field| PublishedField::read(json_field(&field))).collect() }
     }
 }
 
@@ -65,41 +81,6 @@ impl FromStr for PublishedCatalogue {
     "not a catalogue in JSON: an array of objects, each with a path and a type, as `fields --format json` prints it"
 )]
 pub struct ParseCatalogueError;
-
-#[derive(Clone, Debug)]
-pub(crate) struct PublishedField {
-    pub(crate) path: String,
-    pub(crate) kind: String,
-    pub(crate) labels: Vec<String>,
-    pub(crate) optional: bool,
-    said: Map<String, Value>,
-}
-
-impl PublishedField {
-    /// The description under this key. `None` if the writing version did not have the key yet.
-    pub(crate) fn said(&self, name: &str) -> Option<Option<&str>> {
-        self.said.get(name).map(Value::as_str)
-    }
-
-    pub(crate) fn read(field: Value) -> Option<Self> {
-        let Value::Object(said) = field else { return None };
-        let text = |name| said.get(name).and_then(Value::as_str).map(str::to_owned);
-        Some(Self {
-            path: text("path")?,
-            kind: text("type")?,
-            labels: labels(said.get("labels"))?,
-            optional: said.get("optional").is_some_and(|optional| *optional == Value::Bool(true)),
-            said,
-        })
-    }
-}
-
-fn labels(value: Option<&Value>) -> Option<Vec<String>> {
-    match value {
-        None | Some(Value::Null) => Some(Vec::new()),
-        Some(labels) => labels.as_array()?.iter().map(|label| label.as_str().map(str::to_owned)).collect(),
-    }
-}
 
 /// One difference between a catalogue and an older one. `Display` writes one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -179,19 +160,32 @@ pub enum CatalogueAspect {
     Deprecation,
 }
 
-/// Each aspect with its key in the catalogue's JSON, and its name.
-const ASPECTS: [(CatalogueAspect, &str, &str); 6] = [
-    (CatalogueAspect::Meaning, "meaning", "meaning"),
-    (CatalogueAspect::SectionMeaning, "sectionMeaning", "meaning of its section"),
-    (CatalogueAspect::Unit, "unit", "unit"),
-    (CatalogueAspect::Sensitivity, "says", "what it says"),
-    (CatalogueAspect::Reason, "reason", "reason"),
-    (CatalogueAspect::Deprecation, "deprecated", "replacement"),
-];
+impl CatalogueAspect {
+    const ALL: [Self; 6] =
+        [Self::Meaning, Self::SectionMeaning, Self::Unit, Self::Sensitivity, Self::Reason, Self::Deprecation];
+
+    fn json_key(self) -> &'static str {
+        match self {
+            Self::Meaning => "meaning",
+            Self::SectionMeaning => "sectionMeaning",
+            Self::Unit => "unit",
+            Self::Sensitivity => "says",
+            Self::Reason => "reason",
+            Self::Deprecation => "deprecated",
+        }
+    }
+}
 
 impl fmt::Display for CatalogueAspect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        ASPECTS.iter().filter(|(aspect, ..)| aspect == self).try_for_each(|(.., name)| f.pad(name))
+        f.pad(match self {
+            Self::Meaning => "meaning",
+            Self::SectionMeaning => "meaning of its section",
+            Self::Unit => "unit",
+            Self::Sensitivity => "what it says",
+            Self::Reason => "reason",
+            Self::Deprecation => "replacement",
+        })
     }
 }
 
@@ -224,56 +218,81 @@ fn quoted(text: Option<&String>) -> String {
     text.map_or_else(|| "nothing".to_owned(), |text| format!("{text:?}"))
 }
 
-/// Changes in the newer catalogue's order, then removed fields.
-fn changes(newer: &[PublishedField], older: &[PublishedField]) -> Vec<CatalogueChange> {
-    let changed = newer.iter().flat_map(|field| match find(older, field) {
-        Some(earlier) => changes_of(field, earlier),
-        None => vec![CatalogueChange::Added { path: field.path.clone() }],
-    });
-    let gone = older.iter().filter(|earlier| find(newer, earlier).is_none());
-    changed.chain(gone.map(|earlier| CatalogueChange::Removed { path: earlier.path.clone() })).collect()
+/// A field of a catalogue in JSON. Its type and labels are text, because a later release may have others than this one.
+#[derive(Clone, Debug)]
+struct PublishedField {
+    path: String,
+    kind: String,
+    labels: Vec<String>,
+    optional: bool,
+    json: Map<String, Value>,
 }
 
-fn find<'a>(fields: &'a [PublishedField], wanted: &PublishedField) -> Option<&'a PublishedField> {
-    fields.iter().find(|field| field.path == wanted.path)
-}
+impl PublishedField {
+    fn read(field: Value) -> Option<Self> {
+        let Value::Object(json) = field else { return None };
+        let text = |value: &Value| value.as_str().map(str::to_owned);
 
-fn changes_of(newer: &PublishedField, older: &PublishedField) -> Vec<CatalogueChange> {
-    let said = ASPECTS.iter().filter_map(|(aspect, key, _)| remeant(newer, older, *aspect, key));
-    let path = newer.path.clone();
-    let presence = match (older.optional, newer.optional) {
-        (false, true) => Some(CatalogueChange::BecameOptional { path }),
-        (true, false) => Some(CatalogueChange::BecameRequired { path }),
-        _ => None,
-    };
-    values(newer, older).into_iter().chain(presence).chain(said).collect()
-}
-
-/// Changes of type and labels.
-fn values(newer: &PublishedField, older: &PublishedField) -> Vec<CatalogueChange> {
-    let path = || newer.path.clone();
-    if newer.kind != older.kind {
-        return vec![CatalogueChange::OtherKind { path: path(), from: older.kind.clone(), to: newer.kind.clone() }];
+        let labels = match json.get("labels") {
+            None | Some(Value::Null) => Vec::new(),
+            Some(labels) => labels.as_array()?.iter().map(text).collect::<Option<_>>()?,
+        };
+        Some(Self {
+            path: text(json.get("path")?)?,
+            kind: text(json.get("type")?)?,
+            labels,
+            optional: json.get("optional") == Some(&Value::Bool(true)),
+            json,
+        })
     }
-    let (more, fewer) = (without(&newer.labels, &older.labels), without(&older.labels, &newer.labels));
-    let more = (!more.is_empty()).then(|| CatalogueChange::MoreLabels { path: path(), labels: more });
-    let fewer = (!fewer.is_empty()).then(|| CatalogueChange::FewerLabels { path: path(), labels: fewer });
-    more.into_iter().chain(fewer).collect()
-}
 
-fn without(labels: &[String], others: &[String]) -> Vec<String> {
-    labels.iter().filter(|label| !others.contains(label)).cloned().collect()
-}
+    fn changes_since(&self, older: &Self) -> Vec<CatalogueChange> {
+        let mut changes = self.changes_of_values(older);
 
-/// Ignores keys that the older version did not write yet.
-fn remeant(
-    newer: &PublishedField,
-    older: &PublishedField,
-    aspect: CatalogueAspect,
-    key: &str,
-) -> Option<CatalogueChange> {
-    let (from, to) = (older.said(key)?, newer.said(key)?);
-    let owned = |text: Option<&str>| text.map(str::to_owned);
-    let path = newer.path.clone();
-    (from != to).then(|| CatalogueChange::Remeant { path, aspect, from: owned(from), to: owned(to) })
+        let path = self.path.clone();
+        match (older.optional, self.optional) {
+            (false, true) => changes.push(CatalogueChange::BecameOptional { path }),
+            (true, false) => changes.push(CatalogueChange::BecameRequired { path }),
+            _ => {}
+        }
+
+        changes.extend(CatalogueAspect::ALL.into_iter().filter_map(|aspect| self.change_of_aspect(older, aspect)));
+        changes
+    }
+
+    /// The changes of its type, or else of its labels.
+    fn changes_of_values(&self, older: &Self) -> Vec<CatalogueChange> {
+        let path = || self.path.clone();
+        if self.kind != older.kind {
+            return vec![CatalogueChange::OtherKind { path: path(), from: older.kind.clone(), to: self.kind.clone() }];
+        }
+
+        let added = self.labels_missing_in(older);
+        let removed = older.labels_missing_in(self);
+
+        let mut changes = Vec::new();
+        if !added.is_empty() {
+            changes.push(CatalogueChange::MoreLabels { path: path(), labels: added });
+        }
+        if !removed.is_empty() {
+            changes.push(CatalogueChange::FewerLabels { path: path(), labels: removed });
+        }
+        changes
+    }
+
+    fn labels_missing_in(&self, other: &Self) -> Vec<String> {
+        self.labels.iter().filter(|label| !other.labels.contains(label)).cloned().collect()
+    }
+
+    fn change_of_aspect(&self, older: &Self, aspect: CatalogueAspect) -> Option<CatalogueChange> {
+        // A missing key is no change: the release that wrote the catalogue did not know it. A `null` is a value.
+        let from = older.json.get(aspect.json_key())?.as_str();
+        let to = self.json.get(aspect.json_key())?.as_str();
+        if from == to {
+            return None;
+        }
+
+        let path = self.path.clone();
+        Some(CatalogueChange::Remeant { path, aspect, from: from.map(str::to_owned), to: to.map(str::to_owned) })
+    }
 }

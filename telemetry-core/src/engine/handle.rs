@@ -7,11 +7,13 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::consent::Consent;
-use super::requests::{Reply, Requests};
+use super::consent::choice::HostChoice;
+use super::reply::Reply;
+use super::requests::Requests;
+use super::runtime::TelemetryId;
 use super::state::installation::InstallationId;
 use super::status::{Preview, PreviewError, Status};
-use super::worker::TelemetryId;
-use crate::panic_safe::named;
+use crate::panic_safe::thread_named;
 use crate::{Identifier, Outcome};
 
 /// A handle to running telemetry. Clones refer to the same instance. Dropping the last one stops telemetry without
@@ -23,12 +25,14 @@ use crate::{Identifier, Outcome};
 #[must_use = "telemetry stops when its last handle is dropped: keep it, such as in `let _telemetry`"]
 pub struct Telemetry(Arc<Handle>);
 
-pub(crate) struct Handle {
-    pub(crate) requests: Arc<Requests>,
-    pub(crate) status: watch::Receiver<Status>,
-    pub(crate) ended: Reply<()>,
-    pub(crate) id: TelemetryId,
-    pub(crate) installation: Arc<InstallationId>,
+/// What the clones of a [`Telemetry`] share. Dropping it stops telemetry.
+struct Handle {
+    id: TelemetryId,
+    requests: Arc<Requests>,
+    choice: Arc<HostChoice>,
+    installation: Arc<InstallationId>,
+    status: watch::Receiver<Status>,
+    ended: Reply<()>,
 }
 
 /// How telemetry stopped.
@@ -44,10 +48,12 @@ impl Telemetry {
     /// The current state.
     #[must_use]
     pub fn status(&self) -> Status {
-        let Handle { requests, status, .. } = self.0.as_ref();
-        let is_running = status.has_changed().is_ok();
-        let status = status.borrow().clone();
-        Status { consent: status.consent.and(requests.choices().consent()), is_running, ..status }
+        // Telemetry's thread holds the sender until it ends.
+        let is_running = self.0.status.has_changed().is_ok();
+        let status = self.0.status.borrow().clone();
+
+        // The choice is read here, so that the status shows it as soon as `set_consent` returns.
+        Status { consent: status.consent.and(self.0.choice.get()), is_running, ..status }
     }
 
     /// Composes the report that would be sent now. Writes and sends nothing.
@@ -80,7 +86,7 @@ impl Telemetry {
     ///
     /// This lasts until telemetry stops. If you start it again, call [`Builder::opt_out`](crate::Builder::opt_out).
     pub fn opt_out(&self) {
-        self.0.requests.opt_out();
+        self.0.choice.opt_out();
     }
 
     /// Replaces the [initial consent](crate::Builder::initial_consent), for a choice that the program's users make.
@@ -89,7 +95,7 @@ impl Telemetry {
     /// Granting it takes back only what this method or the initial consent said: every other opt-out still wins,
     /// including [`Telemetry::opt_out`]. It lasts until telemetry stops, so store the choice and start with it.
     pub fn set_consent(&self, consent: Consent) {
-        self.0.requests.set_consent(consent);
+        self.0.choice.set(consent);
     }
 
     /// Identifiers of this installation in earlier reports. Somebody opted out since, so no later report has them.
@@ -111,17 +117,18 @@ impl Telemetry {
     #[must_use = "telemetry that was abandoned is worth a line in the log"]
     pub fn stop(&self, bound: Duration) -> Stopped {
         self.0.requests.stop();
-        self.stopped().wait(bound).map_or(Stopped::Abandoned, |()| Stopped::InTime)
+        wait_for_end(self.stopped(), bound)
     }
 
     /// The asynchronous form of [`Telemetry::stop`], for any runtime. It stops telemetry even if you drop the reply.
     pub fn stop_async(&self, bound: Duration) -> Reply<Stopped> {
         self.0.requests.stop();
-        let (reply, ended) = (Reply::pending(), self.stopped());
-        let waiting = reply.clone();
-        let wait = move || waiting.complete(ended.wait(bound).map_or(Stopped::Abandoned, |()| Stopped::InTime));
+
         // Only another thread can wait without a timer of the host's runtime.
-        match named("telemetry stop").spawn(wait) {
+        let ended = self.stopped();
+        let reply = Reply::pending();
+        let thread_reply = reply.clone();
+        match thread_named("telemetry stop").spawn(move || thread_reply.complete(wait_for_end(ended, bound))) {
             Ok(_) => reply,
             Err(_) => Reply::given(Stopped::Abandoned),
         }
@@ -132,8 +139,27 @@ impl Telemetry {
         self.0.ended.clone()
     }
 
-    pub(crate) fn new(handle: Handle) -> Self {
-        Self(Arc::new(handle))
+    /// The host's handle, and its other end for telemetry's thread.
+    pub(super) fn new(
+        consent_at_start: Consent,
+        requests: Arc<Requests>,
+        choice: Arc<HostChoice>,
+        installation: Arc<InstallationId>,
+    ) -> (Self, HostLink) {
+        let id = TelemetryId::new();
+        let (status_sender, status) = watch::channel(Status::at_start(consent_at_start));
+        let ended = Reply::pending();
+
+        let end = EndSignal { requests: Arc::clone(&requests), ended: ended.clone() };
+        let link = HostLink { id, requests: Arc::clone(&requests), status: status_sender, _end: end };
+        (Self(Arc::new(Handle { id, requests, choice, installation, status, ended })), link)
+    }
+}
+
+fn wait_for_end(ended: Reply<()>, bound: Duration) -> Stopped {
+    match ended.wait(bound) {
+        Ok(()) => Stopped::InTime,
+        Err(_) => Stopped::Abandoned,
     }
 }
 
@@ -146,5 +172,28 @@ impl fmt::Debug for Telemetry {
 impl Drop for Handle {
     fn drop(&mut self) {
         self.requests.stop();
+    }
+}
+
+/// The end of the handle that telemetry's thread holds. Dropping it tells the host that telemetry has ended, also if that
+/// thread never started.
+pub(super) struct HostLink {
+    pub(super) id: TelemetryId,
+    pub(super) requests: Arc<Requests>,
+    pub(super) status: watch::Sender<Status>,
+    /// This must stay the last field. It is then dropped after `status`, so a host that wakes up sees that telemetry does
+    /// not run.
+    _end: EndSignal,
+}
+
+struct EndSignal {
+    requests: Arc<Requests>,
+    ended: Reply<()>,
+}
+
+impl Drop for EndSignal {
+    fn drop(&mut self) {
+        self.requests.end();
+        self.ended.complete(());
     }
 }

@@ -1,247 +1,249 @@
-//! The log of a report: the local sinks, then the observers.
+//! The log of a report: each event goes to the local sinks, and then to the observers.
+//!
+//! A local sink can answer in three ways. It *takes* an event, it *refuses* one that it does not write by design, or it
+//! *fails*. A report counts as logged if at least one sink took it and none failed. Observers have no say.
 
 use std::fmt::Display;
 
-use super::worker::{CALL_TIMEOUT, Worker};
-use super::{Engine, Warnings};
-use crate::panic_safe::PanicSafe;
-use crate::sink::{DynSink, Opener};
+use super::Engine;
+use super::sink_thread::{SinkThread, why_unanswered};
+use super::warnings::Warnings;
+use super::worker::CALL_TIMEOUT;
+use crate::sink::{DynSink, Opened, Opener};
 use crate::text::joined;
 use crate::{
-    AbsenceCause, Channel, DeliverError, Delivery, Line, Local, LocalReceipt, LogEvent, NotSent, OpenError, Receipt,
-    Report, ReportEvent, SinkContext,
+    DeliverError, Delivery, Line, Local, LocalReceipt, LogEvent, NotSent, Receipt, Report, ReportEvent, SinkContext,
 };
 
-/// A report that at least one local sink has taken, and none has failed to write. Only [`Log::report`] makes one, and nothing else
-/// can be sent.
-pub(crate) struct Logged {
+/// The proof that a report is logged. Only [`Log::report`] makes one, and nothing else can be sent.
+pub(super) struct Logged {
     report: Report,
     receipts: Vec<LocalReceipt>,
 }
 
-/// Everything that gets each event of a report: local sinks, even if they failed to open, then observers.
-pub(crate) struct Log<'a> {
-    listeners: Vec<Listener>,
-    warnings: &'a Warnings,
-}
-
-struct Listener {
-    name: String,
-    /// Why the sink would not take a report now. `None` for observers, which don't decide whether a report is logged.
-    obstacle: Option<fn(&SinkContext) -> Option<Line>>,
-    thread: ChannelThread<Local>,
-    /// Whether the host has configured it, or why it can't be opened.
-    opened: Result<bool, Line>,
-    /// The first failure. Not writing an event by design is not a failure.
-    failure: Option<Line>,
-}
-
-#[derive(Default)]
-pub(crate) struct LogResult {
-    receipts: Vec<LocalReceipt>,
-    /// The answers of sinks that did not take it.
-    answers: Vec<Line>,
-    /// The errors of sinks that should have taken it.
-    failed: Vec<Line>,
-}
-
 impl Logged {
-    pub(crate) fn report(&self) -> &Report {
+    pub(super) fn report(&self) -> &Report {
         &self.report
     }
 
-    pub(crate) fn receipts(&self) -> &[LocalReceipt] {
+    pub(super) fn receipts(&self) -> &[LocalReceipt] {
         &self.receipts
     }
 }
 
+/// The local sinks and the observers, opened for one report.
+pub(super) struct Log<'a> {
+    /// The sinks come first, including those that failed to open.
+    listeners: Vec<Listener>,
+    warnings: &'a Warnings,
+}
+
 impl Engine {
-    pub(crate) async fn open_log(&self) -> Log<'_> {
+    pub(super) async fn open_log(&self) -> Log<'_> {
         let mut listeners = Vec::new();
+
         for sink in &self.registry.sinks {
-            if let Opener::Local { open, obstacle, .. } = sink.opener {
-                let thread = self.threads.start("channel", &sink.in_flight);
-                let cx = self.sinks.clone();
-                listeners.push(Listener::open(sink.to_string(), Some(obstacle), thread, move || open(&cx)).await);
-            }
+            let Opener::Local { open, obstacle, .. } = sink.opener else { continue };
+            let thread = SinkThread::start(&self.threads, &sink.in_flight);
+            let cx = self.sink_cx.clone();
+            listeners.push(Listener::open(sink.to_string(), Role::Sink { obstacle }, thread, move || open(&cx)).await);
         }
-        for ((function, in_flight), number) in self.registry.observers.iter().zip(1_u32..) {
-            let thread = self.threads.start("channel", in_flight);
-            let function = function.clone();
+
+        for (index, observer) in self.registry.observers.iter().enumerate() {
+            let thread = SinkThread::start(&self.threads, &observer.in_flight);
+            let function = observer.function.clone();
             let open = move || Ok(Some(Box::new(function) as Box<dyn DynSink<Local>>));
-            listeners.push(Listener::open(format!("observer {number}"), None, thread, open).await);
+            listeners.push(Listener::open(format!("observer {}", index + 1), Role::Observer, thread, open).await);
         }
+
         Log { listeners, warnings: &self.warnings }
     }
 }
 
 impl Log<'_> {
-    pub(crate) async fn report(&mut self, event: ReportEvent) -> Result<Logged, NotSent> {
+    /// Logs a report, or says why it does not count as logged.
+    pub(super) async fn report(&mut self, event: ReportEvent) -> Result<Logged, NotSent> {
         let report = event.report.clone();
-        let result = self.notify(LogEvent::Report(event)).await;
+        let answers = self.notify(LogEvent::Report(event)).await;
         self.warn_of_failures().await;
-        if !result.is_taken() {
-            return Err(result.not_taken());
+
+        if !answers.is_taken() {
+            return Err(answers.not_logged());
         }
-        if !result.failed.is_empty() {
-            return Err(NotSent::LogFailed(Line::new(joined(&result.failed, ", "))));
+        if !answers.failures.is_empty() {
+            return Err(NotSent::LogFailed(Line::new(joined(&answers.failures, ", "))));
         }
-        Ok(Logged { report, receipts: result.receipts })
+        Ok(Logged { report, receipts: answers.receipts })
     }
 
-    pub(crate) async fn notify(&mut self, mut event: LogEvent) -> LogResult {
-        let mut result = LogResult::default();
+    /// Hands an event to every listener, and returns what the sinks answered.
+    pub(super) async fn notify(&mut self, mut event: LogEvent) -> Answers {
+        let mut answers = Answers::default();
         for listener in &mut self.listeners {
-            let is_channel = listener.obstacle.is_some();
-            if let (LogEvent::Notice(notice), false) = (&mut event, is_channel) {
-                notice.is_taken = result.is_taken();
+            // Observers come after the sinks, so they can be told whether one of them took the notice.
+            if let (Role::Observer, LogEvent::Notice(notice)) = (listener.role, &mut event) {
+                notice.is_taken = answers.is_taken();
             }
+
             let answer = listener.notify(event.clone()).await;
-            if let Some(answer) = answer.filter(|_| is_channel) {
-                result.add(&listener.name, answer);
+            if let (Role::Sink { .. }, Some(answer)) = (listener.role, answer) {
+                answers.add(&listener.name, answer);
             }
         }
-        result
+        answers
     }
 
-    /// Logs a warning for each listener that failed, if it is new.
-    pub(crate) async fn warn_of_failures(&mut self) {
-        let failures: Vec<_> = self.listeners.iter().filter_map(Listener::warning).collect();
+    /// Logs a warning for each listener that has failed, if one is due.
+    pub(super) async fn warn_of_failures(&mut self) {
+        let failures: Vec<_> =
+            self.listeners.iter().filter_map(|listener| Some((listener.name.clone(), listener.warning()?))).collect();
         for (name, warning) in failures {
             self.warn(name, Some(warning)).await;
         }
     }
 
-    /// Logs why something does not work, if that is new.
-    pub(crate) async fn warn(&mut self, name: impl Display, failure: Option<Line>) {
-        let is_due = self.warnings.check(name, failure.is_some());
-        if let Some(warning) = failure.filter(|_| is_due) {
+    /// Logs a failure, if a warning about its subject is due. `None` records that the subject works.
+    pub(super) async fn warn(&mut self, subject: impl Display, failure: Option<Line>) {
+        let Some(warning) = failure else {
+            self.warnings.record_recovery(subject);
+            return;
+        };
+        if self.warnings.record_failure(subject) {
             self.notify(LogEvent::Warning(warning)).await;
         }
     }
 
-    /// Why no report can be logged now, so that none is sent; `None` if the sinks may take it.
-    pub(crate) async fn obstacle(&mut self, cx: &SinkContext) -> Option<Line> {
+    /// Why no report can be logged now: one sink failed to open, or every sink has an obstacle.
+    pub(super) async fn obstacle(&mut self, cx: &SinkContext) -> Option<Line> {
         let mut obstacles = Vec::new();
+        let mut has_willing_sink = false;
+
         for listener in &mut self.listeners {
-            let Some(obstacle) = listener.obstacle else { continue };
+            let Role::Sink { obstacle } = listener.role else { continue };
             match &listener.opened {
-                Ok(true) => {
-                    let cx = cx.clone();
-                    let answer = listener.thread.call(CALL_TIMEOUT, async move |_| obstacle(&cx)).await;
-                    obstacles.push(answer.ok().flatten());
-                }
-                Ok(false) => {}
+                Ok(true) => {}
+                Ok(false) => continue,
                 Err(why) => return Some(Line::new(format_args!("{}: {why}", listener.name))),
             }
+
+            let cx = cx.clone();
+            match listener.thread.call(CALL_TIMEOUT, async move |_| obstacle(&cx)).await {
+                Ok(Some(obstacle)) => obstacles.push(obstacle),
+                Ok(None) | Err(_) => has_willing_sink = true,
+            }
         }
-        let obstacles: Vec<_> = obstacles.into_iter().collect::<Option<_>>()?;
-        (!obstacles.is_empty()).then(|| Line::new(joined(obstacles, ", ")))
+
+        if has_willing_sink || obstacles.is_empty() {
+            return None;
+        }
+        Some(Line::new(joined(obstacles, ", ")))
     }
 
-    pub(crate) async fn end(self) {
+    /// Drops the sinks, and waits for their threads.
+    pub(super) async fn end(self) {
         for listener in self.listeners {
             if listener.failure.is_none() {
-                self.warnings.recovered(&listener.name);
+                self.warnings.record_recovery(&listener.name);
             }
             listener.thread.end().await;
         }
     }
 }
 
-impl LogResult {
-    pub(crate) fn is_taken(&self) -> bool {
+/// What the local sinks answered to one event.
+#[derive(Default)]
+pub(super) struct Answers {
+    receipts: Vec<LocalReceipt>,
+    /// One line for each sink that refused or failed.
+    errors: Vec<Line>,
+    /// One line for each sink that failed.
+    failures: Vec<Line>,
+}
+
+impl Answers {
+    pub(super) fn is_taken(&self) -> bool {
         !self.receipts.is_empty()
     }
 
-    pub(crate) fn not_taken(&self) -> NotSent {
-        NotSent::NotLogged(Line::new(joined(&self.answers, ", ")))
+    /// The reason for the outcome, if no sink took the event.
+    pub(super) fn not_logged(&self) -> NotSent {
+        NotSent::NotLogged(Line::new(joined(&self.errors, ", ")))
     }
 
-    fn add(&mut self, channel: &str, answer: Result<Receipt, DeliverError>) {
-        let error = match answer {
-            Ok(receipt) => return self.receipts.push(LocalReceipt { channel: Line::new(channel), receipt }),
-            Err(error) => error,
-        };
-        let said = Line::new(format_args!("{channel}: {error}"));
-        if is_failure(&error) {
-            self.failed.push(said.clone());
+    fn add(&mut self, sink: &str, answer: Result<Receipt, DeliverError>) {
+        match answer {
+            Ok(receipt) => self.receipts.push(LocalReceipt { channel: Line::new(sink), receipt }),
+            Err(error) => {
+                let line = Line::new(format_args!("{sink}: {error}"));
+                if is_failure(&error) {
+                    self.failures.push(line.clone());
+                }
+                self.errors.push(line);
+            }
         }
-        self.answers.push(said);
     }
 }
 
-/// A sink refuses events that it does not write by design.
 fn is_failure(error: &DeliverError) -> bool {
     !matches!(error, DeliverError::Refused(_))
+}
+
+/// A local sink or an observer, on its own thread.
+struct Listener {
+    name: String,
+    role: Role,
+    thread: SinkThread<Local>,
+    /// Whether the host has configured it, or why it can't be opened.
+    opened: Result<bool, Line>,
+    /// Its first failure during this report.
+    failure: Option<Line>,
+}
+
+#[derive(Clone, Copy)]
+enum Role {
+    Sink {
+        /// Asks why the sink would not take a report now.
+        obstacle: fn(&SinkContext) -> Option<Line>,
+    },
+    Observer,
 }
 
 impl Listener {
     async fn open(
         name: String,
-        obstacle: Option<fn(&SinkContext) -> Option<Line>>,
-        mut thread: ChannelThread<Local>,
+        role: Role,
+        mut thread: SinkThread<Local>,
         open: impl FnOnce() -> Opened<Local> + Send + 'static,
     ) -> Self {
         let opened = thread.open(open).await;
         let failure = opened.as_ref().err().cloned();
-        Self { name, obstacle, thread, opened, failure }
+        Self { name, role, thread, opened, failure }
     }
 
-    /// `None` if the host has not configured the sink.
+    /// Returns its answer; `None` if the host has not configured it.
     async fn notify(&mut self, event: LogEvent) -> Option<Result<Receipt, DeliverError>> {
         let answer = match &self.opened {
             Ok(false) => return None,
-            Ok(true) => self.thread.deliver(Delivery::from_event(event)).await,
-            Err(why) => Ok(Err(DeliverError::Unreachable(why.clone()))),
+            Ok(true) => match self.thread.deliver(Delivery::from_event(event)).await {
+                Ok(answer) => answer,
+                Err(cause) => Err(DeliverError::Unreachable(why_unanswered(&cause))),
+            },
+            Err(why) => Err(DeliverError::Unreachable(why.clone())),
         };
-        let answer = answer.unwrap_or_else(|cause| Err(DeliverError::Unreachable(unanswered(&cause))));
-        if let Some(error) = answer.as_ref().err().filter(|error| is_failure(error)) {
-            self.failure.get_or_insert_with(|| Line::new(error));
+
+        match &answer {
+            Err(error) if is_failure(error) && self.failure.is_none() => self.failure = Some(Line::new(error)),
+            _ => {}
         }
         Some(answer)
     }
 
-    fn warning(&self) -> Option<(String, Line)> {
-        let (name, failure) = (&self.name, self.failure.as_ref()?);
-        let kind = if self.obstacle.is_some() { "channel " } else { "" };
-        Some((name.clone(), Line::new(format_args!("Telemetry {kind}{name} failed: {failure}"))))
-    }
-}
-
-/// The thread on which a sink is opened, used and dropped.
-pub(crate) type ChannelThread<C> = Worker<Option<OpenSink<C>>>;
-
-type OpenSink<C> = PanicSafe<Box<dyn DynSink<C>>>;
-
-type Opened<C> = Result<Option<Box<dyn DynSink<C>>>, OpenError>;
-
-impl<C: Channel + 'static> ChannelThread<C> {
-    /// Opens the sink. Returns whether the host has configured it.
-    pub(crate) async fn open(&mut self, open: impl FnOnce() -> Opened<C> + Send + 'static) -> Result<bool, Line> {
-        let call = async move |sink: &mut Option<OpenSink<C>>| {
-            *sink = open()?.map(PanicSafe::new);
-            Ok(sink.is_some())
-        };
-        let opened = self.call(CALL_TIMEOUT, call).await.map_err(|cause| unanswered(&cause))?;
-        opened.map_err(|error: OpenError| error.line().clone())
-    }
-
-    pub(crate) async fn deliver(
-        &mut self,
-        delivery: Delivery<C>,
-    ) -> Result<Result<Receipt, DeliverError>, AbsenceCause> {
-        let call = async move |sink: &mut Option<OpenSink<C>>| match sink {
-            Some(sink) => sink.deliver(delivery).await,
-            None => Err(DeliverError::Refused("it is not open".into())),
-        };
-        self.call(CALL_TIMEOUT, call).await
-    }
-}
-
-pub(crate) fn unanswered(cause: &AbsenceCause) -> Line {
-    match cause {
-        AbsenceCause::Late { deadline } => Line::new(format_args!("no answer within {} s", deadline.as_secs())),
-        cause => Line::new(cause),
+    fn warning(&self) -> Option<Line> {
+        let failure = self.failure.as_ref()?;
+        let name = &self.name;
+        Some(match self.role {
+            Role::Sink { .. } => Line::new(format_args!("Telemetry channel {name} failed: {failure}")),
+            Role::Observer => Line::new(format_args!("Telemetry {name} failed: {failure}")),
+        })
     }
 }

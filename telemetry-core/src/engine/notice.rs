@@ -1,49 +1,61 @@
 //! The notice, which every log gets before the first report, and warnings about the configuration.
 
-use super::consent::variables::Product;
+use std::time::Duration;
+
 use super::consent::{Consent, Doubt};
 use super::log::Log;
 use super::{Engine, Frequency};
 use crate::text::{HumanDuration, joined};
-use crate::{CatalogueField, DeliveryStatus, Destination, Line, LogEvent, NotSent, Notice, Outcome};
+use crate::{CatalogueField, DeliveryStatus, Destination, Line, LogEvent, NotSent, Notice, Outcome, Product};
+
+/// What the engine remembers of the last notice that a log has taken.
+#[derive(Clone, Copy)]
+pub(super) struct LoggedNotice {
+    /// How long after the start it was logged.
+    pub(super) delay: Duration,
+    /// Whether it said that reports go nowhere, because they can't be logged.
+    names_obstacle: bool,
+}
 
 impl Engine {
-    /// Logs the notice and the configuration warnings, if that has not happened yet. The notice follows again when reports can be
-    /// logged, if it said that they can't.
-    pub(crate) async fn disclose(&self, consent: Consent, log: &mut Log<'_>) -> Result<(), NotSent> {
-        let is_noticed = self.noticed_after.get().is_some();
-        if is_noticed && !self.is_unlogged.get() {
+    /// Logs the notice and the configuration warnings, unless the log has them already.
+    ///
+    /// A notice that said that reports can't be logged, and so are not sent, is followed by another one when they can.
+    pub(super) async fn log_notice(&self, consent: Consent, log: &mut Log<'_>) -> Result<(), NotSent> {
+        let earlier = self.logged_notice.get();
+        if earlier.is_some_and(|notice| !notice.names_obstacle) {
             return Ok(());
         }
-        let obstacle = log.obstacle(&self.sinks).await;
-        if is_noticed && obstacle.is_some() {
+        let obstacle = log.obstacle(&self.sink_cx).await;
+        if earlier.is_some() && obstacle.is_some() {
             return Ok(());
         }
-        self.is_unlogged.set(obstacle.is_some());
-        let after = self.started.elapsed();
-        let result = log.notify(LogEvent::Notice(notice(self, consent, obstacle))).await;
-        if result.is_taken() {
-            self.noticed_after.set(Some(after));
-            self.state.note_fields(&self.fields());
+
+        self.logged_notice.set(earlier.map(|notice| LoggedNotice { names_obstacle: false, ..notice }));
+        let logged = LoggedNotice { delay: self.started.elapsed(), names_obstacle: obstacle.is_some() };
+        let answers = log.notify(LogEvent::Notice(self.notice(consent, obstacle.as_ref()))).await;
+        if answers.is_taken() {
+            self.logged_notice.set(Some(logged));
+            self.state.note_fields(&self.field_paths());
         }
-        for warning in &self.config_warnings {
-            let is_new = self.warnings.failed(warning);
-            if is_new && !log.notify(LogEvent::Warning(warning.clone())).await.is_taken() {
-                // The next notice repeats it.
-                self.warnings.recovered(warning);
-            }
-        }
-        if !result.is_taken() {
-            return Err(result.not_taken());
+
+        // Observers get the warnings even if no log took the notice.
+        self.log_config_warnings(log).await;
+        if !answers.is_taken() {
+            return Err(answers.not_logged());
         }
         log.warn_of_failures().await;
         Ok(())
     }
 
-    /// Logs that the host has changed its consent, if neither the notice nor an outcome has said it.
-    pub(crate) async fn log_consent(&self) {
-        let change = self.consent.take_change();
-        let Some(consent) = change.filter(|_| self.noticed_after.get().is_some()) else { return };
+    /// Logs that the host has changed its choice, if neither the notice nor an outcome says it.
+    pub(super) async fn log_consent_change(&self) {
+        let Some(consent) = self.consent.take_change() else { return };
+        // Nothing may come before the notice, and the notice will name the present consent.
+        if self.logged_notice.get().is_none() {
+            return;
+        }
+
         let logging = async {
             let mut log = self.open_log().await;
             let line = Line::new(format_args!("Telemetry consent has changed: {consent}"));
@@ -56,79 +68,138 @@ impl Engine {
         }
     }
 
-    /// Logs one warning for each setting that nothing has read. Settings for sinks wait for the first sent report, because sinks open
-    /// only then.
-    pub(crate) async fn warn_of_unread_settings(&self, outcome: &Outcome, log: &mut Log<'_>) {
+    /// Logs one warning for each setting that nothing has read.
+    pub(super) async fn warn_of_unread_settings(&self, outcome: &Outcome, log: &mut Log<'_>) {
         let is_sent = matches!(outcome.status, DeliveryStatus::Sent(_));
-        for (setting, _) in self.settings.unread().filter(|(_, is_for_sinks)| is_sent || !is_for_sinks) {
+        for setting in self.settings.unread() {
+            // Remote sinks are opened only to send, so until then they had no chance to read their settings.
+            if setting.is_for_sinks && !is_sent {
+                continue;
+            }
+
+            let name = setting.name;
             let warning = Line::new(format_args!(
-                "no section or channel reads the telemetry setting {setting}: link the crate that does, or remove the setting"
+                "no section or channel reads the telemetry setting {name}: link the crate that does, or remove the setting"
             ));
-            log.warn(setting, Some(warning)).await;
+            log.warn(name, Some(warning)).await;
+        }
+    }
+
+    async fn log_config_warnings(&self, log: &mut Log<'_>) {
+        for warning in &self.config_warnings {
+            if !self.warnings.record_failure(warning) {
+                continue;
+            }
+
+            // A warning that no log took is forgotten, so that the next notice repeats it.
+            let answers = log.notify(LogEvent::Warning(warning.clone())).await;
+            if !answers.is_taken() {
+                self.warnings.record_recovery(warning);
+            }
         }
     }
 }
 
-/// `obstacle` is why no report can be logged.
-fn notice(engine: &Engine, consent: Consent, obstacle: Option<Line>) -> Notice {
-    let mut lines = text(engine, consent, obstacle.as_ref());
-    lines.push(where_reports_go(engine, consent, obstacle));
-    lines.push(match engine.frequency {
-        Frequency::Scheduled => Line::new(format_args!("Telemetry reports are made {}", engine.schedule)),
-        Frequency::Once => Line::from("One telemetry report is made now"),
-    });
-    lines.extend(held_back(engine));
-    let next_due = engine.by_clock(engine.next_due.get()).map(|(time, _)| time);
-    Notice { lines: lines.into(), parts: engine.registry.lines().into(), is_taken: false, next_due }
-}
-
-/// One line for each field that is held back, with its meaning and reason.
-fn held_back(engine: &Engine) -> Vec<Line> {
-    let exclusions = engine.present_exclusions();
-    let line = |field: CatalogueField| {
-        let left = HumanDuration::until(exclusions.held_back_until(&field.path)?);
-        let CatalogueField { path, meaning, reason, .. } = field;
-        let reason = reason.unwrap_or_default();
-        Some(Line::new(format_args!(
-            "Telemetry field {path} is new, and held back for another {left}: {meaning} {reason}"
-        )))
-    };
-    engine.catalogue().fields().filter_map(line).collect()
-}
-
-fn text(engine: &Engine, consent: Consent, obstacle: Option<&Line>) -> Vec<Line> {
-    let Product { name, page, .. } = &engine.product;
-    let recipient = recipient(engine).filter(|_| obstacle.is_none());
-    let introduction = match (&engine.introduction, recipient, obstacle) {
-        (Some(text), Some(recipient), _) => format!("{text} {name} reports to {recipient}."),
-        (Some(text), None, None) => format!("{text} {name} only logs its reports."),
-        (Some(text), None, Some(_)) => format!("{text} {name} sends no reports."),
-        (None, recipient, _) => {
-            let unsent = if obstacle.is_some() { "not sent" } else { "only logged" };
-            let fate = recipient.map_or_else(|| unsent.to_owned(), |recipient| format!("collected by {recipient}"));
-            format!(
-                "{name} collects usage data in order to improve your experience. The data has no names, content or addresses, and is {fate}."
-            )
+/// The text of the notice. In these methods, `obstacle` is why no report can be logged.
+impl Engine {
+    fn notice(&self, consent: Consent, obstacle: Option<&Line>) -> Notice {
+        let mut lines = vec![
+            "Telemetry".to_owned(),
+            "---------".to_owned(),
+            self.introduction(obstacle),
+            how_to_opt_out(&self.product, consent),
+        ];
+        if !self.product.page.is_empty() {
+            lines.push(format!("For more information visit {}", self.product.page));
         }
-    };
-    let page = (!page.is_empty()).then(|| format!("For more information visit {page}"));
-    let lines = ["Telemetry".to_owned(), "---------".to_owned(), introduction, choice(&engine.product, consent)];
-    lines.into_iter().chain(page).map(Line::from).collect()
-}
 
-/// The company that gets the reports, or else the hosts of the receivers. `None` without a receiver.
-fn recipient(engine: &Engine) -> Option<String> {
-    if engine.nowhere().is_some() {
-        return None;
+        lines.push(self.where_reports_go(consent, obstacle));
+        lines.push(match self.frequency {
+            Frequency::Scheduled => format!("Telemetry reports are made {}", self.schedule),
+            Frequency::Once => "One telemetry report is made now".to_owned(),
+        });
+        lines.extend(self.held_back_fields());
+
+        Notice {
+            lines: lines.into_iter().map(Line::from).collect(),
+            parts: self.registry.parts().into(),
+            is_taken: false,
+            next_due: self.next_due_time().map(|due| due.time),
+        }
     }
-    let company = engine.product.company.trim_end_matches('.');
-    let hosts: Vec<_> = engine.registry.destinations().filter_map(Destination::host).collect();
-    let recipient = if company.is_empty() { hosts.join(", ") } else { company.to_owned() };
-    Some(recipient).filter(|recipient| !recipient.is_empty())
+
+    /// What is collected, and who gets it.
+    fn introduction(&self, obstacle: Option<&Line>) -> String {
+        let name = self.product.name;
+
+        if let Some(text) = &self.introduction {
+            return match (obstacle, self.recipient()) {
+                (Some(_), _) => format!("{text} {name} sends no reports."),
+                (None, Some(recipient)) => format!("{text} {name} reports to {recipient}."),
+                (None, None) => format!("{text} {name} only logs its reports."),
+            };
+        }
+
+        let fate = match (obstacle, self.recipient()) {
+            (Some(_), _) => "not sent".to_owned(),
+            (None, Some(recipient)) => format!("collected by {recipient}"),
+            (None, None) => "only logged".to_owned(),
+        };
+        format!(
+            "{name} collects usage data in order to improve your experience. The data has no names, content or addresses, and is {fate}."
+        )
+    }
+
+    /// The company that gets the reports, or else the hosts of the receivers. `None` without a receiver.
+    fn recipient(&self) -> Option<String> {
+        if !self.has_destination() {
+            return None;
+        }
+
+        // The sentence has its own full stop, so "Acme Inc." loses one.
+        let company = self.product.company.trim_end_matches('.');
+        if !company.is_empty() {
+            return Some(company.to_owned());
+        }
+
+        let hosts = joined(self.registry.destinations().filter_map(Destination::host), ", ");
+        (!hosts.is_empty()).then_some(hosts)
+    }
+
+    /// Names the destination even without consent, because consent can change later.
+    fn where_reports_go(&self, consent: Consent, obstacle: Option<&Line>) -> String {
+        let destinations = joined(self.destinations(), ", ");
+        let servers = joined(self.consent.servers(), " or ");
+
+        match (self.why_no_destination(), obstacle) {
+            (Some(NotSent::NoEndpoint), _) => "Telemetry reports go nowhere: no endpoint is configured".to_owned(),
+            (Some(why), _) => format!("Telemetry reports go nowhere: {why}"),
+            (None, Some(why)) => format!("Telemetry reports go nowhere, because they can't be logged: {why}"),
+            (None, None) if !consent.may_be_granted() => {
+                format!("Telemetry reports would otherwise go to {destinations}")
+            }
+            (None, None) if servers.is_empty() => format!("Telemetry reports go to {destinations}"),
+            (None, None) => format!("Telemetry reports go to {destinations}, unless {servers} is opted out"),
+        }
+    }
+
+    /// One line for each field that is held back, with its meaning and reason.
+    fn held_back_fields(&self) -> Vec<String> {
+        let exclusions = self.present_exclusions();
+
+        let mut lines = Vec::new();
+        for CatalogueField { path, meaning, reason, .. } in self.catalogue().fields() {
+            let Some(until) = exclusions.held_back_until(&path) else { continue };
+            let left = HumanDuration::until(until);
+            let reason = reason.unwrap_or_default();
+            lines.push(format!("Telemetry field {path} is new, and held back for another {left}: {meaning} {reason}"));
+        }
+        lines
+    }
 }
 
 /// How to opt out, or who opted out, or why consent is unknown.
-fn choice(product: &Product, consent: Consent) -> String {
+fn how_to_opt_out(product: &Product, consent: Consent) -> String {
     let opt_out = product.opt_out;
     match consent {
         Consent::Granted | Consent::Unknown(Doubt::Temporary(_)) => {
@@ -142,17 +213,4 @@ fn choice(product: &Product, consent: Consent) -> String {
             "No telemetry is sent, {why}. You can opt out by setting the {opt_out} environment variable to true."
         ),
     }
-}
-
-/// Names the destination even without consent, because consent can change later.
-fn where_reports_go(engine: &Engine, consent: Consent, obstacle: Option<Line>) -> Line {
-    let (destinations, servers) = (joined(engine.destinations(), ", "), joined(engine.consent.servers(), " or "));
-    Line::from(match (engine.nowhere(), obstacle) {
-        (Some(NotSent::NoEndpoint), _) => "Telemetry reports go nowhere: no endpoint is configured".to_owned(),
-        (Some(why), _) => format!("Telemetry reports go nowhere: {why}"),
-        (None, Some(why)) => format!("Telemetry reports go nowhere, because they can't be logged: {why}"),
-        (None, None) if !consent.may_be_granted() => format!("Telemetry reports would otherwise go to {destinations}"),
-        (None, None) if servers.is_empty() => format!("Telemetry reports go to {destinations}"),
-        (None, None) => format!("Telemetry reports go to {destinations}, unless {servers} is opted out"),
-    })
 }

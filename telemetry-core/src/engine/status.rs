@@ -134,12 +134,14 @@ impl fmt::Display for Status {
             Consent::Granted => f.write_str("telemetry is on")?,
             consent => write!(f, "telemetry is off: {consent}")?,
         }
+
         if let Some((at, outcome)) = &self.last {
             write!(f, "; last report at {}: {outcome}", rfc3339(*at).unwrap_or_default())?;
         }
-        match self.next_due_at().and_then(rfc3339).filter(|_| self.is_running) {
-            Some(next) => write!(f, "; next report at {next}"),
-            None => Ok(()),
+
+        match self.next_due_at().and_then(rfc3339) {
+            Some(next) if self.is_running => write!(f, "; next report at {next}"),
+            _ => Ok(()),
         }
     }
 }

@@ -28,9 +28,7 @@ impl Identifier {
     pub fn known(self) -> Option<Self> {
         (self != Self::ZERO).then_some(self)
     }
-}
 
-impl Identifier {
     /// A new random identifier; `None` if the system provides no random numbers.
     #[cfg(feature = "engine")]
     pub(crate) fn random() -> Option<Self> {
@@ -53,8 +51,10 @@ impl FromStr for Identifier {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         // The `uuid` crate also accepts braces, URNs and missing hyphens. Reports don't use those forms.
-        let hyphenated = text.len() == 36;
-        Uuid::try_parse(text).ok().filter(|_| hyphenated).map(Self).ok_or(ParseIdentifierError)
+        if text.len() != uuid::fmt::Hyphenated::LENGTH {
+            return Err(ParseIdentifierError);
+        }
+        Uuid::try_parse(text).map(Self).map_err(|_| ParseIdentifierError)
     }
 }
 

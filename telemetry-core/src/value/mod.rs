@@ -19,10 +19,13 @@
 //! | a value that may be absent | [`Reading<T>`] instead of `Option<T>` | the value, or no field |
 
 mod identifier;
+mod kind;
 pub(crate) mod label;
+mod pair;
 pub(crate) mod reading;
 #[cfg(test)]
 pub(crate) mod tests;
+mod time_span;
 pub(crate) mod version;
 
 use std::borrow::Cow;
@@ -31,8 +34,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use self::label::Label;
 
 pub use identifier::{Identifier, ParseIdentifierError};
-pub use label::{Pair, distribution};
-pub use reading::{Kind, Reading, Sensitivity, TimeSpan};
+pub use kind::{Kind, Sensitivity};
+pub use label::distribution;
+pub use pair::Pair;
+pub use reading::Reading;
+pub use time_span::TimeSpan;
 pub use version::{ParseTagError, ParseVersionError, Tag, Version};
 
 /// A type that a report can contain.
@@ -84,6 +90,7 @@ pub struct Value {
     pub(crate) form: Form,
 }
 
+/// A value as it is written in JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
     Flag(bool),
@@ -100,12 +107,12 @@ impl Value {
         Self { kind: Kind::Label(L::NAMES), form: Form::Text(L::NAMES[label.index()].into()) }
     }
 
-    /// The counts of a counter, by place in the list of labels.
+    /// The counts of a counter: one for each label, or only one without labels.
     pub(crate) fn counts(&self) -> Vec<u64> {
         match &self.form {
             Form::Count(count) => vec![*count],
             Form::Counts(counts) => {
-                let count = |name| counts.iter().find(|(own, _)| own == name).map_or(0, |(_, count)| *count);
+                let count = |name| counts.iter().find(|(label, _)| label == name).map_or(0, |(_, count)| *count);
                 self.kind.labels().unwrap_or_default().iter().map(count).collect()
             }
             _ => Vec::new(),
@@ -114,10 +121,11 @@ impl Value {
 }
 
 impl Form {
-    /// Counts by place in the list of labels. A hand-written [`Label::index`] could return any place.
+    /// Counts by the index of their label. A hand-written [`Label::index`] could return any number, so one
+    /// that has no name is left out.
     pub(crate) fn counts<L: Label>(counts: impl Iterator<Item = (usize, u64)>) -> Self {
         let counts: BTreeMap<_, _> = counts.collect();
-        Self::Counts(counts.into_iter().filter_map(|(place, count)| Some((*L::NAMES.get(place)?, count))).collect())
+        Self::Counts(counts.into_iter().filter_map(|(index, count)| Some((*L::NAMES.get(index)?, count))).collect())
     }
 
     /// The value of a field with this type.
@@ -126,11 +134,12 @@ impl Form {
     }
 }
 
-macro_rules! plain {
-    ($kind:ident as $form:ty: $($own:ty)*) => { $(
-        impl sealed::Closed for $own {}
+/// Implements [`Disclosable`] for types that a report has as a JSON number or flag.
+macro_rules! disclose_as_primitive {
+    ($kind:ident as $form:ty: $($type:ty)*) => { $(
+        impl sealed::Closed for $type {}
 
-        impl Disclosable for $own {
+        impl Disclosable for $type {
             const KIND: Kind = Kind::$kind;
 
             fn value(&self) -> Reading<Value> {
@@ -140,11 +149,12 @@ macro_rules! plain {
     )* };
 }
 
-plain!(Flag as bool: bool);
-plain!(Count as u64: u8 u16 u32 u64);
-plain!(Integer as i64: i8 i16 i32 i64);
+disclose_as_primitive!(Flag as bool: bool);
+disclose_as_primitive!(Count as u64: u8 u16 u32 u64);
+disclose_as_primitive!(Integer as i64: i8 i16 i32 i64);
 
-macro_rules! written {
+/// Implements [`Disclosable`] for types that a report has as their `Display` text.
+macro_rules! disclose_as_text {
     ($($kind:ident)*) => { $(
         impl sealed::Closed for $kind {}
 
@@ -158,7 +168,7 @@ macro_rules! written {
     )* };
 }
 
-written!(Identifier Version TimeSpan);
+disclose_as_text!(Identifier Version TimeSpan);
 
 impl<P: Label> sealed::Closed for Tag<P> {}
 
@@ -183,8 +193,9 @@ impl<L: Label> Disclosable for BTreeSet<L> {
     const KIND: Kind = Kind::Labels(L::NAMES);
 
     fn value(&self) -> Reading<Value> {
-        let places: BTreeSet<_> = self.iter().map(|label| label.index()).collect();
-        Form::Labels(places.into_iter().filter_map(|place| L::NAMES.get(place).copied()).collect()).into_value::<Self>()
+        let indices: BTreeSet<_> = self.iter().map(|label| label.index()).collect();
+        Form::Labels(indices.into_iter().filter_map(|index| L::NAMES.get(index).copied()).collect())
+            .into_value::<Self>()
     }
 }
 

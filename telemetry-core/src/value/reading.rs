@@ -1,82 +1,6 @@
-//! Values that may be absent, the kinds of values, and time spans.
-
-use std::fmt;
-use std::time::Duration;
+//! Values that may be absent.
 
 use crate::CollectError;
-
-/// The type of a field's value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Kind {
-    /// `true` or `false`.
-    Flag,
-    /// A whole number from 0 to 2⁶⁴ − 1.
-    Count,
-    /// A whole number from −2⁶³ to 2⁶³ − 1.
-    Integer,
-    /// A UUID as 36 lower-case characters.
-    Identifier,
-    /// A version of at most 32 characters.
-    Version,
-    /// A release tag of at most 64 characters, with one of these prefixes or without.
-    Tag(&'static [&'static str]),
-    /// A duration as `[d.]hh:mm:ss[.fffffff]`.
-    TimeSpan,
-    /// One of these words.
-    Label(&'static [&'static str]),
-    /// Some of these words, each once.
-    Labels(&'static [&'static str]),
-    /// A whole number from 0 to 2⁶⁴ − 1 for each of these words; a word that is missing has 0.
-    Counts(&'static [&'static str]),
-}
-
-/// The kind of information that a value can reveal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Sensitivity {
-    /// Connects several reports of one installation.
-    Identifies,
-    /// A quantity.
-    Counts,
-    /// One of several kinds.
-    Classifies,
-}
-
-impl Kind {
-    /// The kind of information that this type can reveal.
-    #[must_use]
-    pub const fn sensitivity(self) -> Sensitivity {
-        match self {
-            Self::Identifier => Sensitivity::Identifies,
-            Self::Count | Self::Integer | Self::TimeSpan | Self::Counts(_) => Sensitivity::Counts,
-            Self::Flag | Self::Version | Self::Tag(_) | Self::Label(_) | Self::Labels(_) => Sensitivity::Classifies,
-        }
-    }
-
-    pub(crate) const fn example(self) -> &'static str {
-        match self {
-            Self::Flag => "true",
-            // For `Counts`, the number of one word.
-            Self::Count | Self::Counts(_) => "5",
-            Self::Integer => "-5",
-            Self::Identifier => "81e9ca2a-8acc-41ed-b9d0-65a652b36801",
-            Self::Version => "23.10.0.0",
-            Self::Tag(_) => "v23.10.0",
-            Self::TimeSpan => "1.02:03:04.0567891",
-            Self::Label([first, ..]) | Self::Labels([first, ..]) => first,
-            Self::Label([]) | Self::Labels([]) => "",
-        }
-    }
-
-    /// The words that a value can have, if they are a fixed list.
-    pub(crate) const fn labels(self) -> Option<&'static [&'static str]> {
-        match self {
-            Self::Label(names) | Self::Labels(names) | Self::Counts(names) => Some(names),
-            _ => None,
-        }
-    }
-}
 
 /// The value of a field that may be absent.
 ///
@@ -169,39 +93,5 @@ impl<T> From<Result<T, CollectError>> for Reading<T> {
 impl<T> From<Option<T>> for Reading<T> {
     fn from(option: Option<T>) -> Self {
         option.map_or(Self::NotApplicable, Self::Value)
-    }
-}
-
-/// A duration in .NET's constant format `[d.]hh:mm:ss[.fffffff]`, in ticks of 100 ns.
-///
-/// ```
-/// use std::time::Duration;
-/// use telemetry_core::value::TimeSpan;
-///
-/// assert_eq!(TimeSpan::from(Duration::from_secs(3600)).to_string(), "01:00:00");
-/// assert_eq!(TimeSpan::from(Duration::new(90_000, 12_345_678)).to_string(), "1.01:00:00.0123456");
-/// ```
-#[doc(alias = "duration")]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct TimeSpan(Duration);
-
-impl From<Duration> for TimeSpan {
-    fn from(span: Duration) -> Self {
-        Self(span)
-    }
-}
-
-impl fmt::Display for TimeSpan {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seconds = self.0.as_secs();
-        let (days, hours, minutes) = (seconds / 86_400, seconds / 3_600 % 24, seconds / 60 % 60);
-        if days > 0 {
-            write!(f, "{days}.")?;
-        }
-        write!(f, "{hours:02}:{minutes:02}:{:02}", seconds % 60)?;
-        match self.0.subsec_nanos() / 100 {
-            0 => Ok(()),
-            ticks => write!(f, ".{ticks:07}"),
-        }
     }
 }

@@ -82,8 +82,12 @@ fn missing_numbers_count_as_zero() {
 
 #[test]
 fn versions_are_numbers_and_known_words() {
-    VERSIONS.iter().for_each(|text| check::<Version>(text, Ok(())));
-    NO_VERSIONS.iter().for_each(|text| check::<Version>(text, Err(ParseVersionError)));
+    for text in VERSIONS {
+        check::<Version>(text, Ok(()));
+    }
+    for text in NO_VERSIONS {
+        check::<Version>(text, Err(ParseVersionError));
+    }
 }
 
 /// Implements only the traits that a label needs.
@@ -129,15 +133,20 @@ pub(crate) const NO_TAGS: &[&str] = &[
 
 #[test]
 fn tags_are_a_known_prefix_and_a_version() {
-    TAGS.iter().for_each(|text| check::<Tag<Prefix>>(text, Ok(())));
-    let error = ParseTagError { prefixes: &["oss", "ee"] };
-    NO_TAGS.iter().for_each(|text| check::<Tag<Prefix>>(text, Err(error)));
+    for text in TAGS {
+        check::<Tag<Prefix>>(text, Ok(()));
+    }
+    for text in NO_TAGS {
+        check::<Tag<Prefix>>(text, Err(ParseTagError { prefixes: &["oss", "ee"] }));
+    }
 }
 
 #[test]
 fn tags_are_compared_by_text() {
     let [one, other] = ["oss-v1.0", "ee-v1.0"].map(|text| text.parse::<Tag<Prefix>>().unwrap());
-    assert_eq!((one.clone(), format!("{one:?}")), (one.clone(), "Tag(\"oss-v1.0\")".to_owned()));
+
+    assert_eq!(format!("{one:?}"), r#"Tag("oss-v1.0")"#);
+    assert_eq!(one.clone(), one);
     assert_ne!(one, other);
     assert_eq!(HashSet::from([one.clone(), one, other]).len(), 2);
 }

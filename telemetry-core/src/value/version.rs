@@ -48,14 +48,18 @@ impl Version {
     /// ```
     /// # use telemetry_core::value::Version;
     /// let version: Version = "24.10.1-rc.2".parse()?;
-    /// assert!(version.is_at_least(&[24, 2]) && version.is_at_least(&[24, 10, 1, 0]) && !version.is_at_least(&[25]));
+    /// assert!(version.is_at_least(&[24, 2]));
+    /// assert!(version.is_at_least(&[24, 10, 1, 0]));
+    /// assert!(!version.is_at_least(&[25]));
     /// # Ok::<(), telemetry_core::value::ParseVersionError>(())
     /// ```
     #[must_use]
     pub fn is_at_least(&self, numbers: &[u32]) -> bool {
-        let own = self.0.split(['-', '+', '~']).next().unwrap_or_default().split('.');
-        let own = own.map(|number| number.parse().unwrap_or(u32::MAX)).chain(iter::repeat(0));
-        own.take(numbers.len()).ge(numbers.iter().copied())
+        let without_suffix = self.0.split(['-', '+', '~']).next().unwrap_or_default();
+
+        // The text is valid, so only a number that is too large fails to parse.
+        let own_numbers = without_suffix.split('.').map(|number| number.parse().unwrap_or(u32::MAX));
+        own_numbers.chain(iter::repeat(0)).take(numbers.len()).ge(numbers.iter().copied())
     }
 }
 
@@ -63,8 +67,10 @@ impl FromStr for Version {
     type Err = ParseVersionError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let is_valid = text.len() <= Self::MAX_LENGTH && is_version(text);
-        is_valid.then(|| Self(text.into())).ok_or(ParseVersionError)
+        if text.len() > Self::MAX_LENGTH || !is_version(text) {
+            return Err(ParseVersionError);
+        }
+        Ok(Self(text.into()))
     }
 }
 
@@ -79,8 +85,8 @@ impl fmt::Display for Version {
 #[error("not a version such as 23.10.0.0 or 26.2.0-prerelease of at most 32 characters, with words from a fixed list")]
 pub struct ParseVersionError;
 
-/// The maximum length in characters.
-pub(crate) const MAX_LENGTH: usize = 64;
+/// The maximum length of a tag in characters.
+pub(crate) const MAX_TAG_LENGTH: usize = 64;
 
 /// A release tag: `[prefix-][v]version[-distance-ghash]`, at most 64 characters.
 ///
@@ -116,7 +122,7 @@ pub struct Tag<P> {
 
 impl<P: Label> Tag<P> {
     /// The maximum length in characters.
-    pub const MAX_LENGTH: usize = MAX_LENGTH;
+    pub const MAX_LENGTH: usize = MAX_TAG_LENGTH;
 
     /// The allowed prefixes, checked at compile time.
     pub(crate) const PREFIXES: &'static [&'static str] = {
@@ -131,9 +137,11 @@ impl<P: Label> FromStr for Tag<P> {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let version = without_prefix(text, Self::PREFIXES);
         let version = version.strip_prefix('v').unwrap_or(version);
-        let is_valid = text.len() <= MAX_LENGTH && is_version(version);
-        let tag = || Self { text: text.into(), prefix: PhantomData };
-        is_valid.then(tag).ok_or(ParseTagError { prefixes: Self::PREFIXES })
+
+        if text.len() > MAX_TAG_LENGTH || !is_version(version) {
+            return Err(ParseTagError { prefixes: Self::PREFIXES });
+        }
+        Ok(Self { text: text.into(), prefix: PhantomData })
     }
 }
 
@@ -177,7 +185,7 @@ impl<P> Hash for Tag<P> {
 
 /// The text is not a release tag, or has an unknown prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a release tag such as {} of at most {MAX_LENGTH} characters{}", example(.prefixes), choice(.prefixes))]
+#[error("not a release tag such as {} of at most {MAX_TAG_LENGTH} characters{}", example(.prefixes), list_of_prefixes(.prefixes))]
 pub struct ParseTagError {
     pub(crate) prefixes: &'static [&'static str],
 }
@@ -186,7 +194,7 @@ fn example(prefixes: &[&str]) -> String {
     prefixes.first().map(|prefix| format!("{prefix}-")).unwrap_or_default() + "v23.10.0"
 }
 
-fn choice(prefixes: &[&str]) -> String {
+fn list_of_prefixes(prefixes: &[&str]) -> String {
     if prefixes.is_empty() { String::new() } else { format!("; a prefix must be one of {}", prefixes.join(", ")) }
 }
 
@@ -194,12 +202,15 @@ fn choice(prefixes: &[&str]) -> String {
 ///
 /// Add a word only if releases, distributions or kernels use it and it can't be a person's name. That excludes the
 /// code names of releases. A word can't begin with a digit, because the parser reads digits as a number.
+#[rustfmt::skip]
 const WORDS: &[&str] = &[
     // Stages of a release.
     "alpha", "beta", "build", "canary", "ci", "dev", "final", "ga", "git", "hotfix", "nightly", "pre", "prerelease",
-    "preview", "rc", "release", "snapshot", "sp", // Linux distributions and package revisions.
+    "preview", "rc", "release", "snapshot", "sp",
+    // Linux distributions and package revisions.
     "amzn", "arch", "azl", "bpo", "centos", "deb", "debian", "dfsg", "el", "esm", "fc", "fips", "gentoo", "lp", "r",
-    "rhel", "suse", "u", "ubuntu", "uek", // Kernel builds of distributions and clouds.
+    "rhel", "suse", "u", "ubuntu", "uek",
+    // Kernel builds of distributions and clouds.
     "aws", "azure", "cloud", "cvm", "default", "fde", "flatcar", "gcp", "generic", "gke", "hardened", "hwe", "ibm",
     "kvm", "linuxkit", "lowlatency", "lts", "nvidia", "oracle", "pve", "raspi", "realtime", "rpi", "rpt", "rt", "virt",
     // Processor architectures.
@@ -255,13 +266,14 @@ fn is_hash(part: &str) -> bool {
 /// Words with optional numbers between and around them, such as `deb12u3`.
 fn is_words(part: &str) -> bool {
     let text = without_number(part);
-    WORDS.iter().filter_map(|word| text.strip_prefix(word)).any(goes_on)
+    WORDS.iter().filter_map(|word| text.strip_prefix(word)).any(can_follow_word)
 }
 
 /// Whether this can follow a word: a number, a minor release as in `el9_3`, or a number and more words.
-fn goes_on(text: &str) -> bool {
+fn can_follow_word(text: &str) -> bool {
     let rest = without_number(text);
-    rest.is_empty() || rest.strip_prefix('_').is_some_and(is_number) || (rest.len() < text.len() && is_words(rest))
+    let has_number = rest.len() < text.len();
+    rest.is_empty() || rest.strip_prefix('_').is_some_and(is_number) || (has_number && is_words(rest))
 }
 
 fn without_number(text: &str) -> &str {
@@ -297,16 +309,20 @@ mod tests {
 
     #[test]
     fn prefixes_are_lowercase_words() {
-        assert!(are_prefixes(&["oss", "ee"]) && are_prefixes(&[]));
-        assert!(["", "Ee", "e-e", "e.e", "e1", "é"].iter().all(|name| !are_prefixes(&["oss", name])));
+        assert!(are_prefixes(&["oss", "ee"]));
+        assert!(are_prefixes(&[]));
+
+        for name in ["", "Ee", "e-e", "e.e", "e1", "é"] {
+            assert!(!are_prefixes(&["oss", name]), "{name}");
+        }
     }
 
     #[test]
     fn words_are_unique_and_start_with_a_letter() {
         for (index, word) in WORDS.iter().enumerate() {
-            let plain = word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
-            let begins = word.starts_with(|first: char| first.is_ascii_lowercase());
-            assert!(plain && begins && !WORDS[..index].contains(word), "{word}");
+            assert!(word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_')), "{word}");
+            assert!(word.starts_with(|first: char| first.is_ascii_lowercase()), "{word}");
+            assert!(!WORDS[..index].contains(word), "{word} is listed twice");
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The builder: sections, sinks and settings of a host.
 
+mod check;
 mod start;
 
 use std::any::type_name;
@@ -10,22 +11,27 @@ use std::{fmt, io};
 
 use super::config_error::ConfigError;
 use super::consent::gate::ConsentSource;
-use super::consent::variables::{EnvVars, Product};
+use super::consent::variables::EnvVars;
 use super::consent::{Consent, OptOut};
 use super::exclusions::Exclusions;
 use super::handle::Telemetry;
-use super::registry::{LogFunction, Registry};
+use super::product::Product;
+use super::registry::{LogFunction, RegisteredProvider, RegisteredSink, Registry};
 use super::schedule::Schedule;
 use super::state::directory::Directory;
 use super::state::installation::{InstallationId, NOT_STARTED};
-use super::worker::{InFlight, Source};
+use super::worker::Source;
 use crate::context::{Settings, Sources, shared};
+use crate::counter::DynCounterSection;
 use crate::sink::Deliver;
 use crate::{
     Catalogue, CollectError, Context, CounterSection, LogEvent, Provider, Section, Setting, Sink, SinkContext,
 };
 
-/// Telemetry before it starts.
+/// The configuration of telemetry. [`Telemetry::builder`] makes one, and [`Builder::start`] runs it.
+///
+/// The crate's documentation helps to choose a way to [add a section](crate#choose-a-way-to-add-it) and to
+/// [stop reports](crate#stop-reports).
 ///
 /// ```
 /// use telemetry_core::{Section, Telemetry};
@@ -45,24 +51,26 @@ use crate::{
 /// ```
 #[must_use = "call `start`"]
 pub struct Builder {
-    pub(crate) product: Product,
-    pub(crate) introduction: Option<String>,
-    pub(crate) schedule: Schedule,
-    /// For tests.
-    pub(crate) skips_waits: bool,
+    product: Product,
+    introduction: Option<String>,
+    schedule: Schedule,
+    /// Whether a test has switched off the waits between attempts.
+    skips_waits: bool,
     is_disabled: bool,
-    pub(crate) variables: EnvVars,
-    pub(crate) host: Consent,
-    /// The only consent that can change at run time.
+    variables: EnvVars,
+    /// Set by `opt_out`. Nothing takes it back.
+    configured_consent: Consent,
+    /// The first value of the host's choice, which can change at run time.
     initial_consent: Consent,
-    pub(crate) settings: Settings,
-    pub(crate) sources: Sources,
-    pub(crate) registry: Registry,
-    pub(crate) consent_sources: Vec<ConsentSource>,
-    pub(crate) server_uptime: Option<Source<Option<Duration>>>,
-    pub(crate) exclusions: Exclusions,
+    settings: Settings,
+    sources: Sources,
+    registry: Registry,
+    consent_sources: Vec<ConsentSource>,
+    server_uptime: Option<Source<Option<Duration>>>,
+    exclusions: Exclusions,
     state_dir: Option<Directory>,
-    pub(crate) installation: Arc<InstallationId>,
+    installation: Arc<InstallationId>,
+    /// The errors for settings and sources that were given twice.
     given_twice: Vec<ConfigError>,
 }
 
@@ -76,7 +84,7 @@ impl Telemetry {
             skips_waits: false,
             is_disabled: false,
             variables: EnvVars::of_process(),
-            host: Consent::Granted,
+            configured_consent: Consent::Granted,
             initial_consent: Consent::Granted,
             settings: Settings::default(),
             sources: Sources::default(),
@@ -91,84 +99,42 @@ impl Telemetry {
     }
 }
 
+/// # Sections
 impl Builder {
-    /// Sets the schedule. Default: one hour after start, then every 24 hours.
-    pub fn schedule(mut self, schedule: Schedule) -> Self {
-        self.schedule = schedule;
+    /// Adds all providers and sinks that are linked into this program; see [`link!`](crate::link). Calling it twice
+    /// changes nothing.
+    pub fn discover(mut self) -> Self {
+        self.registry.discover();
         self
     }
 
-    /// Replaces the introduction of the notice, which says what is collected and why. Product and company follow it.
-    pub fn introduction(mut self, text: impl Into<String>) -> Self {
-        self.introduction = Some(text.into());
-        self
-    }
-
-    /// Reads opt-out variables from `variables` instead of this process's environment.
-    pub fn env_vars(mut self, variables: EnvVars) -> Self {
-        self.variables = variables;
-        self
-    }
-
-    /// Opts out, whatever the environment says. There is no way to opt in: any opt-out wins.
+    /// Adds a section with the values that `read` returns.
     ///
-    /// A host that restarts telemetry uses this to keep an earlier [`Telemetry::opt_out`].
-    #[doc(alias = "optout", alias = "DO_NOT_TRACK")]
-    pub fn opt_out(mut self) -> Self {
-        self.host = Consent::OptedOut(OptOut::Host);
-        self
-    }
-
-    /// Switches telemetry off for tests and CI: nothing is collected, logged, written or sent. [`Builder::start`] returns a handle
-    /// that does nothing.
-    ///
-    /// An [opt-out](Builder::opt_out) still logs reports.
-    #[doc(alias = "turn off")]
-    pub fn disable(mut self) -> Self {
-        self.is_disabled = true;
-        self.opt_out()
-    }
-
-    /// Starts with this consent, which [`Telemetry::set_consent`] changes at run time. Default: granted.
-    ///
-    /// For a choice that the program's users make, such as on a settings page. Every other opt-out still wins.
-    pub fn initial_consent(mut self, consent: Consent) -> Self {
-        self.initial_consent = consent;
-        self
-    }
-
-    /// The product that reports are about.
-    #[must_use]
-    pub fn product(&self) -> &Product {
-        &self.product
-    }
-
-    /// Adds a setting for the providers or sinks that read its type.
-    pub fn setting<T: Setting>(mut self, setting: T) -> Self {
-        if !self.settings.insert(setting) {
-            self.given_twice.push(ConfigError::SetTwice { setting: type_name::<T>() });
-        }
-        self
-    }
-
-    /// Adds a setting that [`Builder::setting`] replaces, whichever comes first. For crates that prepare a builder for their
-    /// users.
-    #[doc(hidden)]
-    pub fn default_setting<T: Setting>(mut self, setting: T) -> Self {
-        self.settings.insert_default(setting);
-        self
-    }
-
-    /// Adds a section with the values that `read` returns. It runs for each report, on its own thread and with a deadline of 10 s.
+    /// The function runs for each report, on its own thread and with a deadline of 10 s.
     ///
     /// If the section is registered, `read` replaces the values of its provider.
     pub fn values<S: Section>(mut self, read: impl Fn() -> Result<S, CollectError> + Send + Sync + 'static) -> Self {
-        self.registry.add_supplied::<S>();
+        self.registry.add_provider(RegisteredProvider::fallback::<S>());
         self.supply(async move |_cx: &Context| read())
     }
 
-    /// Supplies the values of a registered section. The engine calls `source` for each report, with a deadline of 10 s. For values
-    /// that need no `async`, use [`Builder::values`].
+    /// Adds a section of counters. It must not be among the discovered ones; see [`Counter`](crate::Counter).
+    pub fn counters(mut self, counters: &'static impl CounterSection) -> Self {
+        let origin = counters.declaration().origin();
+        self.registry.add_provider(RegisteredProvider::of_counters(counters, origin));
+        self
+    }
+
+    /// Adds one provider. It must not be among the discovered ones.
+    pub fn provider(mut self, provider: impl Provider) -> Self {
+        self.registry.add_provider(RegisteredProvider::given(provider));
+        self
+    }
+
+    /// Supplies the values of a section whose provider asks the host for them, such as [`Supplied`](crate::Supplied).
+    ///
+    /// The function is called the section's *source*. It runs for each report, with a deadline of 10 s. For values that
+    /// need no `async`, use [`Builder::values`], which also needs no provider.
     ///
     /// A source that holds a clone of the running [`Telemetry`] keeps it alive. Only [`Telemetry::stop`] ends it
     /// then.
@@ -182,7 +148,99 @@ impl Builder {
         self
     }
 
-    /// Asks `source` at the start and before each report whether it may be sent.
+    /// Excludes a section such as `cluster`, or a field such as `database.firstEpochId`, by its path in the
+    /// catalogue.
+    ///
+    /// An excluded path is not collected, previewed or sent. Excluding a required field excludes its section. For an
+    /// unknown path [`Builder::check`] returns an error, and nothing is sent until you correct it: the intended field
+    /// might still be in the report.
+    #[doc(alias = "exclude", alias = "omit", alias = "redact")]
+    pub fn without(mut self, path: impl Into<String>) -> Self {
+        self.exclusions.exclude(path.into());
+        self
+    }
+
+    /// Holds back a new section or field until a time, so that the operator can exclude it first.
+    ///
+    /// The notice names it with its meaning and reason. Reports before `until` omit it. Paths work as in
+    /// [`Builder::without`]. If no log takes the notice at the start, the time moves by that delay. With a
+    /// [state directory](Builder::state_dir), telemetry holds back the fields that an upgrade adds by itself.
+    pub fn hold_back(mut self, path: impl Into<String>, until: SystemTime) -> Self {
+        self.exclusions.hold_back(path.into(), until);
+        self
+    }
+
+    /// Everything that this host can send, including fields that are held back. Omits what the operator excluded and
+    /// sections with configuration errors.
+    #[must_use]
+    pub fn catalogue(&self) -> Catalogue {
+        Catalogue::new(&self.registry, &self.exclusions.by_operator())
+    }
+}
+
+/// # Sinks
+impl Builder {
+    /// Adds one sink, if it is not there yet.
+    pub fn sink<S: Deliver<<S as Sink>::Channel>>(mut self) -> Self {
+        self.registry.add_sink(RegisteredSink::given::<S>());
+        self
+    }
+
+    /// Adds a local sink that is a function. It gets each event as text, the notice first.
+    ///
+    /// A report is sent only if the function returned `Ok` for the notice and for the report, so return it only if an operator
+    /// can read the text.
+    ///
+    /// ```
+    /// # use telemetry_core::Builder;
+    /// fn with_log_file(telemetry: Builder) -> std::io::Result<Builder> {
+    ///     use std::io::Write;
+    ///     let file = std::fs::File::options().create(true).append(true).open("telemetry.log")?;
+    ///     Ok(telemetry.log_to(move |text| writeln!(&file, "{text}")))
+    /// }
+    /// ```
+    pub fn log_to(self, write: impl Fn(&str) -> io::Result<()> + Send + Sync + 'static) -> Self {
+        self.setting(LogFunction::new(move |event| write(&event.to_string()))).sink::<LogFunction>()
+    }
+
+    /// Calls `observer` with each event, after the local sinks, on its own thread. Observers run in the order in
+    /// which you add them and can't change anything.
+    ///
+    /// An observer that panics or does not return within 10 s causes one warning. It gets no more events until it
+    /// returns.
+    #[doc(alias = "callback", alias = "hook", alias = "listener")]
+    pub fn observe(mut self, observer: impl Fn(&LogEvent) + Send + Sync + 'static) -> Self {
+        let function = LogFunction::new(move |event| {
+            observer(event);
+            Ok(())
+        });
+        self.registry.add_observer(function);
+        self
+    }
+}
+
+/// # Consent
+impl Builder {
+    /// Opts out, whatever the environment says. There is no way to opt in: any opt-out wins.
+    ///
+    /// A host that restarts telemetry uses this to keep an earlier [`Telemetry::opt_out`].
+    #[doc(alias = "optout", alias = "DO_NOT_TRACK")]
+    pub fn opt_out(mut self) -> Self {
+        self.configured_consent = Consent::OptedOut(OptOut::Host);
+        self
+    }
+
+    /// Starts with this consent, which [`Telemetry::set_consent`] changes at run time. Default: granted.
+    ///
+    /// For a choice that the program's users make, such as on a settings page. Every other opt-out still wins.
+    pub fn initial_consent(mut self, consent: Consent) -> Self {
+        self.initial_consent = consent;
+        self
+    }
+
+    /// Adds a *consent source*: a function that says whether reports may be sent.
+    ///
+    /// It is asked at the start, for each report, and again before each further attempt to send that report.
     ///
     /// Several sources run at the same time, each with a deadline of 10 s. An opt-out wins over unknown consent,
     /// which wins over consent. A source that does not answer counts as unknown. The notice waits for at most 2 s.
@@ -203,70 +261,38 @@ impl Builder {
         self
     }
 
-    /// Sets the source for the uptime of the server that reports describe, if that is not this program.
+    /// Switches telemetry off for tests and CI: nothing is collected, logged, written or sent. [`Builder::start`] returns a handle
+    /// that does nothing.
     ///
-    /// A scheduled report waits until the server has been running as long as the first report waits after the start. So a
-    /// server that runs for less than an hour is never reported. If `source` returns `None`, only the time since the start of
-    /// telemetry counts.
+    /// An [opt-out](Builder::opt_out) still logs reports.
+    #[doc(alias = "turn off")]
+    pub fn disable(mut self) -> Self {
+        self.is_disabled = true;
+        self.opt_out()
+    }
+
+    /// Reads opt-out variables from `variables` instead of this process's environment.
+    pub fn env_vars(mut self, variables: EnvVars) -> Self {
+        self.variables = variables;
+        self
+    }
+}
+
+/// # Settings, state and schedule
+impl Builder {
+    /// Adds a setting for the providers or sinks that read its type.
+    pub fn setting<T: Setting>(mut self, setting: T) -> Self {
+        if !self.settings.insert(setting) {
+            self.given_twice.push(ConfigError::SetTwice { setting: type_name::<T>() });
+        }
+        self
+    }
+
+    /// Adds a setting that [`Builder::setting`] replaces, whichever comes first. For crates that prepare a builder for their
+    /// users.
     #[doc(hidden)]
-    pub fn server_uptime(mut self, source: impl AsyncFn(&Context) -> Option<Duration> + Send + Sync + 'static) -> Self {
-        self.server_uptime = Some(Source::new(shared(source)));
-        self
-    }
-
-    /// Calls `observer` with each event, after the local sinks, on its own thread. Observers run in the order in
-    /// which you add them and can't change anything.
-    ///
-    /// An observer that panics or does not return within 10 s causes one warning. It gets no more events until it
-    /// returns.
-    #[doc(alias = "callback", alias = "hook", alias = "listener")]
-    pub fn observe(mut self, observer: impl Fn(&LogEvent) + Send + Sync + 'static) -> Self {
-        let function = LogFunction::new(move |event| {
-            observer(event);
-            Ok(())
-        });
-        self.registry.observers.push((function, InFlight::default()));
-        self
-    }
-
-    /// Excludes a section such as `cluster`, or a field such as `database.firstEpochId`, by its path in the
-    /// catalogue.
-    ///
-    /// An excluded path is not collected, previewed or sent. Excluding a required field excludes its section. For an
-    /// unknown path [`Builder::check`] returns an error, and nothing is sent until you correct it: the intended field
-    /// might still be in the report.
-    #[doc(alias = "exclude", alias = "omit", alias = "redact")]
-    pub fn without(mut self, path: impl Into<String>) -> Self {
-        self.exclusions.add(path.into());
-        self
-    }
-
-    /// Holds back a new section or field until a time, so that the operator can exclude it first.
-    ///
-    /// The notice names it with its meaning and reason. Reports before `until` omit it. Paths work as in
-    /// [`Builder::without`]. If no log takes the notice at the start, the time moves by that delay. With a
-    /// [state directory](Builder::state_dir), telemetry holds back the fields that an upgrade adds by itself.
-    pub fn hold_back(mut self, path: impl Into<String>, until: SystemTime) -> Self {
-        self.exclusions.hold_back(path.into(), until);
-        self
-    }
-
-    /// Adds all providers and sinks that are linked into this program; see [`link!`](crate::link). Calling it twice
-    /// changes nothing.
-    pub fn discover(mut self) -> Self {
-        self.registry.discover();
-        self
-    }
-
-    /// Adds one provider. It must not be among the discovered ones.
-    pub fn provider(mut self, provider: impl Provider) -> Self {
-        self.registry.add_provider(provider);
-        self
-    }
-
-    /// Adds a section of counters. It must not be among the discovered ones; see [`Counter`](crate::Counter).
-    pub fn counters(mut self, counters: &'static impl CounterSection) -> Self {
-        self.registry.add_counters(counters);
+    pub fn default_setting<T: Setting>(mut self, setting: T) -> Self {
+        self.settings.insert_default(setting);
         self
     }
 
@@ -289,43 +315,47 @@ impl Builder {
         self
     }
 
-    /// Adds one sink, if it is not there yet.
-    pub fn sink<S: Deliver<<S as Sink>::Channel>>(mut self) -> Self {
-        self.registry.add_sink::<S>();
+    /// Sets the schedule. Default: one hour after start, then every 24 hours.
+    pub fn schedule(mut self, schedule: Schedule) -> Self {
+        self.schedule = schedule;
         self
     }
 
-    /// Adds a local sink that is a function. It gets each event as text, the notice first.
+    /// Sets the source for the uptime of the server that reports describe, if that is not this program.
     ///
-    /// A report is sent only if the function returned `Ok` for the notice and for the report, so return it only if an operator
-    /// can read the text.
-    ///
-    /// ```
-    /// # use telemetry_core::Builder;
-    /// fn with_log_file(telemetry: Builder) -> std::io::Result<Builder> {
-    ///     use std::io::Write;
-    ///     let file = std::fs::File::options().create(true).append(true).open("telemetry.log")?;
-    ///     Ok(telemetry.log_to(move |text| writeln!(&file, "{text}")))
-    /// }
-    /// ```
-    pub fn log_to(self, write: impl Fn(&str) -> io::Result<()> + Send + Sync + 'static) -> Self {
-        self.setting(LogFunction::new(move |event| write(&event.to_string()))).sink::<LogFunction>()
+    /// A scheduled report waits until the server has been running as long as the first report waits after the start. So a
+    /// server that runs for less than an hour is never reported. If `source` returns `None`, only the time since the start of
+    /// telemetry counts.
+    #[doc(hidden)]
+    pub fn server_uptime(mut self, source: impl AsyncFn(&Context) -> Option<Duration> + Send + Sync + 'static) -> Self {
+        self.server_uptime = Some(Source::new(shared(source)));
+        self
     }
 
-    /// Everything that this host can send, including fields that are held back. Omits what the operator excluded and
-    /// sections with configuration errors.
+    /// Replaces the introduction of the [notice](crate::event::Notice), which says what is collected and why. A sentence
+    /// with the product and the company follows it.
+    pub fn introduction(mut self, text: impl Into<String>) -> Self {
+        self.introduction = Some(text.into());
+        self
+    }
+
+    /// The product that reports are about.
     #[must_use]
-    pub fn catalogue(&self) -> Catalogue {
-        Catalogue::from_sections(self.registry.declarations().into_iter(), &self.exclusions.by_operator())
+    pub fn product(&self) -> &Product {
+        &self.product
     }
+}
 
+// For the helpers in `testing`.
+impl Builder {
     pub(crate) fn without_waits(self) -> Self {
         Self { skips_waits: true, ..self }
     }
 
     /// The context that a provider of this host gets, for tests of the provider alone.
-    pub(crate) fn context(self) -> Context {
-        let installation = self.state_dir.map_or_else(InstallationId::default, |_| InstallationId::new(None));
+    pub(crate) fn into_context(self) -> Context {
+        // A test does not start telemetry, so a state directory is enough to get an identifier.
+        let installation = if self.state_dir.is_some() { InstallationId::new(None) } else { InstallationId::default() };
         Context::new(self.settings, self.sources, move || installation.id())
     }
 

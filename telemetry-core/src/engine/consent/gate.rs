@@ -1,5 +1,4 @@
-//! Whether reports may be sent: what was decided at the start, what the host's sources answer, and what the host chose at run
-//! time.
+//! Combines the three inputs of consent: the decision at the start, the answer of the sources, and the host's choice.
 
 use std::cell::Cell;
 use std::mem::discriminant;
@@ -7,10 +6,10 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
+use super::choice::{HostChoice, Withdrawal};
 use super::{Consent, Doubt};
 use crate::Context;
 use crate::context::shared;
-use crate::engine::requests::Requests;
 use crate::engine::worker::{CALL_TIMEOUT, Source, WorkerThreads};
 
 /// Answers every question about consent, on telemetry's own thread.
@@ -18,52 +17,49 @@ pub(crate) struct ConsentGate {
     /// The decision at the start. It never changes.
     pub(crate) at_start: Consent,
     sources: Vec<ConsentSource>,
-    requests: Arc<Requests>,
+    /// What the sources said when they were last asked.
     last_answer: Cell<Consent>,
-    /// The host's choice that the log knows.
-    logged_choice: Cell<Consent>,
-    /// How many withdrawals of the host [`ConsentGate::take_withdrawal`] has covered.
-    taken: Cell<u64>,
+    /// Reports, retries and previews take turns to ask, because a source that is still running can't be called again.
     asking: Mutex<()>,
-}
-
-/// A function of the host that returns consent.
-pub(crate) struct ConsentSource {
-    /// The server whose opt-out it reads, for the notice.
-    server: Option<&'static str>,
-    source: Source<Consent>,
-}
-
-impl ConsentSource {
-    pub(crate) fn new(
-        server: Option<&'static str>,
-        source: impl AsyncFn(&Context) -> Consent + Send + Sync + 'static,
-    ) -> Self {
-        Self { server, source: Source::new(shared(source)) }
-    }
+    choice: Arc<HostChoice>,
+    /// The host's choice as the log last showed it.
+    logged_choice: Cell<Consent>,
 }
 
 impl ConsentGate {
-    pub(crate) fn new(at_start: Consent, sources: Vec<ConsentSource>, requests: Arc<Requests>) -> Self {
+    pub(crate) fn new(at_start: Consent, sources: Vec<ConsentSource>, choice: Arc<HostChoice>) -> Self {
         Self {
             at_start,
             sources,
             last_answer: Cell::new(Consent::Granted),
-            logged_choice: Cell::new(requests.choices().consent()),
-            taken: Cell::default(),
             asking: Mutex::default(),
-            requests,
+            logged_choice: Cell::new(choice.get()),
+            choice,
         }
     }
 
-    /// The servers that can be opted out themselves.
-    pub(crate) fn servers(&self) -> impl Iterator<Item = &'static str> {
-        self.sources.iter().filter_map(|source| source.server)
+    /// The consent for a report that begins now. Its sources have not been asked yet.
+    pub(crate) fn for_report(&self) -> ReportConsent<'_> {
+        let withdrawal = self.choice.watch_withdrawals();
+        let strictest = Cell::new(self.at_start.and(withdrawal.get()));
+        ReportConsent { gate: self, strictest, withdrawal }
     }
 
-    /// The present consent, if the sources give this answer.
-    pub(crate) fn with_answer(&self, answer: Consent) -> Consent {
-        self.at_start.and(answer).and(self.requests.choices().consent())
+    /// Calls all sources at once, and returns the strictest answer. A source that does not answer counts as unknown.
+    pub(crate) async fn ask_sources(&self, cx: &Context, threads: &WorkerThreads) -> Consent {
+        let _turn = self.asking.lock().await;
+
+        // Each call starts when it is made, so collecting them first lets them run side by side.
+        let calls: Vec<_> =
+            self.sources.iter().map(|source| source.function.call("consent", CALL_TIMEOUT, cx, threads)).collect();
+        let mut strictest = Consent::Granted;
+        for call in calls {
+            let answer = call.await.unwrap_or(Consent::Unknown(Doubt::NoAnswer));
+            strictest = strictest.and(answer);
+        }
+
+        self.last_answer.set(strictest);
+        strictest
     }
 
     /// The present consent, with the last answer of the sources.
@@ -71,55 +67,57 @@ impl ConsentGate {
         self.with_answer(self.last_answer.get())
     }
 
-    pub(crate) fn was_opted_out(&self) -> bool {
+    /// The present consent, if the sources give this answer.
+    pub(crate) fn with_answer(&self, answer: Consent) -> Consent {
+        self.at_start.and(answer).and(self.choice.get())
+    }
+
+    /// Whether a source opted out when they were last asked.
+    pub(crate) fn has_source_opted_out(&self) -> bool {
         self.last_answer.get().is_opted_out()
     }
 
-    /// Whether a report may contain what was used before the start. If a source does not know yet, the first report decides.
+    /// The servers that can be opted out themselves, for the notice.
+    pub(crate) fn servers(&self) -> impl Iterator<Item = &'static str> {
+        self.sources.iter().filter_map(|source| source.server)
+    }
+}
+
+/// For the counts, which must never reveal use without consent.
+impl ConsentGate {
+    /// Whether a report may contain what was used before the start. If a source does not know yet, the first report
+    /// decides.
     pub(crate) fn allows_earlier_use(&self) -> bool {
-        self.with_answer(Consent::Granted).is_granted() && !self.was_opted_out()
+        self.with_answer(Consent::Granted).is_granted() && !self.has_source_opted_out()
     }
 
-    /// Calls all sources at once, and returns the strictest answer. A source that does not answer counts as unknown consent.
-    ///
-    /// Reports, retries and previews take turns here, because a source that is still running can't be called again.
-    pub(crate) async fn ask(&self, cx: &Context, threads: &WorkerThreads) -> Consent {
-        let _turn = self.asking.lock().await;
-        let call = |own: &ConsentSource| own.source.call("consent", CALL_TIMEOUT, cx, threads);
-        let calls: Vec<_> = self.sources.iter().map(call).collect();
-        let mut consent = Consent::Granted;
-        for call in calls {
-            consent = consent.and(call.await.unwrap_or(Consent::Unknown(Doubt::NoAnswer)));
-        }
-        self.last_answer.set(consent);
-        consent
+    /// The strictest choice of the host since the last call, even if it has granted consent again.
+    pub(crate) fn take_withdrawal(&self) -> Consent {
+        self.choice.for_counts.take()
     }
 
-    /// How often the host has withdrawn its consent, and the strictest withdrawal since the last call, even if the host has granted
-    /// consent again.
-    pub(crate) fn take_withdrawal(&self) -> (u64, Consent) {
-        let choices = self.requests.choices();
-        (choices.withdrawals, choices.withdrawn_since(self.taken.replace(choices.withdrawals)))
-    }
-
+    /// Completes when there is a withdrawal to take.
     pub(crate) async fn withdrawn(&self) {
-        self.requests.until_choices(|choices| choices.withdrawals > self.taken.get()).await;
+        self.choice.for_counts.happened().await;
+    }
+}
+
+/// For the log, which says when the host's users switch reports on or off.
+impl ConsentGate {
+    /// Completes when the host's choice is not the one that the log last showed.
+    pub(crate) async fn choice_changed(&self) {
+        self.choice.differs_from(self.logged_choice.get()).await;
     }
 
-    /// The consent for a report that begins now. The counts before this withdrawal are forgotten, and the report shows later ones.
-    pub(crate) fn for_report(&self, withdrawals: u64) -> ReportConsent<'_> {
-        ReportConsent { gate: self, withdrawals, strictest: Cell::new(self.with_answer(Consent::Granted)) }
-    }
-
-    /// Completes when the host's choice is not the one that the log knows.
-    pub(crate) async fn changed(&self) {
-        self.requests.until_choices(|choices| choices.consent() != self.logged_choice.get()).await;
-    }
-
-    /// The present consent, if the host's choice has changed it since the last call.
+    /// Notes that the log shows the present choice. Returns the present consent if the choice has changed its state.
     pub(crate) fn take_change(&self) -> Option<Consent> {
-        let earlier = self.logged_choice.replace(self.requests.choices().consent());
-        let (earlier, now) = (self.at_start.and(self.last_answer.get()).and(earlier), self.known());
+        let choice = self.choice.get();
+        let earlier_choice = self.logged_choice.replace(choice);
+
+        // A choice changes nothing while something else opts out, and another reason alone is no change.
+        let others = self.at_start.and(self.last_answer.get());
+        let earlier = others.and(earlier_choice);
+        let now = others.and(choice);
         (discriminant(&earlier) != discriminant(&now)).then_some(now)
     }
 }
@@ -127,24 +125,43 @@ impl ConsentGate {
 /// The consent for one report. It only becomes stricter.
 pub(crate) struct ReportConsent<'a> {
     gate: &'a ConsentGate,
-    /// How often the host had withdrawn its consent before.
-    withdrawals: u64,
+    /// The consent when the report began, and every answer of the sources since.
     strictest: Cell<Consent>,
+    /// What the host has withdrawn since the report began.
+    withdrawal: Arc<Withdrawal>,
 }
 
 impl ReportConsent<'_> {
-    /// The present consent. A withdrawal since the start of this report counts, even if the host has granted consent again.
+    /// The consent as far as it is known, without asking the sources.
     pub(crate) fn now(&self) -> Consent {
-        self.strictest.get().and(self.gate.requests.choices().withdrawn_since(self.withdrawals))
+        self.strictest.get().and(self.withdrawal.get())
     }
 
-    pub(crate) async fn ask(&self, cx: &Context, threads: &WorkerThreads) -> Consent {
-        let answer = self.gate.ask(cx, threads).await;
+    /// Asks the sources, and returns the consent with their answer.
+    pub(crate) async fn ask_sources(&self, cx: &Context, threads: &WorkerThreads) -> Consent {
+        let answer = self.gate.ask_sources(cx, threads).await;
         self.strictest.set(self.strictest.get().and(answer));
         self.now()
     }
 
+    /// Completes when the host withdraws its consent.
     pub(crate) async fn withdrawn(&self) {
-        self.gate.requests.until_choices(|choices| choices.withdrawals > self.withdrawals).await;
+        self.withdrawal.happened().await;
+    }
+}
+
+/// A function of the host that returns consent.
+pub(crate) struct ConsentSource {
+    /// The server whose opt-out it reads, for the notice.
+    server: Option<&'static str>,
+    function: Source<Consent>,
+}
+
+impl ConsentSource {
+    pub(crate) fn new(
+        server: Option<&'static str>,
+        function: impl AsyncFn(&Context) -> Consent + Send + Sync + 'static,
+    ) -> Self {
+        Self { server, function: Source::new(shared(function)) }
     }
 }

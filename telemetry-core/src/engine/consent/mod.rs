@@ -1,6 +1,58 @@
-//! Consent: an opt-out or unknown consent keeps reports from being sent.
+//! Consent decides whether a report may leave this machine.
+//!
+//! # The three states
+//!
+//! | [`Consent`] | Reports are logged | Reports are sent | Counts so far | The installation's identifier |
+//! |---|---|---|---|---|
+//! | `Granted` | yes | yes | are sent | is kept |
+//! | `Unknown` | yes | no | are discarded | is kept |
+//! | `OptedOut` | yes | no | are discarded | is forgotten |
+//!
+//! Unless the state is `Granted`, no remote sink is even opened, so there is no DNS query and no socket.
+//!
+//! # What changes the state
+//!
+//! There are three inputs, and the strictest one wins ([`Consent::and`]). [`gate::ConsentGate`] combines them.
+//!
+//! | Input | Set by | A change is seen |
+//! |---|---|---|
+//! | the decision at the start | [`variables`], `Builder::opt_out`, or an excluded path that does not exist | after a restart |
+//! | the host's [`choice`] | `Builder::initial_consent`, `Telemetry::set_consent`, `Telemetry::opt_out` | at once |
+//! | the consent sources | functions of the host (`Builder::consent`), and the lock of the state directory | when they are asked |
+//!
+//! Each report has its own [`gate::ReportConsent`], which can only become stricter. So a report that has lost its consent
+//! is never sent, even if consent is granted again a moment later. The next report begins afresh.
+//!
+//! # The places that ask
+//!
+//! | When | Where | Asks the sources | Without consent |
+//! |---|---|---|---|
+//! | at the start | `Engine::begin` | yes | the notice says why nothing is sent |
+//! | while a report is collected | `Engine::collect` | yes | the report is logged as not sent |
+//! | after it is logged | `Engine::may_send` | no | no remote sink is opened |
+//! | before each retry | `Engine::attempt` | yes | there is no further attempt |
+//! | before each further receiver | `Engine::send_to_all` | yes | that receiver is not tried |
+//! | all the time while sending | `Engine::send` | no | the running attempt or wait is dropped |
+//! | when the report has ended | `Engine::settle` | no | its counts are discarded |
+//! | all the time | `Engine::keep_state` | no | the counts so far are discarded |
+//! | while a report is postponed | `Engine::is_still_in_doubt` | yes | it waits, or is only logged |
+//!
+//! # Example: an administrator opts out between two attempts
+//!
+//! The first attempt has failed, and telemetry waits before the second one.
+//!
+//! - If the opt-out comes through the host's choice, such as a settings page, the wait ends at once.
+//! - If it comes through a consent source, such as the setting of a node, the source is asked when the wait is over.
+//!
+//! Either way, the second attempt is never made. The report stays in the log, and its outcome says that an opt-out cut it
+//! off. Its counts are discarded, and the installation's identifier is forgotten, so a later opt-in reveals neither.
+//!
+//! An environment variable is read only at the start. The restart that applies it also ends the report, because reports
+//! are never queued on disk.
 
+pub(crate) mod choice;
 pub(crate) mod gate;
+mod misspelling;
 pub(crate) mod variables;
 
 use std::fmt;
@@ -10,7 +62,10 @@ use serde::ser::{Serialize, SerializeStruct, Serializer};
 /// The opt-out convention for all programs.
 pub(crate) const DO_NOT_TRACK: &str = "DO_NOT_TRACK";
 
-/// Whether reports may be sent. The host's consent sources return it for each report.
+/// Whether reports may be sent.
+///
+/// Only `Granted` lets a report leave this machine. In the other two states, reports are still composed and logged.
+/// [Stop reports](crate#stop-reports) lists everything that can withhold consent.
 ///
 /// ```
 /// use telemetry_core::Consent;
@@ -120,8 +175,8 @@ impl Consent {
         matches!(self, Self::Unknown(Doubt::Temporary(_)))
     }
 
-    /// Combines two answers: an opt-out wins over unknown consent, which wins over consent. Of two equal ones the
-    /// first wins.
+    /// The stricter of two answers: an opt-out wins over unknown consent, which wins over consent. If both have the same
+    /// state, the first one wins with its reason.
     pub(crate) fn and(self, other: Self) -> Self {
         match (self, other) {
             (Self::OptedOut(_), _) | (Self::Unknown(_), Self::Granted | Self::Unknown(_)) => self,
@@ -149,6 +204,7 @@ impl Serialize for Consent {
             Self::OptedOut(how) => ("opted_out", Some(how.to_string())),
             Self::Unknown(why) => ("unknown", Some(why.to_string())),
         };
+
         let mut fields = serializer.serialize_struct("Consent", 2)?;
         fields.serialize_field("state", state)?;
         fields.serialize_field("reason", &reason)?;

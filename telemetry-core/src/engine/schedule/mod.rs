@@ -1,18 +1,21 @@
 //! The schedule: when reports are due.
+//!
+//! A [`Schedule`] is the host's plan, and [`NextDue`] follows it while telemetry runs. With a *spread*, each host delays
+//! its reports by its own *share* of it: with a spread of an hour and a share of 20 minutes, reports are due after
+//! 1 h 20 min, 25 h 20 min, and so on.
 
+mod next_due;
 #[cfg(test)]
 mod tests;
 
-use std::cell::Cell;
 use std::fmt;
-use std::future::pending;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use sha2::{Digest, Sha256};
-use tokio::time::{Instant, sleep_until};
 
+pub(crate) use self::next_due::NextDue;
+use crate::Destination;
 use crate::text::HumanDuration;
-use crate::{DeliverError, Destination, Identifier};
 
 /// When reports are due: after `first`, then every `interval`. Times count from the start, so they never drift.
 ///
@@ -26,12 +29,13 @@ pub struct Schedule {
     first: Duration,
     pub(crate) interval: Duration,
     /// The extra delay of the first report, so that hosts that start together do not report together.
-    share: Duration,
-    /// How much earlier the first report is due.
+    spread_share: Duration,
+    /// How much of that share the next report has waited in earlier runs.
+    spread_waited: Duration,
+    /// How long ago an earlier process logged the same notice. The first report is due that much earlier.
     since_notice: Duration,
+    /// How long ago an earlier process made its last report.
     since_last: Option<Duration>,
-    /// How much of its share the next report has waited in earlier runs.
-    waited: Duration,
 }
 
 impl Schedule {
@@ -50,11 +54,13 @@ impl Schedule {
     ///
     /// If the interval is under a second, or either time is over 366 days.
     pub fn new(first: Duration, interval: Duration) -> Result<Self, ScheduleError> {
-        match () {
-            () if interval < Self::SHORTEST_INTERVAL => Err(ScheduleError::TooShort),
-            () if first.max(interval) > Self::LONGEST_INTERVAL => Err(ScheduleError::TooLong),
-            () => Ok(Self { first, interval, ..Self::default() }),
+        if interval < Self::SHORTEST_INTERVAL {
+            return Err(ScheduleError::TooShort);
         }
+        if first.max(interval) > Self::LONGEST_INTERVAL {
+            return Err(ScheduleError::TooLong);
+        }
+        Ok(Self { first, interval, ..Self::default() })
     }
 
     /// Delays all reports by a fixed part of `within`, which depends on `instance`.
@@ -67,16 +73,20 @@ impl Schedule {
     /// use telemetry_core::Schedule;
     ///
     /// let hour = Duration::from_secs(3600);
-    /// let (one, other) = (Schedule::default().spread(hour, b"node-1"), Schedule::default().spread(hour, b"node-2"));
-    /// assert!(one == Schedule::default().spread(hour, b"node-1") && one != other);
+    /// let delay = |instance: &[u8]| Schedule::default().spread(hour, instance).delay();
+    ///
+    /// assert_eq!(delay(b"node-1"), delay(b"node-1"));
+    /// assert_ne!(delay(b"node-1"), delay(b"node-2"));
     /// ```
     #[must_use]
     pub fn spread(self, within: Duration, instance: &[u8]) -> Self {
-        let [first, second, third, fourth, ..] = <[u8; 32]>::from(Sha256::digest(instance));
-        let fraction = u32::from_be_bytes([first, second, third, fourth]);
-        let share = within.as_nanos().saturating_mul(fraction.into()) >> 32;
-        let share = Duration::from_nanos(u64::try_from(share).unwrap_or(u64::MAX));
-        Self { share: share.min(Self::LONGEST_INTERVAL), ..self }
+        // The first four bytes of the hash are a fraction from 0 to 1, in units of 2⁻³².
+        let hash = Sha256::digest(instance);
+        let fraction = u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]);
+
+        let nanoseconds = within.as_nanos().saturating_mul(fraction.into()) >> 32;
+        let share = Duration::from_nanos(u64::try_from(nanoseconds).unwrap_or(u64::MAX));
+        Self { spread_share: share.min(Self::LONGEST_INTERVAL), ..self }
     }
 
     /// Continues after a restart, if an earlier process made its last report `since_last` ago. The next report is due
@@ -84,11 +94,6 @@ impl Schedule {
     #[must_use]
     pub fn resumed(self, since_last: Duration) -> Self {
         Self { since_last: Some(since_last), ..self }
-    }
-
-    /// The same, if the host has not called [`Schedule::resumed`].
-    pub(crate) fn or_resumed(self, since_last: Option<Duration>) -> Self {
-        Self { since_last: self.since_last.or(since_last), ..self }
     }
 
     /// Makes the first report due earlier, if an earlier process logged the same notice `since_notice` ago.
@@ -99,20 +104,18 @@ impl Schedule {
         Self { since_notice, ..self }
     }
 
-    /// Shortens the share of the spread by the time that the next report has been due in earlier runs. Otherwise a machine that
-    /// never runs for longer than its share would never report.
-    pub(crate) fn having_waited(self, waited: Duration) -> Self {
-        Self { waited, ..self }
-    }
-
     /// The time from the start to the first report, including its share of the spread.
     #[must_use]
     pub fn delay(&self) -> Duration {
-        let share = self.share.saturating_sub(self.waited);
-        let of_notice = self.first.saturating_add(share).saturating_sub(self.since_notice);
-        let of_last = self.since_last.map_or(Duration::ZERO, |since| self.interval.saturating_sub(since));
-        let due = of_notice.max(of_last);
-        if due.is_zero() { share } else { due.min(Self::LONGEST_INTERVAL) }
+        let spread_left = self.spread_share.saturating_sub(self.spread_waited);
+
+        // The report has to be late enough after the notice, and after the last report.
+        let after_notice = self.first.saturating_add(spread_left).saturating_sub(self.since_notice);
+        let after_last = self.since_last.map_or(Duration::ZERO, |since_last| self.interval.saturating_sub(since_last));
+        let delay = after_notice.max(after_last);
+
+        // An overdue report still waits for its share. Otherwise a fleet that restarts together would report together.
+        if delay.is_zero() { spread_left } else { delay.min(Self::LONGEST_INTERVAL) }
     }
 
     /// When the next report after `elapsed` is due. Both times count from the start of telemetry.
@@ -132,10 +135,21 @@ impl Schedule {
         first + next_multiple(self.interval, since_first)
     }
 
+    /// Like [`Schedule::resumed`], but the host's own call of that wins.
+    pub(crate) fn or_resumed(self, since_last: Option<Duration>) -> Self {
+        Self { since_last: self.since_last.or(since_last), ..self }
+    }
+
+    /// Shortens the share of the spread by the time that the next report has waited in earlier runs. Otherwise a machine
+    /// that never runs for longer than its share would never report.
+    pub(crate) fn having_waited(self, spread_waited: Duration) -> Self {
+        Self { spread_waited, ..self }
+    }
+
     /// When an extra report to another machine is allowed; `None` if no recent report prevents it.
-    pub(crate) fn earliest_elsewhere(&self) -> Option<std::time::Instant> {
+    pub(crate) fn extra_report_allowed_at(&self) -> Option<Instant> {
         let left = Self::SHORTEST_TO_REMOTE.checked_sub(self.since_last?)?;
-        Some(std::time::Instant::now() + left)
+        Some(Instant::now() + left)
     }
 
     /// Whether the schedule is too frequent for this receiver on another machine.
@@ -150,94 +164,16 @@ fn next_multiple(interval: Duration, elapsed: Duration) -> Duration {
     interval.saturating_mul(u32::try_from(missed + 1).unwrap_or(u32::MAX))
 }
 
-/// When the next report is due, after telemetry has started.
-#[derive(Debug)]
-pub(crate) struct NextDue {
-    due: Cell<Instant>,
-    interval: Duration,
-    /// How long a server has to run before a report describes it, without its share of the spread.
-    minimum_uptime: Duration,
-    share: Duration,
-    /// Since when the next report waits for its share of the spread, and for how long it waited in earlier runs.
-    waiting: Cell<(Instant, Duration)>,
-    /// Since when reports can't be sent because consent is temporarily unknown.
-    postponed_at: Cell<Option<Instant>>,
-}
-
-/// The shortest pause before a postponed report is tried again.
-const POSTPONED_PAUSE: Duration = Duration::from_secs(10);
-
-impl NextDue {
-    pub(crate) fn from_now(schedule: &Schedule) -> Self {
-        let (now, without_share) = (Instant::now(), Schedule { share: Duration::ZERO, ..*schedule });
-        Self {
-            due: Cell::new(now + schedule.delay()),
-            interval: schedule.interval,
-            minimum_uptime: schedule.first,
-            share: schedule.share,
-            waiting: Cell::new((now + without_share.delay(), schedule.waited)),
-            postponed_at: Cell::default(),
-        }
-    }
-
-    /// The due time. It is in the past while its report is made.
-    pub(crate) fn get(&self) -> Instant {
-        self.due.get()
-    }
-
-    pub(crate) async fn reached(&self) {
-        sleep_until(self.due.get()).await;
-        self.postponed_at.take();
-    }
-
-    /// Completes when a postponed report can be tried again, except in the hour before the next one. A server that stays away is
-    /// asked less and less often.
-    pub(crate) async fn second_try(&self) {
-        let Some(postponed_at) = self.postponed_at.get() else { return pending().await };
-        let again = Instant::now() + POSTPONED_PAUSE.max(postponed_at.elapsed() / 10);
-        if again + Schedule::SHORTEST_TO_REMOTE > self.due.get() {
-            pending::<()>().await;
-        }
-        sleep_until(again).await;
-    }
-
-    /// Sets the due time after a report that was made now. A requested report does not change it.
-    pub(crate) fn advance(&self, is_postponed: bool) {
-        let (due, now) = (self.due.get(), Instant::now());
-        let next = now.checked_duration_since(due).map_or(due, |late| due + next_multiple(self.interval, late));
-        self.due.set(next);
-        self.waiting.set((next, Duration::ZERO));
-        self.postponed_at.set(is_postponed.then(|| self.postponed_at.get().unwrap_or(now)));
-    }
-
-    /// How much of its share of the spread the next report has waited while telemetry ran, also in earlier runs.
-    pub(crate) fn waited(&self) -> Duration {
-        let (since, earlier) = self.waiting.get();
-        (earlier + Instant::now().saturating_duration_since(since)).min(self.share)
-    }
-
-    /// Waits until the server has been running long enough, if this is its uptime. Returns whether that is necessary.
-    pub(crate) fn wait_for_server(&self, uptime: Duration) -> bool {
-        let share = self.share.saturating_sub(self.waited());
-        let left = self.minimum_uptime.saturating_add(share).saturating_sub(uptime);
-        if !left.is_zero() {
-            // Some servers say their uptime in whole seconds.
-            self.due.set(Instant::now() + left + Duration::from_secs(1));
-        }
-        !left.is_zero()
-    }
-}
-
 /// One hour after start, then every 24 hours.
 impl Default for Schedule {
     fn default() -> Self {
         Self {
             first: Duration::from_secs(3600),
             interval: Duration::from_secs(24 * 3600),
-            share: Duration::ZERO,
+            spread_share: Duration::ZERO,
+            spread_waited: Duration::ZERO,
             since_notice: Duration::ZERO,
             since_last: None,
-            waited: Duration::ZERO,
         }
     }
 }
@@ -259,34 +195,4 @@ pub enum ScheduleError {
     /// The first report or the interval is more than 366 days away.
     #[error("the first report or the interval is over 366 days: choose a shorter time, such as 24h")]
     TooLong,
-}
-
-const ATTEMPTS: u32 = 3;
-const SHORTEST_WAIT: Duration = Duration::from_secs(1);
-/// The longest `Retry-After` that is respected.
-const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(300);
-
-/// The wait before the next attempt; `None` after the last one.
-pub(crate) fn retry_wait(error: &DeliverError, number: u32, key: Identifier) -> Option<Duration> {
-    if number >= ATTEMPTS {
-        return None;
-    }
-    match error {
-        DeliverError::Busy { retry_after: Some(wait), .. } => {
-            (*wait <= LONGEST_RETRY_AFTER).then_some(SHORTEST_WAIT.max(*wait))
-        }
-        DeliverError::Unreachable(_) | DeliverError::Unanswered(_) | DeliverError::Busy { .. } => {
-            Some(jitter(number, key))
-        }
-        DeliverError::TooLarge(_) | DeliverError::Gone(_) | DeliverError::Refused(_) => None,
-    }
-}
-
-/// A random wait between 1 s and an upper bound that grows from 8 s to 30 s, so that a fleet does not retry at the
-/// same time. The random bits come from the report's key.
-fn jitter(number: u32, key: Identifier) -> Duration {
-    let longest = Duration::from_secs(if number == 1 { 8 } else { 30 });
-    let bits = u16::try_from((key.bits() >> (16 * number)) & 0xffff).unwrap_or(0);
-    let fraction = f64::from(bits) / f64::from(u16::MAX);
-    SHORTEST_WAIT + (longest - SHORTEST_WAIT).mul_f64(fraction)
 }

@@ -2,187 +2,214 @@
 
 use std::cell::RefCell;
 
-use tokio::time::{advance, sleep, timeout};
+use tokio::time::{Instant, advance, sleep, timeout};
 
+use super::next_due::POSTPONED_PAUSE;
 use super::*;
 
-const HOUR: u64 = 3600;
-const DAY: u64 = 24 * HOUR;
+const SECOND: Duration = Duration::from_secs(1);
+const MINUTE: Duration = Duration::from_secs(60);
+const HOUR: Duration = Duration::from_secs(3600);
+const DAY: Duration = Duration::from_secs(24 * 3600);
 
-const fn hours(hours: u64) -> Duration {
-    Duration::from_secs(hours * HOUR)
-}
-
-/// Keeps the schedule while `during` runs, and returns when reports were made. `make` gets the number of each, and returns whether
-/// it was postponed.
-async fn reports(
+/// Keeps the schedule while `during` runs, and returns when reports were made.
+///
+/// `make_report` gets the number of each report, from 1, and returns whether it was postponed.
+async fn report_times(
     schedule: Schedule,
-    make: impl AsyncFn(usize) -> bool,
+    make_report: impl AsyncFn(usize) -> bool,
     during: impl Future<Output = ()>,
 ) -> Vec<Duration> {
-    let (start, made, next_due) = (Instant::now(), RefCell::new(Vec::new()), NextDue::from_now(&schedule));
-    let keep = async {
+    let start = Instant::now();
+    let next_due = NextDue::from_now(&schedule);
+    let times = RefCell::new(Vec::new());
+
+    let keep_schedule = async {
         loop {
             tokio::select! {
                 biased;
                 () = next_due.reached() => {}
-                () = next_due.second_try() => {}
+                () = next_due.postponed_report_due() => {}
             }
-            made.borrow_mut().push(start.elapsed());
-            let number = made.borrow().len();
-            next_due.advance(make(number).await);
+            times.borrow_mut().push(start.elapsed());
+            let number = times.borrow().len();
+            next_due.advance(make_report(number).await);
         }
     };
     tokio::select! {
         biased;
-        () = keep => {}
+        () = keep_schedule => {}
         () = during => {}
     }
-    made.into_inner()
+    times.into_inner()
 }
 
-async fn quick(_number: usize) -> bool {
+async fn quick_report(_number: usize) -> bool {
     false
 }
 
 #[tokio::test(start_paused = true)]
 async fn four_hundred_days_keep_their_due_times() {
-    // Each report takes three minutes. The delays must not add up.
-    let slow = async |_| {
-        sleep(Duration::from_secs(180)).await;
+    // The three minutes of each report must not add up.
+    let slow_report = async |_| {
+        sleep(3 * MINUTE).await;
         false
     };
-    let made = reports(Schedule::default(), slow, sleep(hours(400 * 24))).await;
-    assert_eq!(made, (0..400).map(|day| hours(1 + 24 * day)).collect::<Vec<_>>());
+
+    let times = report_times(Schedule::default(), slow_report, sleep(400 * DAY)).await;
+
+    assert_eq!(times, (0..400).map(|day| HOUR + day * DAY).collect::<Vec<_>>());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_report_due_at_the_start_is_made_at_once() {
-    let at_once = Schedule::new(Duration::ZERO, hours(1)).unwrap();
-    assert_eq!(reports(at_once, quick, sleep(Duration::from_secs(HOUR + 1))).await, [Duration::ZERO, hours(1)]);
+    let at_once = Schedule::new(Duration::ZERO, HOUR).unwrap();
+
+    assert_eq!(report_times(at_once, quick_report, sleep(HOUR + SECOND)).await, [Duration::ZERO, HOUR]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn several_missed_reports_are_one() {
-    let stall = async {
-        sleep(hours(2)).await;
-        advance(hours(5 * 24)).await;
-        sleep(hours(24)).await;
+    let suspended_for_five_days = async {
+        sleep(2 * HOUR).await;
+        advance(5 * DAY).await;
+        sleep(DAY).await;
     };
-    assert_eq!(reports(Schedule::default(), quick, stall).await, [hours(1), hours(122), hours(145)]);
+
+    let times = report_times(Schedule::default(), quick_report, suspended_for_five_days).await;
+
+    assert_eq!(times, [HOUR, 5 * DAY + 2 * HOUR, 6 * DAY + HOUR]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_postponed_report_is_retried_until_it_is_made() {
+    let postponed_twice = async |number| number <= 2;
+
+    let times = report_times(Schedule::default(), postponed_twice, sleep(25 * HOUR)).await;
+
+    assert_eq!(times, [HOUR, HOUR + POSTPONED_PAUSE, HOUR + 2 * POSTPONED_PAUSE, 25 * HOUR]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_postponed_report_is_retried_until_the_next_one_is_near() {
-    let until = |number| async move |own| own < number;
-    let day = || sleep(hours(25));
-    let made = reports(Schedule::default(), until(3), day()).await;
-    assert_eq!(made, [hours(1), hours(1) + POSTPONED_PAUSE, hours(1) + 2 * POSTPONED_PAUSE, hours(25)]);
-    let made = reports(Schedule::default(), until(usize::MAX), day()).await;
-    assert_eq!(made.last(), Some(&hours(25)));
-    assert!(made.len() < 100 && made[made.len() - 2] <= hours(24), "{made:?}");
-    let hourly = Schedule::new(hours(1), hours(1)).unwrap();
-    assert_eq!(reports(hourly, until(usize::MAX), sleep(hours(2))).await, [hours(1), hours(2)]);
+    let always_postponed = async |_| true;
+
+    let times = report_times(Schedule::default(), always_postponed, sleep(25 * HOUR)).await;
+    let [.., last_try, next_report] = times[..] else { panic!("{times:?}") };
+    assert!(times.len() < 100, "the pauses did not grow: {times:?}");
+    assert!(last_try <= 24 * HOUR, "{last_try:?}");
+    assert_eq!(next_report, 25 * HOUR);
+
+    let hourly = Schedule::new(HOUR, HOUR).unwrap();
+    assert_eq!(report_times(hourly, always_postponed, sleep(2 * HOUR)).await, [HOUR, 2 * HOUR]);
 }
 
-/// How long the server has been running in each report of ten days. It started `earlier` than telemetry, and restarts after each
-/// `life`.
-async fn uptimes(earlier: Duration, life: Duration) -> Vec<Duration> {
-    let (start, next_due, mut reported) = (Instant::now(), NextDue::from_now(&Schedule::default()), Vec::new());
-    let keep = async {
+/// The server's uptime in each report of ten days. It has a head start on telemetry, and restarts after each `lifetime`.
+async fn reported_uptimes(head_start: Duration, lifetime: Duration) -> Vec<Duration> {
+    let start = Instant::now();
+    let next_due = NextDue::from_now(&Schedule::default());
+    let mut uptimes = Vec::new();
+
+    let keep_schedule = async {
         loop {
             next_due.reached().await;
-            let uptime = Duration::from_secs((start.elapsed() + earlier).as_secs() % life.as_secs());
-            if !next_due.wait_for_server(uptime) {
-                reported.push(uptime);
+            let uptime = Duration::from_secs((start.elapsed() + head_start).as_secs() % lifetime.as_secs());
+            if !next_due.delay_for_server(uptime) {
+                uptimes.push(uptime);
                 next_due.advance(false);
             }
         }
     };
-    let _: Result<(), _> = timeout(hours(240), keep).await;
-    reported
+    let _: Result<(), _> = timeout(10 * DAY, keep_schedule).await;
+    uptimes
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_server_is_reported_daily_but_never_in_its_first_hour() {
-    assert_eq!(uptimes(Duration::ZERO, hours(1) / 2).await, []);
-    assert_eq!(uptimes(Duration::ZERO, hours(24)).await, [hours(1); 10]);
-    assert_eq!(uptimes(hours(24) - hours(1) / 2, hours(24)).await, [Duration::from_secs(HOUR + 1); 10]);
+    assert_eq!(reported_uptimes(Duration::ZERO, 30 * MINUTE).await, []);
+    assert_eq!(reported_uptimes(Duration::ZERO, DAY).await, [HOUR; 10]);
+    assert_eq!(reported_uptimes(DAY - 30 * MINUTE, DAY).await, [HOUR + SECOND; 10]);
 }
 
 #[test]
 fn ten_thousand_hosts_that_start_together_report_at_different_times() {
-    let mut calls = [0; 60];
+    let mut reports_per_minute = [0; 60];
     for host in 0..10_000 {
-        let schedule = Schedule::default().spread(Duration::from_secs(HOUR), format!("node-{host}").as_bytes());
-        let after_the_hour = (schedule.delay() - Duration::from_secs(HOUR)).as_secs();
-        calls[usize::try_from(after_the_hour / 60).unwrap()] += 1;
+        let schedule = Schedule::default().spread(HOUR, format!("node-{host}").as_bytes());
+        let minute = (schedule.delay() - HOUR).as_secs() / 60;
+        reports_per_minute[usize::try_from(minute).unwrap()] += 1;
     }
-    // 167 a minute on average; chance alone would leave each within 110 and 230.
-    assert!(calls.iter().all(|calls| (110..230).contains(calls)), "{calls:?}");
+
+    // The average is 167. Chance alone would leave each minute between 110 and 230.
+    assert!(reports_per_minute.iter().all(|reports| (110..230).contains(reports)), "{reports_per_minute:?}");
 }
 
 #[test]
 fn a_schedule_is_shown_in_words() {
     for (first, interval, expected) in [
         (HOUR, DAY, "1 h after start and every 24 h"),
-        (0, 1, "0 s after start and every 1 s"),
-        (90, 2 * DAY + HOUR, "1 min 30 s after start and every 2 days 1 h"),
-        (DAY - 70 * 60, 61, "22 h 50 min after start and every 1 min 1 s"),
+        (Duration::ZERO, SECOND, "0 s after start and every 1 s"),
+        (90 * SECOND, 2 * DAY + HOUR, "1 min 30 s after start and every 2 days 1 h"),
+        (DAY - 70 * MINUTE, 61 * SECOND, "22 h 50 min after start and every 1 min 1 s"),
     ] {
-        let schedule = Schedule::new(Duration::from_secs(first), Duration::from_secs(interval)).unwrap();
-        assert_eq!(schedule.to_string(), expected);
+        assert_eq!(Schedule::new(first, interval).unwrap().to_string(), expected);
     }
     assert_eq!(HumanDuration(Duration::from_millis(300)).to_string(), "300 ms");
 }
 
 #[test]
-fn a_restart_waits_for_the_first_hour_and_continues_the_interval() {
-    let share = Schedule::default().spread(Duration::from_secs(HOUR), b"node-1").share.as_secs();
-    for (since_notice, since_last, spread, expected) in [
-        (0, None, 0, HOUR),
-        (600, None, 0, HOUR - 600),
-        (HOUR, None, 0, 0),
-        (5 * HOUR, Some(4 * HOUR), 0, 20 * HOUR),
-        (2 * DAY, Some(DAY), 0, 0),
-        // Missed reports are not repeated.
-        (0, Some(0), 0, DAY),
-        (0, Some(HOUR), 0, DAY - HOUR),
-        (0, Some(DAY - HOUR / 2), 0, HOUR),
-        (0, Some(400 * DAY), 0, HOUR),
-        // A report that is due at the start waits for its share of the spread. A continued interval already has it.
-        (2 * DAY, Some(DAY), HOUR, share),
-        (0, None, HOUR, HOUR + share),
-        (DAY, Some(HOUR), HOUR, DAY - HOUR),
-    ] {
-        let schedule = Schedule::default()
-            .noticed(Duration::from_secs(since_notice))
-            .or_resumed(since_last.map(Duration::from_secs))
-            .spread(Duration::from_secs(spread), b"node-1");
-        assert_eq!(schedule.delay().as_secs(), expected, "{since_notice} {since_last:?} {spread}");
-    }
+fn an_earlier_notice_shortens_the_first_hour() {
+    let daily = Schedule::default();
+
+    assert_eq!(daily.delay(), HOUR);
+    assert_eq!(daily.noticed(10 * MINUTE).delay(), 50 * MINUTE);
+    assert_eq!(daily.noticed(HOUR).delay(), Duration::ZERO);
+    assert_eq!(daily.noticed(5 * HOUR).resumed(4 * HOUR).delay(), 20 * HOUR);
+    assert_eq!(daily.noticed(2 * DAY).resumed(DAY).delay(), Duration::ZERO);
 }
 
-/// A machine that runs for two hours at a time, with a share of 130 minutes.
+#[test]
+fn a_restart_waits_for_the_first_hour_and_continues_the_interval() {
+    let delay = |since_last| Schedule::default().or_resumed(Some(since_last)).delay();
+
+    assert_eq!(delay(Duration::ZERO), DAY);
+    assert_eq!(delay(HOUR), 23 * HOUR);
+    assert_eq!(delay(DAY - 30 * MINUTE), HOUR);
+    assert_eq!(delay(400 * DAY), HOUR);
+}
+
+#[test]
+fn the_share_of_the_spread_is_added_once() {
+    let spread = Schedule::default().spread(HOUR, b"node-1");
+    let share = spread.spread_share;
+
+    assert_eq!(spread.delay(), HOUR + share);
+    assert_eq!(spread.noticed(2 * DAY).resumed(DAY).delay(), share, "an overdue report waits for its share");
+    assert_eq!(spread.noticed(DAY).resumed(HOUR).delay(), 23 * HOUR, "a continued interval has it already");
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_report_waits_for_its_share_over_several_runs() {
-    let minutes = |minutes: u64| Duration::from_secs(60 * minutes);
-    let schedule = Schedule { share: minutes(130), ..Schedule::default() }.resumed(minutes(60 * 48));
+    let share = 130 * MINUTE;
+    let schedule = Schedule { spread_share: share, ..Schedule::default() }.resumed(2 * DAY);
+
+    // The machine runs for two hours at a time. After the first hour, each run waits for an hour of the share.
     let mut waited = Duration::ZERO;
-    for expected in [190, 130, 70] {
+    for expected_delay in [190 * MINUTE, 130 * MINUTE, 70 * MINUTE] {
         let run = schedule.having_waited(waited);
-        assert_eq!(run.delay(), minutes(expected));
+        assert_eq!(run.delay(), expected_delay);
+
         let next_due = NextDue::from_now(&run);
-        advance(minutes(120)).await;
-        waited = next_due.waited();
+        advance(2 * HOUR).await;
+        waited = next_due.spread_waited();
     }
-    assert_eq!(waited, schedule.share, "it does not grow further");
+    assert_eq!(waited, share, "it does not grow further");
 }
 
 #[test]
 fn invalid_schedules_are_rejected() {
-    let times = |first, interval| Schedule::new(Duration::from_secs(first), Duration::from_secs(interval)).map(drop);
-    assert_eq!(times(0, 0), Err(ScheduleError::TooShort));
-    assert_eq!([times(0, u64::MAX), times(u64::MAX, DAY)], [Err(ScheduleError::TooLong); 2]);
-    assert_eq!(times(0, 1), Ok(()));
+    assert_eq!(Schedule::new(Duration::ZERO, Duration::ZERO), Err(ScheduleError::TooShort));
+    assert_eq!(Schedule::new(Duration::ZERO, Duration::MAX), Err(ScheduleError::TooLong));
+    assert_eq!(Schedule::new(Duration::MAX, DAY), Err(ScheduleError::TooLong));
+    assert!(Schedule::new(Duration::ZERO, SECOND).is_ok());
 }

@@ -13,6 +13,11 @@ use crate::Line;
 use crate::engine::consent::Consent;
 use crate::engine::worker::{InFlight, WorkerThreads};
 
+const FILE: &str = "telemetry.json";
+
+/// How much of the file is read, in bytes. The state of any program is far smaller.
+const FILE_LIMIT: u64 = 4 << 20;
+
 /// A busy disk may need seconds.
 const DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -25,16 +30,20 @@ const IN_USE: Consent = Consent::unknown_for_now("since another program uses the
 /// The state directory. Clones share its lock.
 #[derive(Clone)]
 pub(crate) struct Directory {
-    pub(crate) path: Arc<Path>,
-    /// The locked file, or `None` if the file system has no locks.
+    path: Arc<Path>,
+    /// It is set once this process may use the directory, and holds the locked file if there is one.
     lock: Arc<OnceLock<Option<File>>>,
-    /// Threads take turns, including one whose call was cancelled.
-    in_use: Arc<Mutex<()>>,
+    /// Threads take turns to access the file, including one whose call was cancelled.
+    turn: Arc<Mutex<()>>,
 }
 
 impl Directory {
     pub(crate) fn new(path: PathBuf) -> Self {
-        Self { path: path.into(), lock: Arc::default(), in_use: Arc::default() }
+        Self { path: path.into(), lock: Arc::default(), turn: Arc::default() }
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
     }
 
     pub(crate) fn is_locked(&self) -> bool {
@@ -72,12 +81,17 @@ impl Directory {
     }
 
     fn lock(&self) -> bool {
-        if !self.is_locked() {
-            match lock(&self.path) {
-                Ok(None) => {}
-                lock => drop(self.lock.set(lock.ok().flatten())),
-            }
+        if self.is_locked() {
+            return true;
         }
+
+        match lock(&self.path) {
+            Ok(Lock::Acquired(file)) => drop(self.lock.set(Some(file))),
+            Ok(Lock::HeldByAnother) => {}
+            // Some file systems have no locks. If the directory is broken, the next write says so.
+            Err(_) => drop(self.lock.set(None)),
+        }
+        // Another thread of this program may have been the one that holds it.
         self.is_locked()
     }
 
@@ -87,8 +101,10 @@ impl Directory {
         threads: &WorkerThreads,
         call: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
     ) -> Result<T, Line> {
-        let turn = timeout(DISK_TIMEOUT, Arc::clone(&self.in_use).lock_owned()).await;
+        let turn = timeout(DISK_TIMEOUT, Arc::clone(&self.turn).lock_owned()).await;
         let turn = turn.map_err(|_| Line::from("an earlier access still blocks"))?;
+
+        // The thread holds the turn, because it goes on if this future is dropped.
         let path = Arc::clone(&self.path);
         let call = async move || {
             let _turn = turn;
@@ -99,87 +115,96 @@ impl Directory {
     }
 }
 
-const FILE: &str = "telemetry.json";
-
-/// How much of the file is read, in bytes. The state of any program is far smaller.
-const FILE_LIMIT: u64 = 4 << 20;
-
 /// Reads the file. A missing one is empty, and so is a link or a pipe, which the next write replaces.
 fn read(directory: &Path) -> io::Result<Vec<u8>> {
-    let (path, mut text) = (directory.join(FILE), Vec::new());
+    let path = directory.join(FILE);
     match fs::symlink_metadata(&path) {
-        Ok(found) if found.is_file() => File::open(path)?.take(FILE_LIMIT).read_to_end(&mut text)?,
+        Ok(metadata) if metadata.is_file() => {}
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-        _ => 0,
-    };
+        _ => return Ok(Vec::new()),
+    }
+
+    let mut text = Vec::new();
+    File::open(path)?.take(FILE_LIMIT).read_to_end(&mut text)?;
     Ok(text)
 }
 
 /// Replaces the file at once, so that a crash leaves the old one or the new one.
 fn write(directory: &Path, text: &str) -> io::Result<()> {
     fs::create_dir_all(directory)?;
-    let new = directory.join(format!("{FILE}.new"));
-    remove(&new)?;
+
+    // A leftover is removed, not opened, because it could be a link to another file.
+    let new_path = directory.join(format!("{FILE}.new"));
+    remove_if_present(&new_path)?;
+
     let mut options = OpenOptions::new();
     options.write(true).create_new(true);
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let mut file = options.open(&new)?;
+    let mut file = options.open(&new_path)?;
     #[cfg(unix)]
     give_to_owner(&file, directory)?;
+
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
-    fs::rename(new, directory.join(FILE))
+    fs::rename(new_path, directory.join(FILE))
 }
 
 /// Gives a file that root wrote to the directory's owner, whose process has to read it. Only root can do that.
 #[cfg(unix)]
 fn give_to_owner(file: &File, directory: &Path) -> io::Result<()> {
     use std::os::unix::fs::{MetadataExt, fchown};
-    let (file_owner, owner) = (file.metadata()?.uid(), fs::metadata(directory)?);
-    if file_owner != owner.uid() {
-        let _ = fchown(file, Some(owner.uid()), Some(owner.gid()));
+
+    let directory = fs::metadata(directory)?;
+    if file.metadata()?.uid() != directory.uid() {
+        let _ = fchown(file, Some(directory.uid()), Some(directory.gid()));
     }
     Ok(())
 }
 
-fn remove(path: &Path) -> io::Result<()> {
+fn remove_if_present(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         _ => Ok(()),
     }
 }
 
-/// `None` if another program has locked it.
+enum Lock {
+    /// The lock lasts until the file is closed.
+    Acquired(File),
+    HeldByAnother,
+}
+
 #[cfg(unix)]
-fn lock(directory: &Path) -> io::Result<Option<File>> {
+fn lock(directory: &Path) -> io::Result<Lock> {
     use rustix::fs::{FlockOperation, flock};
 
     fs::create_dir_all(directory)?;
     let file = File::open(directory)?;
     match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-        Ok(()) => Ok(Some(file)),
-        Err(rustix::io::Errno::WOULDBLOCK) => Ok(None),
+        Ok(()) => Ok(Lock::Acquired(file)),
+        Err(rustix::io::Errno::WOULDBLOCK) => Ok(Lock::HeldByAnother),
         Err(error) => Err(error.into()),
     }
 }
 
-/// `None` if another program has opened the file. Directories can't be locked here.
+/// Windows can't lock a directory, so this opens a file in it that no other program may open.
 #[cfg(windows)]
-fn lock(directory: &Path) -> io::Result<Option<File>> {
+fn lock(directory: &Path) -> io::Result<Lock> {
     use std::os::windows::fs::OpenOptionsExt;
 
     const SHARING_VIOLATION: i32 = 32;
 
     fs::create_dir_all(directory)?;
-    let file = directory.join("telemetry.lock");
-    match File::options().write(true).create(true).truncate(false).share_mode(0).open(file) {
-        Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Ok(None),
-        opened => opened.map(Some),
+    let path = directory.join("telemetry.lock");
+    match File::options().write(true).create(true).truncate(false).share_mode(0).open(path) {
+        Ok(file) => Ok(Lock::Acquired(file)),
+        Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Ok(Lock::HeldByAnother),
+        Err(error) => Err(error),
     }
 }
 
 #[cfg(not(any(unix, windows)))]
-fn lock(_directory: &Path) -> io::Result<Option<File>> {
-    Err(io::ErrorKind::Unsupported.into())
+fn lock(_directory: &Path) -> io::Result<Lock> {
+    Err(ErrorKind::Unsupported.into())
 }

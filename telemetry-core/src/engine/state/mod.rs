@@ -1,11 +1,23 @@
-//! What telemetry remembers: the counts since the last delivered report, and the state directory, with which the next run
-//! continues.
+//! What telemetry remembers between reports, and with a state directory also between runs.
+//!
+//! Methods that are not `async` only change the memory. The next [`State::save`] writes all of it to `telemetry.json`:
+//!
+//! | Key | Value |
+//! |---|---|
+//! | `counts` | the counts that no report has delivered, by the path of their field |
+//! | `lastReport` | when the last report was made |
+//! | `waited` | how many seconds of its share of the spread the next report has waited; absent if 0 |
+//! | `fields` | each field that a notice has named, with the time when it was new; `null` if it always was there |
+//! | `installation` | the identifier of this installation |
+//! | `sentInstallations` | each identifier that was sent, with the time of its last report |
+//!
+//! Times are seconds since 1970. The file has no version: a release may add keys, and must read files without them.
 
 pub(crate) mod directory;
 pub(crate) mod installation;
+mod seen_fields;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -13,46 +25,49 @@ use serde_json::{Map, Value, json};
 use tokio::time::timeout;
 
 use self::directory::Directory;
-use self::installation::{IN_USE, InstallationId, NOT_USABLE, from_seconds, to_seconds};
+use self::installation::{IN_USE, InstallationId, NOT_USABLE};
+use self::seen_fields::SeenFields;
 use super::consent::Consent;
 use super::consent::gate::ConsentGate;
-use super::counters::{Counted, Counters, Reported, use_up};
+use super::counters::{Counters, ReportedCounts, Snapshot};
 use super::exclusions::Exclusions;
 use super::worker::WorkerThreads;
 use crate::{CollectError, Line};
 
-/// Leaves a stop enough of its two seconds.
+/// How long the save after a stop may take. The whole stop has two seconds.
 const LAST_SAVE_TIMEOUT: Duration = Duration::from_millis(700);
 
-/// The counts of all sections, and the state file. Without a directory, a restart loses what it remembers.
-pub(crate) struct State {
-    pub(crate) counters: Counters,
-    pub(crate) installation: Arc<InstallationId>,
-    pub(crate) directory: Option<Directory>,
+pub(super) struct State {
+    pub(super) counters: Counters,
+    pub(super) installation: Arc<InstallationId>,
+    directory: Option<Directory>,
     /// Only [`State::with`] borrows it, so no borrow lasts while something is awaited.
     data: RefCell<Data>,
 }
 
 #[derive(Default)]
 struct Data {
-    /// Whether this process keeps the state. A preview or a single report may run beside the program that does.
-    is_keeping: bool,
-    /// Counts from the file that are not in the counters yet. `None` until the file was read; before that, nothing replaces it.
-    counts: Option<Map<String, Value>>,
+    /// Whether this process keeps the state. A preview or a single report only reads it, because it may run beside the
+    /// program that does.
+    is_keeper: bool,
+    /// Whether the file was read. Until then, nothing may replace it.
+    is_read: bool,
+    /// Counts from the file. They are added to the counters at the next save, when this process holds the lock.
+    unrestored_counts: Map<String, Value>,
     last_report: Option<SystemTime>,
     /// The last report before the one in progress.
     earlier_report: Option<SystemTime>,
-    /// How long the next report was due in earlier runs.
-    waited: Duration,
-    seen: SeenFields,
+    spread_waited: Duration,
+    seen_fields: SeenFields,
     /// The text in the file, if this process wrote it.
     written: Option<String>,
+    /// Why the last save failed.
     failure: Option<Line>,
 }
 
 impl State {
-    /// Reads the file. Writes nothing, because a preview does the same.
-    pub(crate) async fn open(
+    /// Reads the file. It writes nothing, because a preview opens the state, too.
+    pub(super) async fn open(
         directory: Option<Directory>,
         installation: Arc<InstallationId>,
         counters: Counters,
@@ -66,171 +81,218 @@ impl State {
         state
     }
 
-    /// From now on, this process keeps the state. The first report must not contain what was used without consent.
-    pub(crate) fn begin(&self, consent: &ConsentGate, exclusions: &Exclusions) {
-        self.counters.withhold(exclusions, consent.allows_earlier_use());
-        self.with(|data| data.is_keeping = true);
+    /// Makes this process the keeper of the state.
+    pub(super) fn begin(&self, consent: &ConsentGate, exclusions: &Exclusions) {
+        // The host may have counted before it started telemetry.
+        if consent.allows_earlier_use() {
+            self.counters.withhold_excluded(exclusions);
+        } else {
+            self.counters.withhold_all();
+        }
+
+        self.with(|data| data.is_keeper = true);
         self.forget_after_opt_out(consent.known());
     }
 
-    /// Forgets the counts so far if the host has withdrawn its consent since the last call, even if it has granted it again. Returns
-    /// how often it has withdrawn it. The next save writes it.
-    pub(crate) fn forget_withdrawn(&self, consent: &ConsentGate) -> u64 {
-        let (withdrawals, withdrawn) = consent.take_withdrawal();
-        if self.with(|data| data.is_keeping) && !withdrawn.is_granted() {
-            self.counters.withhold(&Exclusions::default(), false);
-            self.forget_after_opt_out(withdrawn);
+    /// Saves for the last time, and subtracts the saved counts from the counters.
+    ///
+    /// Counters are statics, which outlive telemetry. If it starts again in this process, it adds the saved counts to them,
+    /// and they must not count twice.
+    pub(super) async fn end(&self, consent: &ConsentGate, spread_waited: Duration, threads: &WorkerThreads) {
+        self.forget_withdrawn(consent);
+
+        let saved = timeout(LAST_SAVE_TIMEOUT, self.save(spread_waited, threads)).await;
+        for snapshot in saved.unwrap_or_default() {
+            snapshot.subtract();
         }
-        withdrawals
     }
 
-    /// Moves the counts to the state directory, so that telemetry can start again in this process.
-    pub(crate) async fn end(&self, consent: &ConsentGate, waited: Duration, threads: &WorkerThreads) {
-        let end = async {
-            self.forget_withdrawn(consent);
-            self.save(waited, threads).await.iter().for_each(Counted::subtract);
-        };
-        let _ = timeout(LAST_SAVE_TIMEOUT, end).await;
+    /// Forgets the counts so far if the host has withdrawn its consent since the last call, even if it has granted it again.
+    pub(super) fn forget_withdrawn(&self, consent: &ConsentGate) {
+        let withdrawal = consent.take_withdrawal();
+        if self.is_keeper() && !withdrawal.is_granted() {
+            self.counters.withhold_all();
+            self.forget_after_opt_out(withdrawal);
+        }
     }
 
-    /// Remembers that a report begins. The next save writes it.
-    pub(crate) fn begin_report(&self) {
-        self.with(|data| data.earlier_report = data.last_report.replace(SystemTime::now()));
+    pub(super) fn begin_report(&self) {
+        self.with(|data| {
+            data.earlier_report = data.last_report;
+            data.last_report = Some(SystemTime::now());
+        });
     }
 
     /// Forgets that the report began, so that the next run makes it.
-    pub(crate) fn take_back_report(&self) {
+    pub(super) fn take_back_report(&self) {
         self.with(|data| data.last_report = data.earlier_report);
     }
 
-    /// Subtracts the counts that a report used up, and forgets all of them after an opt-out. The next save writes it.
-    pub(crate) fn use_up(&self, reported: &[Reported], consent: Consent, is_taken: bool) {
-        use_up(reported, consent, is_taken);
+    /// Subtracts the counts that a report used up, and forgets all of them after an opt-out.
+    pub(super) fn use_up(&self, reported: &[ReportedCounts], consent: Consent, is_report_taken: bool) {
+        for counts in reported {
+            counts.use_up(consent, is_report_taken);
+        }
         self.forget_after_opt_out(consent);
     }
 
-    /// How long ago the last report was made, also by an earlier run. `None` if the clock was set back since.
-    pub(crate) fn since_last_report(&self) -> Option<Duration> {
-        SystemTime::now().duration_since(self.with(|data| data.last_report)?).ok()
-    }
-
-    /// How long the next report waited for its share of the spread in earlier runs.
-    pub(crate) fn waited(&self) -> Duration {
-        self.with(|data| data.waited)
+    /// Remembers the fields of a notice that a log has taken.
+    pub(super) fn note_fields(&self, paths: &[String]) {
+        self.with(|data| data.seen_fields.note(paths, SystemTime::now()));
     }
 
     /// The fields that earlier reports did not have, and until when each is held back.
-    pub(crate) fn held_back(&self, paths: &[String], interval: Duration) -> Vec<(String, SystemTime)> {
-        let held_back = |data: &mut Data| data.seen.held_back(paths, SystemTime::now(), interval);
-        self.with(|data| data.last_report.map(|_| held_back(data)).unwrap_or_default())
+    pub(super) fn held_back(&self, paths: &[String], interval: Duration) -> Vec<(String, SystemTime)> {
+        self.with(|data| match data.last_report {
+            Some(_) => data.seen_fields.held_back(paths, SystemTime::now(), interval),
+            // Before the first report, every field is as new to the operator as any other.
+            None => Vec::new(),
+        })
     }
 
-    /// Remembers the fields of a notice that a log has taken. The next save writes them.
-    pub(crate) fn note_fields(&self, paths: &[String]) {
-        self.with(|data| data.seen.note(paths, SystemTime::now()));
+    /// How long ago the last report was made, also by an earlier run. `None` if the clock was set back since.
+    pub(super) fn since_last_report(&self) -> Option<Duration> {
+        let last_report = self.with(|data| data.last_report)?;
+        SystemTime::now().duration_since(last_report).ok()
     }
 
-    pub(crate) fn failure(&self) -> Option<Line> {
+    /// How much of its share of the spread the next report has waited in earlier runs.
+    pub(super) fn spread_waited(&self) -> Duration {
+        self.with(|data| data.spread_waited)
+    }
+
+    pub(super) fn has_directory(&self) -> bool {
+        self.directory.is_some()
+    }
+
+    /// The warning for the operator, if the last save failed.
+    pub(super) fn failure(&self) -> Option<Line> {
         self.with(|data| data.failure.clone())
     }
 
-    /// Replaces the file, if its text changes and this process keeps it. `waited` is how long the next report has waited for its
-    /// share of the spread. Returns the counts that are in the file now: none if that fails.
-    pub(crate) async fn save(&self, waited: Duration, threads: &WorkerThreads) -> Vec<Counted> {
-        let is_keeping = self.with(|data| data.is_keeping);
-        let Some(directory) = self.directory.as_ref().filter(|_| is_keeping) else { return Vec::new() };
-        let path = directory.path.display();
-        if !directory.try_lock(threads).await {
-            // The other program changes what was read.
-            self.with(|data| data.counts = None);
-            self.set_failure(Some((
-                IN_USE,
-                Line::new(format_args!(
-                    "another program uses the state directory {path}, so telemetry saves and sends nothing here until that program \
-                     ends: give each program its own `state_dir`, and start telemetry once in each"
-                )),
-            )));
+    /// Replaces the file, if this process keeps it. Returns the counts that are in the file now: none if that fails.
+    pub(super) async fn save(&self, spread_waited: Duration, threads: &WorkerThreads) -> Vec<Snapshot> {
+        let Some(directory) = &self.directory else { return Vec::new() };
+        if !self.is_keeper() {
             return Vec::new();
         }
-        let saved = self.write(directory, waited, threads).await;
-        let warning = |error| {
-            Line::new(format_args!(
-                "telemetry can't use the state directory {path}: {error}; a restart loses counts and the time of the last report"
-            ))
-        };
-        self.set_failure(saved.as_ref().err().map(|error| (NOT_USABLE, warning(error))));
-        saved.unwrap_or_default()
+        let path = directory.path().display();
+
+        if !directory.try_lock(threads).await {
+            // The other program changes the file, so it has to be read again.
+            self.with(|data| data.is_read = false);
+            let warning = format!(
+                "another program uses the state directory {path}, so telemetry saves and sends nothing here until that program \
+                 ends: give each program its own `state_dir`, and start telemetry once in each"
+            );
+            self.record_failure(IN_USE, warning);
+            return Vec::new();
+        }
+
+        match self.write(directory, spread_waited, threads).await {
+            Ok(saved) => {
+                self.installation.set_obstacle(None);
+                self.with(|data| data.failure = None);
+                saved
+            }
+            Err(error) => {
+                let warning = format!(
+                    "telemetry can't use the state directory {path}: {error}; a restart loses counts and the time of the last report"
+                );
+                self.record_failure(NOT_USABLE, warning);
+                Vec::new()
+            }
+        }
     }
 
     async fn write(
         &self,
         directory: &Directory,
-        waited: Duration,
+        spread_waited: Duration,
         threads: &WorkerThreads,
-    ) -> Result<Vec<Counted>, Line> {
+    ) -> Result<Vec<Snapshot>, Line> {
         self.read(directory, threads).await?;
-        // What an earlier run left counts, too.
-        self.counters.restore(&self.with(|data| data.counts.replace(Map::new())).unwrap_or_default());
-        let counted: Vec<_> = self.counters.reportable().collect();
-        let text = format!("{:#}\n", self.json(&counted, waited));
+        self.counters.restore(&self.with(|data| std::mem::take(&mut data.unrestored_counts)));
+
+        let counts = self.counters.reportable();
+        let text = format!("{:#}\n", self.json(&counts, spread_waited));
         if self.with(|data| data.written.as_ref() == Some(&text)) {
-            return Ok(counted);
+            return Ok(counts);
         }
-        // A stop can cut off this wait, but not the write.
+
+        // A stop can cut off this wait, but not the write. The text in the file is unknown until it returns.
         self.with(|data| data.written = None);
         directory.write(text.clone(), threads).await?;
         self.with(|data| data.written = Some(text));
-        Ok(counted)
+        Ok(counts)
     }
 
+    /// Reads the file, unless that has happened.
     async fn read(&self, directory: &Directory, threads: &WorkerThreads) -> Result<(), Line> {
-        let is_read = || self.with(|data| data.counts.is_some());
-        if is_read() {
+        if self.with(|data| data.is_read) {
             return Ok(());
         }
         let text = directory.read(threads).await?;
-        // Somebody else may have read it meanwhile, or an opt-out may have replaced its counts.
-        if !is_read() {
-            self.take(&text);
+
+        // Meanwhile, another save may have read it, or an opt-out may have discarded its content.
+        if !self.with(|data| data.is_read) {
+            self.load(&text);
         }
         Ok(())
     }
 
-    fn set_failure(&self, failure: Option<(CollectError, Line)>) {
-        self.installation.set_obstacle(failure.as_ref().map(|(obstacle, _)| *obstacle));
-        self.with(|data| data.failure = failure.map(|(_, warning)| warning));
+    /// Takes over what an earlier run left. A damaged file counts as empty, and the next save replaces it.
+    fn load(&self, text: &[u8]) {
+        let file: Map<String, Value> = serde_json::from_slice(text).unwrap_or_default();
+        self.installation.load(&file);
+
+        self.with(|data| {
+            data.is_read = true;
+            data.unrestored_counts = file.get("counts").and_then(Value::as_object).cloned().unwrap_or_default();
+            // If the first attempt to read failed, this run may have made a report since.
+            data.last_report = data.last_report.max(file.get("lastReport").and_then(time_from_json));
+            data.spread_waited = Duration::from_secs(file.get("waited").and_then(Value::as_u64).unwrap_or(0));
+            data.seen_fields = SeenFields::from_json(file.get("fields").unwrap_or(&Value::Null));
+        });
     }
 
-    /// Forgets counts and identifier after an opt-out. The next save removes them from the file.
+    fn json(&self, counts: &[Snapshot], spread_waited: Duration) -> Value {
+        let mut file = json!({
+            "counts": counts.iter().filter_map(Snapshot::json).collect::<Map<_, _>>(),
+            "fields": self.with(|data| data.seen_fields.json()),
+            "lastReport": self.with(|data| data.last_report).map(time_to_json),
+        });
+        self.installation.add_to(&mut file);
+
+        if spread_waited.as_secs() > 0 {
+            file["waited"] = json!(spread_waited.as_secs());
+        }
+        file
+    }
+
+    /// Forgets the identifier and the counts from the file, if this is an opt-out.
     fn forget_after_opt_out(&self, consent: Consent) {
-        let is_own = self.directory.as_ref().is_none_or(Directory::is_locked);
-        if consent.is_opted_out() && is_own && self.with(|data| data.is_keeping) {
-            self.installation.forget();
-            // This also replaces a file that could not be read, because it may have both.
-            self.with(|data| data.counts = Some(Map::new()));
+        // The opt-out of this program must not erase the state of another one that has the lock.
+        let is_own_state = self.is_keeper() && self.directory.as_ref().is_none_or(Directory::is_locked);
+        if !consent.is_opted_out() || !is_own_state {
+            return;
         }
+
+        self.installation.forget();
+        self.with(|data| {
+            data.unrestored_counts.clear();
+            // The next save then also replaces a file that could not be read, which may have counts and an identifier.
+            data.is_read = true;
+        });
     }
 
-    fn json(&self, counted: &[Counted], waited: Duration) -> Value {
-        let counts: Map<_, _> = counted.iter().filter_map(Counted::json).collect();
-        let (fields, last_report) = self.with(|data| (data.seen.json(), data.last_report));
-        let mut state = json!({ "counts": counts, "fields": fields, "lastReport": last_report.and_then(to_seconds) });
-        self.installation.json().into_iter().for_each(|(name, value)| state[name] = value);
-        // Without a spread, the file stays the same.
-        if waited.as_secs() > 0 {
-            state["waited"] = json!(waited.as_secs());
-        }
-        state
+    fn record_failure(&self, obstacle: CollectError, warning: String) {
+        self.installation.set_obstacle(Some(obstacle));
+        self.with(|data| data.failure = Some(Line::from(warning)));
     }
 
-    /// Uses what an earlier run left. Ignores a damaged file, which the next write replaces.
-    fn take(&self, text: &[u8]) {
-        let kept = match serde_json::from_slice(text) {
-            Ok(Value::Object(kept)) => kept,
-            _ => Map::new(),
-        };
-        self.installation.take(&kept);
-        self.with(|data| data.take(kept));
+    fn is_keeper(&self) -> bool {
+        self.with(|data| data.is_keeper)
     }
 
     fn with<T>(&self, access: impl FnOnce(&mut Data) -> T) -> T {
@@ -238,56 +300,13 @@ impl State {
     }
 }
 
-impl Data {
-    fn take(&mut self, mut kept: Map<String, Value>) {
-        self.counts = Some(match kept.remove("counts") {
-            Some(Value::Object(counts)) => counts,
-            _ => Map::new(),
-        });
-        // If the first attempt to read failed, this run may have made a report.
-        self.last_report = self.last_report.max(kept.get("lastReport").and_then(from_seconds));
-        self.waited = Duration::from_secs(kept.get("waited").and_then(Value::as_u64).unwrap_or(0));
-        self.seen = SeenFields::from_json(kept.get("fields").unwrap_or(&Value::Null));
-    }
+/// The seconds since 1970, or `null` for an earlier time.
+fn time_to_json(time: SystemTime) -> Value {
+    time.duration_since(SystemTime::UNIX_EPOCH).map_or(Value::Null, |since| since.as_secs().into())
 }
 
-/// Each field that telemetry has named in a notice, and when it first did so as new. An upgrade holds back new ones. `None` before the first run, on which no field is new.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct SeenFields(Option<BTreeMap<String, Option<SystemTime>>>);
-
-impl SeenFields {
-    /// The fields that are new at `now`, and until when each is held back.
-    pub(crate) fn held_back(&self, paths: &[String], now: SystemTime, interval: Duration) -> Vec<(String, SystemTime)> {
-        let Some(seen) = &self.0 else { return Vec::new() };
-        let until = |path: &String| {
-            let named = seen.get(path).copied().unwrap_or(Some(now))?;
-            // A clock that was set back must not extend the wait.
-            named.min(now).checked_add(interval).filter(|until| *until > now)
-        };
-        paths.iter().filter_map(|path| Some((path.clone(), until(path)?))).collect()
-    }
-
-    /// Remembers the fields of a notice that a log has taken. Never forgets one, because a downgrade may be undone.
-    pub(crate) fn note(&mut self, paths: &[String], now: SystemTime) {
-        let named = self.0.is_some().then_some(now);
-        let seen = self.0.get_or_insert_default();
-        for time in seen.values_mut() {
-            *time = time.map(|time| time.min(now));
-        }
-        for path in paths {
-            seen.entry(path.clone()).or_insert(named);
-        }
-    }
-
-    pub(crate) fn json(&self) -> Value {
-        let entry = |(path, named): (&String, &Option<SystemTime>)| (path.clone(), json!(named.and_then(to_seconds)));
-        self.0.as_ref().map_or(Value::Null, |seen| seen.iter().map(entry).collect::<Map<_, _>>().into())
-    }
-
-    pub(crate) fn from_json(fields: &Value) -> Self {
-        let entry = |(path, named): (&String, &Value)| (path.clone(), from_seconds(named));
-        Self(fields.as_object().map(|fields| fields.iter().map(entry).collect()))
-    }
+fn time_from_json(seconds: &Value) -> Option<SystemTime> {
+    SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(seconds.as_u64()?))
 }
 
 #[cfg(test)]
@@ -301,51 +320,26 @@ mod tests {
     fn a_save_that_a_stop_cuts_off_is_followed_by_another() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().to_owned();
+
         with_threads(async |threads| {
             let state = State::open(Some(Directory::new(path)), Arc::default(), Counters::new(&[]), &threads).await;
-            state.with(|data| data.is_keeping = true);
+            state.with(|data| data.is_keeper = true);
             let save = || state.save(Duration::ZERO, &threads);
             save().await;
+
+            // This save is polled once, so it starts to write, and is then dropped.
             state.begin_report();
             tokio::select! {
                 biased;
                 _ = save() => {}
                 () = ready(()) => {}
             }
+
             state.take_back_report();
             save().await;
         });
+
         let text = std::fs::read_to_string(directory.path().join("telemetry.json")).unwrap();
         assert!(text.contains("\"lastReport\": null"), "{text}");
-    }
-
-    const HOUR: Duration = Duration::from_secs(3600);
-
-    /// A start at hour 100 with the fields `old` and `new`. Compares until when `new` is held back, in hours, and the fields
-    /// after the notice.
-    #[track_caller]
-    fn check(kept: &Value, until: Option<u32>, expected: &Value) {
-        let hour = |hour: u32| SystemTime::UNIX_EPOCH + hour * HOUR;
-        let (paths, mut seen) = (["old", "new"].map(str::to_owned), SeenFields::from_json(kept));
-        let held: Vec<_> = until.map(|until| ("new".to_owned(), hour(until))).into_iter().collect();
-        assert_eq!(seen.held_back(&paths, hour(100), 24 * HOUR), held, "{kept}");
-        seen.note(&paths, hour(100));
-        assert_eq!(seen.json(), *expected, "{kept}");
-    }
-
-    #[test]
-    fn new_fields_are_held_back_for_one_interval() {
-        let hour = |hour: u64| hour * 3600;
-        let noticed = |time: u64| json!({ "new": hour(time), "old": null });
-        check(&json!({ "old": null }), Some(124), &noticed(100));
-        // On the first start no field is new.
-        check(&Value::Null, None, &json!({ "new": null, "old": null }));
-        // A restart does not extend the wait, and neither does a clock that was set back.
-        check(&noticed(90), Some(114), &noticed(90));
-        check(&noticed(76), None, &noticed(76));
-        check(&noticed(1000), Some(124), &noticed(100));
-        // A downgrade forgets no field.
-        let more = json!({ "gone": hour(99), "new": null, "old": null });
-        check(&more, None, &more);
     }
 }

@@ -1,20 +1,26 @@
 //! What providers and sinks get from their host: settings, sources and shared reads.
 
-use std::any::{Any, TypeId, type_name};
+mod blocking;
+mod settings;
+
+use std::any::{Any, TypeId};
 use std::collections::HashMap;
 use std::fmt;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::{OnceCell, Semaphore, oneshot};
-use tokio::time::timeout;
+use tokio::sync::OnceCell;
 
-use crate::panic_safe::{self, PanicSafe, catch_panic};
+use self::blocking::BlockingCalls;
+pub(crate) use self::settings::Settings;
+pub use self::settings::{Providers, ReadableBy, Reader, Setting, Sinks};
+use crate::panic_safe::PanicSafe;
 use crate::{CollectError, Declaration, Identifier, Section};
 
-/// The context of one report, for providers, sources and consent sources.
+/// What a provider gets from its host: settings, the values that the host supplies, and reads that sections share.
+///
+/// Each report has a new context. The functions that a host passes to its builder get it, too.
 #[derive(Clone)]
 pub struct Context {
     settings: Settings,
@@ -23,7 +29,7 @@ pub struct Context {
     installation: Arc<dyn Fn() -> Result<Identifier, CollectError> + Send + Sync>,
     memo: Arc<Memo>,
     /// The chain of sections whose sources are being called, to detect a cycle.
-    asked: Vec<TypeId>,
+    supplying: Vec<TypeId>,
 }
 
 impl Context {
@@ -33,7 +39,7 @@ impl Context {
         self.settings.get()
     }
 
-    /// The section from the host's source, or `None` if the host has no source for it.
+    /// The values that the host [supplies](crate::Builder::supply) for a section, or `None` if it has no source for it.
     ///
     /// # Errors
     ///
@@ -41,11 +47,14 @@ impl Context {
     /// another one.
     pub async fn supplied<S: Section>(&self) -> Option<Result<S, CollectError>> {
         let source = self.sources.get::<S>()?;
+
         let section = TypeId::of::<S>();
-        if self.asked.contains(&section) {
+        if self.supplying.contains(&section) {
             return Some(Err(CollectError::Invalid("the host's source of this section asks for it itself")));
         }
-        let cx = Self { asked: [self.asked.as_slice(), &[section]].concat(), ..self.clone() };
+
+        let mut cx = self.clone();
+        cx.supplying.push(section);
         Some(source.supply(&cx).await)
     }
 
@@ -114,7 +123,7 @@ impl Context {
             blocking: Arc::default(),
             installation: Arc::new(installation),
             memo: Arc::default(),
-            asked: Vec::new(),
+            supplying: Vec::new(),
         }
     }
 
@@ -128,7 +137,7 @@ impl Context {
     }
 }
 
-/// The context for opening a sink.
+/// What a sink gets from its host when it is opened: the settings.
 #[derive(Clone, Default)]
 pub struct SinkContext {
     settings: Settings,
@@ -154,7 +163,7 @@ impl SinkContext {
     }
 }
 
-/// A function of the host or of a provider.
+/// An async function of the host or of a provider, without its type.
 pub(crate) type SharedSource<T> = Arc<PanicSafe<Box<dyn Source<T>>>>;
 
 pub(crate) fn shared<T>(source: impl AsyncFn(&Context) -> T + Send + Sync + 'static) -> SharedSource<T> {
@@ -172,6 +181,7 @@ impl<T, F: AsyncFn(&Context) -> T + Send + Sync> Source<T> for F {
     }
 }
 
+/// The functions with which the host supplies sections.
 #[derive(Default)]
 pub(crate) struct Sources {
     by_section: HashMap<TypeId, Box<dyn Any + Send + Sync>>,
@@ -198,58 +208,12 @@ impl Sources {
     }
 }
 
-/// Calls of one type take turns. A call to a dead file system keeps its turn forever.
+/// The values that [`Context::once`] has read for one report, by their type.
 #[derive(Default)]
-pub(crate) struct BlockingCalls(Mutex<HashMap<TypeId, Arc<Turns>>>);
-
-struct Turns {
-    free: Arc<Semaphore>,
-    /// Whether the last call took too long.
-    is_late: AtomicBool,
-}
-
-impl BlockingCalls {
-    /// The result of `call`, if it returns in time. Waits for an earlier call, except if that one is late already.
-    pub(crate) async fn make<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
-        &self,
-        limit: Duration,
-        call: F,
-    ) -> Option<T> {
-        let turns = self.turns(TypeId::of::<F>());
-        if turns.is_late.load(Ordering::Relaxed) && turns.free.available_permits() == 0 {
-            return None;
-        }
-        let answer = timeout(limit, turns.make(call)).await;
-        turns.is_late.store(answer.is_err(), Ordering::Relaxed);
-        answer.ok()?
-    }
-
-    fn turns(&self, call: TypeId) -> Arc<Turns> {
-        let mut turns = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let new = || Arc::new(Turns { free: Arc::new(Semaphore::new(1)), is_late: AtomicBool::default() });
-        Arc::clone(turns.entry(call).or_insert_with(new))
-    }
-}
-
-impl Turns {
-    async fn make<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-        let turn = Arc::clone(&self.free).acquire_owned().await.ok()?;
-        let (answer, answered) = oneshot::channel();
-        let work = move || {
-            let result = catch_panic(call);
-            drop(turn);
-            let _ = catch_panic(|| answer.send(result));
-        };
-        panic_safe::named("telemetry blocking").spawn(work).ok()?;
-        answered.await.ok()?.ok()
-    }
-}
-
-#[derive(Default)]
-pub(crate) struct Memo(Mutex<HashMap<TypeId, PanicSafe<Arc<dyn Any + Send + Sync>>>>);
+struct Memo(Mutex<HashMap<TypeId, PanicSafe<Arc<dyn Any + Send + Sync>>>>);
 
 impl Memo {
-    pub(crate) async fn once<T: Send + Sync + 'static>(&self, read: impl AsyncFnOnce() -> T) -> Arc<T> {
+    async fn once<T: Send + Sync + 'static>(&self, read: impl AsyncFnOnce() -> T) -> Arc<T> {
         self.cell::<T>().get_or_init(async || Arc::new(read().await)).await.clone()
     }
 
@@ -257,116 +221,8 @@ impl Memo {
         let mut cells = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let empty = || PanicSafe::new(Arc::new(OnceCell::<Arc<T>>::new()) as _);
         let cell = cells.entry(TypeId::of::<T>()).or_insert_with(empty);
+
         // The key is the value's type, so the downcast can't fail.
         Arc::clone(cell).downcast().unwrap_or_default()
-    }
-}
-
-/// A value that configures a provider or a sink.
-///
-/// `Reader` says which side can read it. Providers can't read the secrets of sinks: asking for a setting of [`Sinks`]
-/// in a provider does not compile.
-///
-/// ```
-/// use telemetry_core::{Providers, Setting};
-///
-/// /// Where the database keeps its files.
-/// struct DataDirectory(std::path::PathBuf);
-///
-/// impl Setting for DataDirectory {
-///     type Reader = Providers;
-/// }
-/// ```
-pub trait Setting: Send + Sync + 'static {
-    /// [`Providers`] or [`Sinks`].
-    type Reader: Reader;
-}
-
-/// The side that reads a setting: [`Providers`] or [`Sinks`].
-pub trait Reader: sealed::Sealed {}
-
-/// Readable by providers and sources, through [`Context::setting`](crate::Context::setting).
-#[derive(Debug)]
-pub enum Providers {}
-
-/// Readable by sinks, through [`SinkContext::setting`](crate::SinkContext::setting).
-#[derive(Debug)]
-pub enum Sinks {}
-
-/// Implemented for the same side only, to give a helpful compile error.
-#[diagnostic::on_unimplemented(
-    message = "`{Side}` can't read a telemetry setting of `{Self}`",
-    label = "only `{Self}` can read it",
-    note = "`type Reader` of the setting decides who can read it, so that providers never see the secrets of sinks"
-)]
-pub trait ReadableBy<Side>: sealed::Sealed {}
-
-impl ReadableBy<Self> for Providers {}
-
-impl ReadableBy<Self> for Sinks {}
-
-impl Reader for Providers {}
-
-impl Reader for Sinks {}
-
-mod sealed {
-    pub trait Sealed {}
-}
-
-impl sealed::Sealed for Providers {}
-
-impl sealed::Sealed for Sinks {}
-
-/// All settings of a host. Clones share them. [`ReadableBy`] decides who can read which.
-#[derive(Clone, Default)]
-pub(crate) struct Settings(HashMap<TypeId, Arc<Given>>);
-
-/// A setting, and whether a provider or sink has read it.
-struct Given {
-    name: &'static str,
-    value: PanicSafe<Box<dyn Any + Send + Sync>>,
-    is_for_sinks: bool,
-    /// Whether another one replaces it.
-    is_default: bool,
-    is_read: AtomicBool,
-}
-
-impl Given {
-    fn new<T: Setting>(setting: T, is_default: bool) -> Arc<Self> {
-        Arc::new(Self {
-            name: type_name::<T>(),
-            value: PanicSafe::new(Box::new(setting)),
-            is_for_sinks: TypeId::of::<T::Reader>() == TypeId::of::<Sinks>(),
-            is_default,
-            is_read: AtomicBool::new(false),
-        })
-    }
-}
-
-impl Settings {
-    pub(crate) fn get<T: Setting>(&self) -> Option<&T> {
-        let given = self.0.get(&TypeId::of::<T>())?;
-        given.is_read.store(true, Ordering::Relaxed);
-        given.value.downcast_ref()
-    }
-
-    /// Adds a setting, except if the host gave another one of its type. Returns whether it did.
-    pub(crate) fn insert<T: Setting>(&mut self, setting: T) -> bool {
-        let is_new = self.0.get(&TypeId::of::<T>()).is_none_or(|given| given.is_default);
-        if is_new {
-            self.0.insert(TypeId::of::<T>(), Given::new(setting, false));
-        }
-        is_new
-    }
-
-    /// Adds a setting that any other one of its type replaces.
-    pub(crate) fn insert_default<T: Setting>(&mut self, setting: T) {
-        self.0.entry(TypeId::of::<T>()).or_insert_with(|| Given::new(setting, true));
-    }
-
-    /// Settings that nothing has read: the type of each, and whether it is for sinks.
-    pub(crate) fn unread(&self) -> impl Iterator<Item = (&'static str, bool)> {
-        let unread = self.0.values().filter(|given| !given.is_default && !given.is_read.load(Ordering::Relaxed));
-        unread.map(|given| (given.name, given.is_for_sinks))
     }
 }

@@ -1,0 +1,70 @@
+//! Calls that may block forever, such as those to a dead file system.
+//!
+//! Each call runs on a thread of its own. Calls from one place in the code take turns, so one that never returns costs one
+//! thread, however many reports follow.
+
+use std::any::TypeId;
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, oneshot};
+use tokio::time::timeout;
+
+use crate::panic_safe::{catch_panic, thread_named};
+
+#[derive(Default)]
+pub(super) struct BlockingCalls {
+    /// Each closure has a type of its own, so the type identifies the place in the code.
+    by_closure: Mutex<HashMap<TypeId, Arc<CallSite>>>,
+}
+
+struct CallSite {
+    /// It has one permit, which the running call holds until it returns.
+    turn: Arc<Semaphore>,
+    /// Whether the last call took too long.
+    was_late: AtomicBool,
+}
+
+impl BlockingCalls {
+    /// The result of `call`, if it returns in time. It waits for an earlier call, unless that one is late already.
+    pub(super) async fn make<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
+        &self,
+        limit: Duration,
+        call: F,
+    ) -> Option<T> {
+        let site = self.call_site(TypeId::of::<F>());
+        let is_stuck = site.was_late.load(Ordering::Relaxed) && site.turn.available_permits() == 0;
+        if is_stuck {
+            return None;
+        }
+
+        let result = timeout(limit, site.make(call)).await;
+        site.was_late.store(result.is_err(), Ordering::Relaxed);
+        result.ok().flatten()
+    }
+
+    fn call_site(&self, closure: TypeId) -> Arc<CallSite> {
+        let mut sites = self.by_closure.lock().unwrap_or_else(PoisonError::into_inner);
+        let new_site = || Arc::new(CallSite { turn: Arc::new(Semaphore::new(1)), was_late: AtomicBool::new(false) });
+        Arc::clone(sites.entry(closure).or_insert_with(new_site))
+    }
+}
+
+impl CallSite {
+    /// `None` if the call panics, or no thread can be started.
+    async fn make<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+        let turn = Arc::clone(&self.turn).acquire_owned().await.ok()?;
+
+        let (sender, receiver) = oneshot::channel();
+        let work = move || {
+            let result = catch_panic(call);
+            drop(turn);
+            let _ = catch_panic(|| sender.send(result));
+        };
+        thread_named("telemetry blocking").spawn(work).ok()?;
+
+        receiver.await.ok()?.ok()
+    }
+}

@@ -1,0 +1,117 @@
+//! Settings, with which a host configures providers and sinks.
+
+use std::any::{Any, TypeId, type_name};
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use crate::panic_safe::PanicSafe;
+
+/// A value that configures a provider or a sink. The host passes it to [`Builder::setting`](crate::Builder::setting).
+///
+/// `Reader` says which side can read it. Providers can't read the secrets of sinks: asking for a setting of [`Sinks`]
+/// in a provider does not compile.
+///
+/// ```
+/// use telemetry_core::{Providers, Setting};
+///
+/// /// Where the database keeps its files.
+/// struct DataDirectory(std::path::PathBuf);
+///
+/// impl Setting for DataDirectory {
+///     type Reader = Providers;
+/// }
+/// ```
+pub trait Setting: Send + Sync + 'static {
+    /// [`Providers`] or [`Sinks`].
+    type Reader: Reader;
+}
+
+/// The side that reads a setting: [`Providers`] or [`Sinks`].
+pub trait Reader: sealed::Sealed {}
+
+/// Readable by providers and sources, through [`Context::setting`](crate::Context::setting).
+#[derive(Debug)]
+pub enum Providers {}
+
+/// Readable by sinks, through [`SinkContext::setting`](crate::SinkContext::setting).
+#[derive(Debug)]
+pub enum Sinks {}
+
+/// Implemented for the same side only, to give a helpful compile error.
+#[diagnostic::on_unimplemented(
+    message = "`{Side}` can't read a telemetry setting of `{Self}`",
+    label = "only `{Self}` can read it",
+    note = "`type Reader` of the setting decides who can read it, so that providers never see the secrets of sinks"
+)]
+pub trait ReadableBy<Side>: sealed::Sealed {}
+
+impl ReadableBy<Self> for Providers {}
+
+impl ReadableBy<Self> for Sinks {}
+
+impl Reader for Providers {}
+
+impl Reader for Sinks {}
+
+mod sealed {
+    pub trait Sealed {}
+}
+
+impl sealed::Sealed for Providers {}
+
+impl sealed::Sealed for Sinks {}
+
+/// All settings of a host. Clones share them. [`ReadableBy`] decides who can read which.
+#[derive(Clone, Default)]
+pub(crate) struct Settings(HashMap<TypeId, Arc<StoredSetting>>);
+
+/// A setting, and whether a provider or sink has read it.
+pub(crate) struct StoredSetting {
+    /// The name of its type.
+    pub(crate) name: &'static str,
+    value: PanicSafe<Box<dyn Any + Send + Sync>>,
+    pub(crate) is_for_sinks: bool,
+    /// Whether another one of its type may replace it.
+    is_default: bool,
+    is_read: AtomicBool,
+}
+
+impl StoredSetting {
+    fn new<T: Setting>(setting: T, is_default: bool) -> Arc<Self> {
+        Arc::new(Self {
+            name: type_name::<T>(),
+            value: PanicSafe::new(Box::new(setting)),
+            is_for_sinks: TypeId::of::<T::Reader>() == TypeId::of::<Sinks>(),
+            is_default,
+            is_read: AtomicBool::new(false),
+        })
+    }
+}
+
+impl Settings {
+    pub(crate) fn get<T: Setting>(&self) -> Option<&T> {
+        let stored = self.0.get(&TypeId::of::<T>())?;
+        stored.is_read.store(true, Ordering::Relaxed);
+        stored.value.downcast_ref()
+    }
+
+    /// Adds a setting, except if the host gave another one of its type. Returns whether it did.
+    pub(crate) fn insert<T: Setting>(&mut self, setting: T) -> bool {
+        let is_new = self.0.get(&TypeId::of::<T>()).is_none_or(|stored| stored.is_default);
+        if is_new {
+            self.0.insert(TypeId::of::<T>(), StoredSetting::new(setting, false));
+        }
+        is_new
+    }
+
+    /// Adds a setting that any other one of its type replaces.
+    pub(crate) fn insert_default<T: Setting>(&mut self, setting: T) {
+        self.0.entry(TypeId::of::<T>()).or_insert_with(|| StoredSetting::new(setting, true));
+    }
+
+    /// The settings that nothing has read. Defaults don't count, because the host did not ask for them.
+    pub(crate) fn unread(&self) -> impl Iterator<Item = &StoredSetting> {
+        self.0.values().map(Arc::as_ref).filter(|stored| !stored.is_default && !stored.is_read.load(Ordering::Relaxed))
+    }
+}

@@ -1,0 +1,92 @@
+//! Finds errors in a host's configuration.
+
+use super::Builder;
+use crate::engine::config_error::{ConfigError, ConfigErrors};
+use crate::engine::registry::{RegisteredSink, SinkCheck, check_sinks};
+use crate::engine::run;
+use crate::text::joined;
+use crate::{Line, SinkContext};
+
+/// # Check
+impl Builder {
+    /// Finds configuration errors. Call it after you have set up the log.
+    ///
+    /// It asks remote sinks where they send, and local ones whether they can be used, which takes at most 10 s. The
+    /// check is optional: [`Builder::start`] never fails, but omits the affected parts and logs one warning for each.
+    ///
+    /// # Errors
+    ///
+    /// All errors that were found.
+    pub fn check(&self) -> Result<(), ConfigErrors> {
+        let openers = self.registry.openers();
+        let cx = SinkContext::new(self.settings.clone());
+        let checks = run::with_threads(async |threads| check_sinks(&openers, |_| true, &cx, &threads).await);
+
+        // A sink that does not answer is no error in the configuration. `start` logs why.
+        let checks: Vec<_> = checks.unwrap_or_default().into_iter().map(Result::unwrap_or_default).collect();
+
+        let errors = [self.config_errors(&checks), self.log_errors(&checks)].concat();
+        if errors.is_empty() { Ok(()) } else { Err(ConfigErrors(errors)) }
+    }
+
+    /// Each sink with its crate, such as `Journal (acme-journal 1.0.0)`.
+    #[doc(hidden)]
+    pub fn channels(&self) -> impl Iterator<Item = Line> {
+        self.registry.sinks.iter().map(Line::new)
+    }
+
+    /// All errors but those of the logs. `checks` has one entry for each sink.
+    pub(super) fn config_errors(&self, checks: &[SinkCheck]) -> Vec<ConfigError> {
+        let mut errors = self.given_twice.clone();
+        errors.extend(self.registry.config_errors());
+
+        if self.registry.providers.is_empty() {
+            errors.push(ConfigError::NothingLinked);
+        }
+        if !self.registry.sinks.iter().any(RegisteredSink::is_local) {
+            errors.push(ConfigError::NoLocalChannel);
+        }
+        for section in self.sources.sections() {
+            if !self.registry.collects(section.name()) {
+                errors.push(ConfigError::NotCollected { name: section.name(), origin: section.origin() });
+            }
+        }
+        errors.extend(self.exclusion_errors());
+
+        let remote_sinks = self.registry.sinks.iter().zip(checks).filter(|(sink, _)| !sink.is_local());
+        for (sink, check) in remote_sinks {
+            match &check.destination {
+                Ok(Some(destination)) if self.schedule.forbids(destination) => {
+                    errors.push(ConfigError::TooFrequent { destination: destination.clone() });
+                }
+                Ok(_) => {}
+                Err(why) => errors.push(ConfigError::UnusableChannel { channel: Line::new(sink), why: why.clone() }),
+            }
+        }
+        errors
+    }
+
+    /// An error for each excluded path that no section has. Sections with conflicts count, too.
+    pub(super) fn exclusion_errors(&self) -> Vec<ConfigError> {
+        let sections: Vec<_> = self.registry.providers.iter().map(|provider| provider.declaration).collect();
+        self.exclusions.config_errors(&sections)
+    }
+
+    /// An error for each log that can't be used, and one if none of them would take a report.
+    fn log_errors(&self, checks: &[SinkCheck]) -> Vec<ConfigError> {
+        let logs: Vec<_> = self.registry.sinks.iter().zip(checks).filter(|(sink, _)| sink.is_local()).collect();
+
+        let mut errors = Vec::new();
+        for (sink, check) in &logs {
+            if let Err(why) = &check.destination {
+                errors.push(ConfigError::UnusableLog { why: Line::new(format_args!("{sink}: {why}")) });
+            }
+        }
+
+        let obstacles: Vec<_> = logs.iter().filter_map(|(_, check)| check.obstacle.as_ref()).collect();
+        if !logs.is_empty() && obstacles.len() == logs.len() {
+            errors.push(ConfigError::HiddenLog { why: Line::new(joined(obstacles, ", ")) });
+        }
+        errors
+    }
+}

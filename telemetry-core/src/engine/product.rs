@@ -1,0 +1,90 @@
+//! The product that reports are about.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+/// The product, its vendor and how to opt out. The notice is made from it.
+///
+/// ```
+/// use telemetry_core::Product;
+///
+/// let product = Product::new("Acme Server", "Acme Ltd", "https://acme.example/telemetry");
+/// assert_eq!(product.opt_out, "ACME_SERVER_TELEMETRY_OPTOUT");
+///
+/// // The same product, after it was renamed. Operators who had opted out stay opted out.
+/// let product = Product { older_opt_outs: &["ANVIL_TELEMETRY_OPTOUT"], ..product };
+/// ```
+///
+/// Use printable ASCII: the notice escapes everything else for terminals and logs (`Ärzte GmbH` becomes `\u{c4}rzte
+/// GmbH`).
+#[derive(Clone, Copy, Debug)]
+pub struct Product {
+    /// The product whose usage is reported.
+    pub name: &'static str,
+    /// The company that collects the data. If it is empty, the notice names the receivers' hosts instead.
+    pub company: &'static str,
+    /// The company's page with more information. If it is empty, the notice names none.
+    pub page: &'static str,
+    /// The environment variable that opts out if it is `true`, `1`, `yes` or `on`.
+    pub opt_out: &'static str,
+    /// Older names of that variable, which still work.
+    pub older_opt_outs: &'static [&'static str],
+}
+
+impl Product {
+    /// A product whose opt-out variable has its name: `ORBIT_TELEMETRY_OPTOUT` for "Orbit".
+    ///
+    /// `company` collects the data, and `page` has more information. To choose the variable yourself, set the field
+    /// `opt_out`.
+    #[must_use]
+    pub fn new(name: &'static str, company: &'static str, page: &'static str) -> Self {
+        Self { name, company, page, opt_out: intern(opt_out_variable(name)), older_opt_outs: &[] }
+    }
+}
+
+fn opt_out_variable(product: &str) -> String {
+    let words = product.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let name = words.chain(["TELEMETRY", "OPTOUT"]).collect::<Vec<_>>().join("_").to_ascii_uppercase();
+
+    // Shells can't set a variable that begins with a digit.
+    if name.starts_with(|first: char| first.is_ascii_digit()) { format!("_{name}") } else { name }
+}
+
+/// Keeps a name for the life of the process. Each name is leaked only once, however often a host creates its product.
+fn intern(name: String) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = names.get(name.as_str()) {
+        return known;
+    }
+
+    let name = String::leak(name);
+    names.insert(name);
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_variable_has_the_name_of_the_product() {
+        for (name, expected) in [
+            ("Orbit", "ORBIT_TELEMETRY_OPTOUT"),
+            ("acme-server 2.0 (beta)", "ACME_SERVER_2_0_BETA_TELEMETRY_OPTOUT"),
+            ("3D Shop", "_3D_SHOP_TELEMETRY_OPTOUT"),
+            ("\u{4e91}", "TELEMETRY_OPTOUT"),
+        ] {
+            assert_eq!(Product::new(name, "", "").opt_out, expected);
+        }
+    }
+
+    #[test]
+    fn the_name_of_the_variable_is_leaked_only_once() {
+        let first = Product::new("Orbit", "", "");
+        let second = Product::new("Orbit", "", "");
+
+        assert!(std::ptr::eq(first.opt_out, second.opt_out));
+    }
+}

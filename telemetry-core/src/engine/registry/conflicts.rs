@@ -1,0 +1,69 @@
+//! Finds sections that can't be in one report, because they claim the same name.
+
+use super::RegisteredProvider;
+use crate::{ConfigError, Declaration, Origin, Placement, Shape};
+
+/// For each provider, the errors that keep it out of reports.
+pub(super) fn conflicts(providers: &[RegisteredProvider]) -> Vec<Vec<ConfigError>> {
+    let conflicts_of = |provider: &RegisteredProvider| {
+        let others = providers.iter().filter(|other| !std::ptr::eq(*other, provider));
+        others.filter_map(|other| conflict(provider, other)).collect()
+    };
+    providers.iter().map(conflicts_of).collect()
+}
+
+/// The error that keeps `provider` out of reports because of `other`.
+fn conflict(provider: &RegisteredProvider, other: &RegisteredProvider) -> Option<ConfigError> {
+    let section = &provider.declaration;
+    let other_section = &other.declaration;
+
+    let name = section.name();
+    let has_same_name = name == other_section.name();
+    let common_field = first_common_field(section, other_section);
+    let (first, second) = sorted(provider.origin, other.origin);
+
+    match (section.placement(), other_section.placement()) {
+        // If a top-level field has the name of a section, the section stays.
+        (Placement::Object, Placement::TopLevel) => None,
+        (Placement::TopLevel, Placement::Object) => {
+            let claimed = field_names(section).find(|field| *field == other_section.name())?;
+            Some(ConfigError::ClaimedName { name: claimed, claimant: provider.origin, section: other.origin })
+        }
+
+        (Placement::Object, Placement::Object) if !has_same_name => None,
+        // One crate has given the same section twice, in either place.
+        _ if has_same_name && common_field.is_some() && first == second => {
+            Some(ConfigError::GivenTwice { name, origin: first })
+        }
+        (Placement::TopLevel, Placement::TopLevel) => {
+            common_field.map(|name| ConfigError::TakenName { name, first, second })
+        }
+
+        // Two parts of one section are fine, as long as their fields differ. A map has no fields to add others to.
+        (Placement::Object, Placement::Object) if is_map(section) || is_map(other_section) => {
+            Some(ConfigError::TwiceDeclared { name, first, second })
+        }
+        (Placement::Object, Placement::Object) => {
+            common_field.map(|field| ConfigError::TwiceDeclaredField { name, field, first, second })
+        }
+    }
+}
+
+/// The first one by name, so that both sides of a conflict have the same error.
+fn first_common_field(one: &Declaration, other: &Declaration) -> Option<&'static str> {
+    let other_names: Vec<_> = field_names(other).collect();
+    field_names(one).filter(|name| other_names.contains(name)).min()
+}
+
+/// Two crates in a fixed order, so that both sides of a conflict have the same error.
+fn sorted(one: Origin, other: Origin) -> (Origin, Origin) {
+    if (one.name(), one.version()) <= (other.name(), other.version()) { (one, other) } else { (other, one) }
+}
+
+fn field_names(section: &Declaration) -> impl Iterator<Item = &'static str> {
+    section.fields().into_iter().map(|field| field.name())
+}
+
+fn is_map(section: &Declaration) -> bool {
+    matches!(section.shape(), Shape::Map { .. })
+}

@@ -1,0 +1,42 @@
+//! A function of the host as a local sink.
+
+use std::io;
+use std::sync::Arc;
+
+use crate::panic_safe::PanicSafe;
+use crate::{
+    DeliverError, Delivery, Local, LocalSink, LogEvent, OpenError, Receipt, Setting, Sink, SinkContext, Sinks,
+};
+
+/// A function that gets events, for `Builder::log_to` and `Builder::observe`.
+///
+/// A sink is opened from its type alone, so `log_to` also adds the function as a setting, where `open` finds it.
+#[derive(Clone)]
+pub(crate) struct LogFunction(Arc<PanicSafe<Box<WriteEvent>>>);
+
+type WriteEvent = dyn Fn(&LogEvent) -> io::Result<()> + Send + Sync;
+
+impl LogFunction {
+    pub(crate) fn new(write: impl Fn(&LogEvent) -> io::Result<()> + Send + Sync + 'static) -> Self {
+        Self(Arc::new(PanicSafe::new(Box::new(write))))
+    }
+}
+
+impl Setting for LogFunction {
+    type Reader = Sinks;
+}
+
+impl Sink for LogFunction {
+    type Channel = Local;
+
+    fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
+        Ok(cx.setting().cloned())
+    }
+}
+
+impl LocalSink for LogFunction {
+    async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
+        (self.0)(delivery.event())?;
+        Ok(Receipt::new("written"))
+    }
+}

@@ -1,0 +1,88 @@
+//! A provider as the engine sees it, without its type.
+
+use std::any::TypeId;
+use std::fmt;
+
+use crate::context::shared;
+use crate::counter::{Counts, DynCounterSection};
+use crate::engine::worker::Source;
+use crate::provider::{ProviderRegistration, has_long_deadline};
+use crate::section::{Content, Values};
+use crate::{CollectError, Context, Declaration, Origin, Provider, Reading, Section, Supplied};
+
+pub(crate) struct RegisteredProvider {
+    pub(super) section_type: TypeId,
+    /// Whether it only collects the section if no other provider does.
+    pub(super) is_fallback: bool,
+    pub(crate) declaration: Declaration,
+    /// The crate that provides it. Another crate may declare the section.
+    pub(super) origin: Origin,
+    pub(crate) has_long_deadline: fn(&Context) -> bool,
+    pub(crate) source: Source<Result<Values, CollectError>>,
+    /// One for each field of a section of counters, and none for other sections.
+    pub(crate) counters: Vec<&'static Counts>,
+}
+
+impl RegisteredProvider {
+    /// A provider that the host passes to its builder.
+    pub(crate) fn given<P: Provider>(provider: P) -> Self {
+        let declaration = P::Section::DECLARATION;
+        Self {
+            section_type: TypeId::of::<P::Section>(),
+            is_fallback: false,
+            declaration,
+            origin: declaration.origin(),
+            has_long_deadline: has_long_deadline::<P>,
+            source: Source::new(shared(async move |cx: &Context| Ok(provider.collect(cx).await?.values()))),
+            counters: Vec::new(),
+        }
+    }
+
+    /// The provider for a section that the host supplies, in case no other provider collects it.
+    pub(crate) fn fallback<S: Section>() -> Self {
+        Self { is_fallback: true, ..Self::given(Supplied::<S>::default()) }
+    }
+
+    /// A provider that a crate has registered.
+    pub(super) fn registered(registration: &ProviderRegistration) -> Self {
+        Self {
+            section_type: (registration.section_type)(),
+            is_fallback: false,
+            declaration: registration.declaration,
+            origin: registration.origin,
+            has_long_deadline: registration.has_long_deadline,
+            source: Source::new((registration.source)()),
+            counters: Vec::new(),
+        }
+    }
+
+    /// The provider that reads a static section of counters.
+    pub(crate) fn of_counters(section: &'static dyn DynCounterSection, origin: Origin) -> Self {
+        Self {
+            section_type: section.section_type(),
+            is_fallback: false,
+            declaration: section.declaration(),
+            origin,
+            has_long_deadline: |_| false,
+            source: Source::new(shared(async |_: &Context| Ok(section.values()))),
+            counters: section.counters(),
+        }
+    }
+
+    /// Makes the fields absent whose counts include use without consent.
+    pub(crate) fn remove_withheld_counts(&self, values: &mut Values) {
+        let Content::Fields(readings) = &mut values.0 else { return };
+        for (reading, counter) in readings.iter_mut().zip(&self.counters) {
+            if counter.is_withheld() {
+                *reading = Reading::Absent(CollectError::NotThere("its counts begin with this report"));
+            }
+        }
+    }
+}
+
+/// The section with its crate, such as `acmeGpu (acme-gpu 1.0.0)`.
+impl fmt::Display for RegisteredProvider {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({})", self.declaration.name(), self.origin)
+    }
+}

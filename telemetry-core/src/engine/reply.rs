@@ -1,0 +1,155 @@
+//! A reply of telemetry's thread, for hosts with and without `async`.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::pin::Pin;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+/// A reply from running telemetry. Await it on any executor, or call [`wait`](Reply::wait). Dropping it cancels
+/// nothing.
+#[must_use = "the request is made even if you ignore the reply; `drop` it if you don't need it"]
+pub struct Reply<T> {
+    shared: Arc<Shared<T>>,
+    /// The key of this clone's waker.
+    clone_number: u64,
+}
+
+/// There was no reply in time. The request continues.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("telemetry gave no answer within {} ms", bound.as_millis())]
+pub struct NoReplyError {
+    bound: Duration,
+}
+
+/// What the clones of a reply share.
+struct Shared<T> {
+    slot: Mutex<Slot<T>>,
+    /// Wakes threads that block in `wait`. Tasks are woken by their wakers.
+    completed: Condvar,
+}
+
+struct Slot<T> {
+    value: Option<T>,
+    wakers: BTreeMap<u64, Waker>,
+    last_clone_number: u64,
+}
+
+impl<T: Clone> Reply<T> {
+    /// Blocks the thread for at most `bound`.
+    ///
+    /// # Errors
+    ///
+    /// [`NoReplyError`] if there is no reply by then.
+    pub fn wait(self, bound: Duration) -> Result<T, NoReplyError> {
+        let waited = self.shared.completed.wait_timeout_while(self.slot(), bound, |slot| slot.value.is_none());
+        let (slot, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        slot.value.clone().ok_or(NoReplyError { bound })
+    }
+}
+
+impl<T> Reply<T> {
+    pub(super) fn pending() -> Self {
+        let slot = Slot { value: None, wakers: BTreeMap::new(), last_clone_number: 0 };
+        Self { shared: Arc::new(Shared { slot: Mutex::new(slot), completed: Condvar::new() }), clone_number: 0 }
+    }
+
+    pub(super) fn given(value: T) -> Self {
+        let reply = Self::pending();
+        reply.complete(value);
+        reply
+    }
+
+    /// Sets the value for all clones. Only the first call counts.
+    pub(super) fn complete(&self, value: T) {
+        let mut slot = self.slot();
+        if slot.value.is_some() {
+            return;
+        }
+        slot.value = Some(value);
+        let wakers = std::mem::take(&mut slot.wakers);
+
+        // A waker can run any code of the host, including this reply's `poll`, so the lock is released first.
+        drop(slot);
+        self.shared.completed.notify_all();
+        for waker in wakers.into_values() {
+            waker.wake();
+        }
+    }
+
+    fn slot(&self) -> MutexGuard<'_, Slot<T>> {
+        self.shared.slot.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<T: Clone> Future for Reply<T> {
+    type Output = T;
+
+    fn poll(self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<T> {
+        let mut slot = self.slot();
+        if let Some(value) = &slot.value {
+            return Poll::Ready(value.clone());
+        }
+
+        slot.wakers.insert(self.clone_number, task.waker().clone());
+        Poll::Pending
+    }
+}
+
+impl<T> Clone for Reply<T> {
+    fn clone(&self) -> Self {
+        let mut slot = self.slot();
+        slot.last_clone_number += 1;
+        Self { shared: Arc::clone(&self.shared), clone_number: slot.last_clone_number }
+    }
+}
+
+/// Removes the waker. Otherwise replies that last as long as telemetry would leak.
+impl<T> Drop for Reply<T> {
+    fn drop(&mut self) {
+        let waker = self.slot().wakers.remove(&self.clone_number);
+        // This is outside the lock, because a waker's destructor can run any code.
+        drop(waker);
+    }
+}
+
+impl<T> fmt::Debug for Reply<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Reply").field("is_given", &self.slot().value.is_some()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::task::Wake;
+
+    use super::*;
+
+    struct Task;
+
+    impl Wake for Task {
+        fn wake(self: Arc<Self>) {}
+    }
+
+    /// Polls a clone once, and drops it.
+    fn poll(reply: &Reply<()>, task: &Arc<Task>) -> Poll<()> {
+        let waker = Waker::from(Arc::clone(task));
+        pin!(reply.clone()).poll(&mut Context::from_waker(&waker))
+    }
+
+    #[test]
+    fn dropped_replies_leave_no_waker() {
+        let reply = Reply::pending();
+        let task = Arc::new(Task);
+
+        for _ in 0..1000 {
+            assert!(poll(&reply, &task).is_pending());
+        }
+        assert_eq!(Arc::strong_count(&task), 1);
+
+        reply.complete(());
+        assert!(poll(&reply, &task).is_ready());
+    }
+}

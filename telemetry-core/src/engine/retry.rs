@@ -1,0 +1,41 @@
+//! When a failed attempt to send is repeated.
+
+use std::time::Duration;
+
+use crate::{DeliverError, Identifier};
+
+const MAX_ATTEMPTS: u32 = 3;
+
+const SHORTEST_WAIT: Duration = Duration::from_secs(1);
+const LONGEST_FIRST_WAIT: Duration = Duration::from_secs(8);
+const LONGEST_LATER_WAIT: Duration = Duration::from_secs(30);
+
+/// A receiver that asks for a longer wait gets no further attempt.
+const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(300);
+
+/// The wait after a failed attempt; `None` if it was the last one. Attempts count from 1.
+pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) -> Option<Duration> {
+    if attempt >= MAX_ATTEMPTS {
+        return None;
+    }
+
+    match error {
+        DeliverError::Busy { retry_after: Some(wait), .. } => {
+            (*wait <= LONGEST_RETRY_AFTER).then_some(SHORTEST_WAIT.max(*wait))
+        }
+        DeliverError::Unreachable(_) | DeliverError::Unanswered(_) | DeliverError::Busy { .. } => {
+            Some(random_wait(attempt, key))
+        }
+        DeliverError::TooLarge(_) | DeliverError::Gone(_) | DeliverError::Refused(_) => None,
+    }
+}
+
+/// The wait is random, so that a fleet does not retry at the same time.
+fn random_wait(attempt: u32, key: Identifier) -> Duration {
+    // The report's key is random already. Each attempt uses 16 other bits of it.
+    let bits = u16::try_from((key.bits() >> (16 * attempt)) & 0xffff).unwrap_or(0);
+    let fraction = f64::from(bits) / f64::from(u16::MAX);
+
+    let longest = if attempt == 1 { LONGEST_FIRST_WAIT } else { LONGEST_LATER_WAIT };
+    SHORTEST_WAIT + (longest - SHORTEST_WAIT).mul_f64(fraction)
+}

@@ -1,0 +1,52 @@
+//! The thread on which a sink is opened, used and dropped.
+
+use super::worker::{CALL_TIMEOUT, InFlight, Worker, WorkerThreads};
+use crate::panic_safe::PanicSafe;
+use crate::sink::{DynSink, Opened};
+use crate::{AbsenceCause, Channel, DeliverError, Delivery, Line, OpenError, Receipt};
+
+/// A worker that holds one sink. The sink never leaves that thread, so it does not have to be `Send`.
+pub(super) type SinkThread<C> = Worker<SinkSlot<C>>;
+
+/// `None` until the sink is opened.
+type SinkSlot<C> = Option<PanicSafe<Box<dyn DynSink<C>>>>;
+
+impl<C: Channel + 'static> SinkThread<C> {
+    pub(super) fn start(threads: &WorkerThreads, in_flight: &InFlight) -> Self {
+        threads.start("channel", in_flight)
+    }
+
+    /// Opens the sink. Returns whether the host has configured it, or why it can't be opened.
+    pub(super) async fn open(&mut self, open: impl FnOnce() -> Opened<C> + Send + 'static) -> Result<bool, Line> {
+        let call = async move |slot: &mut SinkSlot<C>| -> Result<bool, OpenError> {
+            *slot = open()?.map(PanicSafe::new);
+            Ok(slot.is_some())
+        };
+
+        match self.call(CALL_TIMEOUT, call).await {
+            Ok(Ok(is_configured)) => Ok(is_configured),
+            Ok(Err(error)) => Err(error.line().clone()),
+            Err(cause) => Err(why_unanswered(&cause)),
+        }
+    }
+
+    /// Returns the sink's answer, or why it gave none.
+    pub(super) async fn deliver(
+        &mut self,
+        delivery: Delivery<C>,
+    ) -> Result<Result<Receipt, DeliverError>, AbsenceCause> {
+        let call = async move |slot: &mut SinkSlot<C>| match slot {
+            Some(sink) => sink.deliver(delivery).await,
+            None => Err(DeliverError::Refused("it is not open".into())),
+        };
+        self.call(CALL_TIMEOUT, call).await
+    }
+}
+
+/// The text for the log if a sink gave no answer.
+pub(super) fn why_unanswered(cause: &AbsenceCause) -> Line {
+    match cause {
+        AbsenceCause::Late { deadline } => Line::new(format_args!("no answer within {} s", deadline.as_secs())),
+        cause => Line::new(cause),
+    }
+}

@@ -1,0 +1,241 @@
+//! Sinks that remember what they get, for tests of hosts.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crate::{
+    DeliverError, Delivery, Destination, Identifier, Line, Local, LocalSink, LogEvent, OpenError, Receipt, Remote,
+    RemoteSink, Setting, Sink, SinkContext, Sinks,
+};
+
+/// Everything that the sinks of a host received, in order. Clones share it.
+///
+/// Add it as a setting: [`LocalTranscript`] and [`RemoteTranscript`] write into it. It uses no network. Beside a sink
+/// under test, it shows the events around that sink's attempts.
+///
+/// ```
+/// use std::time::Duration;
+/// use telemetry_core::testing::{LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written};
+/// use telemetry_core::host::EnvVars;
+/// use telemetry_core::{Destination, Section, Supplied, Telemetry};
+///
+/// /// Sales.
+/// #[derive(Section)]
+/// #[section(reason = "Tells which editions to keep on sale")]
+/// struct Sales {
+///     /// Licences in use.
+///     licence_count: u64,
+/// }
+///
+/// let transcript = Transcript::to(Destination::new("http", "localhost", 8080));
+/// let telemetry = Telemetry::builder(PRODUCT)
+///     .env_vars(EnvVars::from([("DO_NOT_TRACK", "0")]))
+///     .provider(Supplied::<Sales>::default())
+///     .supply::<Sales>(async |_cx| Ok(Sales { licence_count: 7 }))
+///     .setting(transcript.clone())
+///     .sink::<LocalTranscript>()
+///     .sink::<RemoteTranscript>()
+///     .start();
+/// telemetry.report_now().wait(Duration::from_secs(10))?;
+///
+/// let written = transcript.written();
+/// let [Written::Notice(_), Written::Report { text, .. }, Written::Opened, Written::Delivery { body, .. }, Written::Outcome(_)] =
+///     written.as_slice()
+/// else {
+///     panic!("{written:#?}");
+/// };
+/// assert_eq!(text, body);
+/// # Ok::<(), telemetry_core::host::NoReplyError>(())
+/// ```
+#[derive(Clone, Debug, Default)]
+pub struct Transcript {
+    destination: Option<Destination>,
+    shared: Arc<Shared>,
+}
+
+/// What the clones of a transcript share.
+#[derive(Debug, Default)]
+struct Shared {
+    content: Mutex<Content>,
+    changed: Condvar,
+}
+
+#[derive(Debug, Default)]
+struct Content {
+    written: Vec<Written>,
+    answers: VecDeque<Result<Receipt, DeliverError>>,
+    events_to_reject: usize,
+}
+
+/// One entry of a transcript.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Written {
+    /// The notice at the start: its lines, then the program's parts.
+    Notice(Vec<String>),
+    /// A warning.
+    Warning(String),
+    /// A report in the log.
+    Report {
+        /// What will happen to it.
+        heading: String,
+        /// Its text.
+        text: String,
+    },
+    /// A failed attempt that will be retried.
+    Attempt(String),
+    /// The outcome of a report.
+    Outcome(String),
+    /// A scheduled report waits.
+    Delay(String),
+    /// Reports were switched on or off.
+    Consent(String),
+    /// The remote sink was opened.
+    Opened,
+    /// One attempt to send a report.
+    Delivery {
+        /// The sent text.
+        body: String,
+        /// The idempotency key.
+        key: Identifier,
+        /// The `$id` of the schema for the host's reports.
+        schema_id: String,
+    },
+}
+
+/// A local sink that writes into the host's [`Transcript`].
+#[derive(Debug)]
+pub struct LocalTranscript(Transcript);
+
+/// A remote sink that writes into the host's [`Transcript`] and answers as configured there.
+#[derive(Debug)]
+pub struct RemoteTranscript(Transcript);
+
+impl Transcript {
+    /// A transcript without a receiver.
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// A transcript with a remote sink that sends to `destination`.
+    #[must_use]
+    pub fn to(destination: Destination) -> Self {
+        Self { destination: Some(destination), shared: Arc::default() }
+    }
+
+    /// Sets the answers to the next attempts. After those, every attempt succeeds.
+    #[must_use]
+    pub fn answering(self, answers: impl IntoIterator<Item = Result<Receipt, DeliverError>>) -> Self {
+        self.content().answers.extend(answers);
+        self
+    }
+
+    /// Makes the local sink reject the first entries. The transcript still records them.
+    #[must_use]
+    pub fn rejecting_first(self, entries: usize) -> Self {
+        self.content().events_to_reject = entries;
+        self
+    }
+
+    /// All entries so far.
+    #[must_use]
+    pub fn written(&self) -> Vec<Written> {
+        self.content().written.clone()
+    }
+
+    /// Waits until `condition` holds, at most `limit`, and returns all entries.
+    #[must_use]
+    pub fn when(&self, limit: Duration, condition: impl Fn(&[Written]) -> bool) -> Vec<Written> {
+        let waited =
+            self.shared.changed.wait_timeout_while(self.content(), limit, |content| !condition(&content.written));
+        let (content, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        content.written.clone()
+    }
+
+    /// Waits until `count` reports have an outcome, at most `limit`, and returns all entries.
+    #[must_use]
+    pub fn after_outcomes(&self, count: usize, limit: Duration) -> Vec<Written> {
+        self.when(limit, |written| written.iter().filter(|entry| matches!(entry, Written::Outcome(_))).count() >= count)
+    }
+
+    fn content(&self) -> MutexGuard<'_, Content> {
+        self.shared.content.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn write(&self, entry: Written) {
+        self.content().written.push(entry);
+        self.shared.changed.notify_all();
+    }
+}
+
+impl Setting for Transcript {
+    type Reader = Sinks;
+}
+
+impl Sink for LocalTranscript {
+    type Channel = Local;
+
+    fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
+        Ok(cx.setting::<Transcript>().cloned().map(Self))
+    }
+}
+
+impl LocalSink for LocalTranscript {
+    async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
+        self.0.write(Written::from(delivery.event()));
+
+        let mut content = self.0.content();
+        if content.events_to_reject > 0 {
+            content.events_to_reject -= 1;
+            return Err(DeliverError::Refused("rejected by the test".into()));
+        }
+        Ok(Receipt::new("remembered"))
+    }
+}
+
+impl Sink for RemoteTranscript {
+    type Channel = Remote;
+
+    fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
+        let transcript = cx.setting::<Transcript>().cloned();
+        if let Some(transcript) = &transcript {
+            transcript.write(Written::Opened);
+        }
+        Ok(transcript.map(Self))
+    }
+}
+
+impl RemoteSink for RemoteTranscript {
+    fn destination(cx: &SinkContext) -> Option<Destination> {
+        cx.setting::<Transcript>()?.destination.clone()
+    }
+
+    async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
+        self.0.write(Written::Delivery {
+            body: delivery.body().to_owned(),
+            key: delivery.idempotency_key(),
+            schema_id: delivery.schema_id().to_owned(),
+        });
+        self.0.content().answers.pop_front().unwrap_or_else(|| Ok(Receipt::new("taken")))
+    }
+}
+
+impl From<&LogEvent> for Written {
+    fn from(event: &LogEvent) -> Self {
+        match event {
+            LogEvent::Notice(notice) => {
+                Self::Notice(notice.lines().chain(notice.parts()).map(Line::to_string).collect())
+            }
+            LogEvent::Warning(line) => Self::Warning(line.to_string()),
+            LogEvent::Report(event) => {
+                Self::Report { heading: event.disposition().to_string(), text: event.report().text().to_owned() }
+            }
+            LogEvent::Attempt(attempt) => Self::Attempt(attempt.to_string()),
+            LogEvent::Outcome(outcome) => Self::Outcome(outcome.to_string()),
+            LogEvent::Delay(delay) => Self::Delay(delay.to_string()),
+            LogEvent::Consent(line) => Self::Consent(line.to_string()),
+        }
+    }
+}
