@@ -26,6 +26,7 @@ impl Library {
     }
 }
 
+/// The arguments of all `#[section(…)]` or `#[label(…)]` attributes of one item.
 pub(crate) struct Attributes(Vec<Argument>);
 
 /// `top_level`, or `reason = "…"`.
@@ -34,31 +35,35 @@ struct Argument {
     value: Option<Lit>,
 }
 
+/// The arguments that one kind of item can have.
 struct Vocabulary {
     attribute: &'static str,
+    /// The kind of item, for error messages.
     item: &'static str,
-    words: &'static [&'static str],
+    /// Arguments without a value: `top_level`.
+    flags: &'static [&'static str],
+    /// Arguments with a value: `reason = "…"`.
     pairs: &'static [&'static str],
-    /// Words that may have a number.
+    /// Arguments with an optional number: `installation`, or `installation = 2`.
     ranks: &'static [&'static str],
 }
 
 const SECTION: Vocabulary = Vocabulary {
     attribute: "section",
     item: "a section",
-    words: &["top_level"],
+    flags: &["top_level"],
     pairs: &["reason", "since", "deprecated", "name", "names", "crate"],
     ranks: &[],
 };
 const FIELD: Vocabulary = Vocabulary {
     attribute: "section",
     item: "a field",
-    words: &[],
+    flags: &[],
     pairs: &["unit", "example", "reason", "since", "deprecated", "name"],
     ranks: &["installation"],
 };
 const LABEL: Vocabulary =
-    Vocabulary { attribute: "label", item: "an enum of labels", words: &[], pairs: &["crate"], ranks: &[] };
+    Vocabulary { attribute: "label", item: "an enum of labels", flags: &[], pairs: &["crate"], ranks: &[] };
 
 impl Attributes {
     pub(crate) fn from_section(attributes: &[Attribute]) -> Result<Self> {
@@ -73,12 +78,13 @@ impl Attributes {
         LABEL.read(attributes)
     }
 
-    pub(crate) fn word(&self, name: &str) -> Option<&Ident> {
-        self.entry(name).map(|entry| &entry.name)
+    /// The name of an argument as it stands in the code, if the item has it.
+    pub(crate) fn name(&self, name: &str) -> Option<&Ident> {
+        self.argument(name).map(|argument| &argument.name)
     }
 
     pub(crate) fn literal(&self, name: &str) -> Option<&Lit> {
-        self.entry(name)?.value.as_ref()
+        self.argument(name)?.value.as_ref()
     }
 
     pub(crate) fn text(&self, name: &str) -> Result<Option<&LitStr>> {
@@ -89,9 +95,23 @@ impl Attributes {
         }
     }
 
-    /// The number of this word; 1 if it has none.
+    /// Like [`Attributes::text`], but it rejects a wrong length, and characters that a log or a table would change.
+    pub(crate) fn printable_text(&self, name: &str, length: RangeInclusive<usize>) -> Result<Option<&LitStr>> {
+        let Some(text) = self.text(name)? else { return Ok(None) };
+        let value = text.value();
+        if length.contains(&value.len()) && is_printable(&value) {
+            return Ok(Some(text));
+        }
+
+        let (shortest, longest) = length.into_inner();
+        let message =
+            format!("write {shortest} to {longest} printable ASCII characters, because some logs change others");
+        Err(Error::new(text.span(), message))
+    }
+
+    /// The number of this argument; 1 if it has none.
     pub(crate) fn rank(&self, name: &str) -> Result<Option<LitInt>> {
-        let Some(Argument { name, value }) = self.entry(name) else { return Ok(None) };
+        let Some(Argument { name, value }) = self.argument(name) else { return Ok(None) };
         match value {
             None => Ok(Some(LitInt::new("1", name.span()))),
             Some(Lit::Int(rank)) if rank.base10_parse::<u8>().is_ok_and(|rank| rank > 0) => Ok(Some(rank.clone())),
@@ -104,53 +124,55 @@ impl Attributes {
     }
 
     /// The path of the library with the traits, which a renamed dependency changes.
-    pub(crate) fn core(&self, library: Library) -> Result<TokenStream> {
+    pub(crate) fn core_path(&self, library: Library) -> Result<TokenStream> {
         let Some(text) = self.text("crate")? else { return Ok(library.path()) };
         let message = "write the name of the dependency `telemetry-core` in this crate: `crate = \"telemetry\"`";
         let path = text.parse_with(Path::parse_mod_style);
         path.map(Path::into_token_stream).map_err(|_| Error::new(text.span(), message))
     }
 
-    fn entry(&self, name: &str) -> Option<&Argument> {
-        self.0.iter().find(|entry| entry.name == name)
+    fn argument(&self, name: &str) -> Option<&Argument> {
+        self.0.iter().find(|argument| argument.name == name)
     }
 }
 
 impl Vocabulary {
     fn read(&self, attributes: &[Attribute]) -> Result<Attributes> {
-        let mut read = Attributes(Vec::new());
+        let mut arguments: Vec<Argument> = Vec::new();
         for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident(self.attribute)) {
+            // For `#[section("text")]`, the message of `syn` would not say what to write.
             if attribute.parse_args::<Lit>().is_ok() {
                 return Err(Error::new_spanned(&attribute.meta, self.valid_arguments()));
             }
+
             attribute.parse_nested_meta(|meta| {
-                let entry = self.entry(&meta)?;
-                if read.0.iter().any(|earlier| earlier.name == entry.name) {
+                let argument = self.read_argument(&meta)?;
+                if arguments.iter().any(|earlier| earlier.name == argument.name) {
                     return Err(meta.error("this is set twice: remove one of them"));
                 }
-                read.0.push(entry);
+                arguments.push(argument);
                 Ok(())
             })?;
         }
-        Ok(read)
+        Ok(Attributes(arguments))
     }
 
-    fn entry(&self, meta: &ParseNestedMeta<'_>) -> Result<Argument> {
+    fn read_argument(&self, meta: &ParseNestedMeta<'_>) -> Result<Argument> {
         let name = meta.path.get_ident().cloned().ok_or_else(|| meta.error(self.valid_arguments()))?;
         let is_one_of = |names: &[&str]| names.iter().any(|known| name == known);
-        let value = match () {
-            () if is_one_of(self.words) => None,
-            () if is_one_of(self.ranks) && !meta.input.peek(Token![=]) => None,
-            () if is_one_of(self.pairs) || is_one_of(self.ranks) => Some(meta.value()?.parse()?),
-            () => return Err(meta.error(self.valid_arguments())),
-        };
+        if !is_one_of(self.flags) && !is_one_of(self.pairs) && !is_one_of(self.ranks) {
+            return Err(meta.error(self.valid_arguments()));
+        }
+
+        let has_value = is_one_of(self.pairs) || (is_one_of(self.ranks) && meta.input.peek(Token![=]));
+        let value = if has_value { Some(meta.value()?.parse()?) } else { None };
         Ok(Argument { name, value })
     }
 
     fn valid_arguments(&self) -> String {
-        let words = self.words.iter().chain(self.ranks).map(|word| format!("`{word}`"));
+        let flags = self.flags.iter().chain(self.ranks).map(|name| format!("`{name}`"));
         let pairs = self.pairs.iter().map(|name| format!("`{name} = \"…\"`"));
-        let all: Vec<_> = words.chain(pairs).collect();
+        let all: Vec<_> = flags.chain(pairs).collect();
         format!("{} can have {}", self.item, all.join(", "))
     }
 }
@@ -168,59 +190,38 @@ pub(crate) fn meaning(attributes: &[Attribute], at: impl ToTokens, what: &str) -
 }
 
 fn doc_line(attribute: &Attribute) -> Option<String> {
-    match &attribute.meta {
-        Meta::NameValue(pair) if pair.path.is_ident("doc") => match &pair.value {
-            Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) => Some(text.value()),
-            _ => None,
-        },
-        _ => None,
-    }
+    let Meta::NameValue(pair) = &attribute.meta else { return None };
+    let Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) = &pair.value else { return None };
+    pair.path.is_ident("doc").then(|| text.value())
 }
 
 /// The allowed length of a reason: a short sentence.
-const REASON: RangeInclusive<usize> = 10..=120;
+const REASON_LENGTH: RangeInclusive<usize> = 10..=120;
 /// The allowed length of other texts, so that the catalogue's tables stay readable.
-const WORDS: RangeInclusive<usize> = 1..=120;
+pub(crate) const TEXT_LENGTH: RangeInclusive<usize> = 1..=120;
 
-/// The annotations as method calls on a constructor.
+/// The reason, the first version and the replacement as method calls, such as `.with_reason("…").with_since("…")`.
 pub(crate) fn annotations(attributes: &Attributes) -> Result<TokenStream> {
     let mut errors = Errors::default();
-    let calls = [
-        errors.take(call(attributes, "reason", |text| printable(text, REASON))),
-        errors.take(call(attributes, "since", words)),
-        errors.take(call(attributes, "deprecated", words)),
-    ];
-    errors.end()?;
-    Ok(calls.into_iter().flatten().collect())
+    let mut calls = TokenStream::new();
+    for (name, length) in [("reason", REASON_LENGTH), ("since", TEXT_LENGTH), ("deprecated", TEXT_LENGTH)] {
+        let Some(text) = errors.check(attributes.printable_text(name, length)).flatten() else { continue };
+        let method = format_ident!("with_{name}");
+        calls.extend(quote! { .#method(#text) });
+    }
+    errors.finish_with(Ok(calls))
 }
 
 pub(crate) fn require_reason(attributes: &Attributes, section: impl ToTokens) -> Result<()> {
-    let message = "this section has no reason: write what you learn from it in `#[section(reason = \"…\")]`, with 10 to 120 characters. \
-                   Operators read it before they agree";
-    attributes.word("reason").map(drop).ok_or_else(|| Error::new_spanned(section, message))
-}
-
-/// Rejects a text with the wrong length, or with characters that a log or table would change.
-pub(crate) fn words(text: &LitStr) -> Result<()> {
-    printable(text, WORDS)
-}
-
-fn call(attributes: &Attributes, name: &str, check: impl Fn(&LitStr) -> Result<()>) -> Result<TokenStream> {
-    let Some(text) = attributes.text(name)? else { return Ok(TokenStream::new()) };
-    check(text)?;
-    let call = format_ident!("with_{name}");
-    Ok(quote! { .#call(#text) })
-}
-
-fn printable(text: &LitStr, length: RangeInclusive<usize>) -> Result<()> {
-    let value = text.value();
-    if length.contains(&value.len()) && value.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+    if attributes.name("reason").is_some() {
         return Ok(());
     }
-    let message = format!(
-        "write {} to {} printable ASCII characters, because some logs change others",
-        length.start(),
-        length.end()
-    );
-    Err(Error::new(text.span(), message))
+
+    let message = "this section has no reason: write what you learn from it in `#[section(reason = \"…\")]`, with 10 to 120 characters. \
+                   Operators read it before they agree";
+    Err(Error::new_spanned(section, message))
+}
+
+pub(crate) fn is_printable(text: &str) -> bool {
+    text.bytes().all(|byte| matches!(byte, b' '..=b'~'))
 }

@@ -2,37 +2,35 @@
 
 use syn::{DeriveInput, Error, Result};
 
+/// Collects errors, so that the user sees all of them in one build.
 #[derive(Default)]
 pub(crate) struct Errors(Option<Error>);
 
 impl Errors {
-    /// Returns the value, or keeps the error.
-    pub(crate) fn take<T>(&mut self, result: Result<T>) -> Option<T> {
+    /// Returns the value, or keeps the error for [`Errors::finish`].
+    pub(crate) fn check<T>(&mut self, result: Result<T>) -> Option<T> {
         result.map_err(|error| self.add(error)).ok()
     }
 
-    /// Returns all errors as one, or else the last value.
-    pub(crate) fn end_with<T>(mut self, last: Result<T>) -> Result<T> {
-        match (last, self.0.take()) {
-            (last, None) => last,
-            (Ok(_), Some(earlier)) => Err(earlier),
-            (Err(error), Some(mut earlier)) => {
-                earlier.combine(error);
-                Err(earlier)
-            }
+    pub(crate) fn add(&mut self, error: Error) {
+        match &mut self.0 {
+            Some(earlier) => earlier.combine(error),
+            None => self.0 = Some(error),
         }
     }
 
     /// Returns all errors as one, if there are any.
-    pub(crate) fn end(self) -> Result<()> {
-        self.end_with(Ok(()))
+    pub(crate) fn finish(self) -> Result<()> {
+        self.0.map_or(Ok(()), Err)
     }
 
-    fn add(&mut self, error: Error) {
-        match &mut self.0 {
-            Some(earlier) => earlier.combine(error),
-            none => *none = Some(error),
+    /// Returns all errors as one, or else the value of a last check.
+    pub(crate) fn finish_with<T>(self, last: Result<T>) -> Result<T> {
+        let Some(mut earlier) = self.0 else { return last };
+        if let Err(error) = last {
+            earlier.combine(error);
         }
+        Err(earlier)
     }
 }
 
@@ -41,6 +39,7 @@ pub(crate) fn refuse_generics(input: &DeriveInput, what: &str) -> Result<()> {
     if input.generics.params.is_empty() {
         return Ok(());
     }
+
     let message = format!(
         "{what} can't have type parameters or lifetimes: write concrete types, and values instead of references"
     );

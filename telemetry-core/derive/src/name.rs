@@ -1,4 +1,6 @@
-//! Names in the report.
+//! The names of sections and fields in the report.
+//!
+//! Case is converted by hand. The crate `heck` treats acronyms differently, so using it would rename released fields.
 
 use proc_macro2::{Ident, Span};
 use syn::ext::IdentExt;
@@ -51,11 +53,11 @@ impl Style {
 }
 
 /// The name from the attributes, or else the Rust name in this style.
-pub(crate) fn on_the_wire(ident: &Ident, attributes: &Attributes, style: Style) -> Result<Name> {
+pub(crate) fn in_report(ident: &Ident, attributes: &Attributes, style: Style) -> Result<Name> {
     match attributes.text("name")? {
-        Some(own) if style.is_valid(&own.value()) => Ok(Name { text: own.value(), span: own.span() }),
-        Some(own) => Err(Error::new(
-            own.span(),
+        Some(given) if style.is_valid(&given.value()) => Ok(Name { text: given.value(), span: given.span() }),
+        Some(given) => Err(Error::new(
+            given.span(),
             "write at most 64 ASCII letters and digits, such as `deviceCount`, or `device_count` in a section with `names = \"snake_case\"`",
         )),
         None => derived(ident, style),
@@ -71,15 +73,17 @@ pub(crate) fn refuse_repeats(names: &[&Name]) -> Result<()> {
                 "another field of this section is also called `{}` in a report: rename one of them, or write `#[section(name = \"…\")]`",
                 name.text
             );
-            errors.take::<()>(Err(Error::new(name.span, message)));
+            errors.add(Error::new(name.span, message));
         }
     }
-    errors.end()
+    errors.finish()
 }
 
 fn derived(ident: &Ident, style: Style) -> Result<Name> {
     let text = ident.unraw().to_string();
+    // The conversion splits words by bytes. Other names are rejected below.
     let text = if text.is_ascii() { style.converted(&text) } else { text };
+
     if !style.is_valid(&text) {
         let message = format!(
             "its name in a report would be `{text}`, which is longer than 64 characters, does not begin with a letter, or is not ASCII: \
@@ -90,6 +94,7 @@ fn derived(ident: &Ident, style: Style) -> Result<Name> {
     Ok(Name { text, span: ident.span() })
 }
 
+/// `device_count` becomes `deviceCount`, and `AcmeGpu` becomes `acmeGpu`.
 fn camel_case(text: &str) -> String {
     let mut name = String::with_capacity(text.len());
     for word in text.split('_').filter(|word| !word.is_empty()) {
