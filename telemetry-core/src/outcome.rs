@@ -385,8 +385,7 @@ impl fmt::Display for NotSent {
                 f.write_str("the system provides no random numbers, which receivers need to recognize repeated reports")
             }
             Self::TooFrequent { allowed_at } => {
-                let wait = allowed_at.saturating_duration_since(Instant::now()) + Duration::from_secs(59);
-                let minutes = wait.as_secs() / 60;
+                let minutes = allowed_at.saturating_duration_since(Instant::now()).as_secs().div_ceil(60);
                 write!(f, "a receiver that is not on this machine gets one an hour; ask again in {minutes} min")
             }
             Self::NoThread => f.write_str("this process has no thread or no file descriptors left to make it with"),

@@ -63,8 +63,7 @@ pub trait Sink: Sized + 'static {
 ///         let LogEvent::Report(event) = delivery.event() else {
 ///             return Err(DeliverError::Refused("it keeps reports only".into()));
 ///         };
-///         let written = std::fs::write("last-report.json", event.report().text());
-///         written.map_err(|error| DeliverError::Unreachable(error.to_string().into()))?;
+///         std::fs::write("last-report.json", event.report().text())?;
 ///         Ok(Receipt::new("written"))
 ///     }
 /// }
@@ -90,8 +89,9 @@ pub trait LocalSink: Sink<Channel = Local> {
         None
     }
 
-    /// Whether [`open`](Sink::open) and writing would succeed now. For [`Builder::check`](crate::Builder::check): change nothing.
-    /// Default: nothing is known.
+    /// Whether [`open`](Sink::open) and writing would succeed now. It must change nothing.
+    ///
+    /// [`Builder::check`](crate::Builder::check) calls it. By default, it finds no error.
     ///
     /// # Errors
     ///

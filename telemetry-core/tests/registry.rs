@@ -43,6 +43,7 @@ fn discover_finds_registered_parts_once() {
     let host = || bare().discover().discover();
     assert_eq!(config_errors(&host()), [""; 0]);
     check_report(host(), BETA, "alpha (the host supplies no values for it)");
+
     let both = ALPHA.replace("\n}", ",") + BETA.trim_start_matches('{');
     check_report(host().supply(async |_| Ok(Alpha { count: 7 })), &both, "");
 }
@@ -54,6 +55,7 @@ fn a_host_gives_values_for_any_section() {
     let values = |host: Builder| {
         host.values(|| Ok(Delta { count: 3 })).values(|| Ok(Gamma { count: 2, flag: Reading::NotApplicable }))
     };
+
     for host in [values(bare().discover()), values(bare()).discover()] {
         assert_eq!(config_errors(&host), [""; 0]);
         check_report(host, &all, "alpha (the host supplies no values for it)");
@@ -63,7 +65,7 @@ fn a_host_gives_values_for_any_section() {
 #[test]
 fn registered_parts_need_discover() {
     check_report(bare(), "{}", "");
-    assert_eq!(config_errors(&bare()).len(), 2, "no section and no local channel");
+    assert_eq!(config_errors(&bare()).len(), 2, "no section and no local sink");
 }
 
 #[test]
@@ -78,10 +80,12 @@ fn a_sink_registered_and_added_is_used_once_and_named_with_its_crate() {
     let both = |host: Builder| host.sink::<LocalTranscript>().sink::<RemoteTranscript>();
     let rows: [&dyn Fn(Builder) -> Builder; 3] =
         [&Builder::discover, &|host| both(host.discover()), &|host| both(both(host)).discover()];
+
     for discover in rows {
         let transcript = Transcript::to(nearby());
         let written = one_report(discover(bare().setting(transcript.clone())), &transcript);
-        assert_eq!(order(&written), "NRDPO");
+
+        assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome]);
         let parts = [
             "Telemetry sections: alpha (telemetry-core 0.1.0), beta (telemetry-core 0.1.0), delta (telemetry-core 0.1.0)",
             "Telemetry channels: LocalTranscript (telemetry-core 0.1.0), RemoteTranscript (telemetry-core 0.1.0)",

@@ -7,6 +7,7 @@ use super::gate::Gate;
 use super::panic_on_drop::PanicOnDrop;
 use super::*;
 
+/// A call of the engine to a sink.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Call {
     Destination,
@@ -21,6 +22,7 @@ pub enum Call {
 
 pub const DELIVERIES: &[Call] = &[Call::Notice, Call::Report, Call::Outcome];
 
+/// What a faulty sink does instead of working.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Act {
     /// Leaves it out by design.
@@ -61,7 +63,11 @@ impl Fault {
 
     /// The fault at this call, if there is one.
     fn at(&self, call: Call) -> Option<Act> {
-        let act = self.at.contains(&call).then_some(self.act)?;
+        if !self.at.contains(&call) {
+            return None;
+        }
+
+        let act = self.act;
         self.at_work.open();
         assert!(act != Act::Panic, "at work");
         if act == Act::Block {

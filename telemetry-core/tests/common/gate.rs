@@ -8,22 +8,25 @@ use super::*;
 
 /// Clones share the gate.
 #[derive(Clone, Default)]
-pub struct Gate(Arc<(Mutex<bool>, Condvar)>);
+pub struct Gate {
+    is_open: Arc<Mutex<bool>>,
+    opened: Arc<Condvar>,
+}
 
 impl Gate {
     pub fn is_open(&self) -> bool {
-        *self.0.0.lock().unwrap()
+        *self.is_open.lock().unwrap()
     }
 
     pub fn open(&self) {
-        *self.0.0.lock().unwrap() = true;
-        self.0.1.notify_all();
+        *self.is_open.lock().unwrap() = true;
+        self.opened.notify_all();
     }
 
     #[track_caller]
     pub fn wait(&self) {
-        let is_open = self.0.0.lock().unwrap();
-        let (is_open, _) = self.0.1.wait_timeout_while(is_open, TIMEOUT, |is_open| !*is_open).unwrap();
+        let is_open = self.is_open.lock().unwrap();
+        let (is_open, _) = self.opened.wait_timeout_while(is_open, TIMEOUT, |is_open| !*is_open).unwrap();
         assert!(*is_open, "the gate stayed shut");
     }
 }
@@ -46,8 +49,10 @@ pub fn hold_end(telemetry: &Telemetry) -> Gate {
 
 /// A provider of `alpha` that opens the first gate, and then blocks its thread until the second one opens.
 pub fn blocking() -> (impl Provider, Gate, Gate) {
-    let (started, release) = (Gate::default(), Gate::default());
-    let (at_work, released) = (started.clone(), release.clone());
+    let started = Gate::default();
+    let release = Gate::default();
+    let at_work = started.clone();
+    let released = release.clone();
     let provider = by(async move |_| {
         at_work.open();
         released.wait();

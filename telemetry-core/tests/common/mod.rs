@@ -16,6 +16,8 @@ pub use std::time::{Duration, Instant};
 
 pub use telemetry_core::testing::{LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written, without_waits};
 pub use telemetry_core::*;
+// These hide the core's types with the same names. Tests find those in `event`.
+pub use written::Step::{Attempt, ConsentChanged, Delay, Notice, Opened, Outcome, Posted, Report, Warning};
 pub use written::*;
 
 /// The longest wait for a report, which may wait for two deadlines of 10 s.
@@ -131,13 +133,13 @@ pub fn bare() -> Builder {
 }
 
 /// A host without sections, whose sinks write into `transcript`.
-pub fn channels(transcript: &Transcript) -> Builder {
+pub fn with_sinks(transcript: &Transcript) -> Builder {
     bare().setting(transcript.clone()).sink::<LocalTranscript>().sink::<RemoteTranscript>()
 }
 
 /// A host with `alpha`, whose sinks write into `transcript`.
 pub fn host(transcript: &Transcript) -> Builder {
-    channels(transcript).provider(alpha())
+    with_sinks(transcript).provider(alpha())
 }
 
 /// Running telemetry. At the end of a test it stops, which must not take longer than promised.
@@ -150,7 +152,7 @@ pub fn start(host: Builder) -> Running {
 impl Running {
     /// Makes a report, and returns its outcome.
     #[track_caller]
-    pub fn report(&self) -> Outcome {
+    pub fn report(&self) -> event::Outcome {
         self.report_now().wait(TIMEOUT).unwrap()
     }
 
@@ -181,7 +183,9 @@ impl Drop for Running {
 #[track_caller]
 pub fn reports(host: Builder, transcript: &Transcript, count: usize) -> Vec<Written> {
     let telemetry = start(host);
-    (0..count).for_each(|_| drop(telemetry.report()));
+    for _ in 0..count {
+        telemetry.report();
+    }
     drop(telemetry);
     transcript.written()
 }
@@ -219,7 +223,8 @@ pub fn busy(seconds: u64) -> DeliverError {
 #[track_caller]
 pub fn check_report(host: Builder, text: &str, absent: &str) {
     let report = host.preview().unwrap().into_report();
-    assert_eq!((report.text(), report.absences().to_string().as_str()), (text, absent));
+    assert_eq!(report.text(), text);
+    assert_eq!(report.absences().to_string().as_str(), absent);
 }
 
 /// The errors that `check` finds, as text.

@@ -24,13 +24,16 @@ impl<R: Reader + 'static> Setting for Held<R> {
 
 /// A host whose settings, sources, observer and providers panic when they are dropped.
 pub fn panicking_on_drop(host: Builder) -> Builder {
-    let (source, consent, observer) = (PanicOnDrop, PanicOnDrop, PanicOnDrop);
+    let source = PanicOnDrop;
+    let consent = PanicOnDrop;
+    let observer = PanicOnDrop;
     let provider = |held: PanicOnDrop| {
         by::<Beta, _>(async move |_| {
             held.capture();
             Err(CollectError::NotSupplied)
         })
     };
+
     host.setting(Held::<Providers>(PanicOnDrop, PhantomData))
         .setting(Held::<Sinks>(PanicOnDrop, PhantomData))
         .supply(async move |_| {

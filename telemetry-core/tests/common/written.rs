@@ -29,20 +29,45 @@ pub fn posted(written: &[Written]) -> Vec<&str> {
     texts(written, |entry| if let Written::Delivery { body, .. } = entry { Some(body) } else { None })
 }
 
-/// The first letter of each entry, in order: notice, warning, report, attempt, outcome, `D` for opened, `P` for a delivery,
-/// `L` for a delay, `C` for consent.
-pub fn order(written: &[Written]) -> String {
-    let letter = |entry: &Written| match entry {
-        Written::Notice(_) => 'N',
-        Written::Warning(_) => 'W',
-        Written::Report { .. } => 'R',
-        Written::Attempt(_) => 'A',
-        Written::Outcome(_) => 'O',
-        Written::Opened => 'D',
-        Written::Delivery { .. } => 'P',
-        Written::Delay(_) => 'L',
-        Written::Consent(_) => 'C',
-        _ => '?',
-    };
-    written.iter().map(letter).collect()
+/// An entry of a transcript without its content.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Step {
+    Notice,
+    Warning,
+    /// The report was logged.
+    Report,
+    /// The remote sink was opened.
+    Opened,
+    /// The remote sink got the report.
+    Posted,
+    /// An attempt has failed, and will be retried.
+    Attempt,
+    Outcome,
+    Delay,
+    ConsentChanged,
+}
+
+impl Step {
+    pub fn of(entry: &Written) -> Self {
+        match entry {
+            Written::Notice(_) => Self::Notice,
+            Written::Warning(_) => Self::Warning,
+            Written::Report { .. } => Self::Report,
+            Written::Opened => Self::Opened,
+            Written::Delivery { .. } => Self::Posted,
+            Written::Attempt(_) => Self::Attempt,
+            Written::Outcome(_) => Self::Outcome,
+            Written::Delay(_) => Self::Delay,
+            Written::Consent(_) => Self::ConsentChanged,
+            other => panic!("no step for {other:?}"),
+        }
+    }
+}
+
+pub fn steps(written: &[Written]) -> Vec<Step> {
+    written.iter().map(Step::of).collect()
+}
+
+pub fn steps_without(ignored: Step, written: &[Written]) -> Vec<Step> {
+    written.iter().map(Step::of).filter(|step| *step != ignored).collect()
 }

@@ -11,8 +11,9 @@ use crate::common::*;
 const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 
 #[test]
-fn a_remote_channel_that_blocks_is_abandoned_after_10_s() {
-    let (late, stuck) = ("no answer within 10 s; it may have arrived", "it has been stuck since an earlier call");
+fn a_remote_sink_that_blocks_is_abandoned_after_10_s() {
+    let late = "no answer within 10 s; it may have arrived";
+    let stuck = "it has been stuck since an earlier call";
     let rows =
         [(Act::Block, DELIVERIES, &[late, stuck]), (Act::Block, &[Call::Open], &["no answer within 10 s", stuck])];
     let begun = rows.map(|(act, at, results)| {
@@ -20,6 +21,7 @@ fn a_remote_channel_that_blocks_is_abandoned_after_10_s() {
         let telemetry = start(host);
         (telemetry.report_now(), telemetry, results)
     });
+
     for (mut report, telemetry, results) in begun {
         for why in results {
             let outcome = format!("Telemetry report not delivered to http://127.0.0.9:80: {why}; {SENT}");
@@ -38,23 +40,27 @@ fn a_receiver_that_stalls_once_gets_another_attempt() {
 }
 
 #[test]
-fn a_remote_channel_without_a_destination_in_time_is_left_out() {
+fn a_remote_sink_without_a_destination_in_time_is_left_out() {
     let transcript = Transcript::to(nearby());
     let blocks = Fault::new(Act::Block, &[Call::Destination]);
     let written = reports(host(&transcript).setting(blocks).sink::<Faulty<Remote>>(), &transcript, 2);
+
     let line = "Telemetry channel Faulty (core) can't be used: asked whether it can be used, it took longer than 10 s";
-    assert_eq!((outcomes(&written), warnings(&written)), (vec![SENT; 2], vec![line]));
+    assert_eq!(outcomes(&written), [SENT; 2]);
+    assert_eq!(warnings(&written), [line]);
 }
 
 #[test]
-fn a_blocked_local_channel_prevents_sending_and_a_silent_one_is_one_warning() {
+fn a_blocked_local_sink_prevents_sending_and_a_silent_one_is_one_warning() {
     let transcripts = [Transcript::to(nearby()), Transcript::to(nearby())];
     let faults = [Fault::new(Act::Block, DELIVERIES), Fault::new(Act::Wait, &[Call::Notice])];
     let faulty = |(transcript, fault)| start(host(transcript).setting(fault).sink::<Faulty<Local>>());
     let running: Vec<_> = transcripts.iter().zip(faults).map(faulty).collect();
+
     let stuck = "Telemetry report not sent: a log could not write it, and what is not logged is not sent; Faulty (core): \
                  it has been stuck since an earlier call";
     assert_eq!([running[0].report().to_string(), running[1].report().to_string()], [stuck, SENT]);
+
     for transcript in transcripts {
         let line = "Telemetry channel Faulty (core) failed: no answer within 10 s";
         assert_eq!(warnings(&transcript.written()), [line]);
@@ -71,7 +77,8 @@ fn stop_during(host: Builder, at_work: &Gate) {
 
 #[test]
 fn a_stop_does_not_wait_until_a_postponed_report_can_be_made() {
-    let (asked, at_work) = (AtomicUsize::new(0), Gate::default());
+    let asked = AtomicUsize::new(0);
+    let at_work = Gate::default();
     let asks_again = at_work.clone();
     let consent = async move |_: &Context| {
         // The notice and the report ask first.
@@ -81,41 +88,70 @@ fn a_stop_does_not_wait_until_a_postponed_report_can_be_made() {
         }
         Consent::unknown_for_now("since it starts")
     };
+
     // There is no second attempt in the hour before the next report.
     let schedule = Schedule::new(2 * HOUR, HOUR).unwrap();
     stop_during(host(&Transcript::to(nearby())).schedule(schedule).consent(consent), &at_work);
 }
 
 #[test]
-fn a_stop_does_not_wait_for_third_party_code() {
+fn a_stop_does_not_wait_for_a_provider() {
     let transcript = Transcript::to(nearby());
     let (provider, started, release) = blocking();
-    stop_during(channels(&transcript).provider(provider), &started);
-    assert_eq!(order(&transcript.written()), "N", "there was no report");
+
+    stop_during(with_sinks(&transcript).provider(provider), &started);
+
+    assert_eq!(steps(&transcript.written()), [Notice], "there was no report");
+
     release.open();
+}
+
+#[test]
+fn a_stop_does_not_wait_for_a_sink() {
+    let transcript = Transcript::to(nearby());
+
     for at in [&[Call::Notice][..], &[Call::Outcome]] {
         let fault = Fault::new(Act::Block, at);
         stop_during(host(&transcript).setting(fault.clone()).sink::<Faulty<Local>>(), &fault.at_work);
     }
+
     for at in [&[Call::Destination][..], &[Call::Report]] {
         let fault = Fault::new(Act::Block, at);
         stop_during(host(&transcript).setting(fault.clone()).sink::<Faulty<Remote>>(), &fault.at_work);
     }
-    let due_at_once = || host(&transcript).schedule(Schedule::new(Duration::from_millis(1), HOUR).unwrap());
+}
+
+/// A host whose first report is due at once. Only a scheduled report asks for the server's uptime.
+fn due_at_once() -> Builder {
+    host(&Transcript::to(nearby())).schedule(Schedule::new(Duration::from_millis(1), HOUR).unwrap())
+}
+
+#[test]
+fn a_stop_does_not_wait_for_the_uptime_of_the_server() {
     let at_work = Gate::default();
     let started = at_work.clone();
     let telemetry = start(due_at_once().server_uptime(async move |_| {
         started.open();
         pending().await
     }));
+
     at_work.wait();
     drop(telemetry);
+}
+
+#[test]
+fn a_stop_does_not_wait_for_a_sink_to_log_a_delay() {
     let fault = Fault::new(Act::Block, &[Call::Other]);
     let waits_for_server = due_at_once().server_uptime(async |_| Some(Duration::ZERO));
-    // A report on request could take the place of the due one, which waits for the server.
     let telemetry = start(waits_for_server.setting(fault.clone()).sink::<Faulty<Local>>());
+
     fault.at_work.wait();
     drop(telemetry);
+}
+
+#[test]
+fn a_stop_does_not_wait_for_an_observer() {
+    let transcript = Transcript::to(nearby());
     let at_work = Gate::default();
     let started = at_work.clone();
     let observe = move |event: &LogEvent| {
@@ -130,8 +166,11 @@ fn a_stop_does_not_wait_for_third_party_code() {
 /// Waits for both deadlines at the same time, 5 s and 10 s.
 #[test]
 fn a_late_provider_is_abandoned_and_not_restarted() {
-    let (transcript, release, calls) = (Transcript::new(), Gate::default(), Arc::new(AtomicU64::new(0)));
-    let (released, own) = (release.clone(), Arc::clone(&calls));
+    let transcript = Transcript::new();
+    let release = Gate::default();
+    let calls = Arc::new(AtomicU64::new(0));
+    let released = release.clone();
+    let own = Arc::clone(&calls);
     let blocks = by(async move |_| {
         let call = own.fetch_add(1, Ordering::SeqCst) + 1;
         released.wait();
@@ -144,11 +183,14 @@ fn a_late_provider_is_abandoned_and_not_restarted() {
     };
     let host = host(&transcript).provider(blocks).provider(Supplied::<Gamma>::default()).supply::<Gamma>(waits_once);
     let telemetry = start(host);
-    let absent = |outcome: Outcome| outcome.to_string().split_once("absent: ").unwrap().1.to_owned();
+
+    let absent = |outcome: event::Outcome| outcome.to_string().split_once("absent: ").unwrap().1.to_owned();
     assert_eq!(absent(telemetry.report()), "beta (it took longer than 5 s), gamma (it took longer than 10 s)");
     assert_eq!(telemetry.status().stuck_providers(), 1);
     assert_eq!(absent(telemetry.report()), "beta (it has been stuck since an earlier call), gamma (it is busy)");
-    assert_eq!((logged(&transcript.written()), calls.load(Ordering::SeqCst)), (vec![ALPHA; 2], 1));
+    assert_eq!(logged(&transcript.written()), [ALPHA; 2]);
+    assert_eq!(calls.load(Ordering::SeqCst), 1);
+
     release.open();
     // The result of the first call is late, and the second call is the next.
     wait_until(|| {
@@ -170,5 +212,6 @@ fn providers_run_in_parallel() {
         other.wait().await;
         Err(CollectError::Unavailable("it met the other"))
     });
+
     check_report(bare().provider(first).provider(second), "{}", "alpha, beta (it met the other)");
 }

@@ -39,7 +39,8 @@ fn concurrent_calls_take_turns() {
             cx.blocking(TIMEOUT, call, LATE)
         };
         let (first, second, ()) = tokio::join!(call(1), call(2), async { gate.open() });
-        assert_eq!((first, second), (Ok(1), Ok(2)));
+        assert_eq!(first, Ok(1));
+        assert_eq!(second, Ok(2));
         Ok(Alpha { count: 7 })
     };
     assert!(collect(&by(calls)).is_ok());
@@ -47,10 +48,16 @@ fn concurrent_calls_take_turns() {
 
 #[test]
 fn a_stuck_call_only_loses_its_own_field_until_it_returns() {
-    let (started, release, calls) = (Gate::default(), Gate::default(), Arc::new(AtomicU64::new(0)));
-    let (at_work, released, made) = (started.clone(), release.clone(), Arc::clone(&calls));
+    let started = Gate::default();
+    let release = Gate::default();
+    let calls = Arc::new(AtomicU64::new(0));
+    let at_work = started.clone();
+    let released = release.clone();
+    let made = Arc::clone(&calls);
     let beta = by(async move |cx| {
-        let (at_work, released, made) = (at_work.clone(), released.clone(), Arc::clone(&made));
+        let at_work = at_work.clone();
+        let released = released.clone();
+        let made = Arc::clone(&made);
         let call = move || {
             made.fetch_add(1, Ordering::SeqCst);
             at_work.open();
@@ -60,12 +67,15 @@ fn a_stuck_call_only_loses_its_own_field_until_it_returns() {
         Ok(Beta { count: cx.blocking(SHORT, call, LATE).await.into(), flag: true.into() })
     });
     let telemetry = start(bare().provider(beta));
+
     for _ in 0..2 {
         let report = telemetry.previewed().into_report();
         assert_eq!(report.absences().to_string(), "beta.count (it does not answer)");
     }
+
     started.wait();
     assert_eq!(calls.load(Ordering::SeqCst), 1);
+
     release.open();
     wait_until(|| telemetry.previewed().report().text().contains("count"));
 }

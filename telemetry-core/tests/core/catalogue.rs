@@ -84,17 +84,22 @@ fn the_json_has_all_facts() {
         "version": "0.1.0",
     });
     assert_eq!(fields[0], plan);
+
     let of_section = ["reason", "since", "deprecated"].map(|name| &fields[1][name]);
     assert_eq!(of_section, ["Tells which drivers to test with", "0.2.0", "see `gpu`"]);
-    assert_eq!((&fields[2]["installation"], &fields[3]["installation"]), (&json!(true), &json!(2)));
-    assert_eq!((&fields[4]["type"], &fields[4]["labels"]), (&json!("counts"), &json!(["a|b", "c"])));
+    assert_eq!(fields[2]["installation"], json!(true));
+    assert_eq!(fields[3]["installation"], json!(2));
+    assert_eq!(fields[4]["type"], json!("counts"));
+    assert_eq!(fields[4]["labels"], json!(["a|b", "c"]));
 }
 
 #[test]
 fn the_schema_has_annotations_and_is_named_by_its_hash() {
     let text = catalogue().json_schema();
     let schema: Value = serde_json::from_str(&text).unwrap();
-    let (cards, fields) = (&schema["properties"]["cards"], &schema["properties"]["cards"]["properties"]);
+    let cards = &schema["properties"]["cards"];
+    let fields = &schema["properties"]["cards"]["properties"];
+
     assert_eq!(cards["$comment"], "Tells which drivers to test with; since 0.2.0; deprecated: see `gpu`");
     assert_eq!(fields["plan"]["$comment"], "Tells a | from b; since 0.3; deprecated: none.");
     assert_eq!(
@@ -103,6 +108,7 @@ fn the_schema_has_annotations_and_is_named_by_its_hash() {
     );
     assert_eq!(fields["connections"]["propertyNames"]["enum"], json!(["a|b", "c"]));
     assert_eq!(fields["connections"]["examples"], json!([{ "a|b": 34 }]));
+
     // As `grep --invert-match '"$id"' | sha256sum` counts it.
     let hashed: String = text.split_inclusive('\n').filter(|line| !line.contains("\"$id\"")).collect();
     let hash: String = Sha256::digest(hashed).iter().map(|byte| format!("{byte:02x}")).collect();
@@ -125,13 +131,16 @@ fn published(field: &Value) -> PublishedCatalogue {
 
 #[test]
 fn more_values_widen_a_field_and_fewer_narrow_it() {
-    let (count, labels) = (json!({}), |names: &[&str]| json!({ "type": "label", "labels": names }));
+    let count = json!({});
+    let labels = |names: &[&str]| json!({ "type": "label", "labels": names });
+
     check_diff(&count, &json!({ "type": "integer" }), &["widened: a: a count became an integer"]);
     check_diff(&count, &json!({ "optional": true }), &["widened: a: it may be absent"]);
     check_diff(&json!({ "optional": true }), &count, &["narrowed: a: it is never absent alone"]);
     check_diff(&labels(&["A"]), &labels(&["B", "A", "C"]), &["widened: a: more labels: B, C"]);
     check_diff(&labels(&["A", "B"]), &labels(&["B", "A"]), &[]);
     check_diff(&labels(&["A"]), &count, &["widened: a: a label became a count"]);
+
     let both = ["widened: a: more labels: B", "narrowed: a: fewer labels: A"];
     check_diff(&labels(&["A"]), &labels(&["B"]), &both);
 }
@@ -152,6 +161,7 @@ fn a_changed_description_is_a_change_of_meaning() {
         changed[name] = now;
         check_diff(&was, &changed, &[expected]);
     }
+
     // Facts that an older catalogue lacks are no change.
     check_diff(
         &json!({}),
@@ -175,5 +185,6 @@ fn invalid_catalogues_are_rejected() {
     ] {
         assert_eq!(text.parse::<PublishedCatalogue>().unwrap_err(), ParseCatalogueError, "{text}");
     }
+
     assert_eq!(published(&json!({})).diff(&"[]".parse().unwrap()).len(), 1);
 }

@@ -12,7 +12,8 @@ use serde_json::Value;
 fn invalid_code_does_not_compile() {
     let files = fs::read_dir("tests/compile_fail").unwrap().map(|entry| entry.unwrap().path());
     for file in files.filter(|file| file.extension().is_some_and(|ending| ending == "rs")) {
-        let (errors, expected) = (errors(&file, "telemetry_core"), file.with_extension("txt"));
+        let errors = errors(&file, "telemetry_core");
+        let expected = file.with_extension("txt");
         if env::var_os("UPDATE_EXPECT").is_some() {
             fs::write(&expected, &errors).unwrap();
         }
@@ -29,7 +30,8 @@ fn derives_need_only_the_renamed_dependency() {
 /// The compiler's errors in a file: the line, the message and the label, then each note on its own line. Errors in the core have `core`
 /// instead of a line. The file knows the core by this name.
 fn errors(file: &Path, core: &str) -> String {
-    let (library, output) = (newest_library(), tempfile::tempdir().unwrap());
+    let library = newest_library();
+    let output = tempfile::tempdir().unwrap();
     let compiled = Command::new("rustc")
         .args(["--edition=2024", "--emit=metadata", "--error-format=json", "--out-dir"])
         .args([output.path(), file])
@@ -39,23 +41,27 @@ fn errors(file: &Path, core: &str) -> String {
         .unwrap();
     let mut text = String::new();
     let parts = |value: &Value, name: &str| value[name].as_array().cloned().unwrap_or_default();
+
     for line in String::from_utf8(compiled.stderr).unwrap().lines() {
         let error: Value = serde_json::from_str(line).unwrap();
         if error["level"] != "error" {
             continue;
         }
+
         for place in parts(&error, "spans").iter().filter(|place| place["is_primary"] == true) {
             let is_here = place["file_name"] == *file.to_string_lossy();
             let line = if is_here { place["line_start"].to_string() } else { "core".to_owned() };
             let label = place["label"].as_str().map(|label| format!(": {label}")).unwrap_or_default();
             writeln!(text, "{line}: {}{label}", error["message"].as_str().unwrap()).unwrap();
         }
+
         for note in parts(&error, "children").iter().filter(|note| parts(note, "spans").is_empty()) {
             if note["level"] == "note" {
                 writeln!(text, "    {}", note["message"].as_str().unwrap()).unwrap();
             }
         }
     }
+
     // Whether the compiler writes a whole path depends on the names in all crates that the core needs.
     Regex::new(r"\b([a-z_]+::)+").unwrap().replace_all(&text, "").into_owned()
 }
@@ -69,6 +75,7 @@ fn newest_library() -> PathBuf {
         name.starts_with("libtelemetry_core-") && name.ends_with(".rlib")
     };
     let written = |file: &PathBuf| file.metadata().unwrap().modified().unwrap();
+
     // Another build may be writing newer ones.
     let own = written(&env::current_exe().unwrap());
     files.filter(|file| is_core(file) && written(file) <= own).max_by_key(written).unwrap()

@@ -12,9 +12,13 @@ use crate::common::*;
 fn check(to: Destination, change: impl Fn(Builder) -> Builder, errors: &[&str]) -> Vec<String> {
     let transcript = Transcript::to(to);
     let host = || change(host(&transcript));
+
     assert_eq!(config_errors(&host()), errors);
+
     let written = reports(host(), &transcript, 2);
-    assert_eq!((warnings(&written), logged(&written)), (errors.to_vec(), vec![ALPHA; 2]), "the rest is reported");
+    assert_eq!(warnings(&written), errors);
+    assert_eq!(logged(&written), [ALPHA; 2], "the rest is reported");
+
     outcomes(&written).into_iter().map(str::to_owned).collect()
 }
 
@@ -23,18 +27,22 @@ fn a_program_without_sections_gets_one_warning() {
     let transcript = Transcript::to(nearby());
     let error = "no telemetry section is linked into this program: name a provider crate in `link!` and call \
                  `discover()`";
-    assert_eq!(config_errors(&channels(&transcript)), [error]);
-    let telemetry = start(channels(&transcript));
+    assert_eq!(config_errors(&with_sinks(&transcript)), [error]);
+
+    let telemetry = start(with_sinks(&transcript));
+
     for _ in 0..2 {
         assert_eq!(*telemetry.report().status(), DeliveryStatus::NotSent(NotSent::Empty));
     }
+
     let written = transcript.written();
-    assert_eq!((order(&written).as_str(), warnings(&written)), ("NW", vec![error]));
+    assert_eq!(steps(&written), [Notice, Warning]);
+    assert_eq!(warnings(&written), [error]);
     assert!(notice(&written)[7].starts_with("Telemetry channels: "), "{written:#?}");
 }
 
 #[test]
-fn a_missing_local_channel_is_an_error() {
+fn a_missing_local_sink_is_an_error() {
     let error = "no local telemetry channel is linked into this program, and what is not logged is not sent: name the \
                  crate of a log sink in `link!` and call `discover()`, or pass one to `sink`";
     assert_eq!(config_errors(&bare().provider(alpha())), [error]);
@@ -56,6 +64,7 @@ fn reports_more_often_than_every_hour_are_for_this_machine_only() {
     let unusable =
         format!("Telemetry report not sent: no channel can be used: RemoteTranscript (telemetry_core): {error}");
     let second = Duration::from_secs(1);
+
     for (first, interval) in [(HOUR, HOUR - second), (HOUR - second, 24 * HOUR)] {
         let too_frequent = Schedule::new(first, interval).unwrap();
         assert_eq!(check(elsewhere(), |host| host.schedule(too_frequent), &[error]), [unusable.as_str(); 2]);
@@ -63,9 +72,11 @@ fn reports_more_often_than_every_hour_are_for_this_machine_only() {
             check(Destination::new("http", name, 8080), |host| host.schedule(too_frequent), &[]);
         }
     }
+
     let hourly = bare().setting(Transcript::to(elsewhere())).sink::<LocalTranscript>().sink::<RemoteTranscript>();
     let hourly = hourly.provider(alpha()).schedule(Schedule::new(HOUR, HOUR).unwrap());
-    assert_eq!((config_errors(&hourly), hourly.preview().unwrap().destinations()), (vec![], &[elsewhere()][..]));
+    assert_eq!(config_errors(&hourly), [""; 0]);
+    assert_eq!(hourly.preview().unwrap().destinations(), [elsewhere()]);
 }
 
 #[test]
@@ -74,8 +85,9 @@ fn duplicates_are_errors_and_the_first_counts() {
     impl Setting for Cards {
         type Reader = Providers;
     }
+
     let reads = by(async |cx| Ok(Gamma { count: cx.setting::<Cards>().unwrap().0, flag: None.into() }));
-    let twice = channels(&Transcript::new())
+    let twice = with_sinks(&Transcript::new())
         .provider(reads)
         .setting(Cards(1))
         .setting(Cards(2))
@@ -88,6 +100,7 @@ fn duplicates_are_errors_and_the_first_counts() {
         "the host supplies the telemetry section `alpha` twice: leave one of them out",
     ];
     assert_eq!(config_errors(&twice), expected);
+
     let report = "{\n  \"alpha\": {\n    \"count\": 1\n  },\n  \"gamma\": {\n    \"count\": 1\n  }\n}";
     check_report(twice, report, "");
 }
@@ -103,37 +116,49 @@ impl<R: Reader + 'static> Setting for Unread<R> {
 fn an_unused_setting_is_one_warning() {
     let transcript = Transcript::to(nearby());
     let written = reports(host(&transcript).setting(Unread::<Providers>(PhantomData)), &transcript, 2);
-    assert_eq!(order(&written), "NRDPOWRDPO");
+
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]);
+
     let line = "no section or channel reads the telemetry setting core::config_errors::Unread<telemetry_core::context::\
-                Providers>: link the crate that does, or remove the setting";
+                settings::Providers>: link the crate that does, or remove the setting";
     assert_eq!(warnings(&written), [line]);
+
     // Sinks read their settings only when a report is sent.
     let transcript = Transcript::to(nearby());
     let unknown = Consent::unknown("for now");
+
     // For the notice, and for the first report.
     let answers = Mutex::new(vec![unknown, unknown]);
     let consent = async move |_: &Context| answers.lock().unwrap().pop().unwrap_or(Consent::Granted);
     let host = host(&transcript).setting(Unread::<Sinks>(PhantomData)).consent(consent);
-    assert_eq!(order(&reports(host, &transcript, 3)), "NRORDPOWRDPO");
+    assert_eq!(
+        steps(&reports(host, &transcript, 3)),
+        [Notice, Report, Outcome, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]
+    );
 }
 
 #[test]
 fn sections_and_fields_with_the_same_name_are_errors() {
     let sections = "the telemetry field `gpu.count` is declared twice, by acme-one 1.0.0 and acme-two 2.0.0: leave one of them \
                     out, or rename its field";
-    let outcomes = check(nearby(), |host| host.provider(hand::<Gpu>()).provider(hand::<OtherGpu>()), &[sections]);
+    let outcomes = check(nearby(), |host| host.provider(by_hand::<Gpu>()).provider(by_hand::<OtherGpu>()), &[sections]);
+
     assert!(outcomes[0].ends_with(&format!("; absent: gpu ({sections})")), "{outcomes:?}");
-    check(nearby(), |host| host.provider(hand::<OtherGpu>()).provider(hand::<Gpu>()), &[sections]);
+    check(nearby(), |host| host.provider(by_hand::<OtherGpu>()).provider(by_hand::<Gpu>()), &[sections]);
+
     let map = "two crates declare the telemetry section `gpu`, acme-map 1.0.0 and acme-one 1.0.0: leave one of them out, or \
                rename its section";
-    check(nearby(), |host| host.provider(hand::<GpuMap>()).provider(hand::<Gpu>()), &[map]);
+    check(nearby(), |host| host.provider(by_hand::<GpuMap>()).provider(by_hand::<Gpu>()), &[map]);
+
     let fields = "`gpu`, declared by acme-top 2.0.0, is a top-level field of acme-top 1.0.0: rename it";
-    check(nearby(), |host| host.provider(hand::<TopGpu>()).provider(hand::<OtherTopGpu>()), &[fields]);
-    check(nearby(), |host| host.provider(hand::<OtherTopGpu>()).provider(hand::<TopGpu>()), &[fields]);
+    check(nearby(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<OtherTopGpu>()), &[fields]);
+    check(nearby(), |host| host.provider(by_hand::<OtherTopGpu>()).provider(by_hand::<TopGpu>()), &[fields]);
+
     let of_one_crate = "`gpu`, declared by acme-top 1.0.0, is a top-level field of acme-top 1.0.0: rename it";
-    check(nearby(), |host| host.provider(hand::<TopGpu>()).provider(hand::<SecondTopGpu>()), &[of_one_crate]);
+    check(nearby(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<SecondTopGpu>()), &[of_one_crate]);
+
     // A section keeps its name.
-    let both = bare().sink::<LocalTranscript>().provider(hand::<TopGpu>()).provider(hand::<Gpu>());
+    let both = bare().sink::<LocalTranscript>().provider(by_hand::<TopGpu>()).provider(by_hand::<Gpu>());
     let field =
         "`gpu`, a top-level field of acme-top 1.0.0, is the name of a section of acme-one 1.0.0: rename the field";
     assert_eq!(config_errors(&both), [field]);
@@ -142,7 +167,7 @@ fn sections_and_fields_with_the_same_name_are_errors() {
 }
 
 /// A provider of a hand-written section.
-fn hand<S: Section + Default>() -> impl Provider {
+fn by_hand<S: Section + Default>() -> impl Provider {
     by(async |_| Ok(S::default()))
 }
 

@@ -7,7 +7,7 @@ use crate::common::faulty::{Act, Fault, Faulty};
 use crate::common::gate::blocking;
 use crate::common::*;
 
-const OUT: &str = "opted out";
+const OPTED_OUT: &str = "opted out";
 const UNKNOWN: &str = "consent unknown";
 const UNANSWERED: &str = "since the host did not say whether it may be sent";
 
@@ -16,10 +16,12 @@ const UNANSWERED: &str = "since the host did not say whether it may be sent";
 fn check(change: impl FnOnce(Builder) -> Builder, status: &str, why: &str) -> Vec<String> {
     let transcript = Transcript::to(nearby());
     let written = one_report(change(host(&transcript)), &transcript);
-    assert_eq!(order(&written).replace('W', ""), "NRO");
+
+    assert_eq!(steps_without(Warning, &written), [Notice, Report, Outcome]);
     let heading = format!("Telemetry not sent; {status}:");
     assert!(written.contains(&Written::Report { heading, text: ALPHA.to_owned() }), "{written:#?}");
     assert_eq!(outcomes(&written), [format!("Telemetry report not sent: {status}, {why}")]);
+
     notice(&written).to_vec()
 }
 
@@ -30,7 +32,7 @@ fn every_variable_opts_out() {
         ("OLD_ACME_TELEMETRY_OPTOUT", "on", "by setting the OLD_ACME_TELEMETRY_OPTOUT environment variable to on"),
         ("DO_NOT_TRACK", "1", "by setting the DO_NOT_TRACK environment variable"),
     ] {
-        let notice = check(|host| host.env_vars(EnvVars::from([(name, value)])), OUT, how);
+        let notice = check(|host| host.env_vars(EnvVars::from([(name, value)])), OPTED_OUT, how);
         assert_eq!(notice[3], format!("You have opted out of sending telemetry {how}."));
         assert_eq!(notice[5], "Telemetry reports would otherwise go to http://localhost:8080");
     }
@@ -41,19 +43,22 @@ fn an_invalid_variable_is_warned_of_once_without_its_value() {
     let variables = || EnvVars::from([("ACME_TELEMETRY_OPTOUT", "hunter2\n"), ("DO_NOT_TRACK", "0")]);
     let why = "since the ACME_TELEMETRY_OPTOUT environment variable is neither true nor false";
     let notice = check(|host| host.env_vars(variables()), UNKNOWN, why);
+
     assert_eq!(notice[3], format!("No telemetry is sent, {why}; opt out by setting it to true."));
     assert_eq!(notice[5], "Telemetry reports would otherwise go to http://localhost:8080");
+
     let transcript = Transcript::to(nearby());
     let written = reports(host(&transcript).env_vars(variables()), &transcript, 2);
     let line = "ACME_TELEMETRY_OPTOUT is neither true nor false, so no telemetry is sent; set it to one of them";
-    assert_eq!((order(&written).as_str(), warnings(&written)), ("NWRORO", vec![line]));
+    assert_eq!(steps(&written), [Notice, Warning, Report, Outcome, Report, Outcome]);
+    assert_eq!(warnings(&written), [line]);
     assert!(!format!("{written:?}").contains("hunter2"));
 }
 
 #[test]
 fn the_builder_opts_out_despite_the_environment() {
     let host_says = |host: Builder| host.env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).opt_out();
-    check(host_says, OUT, "in the configuration of this program");
+    check(host_says, OPTED_OUT, "in the configuration of this program");
 }
 
 #[test]
@@ -63,10 +68,11 @@ fn the_strictest_consent_source_wins() {
     let unknown = async |_: &Context| Consent::unknown("since one is silent");
     let panics = async |_: &Context| -> Consent { panic!("in the source") };
     let panics_at_once = |_: &Context| -> std::future::Ready<Consent> { panic!("before the first poll") };
-    check(|host| host.consent(out).consent(granted), OUT, r"since one\nobjects");
-    check(|host| host.consent(unknown).consent(out), OUT, r"since one\nobjects");
-    check(|host| host.consent(out).consent(async |_| Consent::opted_out("later")), OUT, r"since one\nobjects");
-    check(|host| host.consent(out).consent(panics), OUT, r"since one\nobjects");
+
+    check(|host| host.consent(out).consent(granted), OPTED_OUT, r"since one\nobjects");
+    check(|host| host.consent(unknown).consent(out), OPTED_OUT, r"since one\nobjects");
+    check(|host| host.consent(out).consent(async |_| Consent::opted_out("later")), OPTED_OUT, r"since one\nobjects");
+    check(|host| host.consent(out).consent(panics), OPTED_OUT, r"since one\nobjects");
     check(|host| host.consent(granted).consent(unknown), UNKNOWN, "since one is silent");
     check(|host| host.consent(granted).consent(panics), UNKNOWN, UNANSWERED);
     check(|host| host.consent(panics_at_once), UNKNOWN, UNANSWERED);
@@ -75,11 +81,13 @@ fn the_strictest_consent_source_wins() {
 /// Before the report, one of two consent sources waits for ever, and the other one blocks its thread.
 #[test]
 fn a_consent_source_that_falls_silent_means_unknown() {
-    let (waiting, blocking) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let waiting = AtomicUsize::new(0);
+    let blocking = AtomicUsize::new(0);
     let is_first = |asked: &AtomicUsize| asked.fetch_add(1, Ordering::SeqCst) == 0;
     let waits = async move |_: &Context| if is_first(&waiting) { Consent::Granted } else { pending().await };
     let blocks = move |_: &Context| if is_first(&blocking) { ready(Consent::Granted) } else { faulty::block() };
     let notice = check(|host| host.consent(waits).consent(blocks), UNKNOWN, UNANSWERED);
+
     assert!(!notice.iter().any(|line| line.contains(UNANSWERED)), "{notice:#?}");
 }
 
@@ -90,8 +98,10 @@ fn unknown_consent_is_one_warning() {
         [telemetry.report(), telemetry.report()].map(|outcome| outcome.is_worth_a_warning())
     };
     assert_eq!(warned(|host| host.consent(async |_| Consent::unknown("since it is silent"))), [true, false]);
+
     // A warning at the start names the variable.
     assert_eq!(warned(|host| host.env_vars(EnvVars::from([("DO_NOT_TRACK", "perhaps")]))), [false, false]);
+
     let by_host = |host: Builder| host.consent(async |_| Consent::Unknown(Doubt::WarnedByHost("since it is silent")));
     assert_eq!(warned(by_host), [false, false]);
 }
@@ -100,6 +110,7 @@ fn unknown_consent_is_one_warning() {
 fn consent_is_asked_before_each_attempt() {
     let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
     let asked = AtomicUsize::new(0);
+
     // The notice and the report ask first.
     let consent = async move |_: &Context| match asked.fetch_add(1, Ordering::SeqCst) {
         0 | 1 => Consent::Granted,
@@ -108,12 +119,15 @@ fn consent_is_asked_before_each_attempt() {
     let written = one_report(without_waits(host(&transcript)).consent(consent), &transcript);
     let outcome =
         "Telemetry report not delivered to http://localhost:8080: HTTP 503; opted out, since the server is opted out";
-    assert_eq!((order(&written).as_str(), outcomes(&written)), ("NRDPAO", vec![outcome]));
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
+    assert_eq!(outcomes(&written), [outcome]);
 }
 
 #[test]
-fn consent_is_asked_before_each_channel() {
-    let (transcript, asked) = (Transcript::to(nearby()), AtomicUsize::new(0));
+fn consent_is_asked_before_each_sink() {
+    let transcript = Transcript::to(nearby());
+    let asked = AtomicUsize::new(0);
+
     // The notice and the report ask first.
     let consent = async move |_: &Context| match asked.fetch_add(1, Ordering::SeqCst) {
         0 | 1 => Consent::Granted,
@@ -132,12 +146,14 @@ fn a_missing_endpoint_is_reported_before_consent() {
     let transcript = Transcript::new();
     let sources: [fn(Builder) -> Builder; 3] =
         [|host| host, |host| host.consent(async |_| Consent::unknown("since it is silent")), Builder::opt_out];
+
     for source in sources {
         let written = one_report(source(host(&transcript)), &transcript);
         let heading = "Telemetry not sent; no endpoint configured:".to_owned();
         assert_eq!(written[written.len() - 2], Written::Report { heading, text: ALPHA.to_owned() });
         assert_eq!(outcomes(&written).last(), Some(&"Telemetry report not sent: no endpoint configured"));
     }
+
     assert_eq!(notice(&transcript.written())[5], "Telemetry reports go nowhere: no endpoint is configured");
 }
 
@@ -146,15 +162,20 @@ fn consent_can_change_at_run_time_but_an_opt_out_stays() {
     const OFF: Consent = Consent::opted_out("on the settings page");
     let transcript = Transcript::to(nearby());
     let telemetry = start(host(&transcript).initial_consent(OFF));
+
     for consent in [OFF, Consent::Granted, OFF] {
         telemetry.set_consent(consent);
         assert_eq!(telemetry.status().consent(), consent);
         telemetry.report();
     }
+
     telemetry.opt_out();
     telemetry.set_consent(Consent::Granted);
     assert_eq!(telemetry.status().consent(), Consent::OptedOut(OptOut::AtRunTime));
-    assert_eq!(order(&transcript.written()), "NROCRDPOCRO");
+    assert_eq!(
+        steps(&transcript.written()),
+        [Notice, Report, Outcome, ConsentChanged, Report, Opened, Posted, Outcome, ConsentChanged, Report, Outcome]
+    );
 }
 
 #[test]
@@ -162,20 +183,23 @@ fn switching_reports_off_is_logged_at_once_or_in_the_outcome_of_a_running_report
     const OFF: Consent = Consent::opted_out("on the settings page");
     let transcript = Transcript::to(nearby());
     let telemetry = start(host(&transcript));
+
     telemetry.previewed();
     telemetry.set_consent(OFF);
     let written = transcript.when(TIMEOUT, |written| written.len() == 2);
     let line = "Telemetry consent has changed: opted out, on the settings page";
     assert_eq!(written[1], Written::Consent(line.to_owned()));
+
     drop(telemetry);
 
     let (telemetry, transcript) = waiting_after(busy(200), |host| host);
     telemetry.set_consent(OFF);
     let written = transcript.after_outcomes(1, TIMEOUT);
     assert!(outcomes(&written)[0].ends_with("; opted out, on the settings page"), "{written:#?}");
+
     telemetry.set_consent(Consent::Granted);
-    let written = transcript.when(TIMEOUT, |written| order(written).contains('C'));
-    assert_eq!(order(&written), "NRDPAOC");
+    let written = transcript.when(TIMEOUT, |written| steps(written).contains(&ConsentChanged));
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome, ConsentChanged]);
 }
 
 #[test]
@@ -184,19 +208,22 @@ fn a_choice_that_changes_nothing_is_not_logged() {
     let telemetry = start(host(&transcript).opt_out());
     telemetry.set_consent(Consent::opted_out("on the settings page"));
     telemetry.report();
-    assert_eq!(order(&transcript.written()), "NRO");
+
+    assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome]);
 }
 
 #[test]
 fn opting_out_during_collection_prevents_sending() {
     let transcript = Transcript::to(nearby());
     let (slow, started, release) = blocking();
-    let telemetry = start(channels(&transcript).provider(slow));
+    let telemetry = start(with_sinks(&transcript).provider(slow));
+
     let report = telemetry.report_now();
     started.wait();
     telemetry.opt_out();
     release.open();
     let outcome = report.wait(TIMEOUT).unwrap().to_string();
+
     assert_eq!(outcome, "Telemetry report not sent: opted out, while this program was running");
-    assert_eq!(order(&transcript.written()), "NRO");
+    assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome]);
 }

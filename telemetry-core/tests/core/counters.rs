@@ -51,18 +51,22 @@ fn refused() -> [Result<Receipt, DeliverError>; 1] {
 fn a_report_has_the_counts_since_the_last_delivered_one() {
     counters!(IMPORTS);
     let transcript = Transcript::to(nearby()).answering(refused());
-    let telemetry = start(channels(&transcript).counters(&IMPORTS));
+    let telemetry = start(with_sinks(&transcript).counters(&IMPORTS));
+
     IMPORTS.files.add(2);
     IMPORTS.requests.add(Protocol::Grpc, 1);
+
     for _ in 0..2 {
         assert_eq!(telemetry.previewed().report().text(), imports(2, "\"grpc\": 1"));
     }
+
     telemetry.report();
     IMPORTS.files.add(1);
     IMPORTS.requests.add(Protocol::Http, 5);
     telemetry.report();
     IMPORTS.files.add(4);
     telemetry.report();
+
     let both = "\"http\": 5,\n      \"grpc\": 1";
     assert_eq!(posted(&transcript.written()), [imports(2, "\"grpc\": 1"), imports(3, both), imports(4, "")]);
 }
@@ -72,22 +76,26 @@ fn a_lost_answer_keeps_the_counts() {
     counters!(IMPORTS);
     let lost = [(); 3].map(|()| Err(DeliverError::Unanswered("closed".into())));
     let transcript = Transcript::to(nearby()).answering(lost);
-    let telemetry = start(without_waits(channels(&transcript)).counters(&IMPORTS));
+    let telemetry = start(without_waits(with_sinks(&transcript)).counters(&IMPORTS));
+
     IMPORTS.files.add(2);
-    (0..2).for_each(|_| drop(telemetry.report()));
+    telemetry.report();
+    telemetry.report();
     assert_eq!(posted(&transcript.written()), vec![imports(2, ""); 4]);
 }
 
 #[test]
-fn one_of_two_channels_is_enough() {
+fn one_of_two_sinks_is_enough() {
     counters!(IMPORTS);
     let transcript = Transcript::to(nearby());
     let refuses = Fault::new(Act::Refuse, DELIVERIES);
-    let telemetry = start(channels(&transcript).counters(&IMPORTS).setting(refuses).sink::<Faulty<Remote>>());
+    let telemetry = start(with_sinks(&transcript).counters(&IMPORTS).setting(refuses).sink::<Faulty<Remote>>());
+
     for files in [2, 3] {
         IMPORTS.files.add(files);
         telemetry.report();
     }
+
     assert_eq!(posted(&transcript.written()), [imports(2, ""), imports(3, "")]);
 }
 
@@ -99,13 +107,16 @@ fn nobody_learns_what_was_used_without_consent() {
     let choice = Arc::clone(&is_opted_out);
     let consent = move || if choice.load(Ordering::SeqCst) { Consent::opted_out("for now") } else { Consent::Granted };
     let telemetry = start(host(&transcript).counters(&IMPORTS).consent(async move |_| consent()));
+
     // The operator opts in before the first report.
     assert_eq!(telemetry.previewed().report().text(), beside_alpha(0));
+
     for (opted_out, files) in [(false, 2), (false, 3), (true, 4), (true, 5), (false, 6), (false, 7)] {
         is_opted_out.store(opted_out, Ordering::SeqCst);
         IMPORTS.files.add(files);
         telemetry.report();
     }
+
     let written = transcript.written();
     let [second, third, fourth, last] = [3, 4, 5, 7].map(beside_alpha);
     assert_eq!(logged(&written), [ALPHA, &second, &third, &fourth, ALPHA, &last]);
@@ -116,31 +127,38 @@ fn nobody_learns_what_was_used_without_consent() {
 #[test]
 fn a_choice_at_run_time_forgets_counts_at_once() {
     counters!(IMPORTS);
-    let (transcript, directory) = (Transcript::to(nearby()), tempfile::tempdir().unwrap());
+    let transcript = Transcript::to(nearby());
+    let directory = tempfile::tempdir().unwrap();
     let host = host(&transcript).counters(&IMPORTS).state_dir(directory.path());
     let telemetry = start(host.initial_consent(Consent::unknown("for now")));
-    let choose_and_report = |consent, files| {
+    telemetry.previewed();
+
+    let count_grant_and_report = |files| {
         IMPORTS.files.add(files);
-        telemetry.set_consent(consent);
+        telemetry.set_consent(Consent::Granted);
         telemetry.report();
     };
-    telemetry.previewed();
-    choose_and_report(Consent::Granted, 1);
-    choose_and_report(Consent::Granted, 2);
+    count_grant_and_report(1);
+    count_grant_and_report(2);
     IMPORTS.files.add(3);
     telemetry.set_consent(Consent::opted_out("for now"));
-    choose_and_report(Consent::Granted, 4);
-    choose_and_report(Consent::Granted, 5);
+    count_grant_and_report(4);
+    count_grant_and_report(5);
+
+    // Each first report with consent has no counts.
     assert_eq!(posted(&transcript.written()), [ALPHA, &beside_alpha(2), ALPHA, &beside_alpha(5)]);
+
+    // Removing identifiers saves the state, which would otherwise take a minute.
     let saved = |counts: &str| fs::read_to_string(directory.path().join("telemetry.json")).unwrap().contains(counts);
     IMPORTS.files.add(6);
-    // Saves the state, too.
     telemetry.remove_former_identifiers();
     wait_until(|| saved("\"imports.files\": 6"));
+
     telemetry.set_consent(Consent::opted_out("for now"));
     wait_until(|| saved("\"counts\": {}"));
 }
 
+/// A moment during a report at which code of the host runs.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Moment {
     Consent,
@@ -153,10 +171,14 @@ enum Moment {
 #[test]
 fn consent_withdrawn_at_any_moment_forgets_the_counts_so_far() {
     counters!(IMPORTS);
+
     for moment in [Moment::Consent, Moment::Collection, Moment::Log, Moment::Retry, Moment::Outcome] {
-        let (handle, is_withdrawn) = (Arc::new(OnceLock::<Telemetry>::new()), Arc::new(AtomicBool::new(false)));
-        let at = |now| {
-            let (handle, is_withdrawn) = (Arc::clone(&handle), Arc::clone(&is_withdrawn));
+        // When the moment is first reached, the host counts 100, and switches reports off and on again.
+        let handle = Arc::new(OnceLock::<Telemetry>::new());
+        let is_withdrawn = Arc::new(AtomicBool::new(false));
+        let hook = |now| {
+            let handle = Arc::clone(&handle);
+            let is_withdrawn = Arc::clone(&is_withdrawn);
             move || {
                 if now == moment && !is_withdrawn.swap(true, Ordering::SeqCst) {
                     IMPORTS.files.add(100);
@@ -165,29 +187,38 @@ fn consent_withdrawn_at_any_moment_forgets_the_counts_so_far() {
                 }
             }
         };
-        let [consent, collection, log, retry, outcome] =
-            [Moment::Consent, Moment::Collection, Moment::Log, Moment::Retry, Moment::Outcome].map(at);
+        let [at_consent, at_collection, at_log, at_retry, at_outcome] =
+            [Moment::Consent, Moment::Collection, Moment::Log, Moment::Retry, Moment::Outcome].map(hook);
+
         let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
-        let host = without_waits(channels(&transcript)).counters(&IMPORTS).provider(by(async move |_| {
-            collection();
-            Ok(Alpha { count: 7 })
-        }));
-        let host = host.consent(async move |_| {
-            consent();
-            Consent::Granted
-        });
-        let telemetry = start(host.observe(move |event| match event {
-            LogEvent::Report(_) => log(),
-            LogEvent::Attempt(_) => retry(),
-            LogEvent::Outcome(_) => outcome(),
-            _ => {}
-        }));
+        let host = without_waits(with_sinks(&transcript))
+            .counters(&IMPORTS)
+            .provider(by(async move |_| {
+                at_collection();
+                Ok(Alpha { count: 7 })
+            }))
+            .consent(async move |_| {
+                at_consent();
+                Consent::Granted
+            })
+            .observe(move |event| match event {
+                LogEvent::Report(_) => at_log(),
+                LogEvent::Attempt(_) => at_retry(),
+                LogEvent::Outcome(_) => at_outcome(),
+                _ => {}
+            });
+        let telemetry = start(host);
         handle.set(telemetry.clone()).unwrap();
-        (0..3).for_each(|_| drop(telemetry.report()));
+
+        for _ in 0..3 {
+            telemetry.report();
+        }
         IMPORTS.files.add(2);
         telemetry.report();
+
         let written = transcript.written();
-        assert!(is_withdrawn.load(Ordering::SeqCst) && !posted(&written).concat().contains("100"), "{moment:?}");
+        assert!(is_withdrawn.load(Ordering::SeqCst), "{moment:?} was never reached");
+        assert!(!posted(&written).concat().contains("100"), "{moment:?}");
         assert_eq!(posted(&written).last(), Some(&beside_alpha(2).as_str()), "{moment:?}");
     }
 }
@@ -195,7 +226,8 @@ fn consent_withdrawn_at_any_moment_forgets_the_counts_so_far() {
 #[test]
 fn consent_withdrawn_while_another_program_uses_the_directory_forgets_counts() {
     counters!(IMPORTS);
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let first = start(host(&Transcript::new()).state_dir(directory.path()));
     first.previewed();
     let second = start(host(&transcript).counters(&IMPORTS).state_dir(directory.path()));
@@ -206,6 +238,7 @@ fn consent_withdrawn_while_another_program_uses_the_directory_forgets_counts() {
     second.previewed();
     drop(first);
     second.report();
+
     assert_eq!(posted(&transcript.written()), [ALPHA]);
 }
 
@@ -219,10 +252,12 @@ fn counts_without_consent_are_not_reported_after_a_restart() {
     opted_out.opt_out();
     IMPORTS.files.add(1);
     drop(opted_out);
+
     for (host, files) in [(host(), 2), (host().without("imports"), 3), (host(), 4)] {
         one_report(host, &transcript);
         IMPORTS.files.add(files);
     }
+
     one_report(host(), &transcript);
     assert_eq!(posted(&transcript.written()), [ALPHA, ALPHA, ALPHA, &beside_alpha(4)]);
 }
@@ -230,18 +265,23 @@ fn counts_without_consent_are_not_reported_after_a_restart() {
 #[test]
 fn a_state_directory_keeps_counts_over_a_restart() {
     counters!(IMPORTS);
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()).answering(refused()));
-    let host = || channels(&transcript).counters(&IMPORTS).state_dir(directory.path().join("telemetry"));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby()).answering(refused());
+    let host = || with_sinks(&transcript).counters(&IMPORTS).state_dir(directory.path().join("telemetry"));
     IMPORTS.files.add(2);
     IMPORTS.requests.add(Protocol::Http, 1);
     let telemetry = start(host());
+
     telemetry.report();
     let kept = fs::read_to_string(directory.path().join("telemetry/telemetry.json")).unwrap();
     assert!(kept.contains("\"imports.files\": 2"), "a crash loses only later counts: {kept}");
+
     IMPORTS.files.add(3);
     drop(telemetry);
     assert_eq!(format!("{:?}", IMPORTS.files), "Counter(0)", "only the directory has them");
-    (0..2).for_each(|_| drop(one_report(host(), &transcript)));
+
+    one_report(host(), &transcript);
+    one_report(host(), &transcript);
     let first = imports(2, "\"http\": 1");
     assert_eq!(posted(&transcript.written()), [&first, &first.replace('2', "5"), &imports(0, "")]);
 }
@@ -250,10 +290,12 @@ fn a_state_directory_keeps_counts_over_a_restart() {
 fn a_crash_does_not_repeat_delivered_counts() {
     counters!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
-    let host = channels(&Transcript::to(nearby())).counters(&IMPORTS).state_dir(directory.path());
+    let host = with_sinks(&Transcript::to(nearby())).counters(&IMPORTS).state_dir(directory.path());
     let telemetry = start(host);
+
     IMPORTS.files.add(2);
     assert!(telemetry.report().is_delivered());
+
     let kept = fs::read_to_string(directory.path().join("telemetry.json")).unwrap();
     assert!(kept.contains("\"counts\": {}"), "{kept}");
 }
@@ -261,7 +303,8 @@ fn a_crash_does_not_repeat_delivered_counts() {
 #[test]
 fn a_second_program_continues_with_what_the_first_one_left() {
     counters!(IMPORTS);
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let write = |files| {
         let state = format!("{{ \"counts\": {{ \"imports.files\": {files} }} }}");
         fs::write(directory.path().join("telemetry.json"), state).unwrap();
@@ -269,11 +312,13 @@ fn a_second_program_continues_with_what_the_first_one_left() {
     let first = start(host(&Transcript::new()).state_dir(directory.path()));
     first.previewed();
     write(5);
-    let second = start(channels(&transcript).counters(&IMPORTS).state_dir(directory.path()));
+    let second = start(with_sinks(&transcript).counters(&IMPORTS).state_dir(directory.path()));
     second.previewed();
+
     // In the place of the first program, which has delivered some of its counts.
     write(3);
     drop(first);
+
     // Saves the state, too.
     second.remove_former_identifiers();
     wait_until(|| format!("{:?}", IMPORTS.files) == "Counter(3)");
@@ -284,11 +329,13 @@ fn a_second_program_continues_with_what_the_first_one_left() {
 #[test]
 fn a_damaged_or_huge_state_file_is_replaced() {
     counters!(IMPORTS);
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let file = directory.path().join("telemetry.json");
+
     for (begin, files) in [(vec![b' '], 5), (vec![0xff], 0), (vec![b' '; 8 << 20], 0)] {
         fs::write(&file, [&begin, &br#"{ "counts": { "imports.files": 5 } }"#[..]].concat()).unwrap();
-        let written = one_report(channels(&transcript).counters(&IMPORTS).state_dir(directory.path()), &transcript);
+        let written = one_report(with_sinks(&transcript).counters(&IMPORTS).state_dir(directory.path()), &transcript);
         assert_eq!(posted(&written).last(), Some(&imports(files, "").as_str()));
         assert!(fs::metadata(&file).unwrap().len() < 1000);
     }

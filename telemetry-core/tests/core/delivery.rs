@@ -12,79 +12,95 @@ fn a_report_is_logged_and_then_sent_unchanged() {
     let transcript = Transcript::to(nearby());
     assert_eq!(host(&transcript).preview().unwrap().report().text(), ALPHA);
     assert_eq!(transcript.written(), [], "a preview writes and opens nothing");
+
     let written = one_report(host(&transcript), &transcript);
-    assert_eq!(order(&written), "NRDPO");
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome]);
+
     let heading = "Sending telemetry data to http://localhost:8080:".to_owned();
     assert_eq!(written[1], Written::Report { heading, text: ALPHA.to_owned() });
-    assert_eq!((posted(&written), outcomes(&written)), (vec![ALPHA], vec![SENT]));
+    assert_eq!(posted(&written), [ALPHA]);
+    assert_eq!(outcomes(&written), [SENT]);
 }
 
 #[test]
 fn a_report_without_a_section_is_neither_logged_nor_sent() {
     let transcript = Transcript::to(nearby());
     let fails = by::<Alpha, _>(async |_| Err(CollectError::Unavailable("it is broken")));
-    let written = one_report(channels(&transcript).provider(fails), &transcript);
+    let written = one_report(with_sinks(&transcript).provider(fails), &transcript);
+
     let line = "Telemetry report not sent: no section could be collected; absent: alpha (it is broken)";
-    assert_eq!((order(&written).as_str(), outcomes(&written)), ("NO", vec![line]));
+    assert_eq!(steps(&written), [Notice, Outcome]);
+    assert_eq!(outcomes(&written), [line]);
 }
 
 #[test]
-fn without_a_local_channel_no_remote_one_is_opened() {
+fn without_a_local_sink_no_remote_one_is_opened() {
     let transcript = Transcript::to(nearby());
     let telemetry = start(bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>());
     let outcomes = [telemetry.report(), telemetry.report()];
-    assert_eq!((outcomes[0].to_string().as_str(), transcript.written()), (NO_LOG, Vec::new()));
-    assert!(outcomes.iter().all(Outcome::is_broken));
+
+    assert_eq!(outcomes[0].to_string(), NO_LOG);
+    assert_eq!(transcript.written(), []);
+    assert!(outcomes.iter().all(event::Outcome::is_broken));
     assert_eq!(outcomes.map(|outcome| outcome.is_worth_a_warning()), [true, false]);
 }
 
 /// Makes a report with only a faulty local sink, which is not sent. Then makes two with a working one beside it, which gets
-/// `written_in_order`.
+/// the expected steps.
 #[track_caller]
-fn check_local(act: Act, at: &'static [Call], why: &str, written_in_order: &str) {
+fn check_local(act: Act, at: &'static [Call], why: &str, expected_steps: &[Step]) {
     let transcript = Transcript::to(nearby());
     let faulty = |host: Builder| host.setting(Fault::new(act, at)).sink::<Faulty<Local>>();
     let alone = faulty(bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>());
     let answer = if why.is_empty() { String::new() } else { format!("; Faulty (core): {why}") };
+
     assert_eq!(start(alone).report().to_string(), format!("{NO_LOG}{answer}"));
-    assert_eq!(transcript.written(), [], "the remote channel was not opened");
+    assert_eq!(transcript.written(), [], "the remote sink was not opened");
 
     let written = reports(faulty(host(&transcript)), &transcript, 2);
-    assert_eq!(order(&written), written_in_order);
+    assert_eq!(steps(&written), expected_steps);
+
     let unsent =
         format!("Telemetry report not sent: a log could not write it, and what is not logged is not sent{answer}");
-    assert_eq!(outcomes(&written), [if written_in_order.contains('P') { SENT } else { &unsent }; 2]);
+    assert_eq!(outcomes(&written), [if expected_steps.contains(&Posted) { SENT } else { &unsent }; 2]);
+
     let warning = format!("Telemetry channel Faulty (core) failed: {why}");
     assert!(warnings(&written).iter().all(|line| *line == warning), "{written:#?}");
 }
 
 #[test]
-fn reports_are_sent_if_a_local_channel_skips_an_event() {
-    check_local(Act::Refuse, DELIVERIES, "refused", "NRDPORDPO");
-    check_local(Act::Refuse, &[Call::Notice], "refused", "NRDPORDPO");
-    check_local(Act::Refuse, &[Call::Report], "refused", "NRDPORDPO");
-    check_local(Act::Refuse, &[Call::Open], "", "NRDPORDPO");
+fn reports_are_sent_if_a_local_sink_skips_an_event() {
+    let both_sent = [Notice, Report, Opened, Posted, Outcome, Report, Opened, Posted, Outcome];
+
+    check_local(Act::Refuse, DELIVERIES, "refused", &both_sent);
+    check_local(Act::Refuse, &[Call::Notice], "refused", &both_sent);
+    check_local(Act::Refuse, &[Call::Report], "refused", &both_sent);
+    check_local(Act::Refuse, &[Call::Open], "", &both_sent);
 }
 
 #[test]
-fn a_failing_local_channel_prevents_sending() {
-    check_local(Act::Fail, &[Call::Open], "no certificates", "NWRORO");
-    check_local(Act::Fail, &[Call::Report], "no space left", "NRWORO");
-    check_local(Act::Panic, &[Call::Open], "it panicked", "NWRORO");
-    check_local(Act::Panic, DELIVERIES, "it panicked", "NWRORO");
-    check_local(Act::PanicTwice, DELIVERIES, "it panicked", "NWRORO");
+fn a_failing_local_sink_prevents_sending() {
+    let warned_after_notice = [Notice, Warning, Report, Outcome, Report, Outcome];
+    let warned_after_report = [Notice, Report, Warning, Outcome, Report, Outcome];
+
+    check_local(Act::Fail, &[Call::Open], "no certificates", &warned_after_notice);
+    check_local(Act::Fail, &[Call::Report], "no space left", &warned_after_report);
+    check_local(Act::Panic, &[Call::Open], "it panicked", &warned_after_notice);
+    check_local(Act::Panic, DELIVERIES, "it panicked", &warned_after_notice);
+    check_local(Act::PanicTwice, DELIVERIES, "it panicked", &warned_after_notice);
 }
 
 #[test]
 fn a_failure_after_the_report_is_one_warning() {
-    for (act, at, written_in_order) in [
-        (Act::Fail, &[Call::Outcome], "NRDPOWRDPORDPO"),
+    let sent = [Report, Opened, Posted, Outcome];
+    for (act, at, expected_steps) in [
+        (Act::Fail, &[Call::Outcome], [&[Notice][..], &sent, &[Warning], &sent, &sent].concat()),
         // Nobody hears of a panic in a destructor.
-        (Act::Panic, &[Call::Drop], "NRDPORDPORDPO"),
+        (Act::Panic, &[Call::Drop], [&[Notice][..], &sent, &sent, &sent].concat()),
     ] {
         let transcript = Transcript::to(nearby());
         let host = host(&transcript).setting(Fault::new(act, at)).sink::<Faulty<Local>>();
-        assert_eq!(order(&reports(host, &transcript, 3)), written_in_order);
+        assert_eq!(steps(&reports(host, &transcript, 3)), expected_steps);
     }
 }
 
@@ -94,12 +110,14 @@ fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
     let transcript = Transcript::to(nearby());
     let host = host(&transcript).setting(Fault::new(act, at)).sink::<Faulty<Remote>>();
     let written = reports(host, &transcript, 2);
+
     let outcome = format!("{faulty}{SENT}");
-    assert_eq!((outcomes(&written), posted(&written)), (vec![outcome.as_str(); 2], vec![ALPHA; 2]));
+    assert_eq!(outcomes(&written), [outcome.as_str(); 2]);
+    assert_eq!(posted(&written), [ALPHA; 2]);
 }
 
 #[test]
-fn a_faulty_remote_channel_is_a_failed_delivery() {
+fn a_faulty_remote_sink_is_a_failed_delivery() {
     let not_delivered = |why| format!("Telemetry report not delivered to http://127.0.0.9:80: {why}; ");
     check_remote(Act::Refuse, DELIVERIES, &not_delivered("refused"));
     check_remote(Act::Refuse, &[Call::Open], &not_delivered("it named this destination, but did not open"));
@@ -119,11 +137,13 @@ const OPTED_OUT: &str = "opted out, while this program was running";
 
 /// Ends the wait after a failed attempt.
 #[track_caller]
-fn check(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &str) {
+fn check_cut_off(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &str) {
     let (telemetry, transcript) = waiting_after(busy(200), change);
     end(&telemetry);
     let written = transcript.after_outcomes(1, TIMEOUT);
-    assert_eq!((order(&written).as_str(), outcomes(&written)), ("NRDPAO", vec![outcome]));
+
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
+    assert_eq!(outcomes(&written), [outcome]);
     let attempt = "Telemetry attempt 1 to http://localhost:8080 failed: HTTP 503; trying again in 200.0 s";
     assert!(written.contains(&Written::Attempt(attempt.to_owned())), "{written:#?}");
 }
@@ -132,18 +152,20 @@ fn check(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &str) {
 fn an_end_between_attempts_reports_the_last_result() {
     let stop = |telemetry: &Telemetry| drop(telemetry.stop_async(TIMEOUT));
     let refuses = |host: Builder| host.setting(Fault::new(Act::Refuse, DELIVERIES)).sink::<Faulty<Remote>>();
-    check(|host| host, stop, &format!("{NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
-    check(refuses, stop, &format!("{FAULTY}: refused; {NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
-    check(|host| host, Telemetry::opt_out, &format!("{NOT_DELIVERED}: HTTP 503; {OPTED_OUT}"));
+
+    check_cut_off(|host| host, stop, &format!("{NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
+    check_cut_off(refuses, stop, &format!("{FAULTY}: refused; {NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
+    check_cut_off(|host| host, Telemetry::opt_out, &format!("{NOT_DELIVERED}: HTTP 503; {OPTED_OUT}"));
+
     let changes_its_mind = |telemetry: &Telemetry| {
         telemetry.set_consent(Consent::opted_out("for now"));
         telemetry.set_consent(Consent::Granted);
     };
-    check(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out, for now"));
+    check_cut_off(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out, for now"));
 }
 
 /// Opts out while a sink is sending that never returns. Returns the outcome.
-fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, Outcome) {
+fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, event::Outcome) {
     let fault = Fault::new(act, DELIVERIES);
     let telemetry = start(host(transcript).setting(fault.clone()).sink::<Faulty<Remote>>());
     let report = telemetry.report_now();
@@ -159,6 +181,7 @@ fn a_cancelled_attempt_may_have_arrived() {
     let cut_off =
         format!("{FAULTY}: cut off while sending; it may have arrived; {NOT_DELIVERED}: not tried; {OPTED_OUT}");
     assert_eq!(outcome.to_string(), cut_off);
+
     let DeliveryStatus::CutOff { results, why: NotSent::OptedOut(_) } = outcome.status() else { panic!("{outcome:?}") };
     let results: Vec<_> = results.iter().map(|result| (result.attempts(), result.result().is_err())).collect();
     assert_eq!(results, [(1, true), (0, true)]);
@@ -169,5 +192,6 @@ fn a_panic_while_cancelling_is_harmless() {
     let transcript = Transcript::new();
     let (telemetry, _) = opted_out_during(Act::WaitAndPanic, &transcript);
     telemetry.report();
-    assert_eq!(order(&transcript.written()), "NRORO");
+
+    assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome, Report, Outcome]);
 }

@@ -18,9 +18,11 @@ fn later() -> SystemTime {
 fn check(path: &str, absent: &str) {
     let absences = |host: Builder| host.preview().unwrap().into_report().absences().to_string();
     let host = || all_sections(bare());
+
     assert_eq!(absences(host().without(path)), format!("{absent} ({EXCLUDED})"));
     assert_eq!(absences(host().hold_back(path, later())), format!("{absent} ({HELD_BACK})"));
     assert_eq!(absences(host().hold_back(path, SystemTime::now())), "");
+
     let catalogue = host().without(path).catalogue();
     assert!(catalogue.fields().all(|field| !field.path.starts_with(absent)), "the catalogue lists what can be sent");
 }
@@ -41,6 +43,7 @@ fn a_hold_back_does_not_end_before_the_notice() {
     let transcript = Transcript::new().rejecting_first(1);
     let until = SystemTime::now() + Duration::from_secs(2);
     let telemetry = start(host(&transcript).provider(beta()).hold_back("beta", until));
+
     thread::sleep(Duration::from_secs(2));
     assert_eq!(telemetry.previewed().report().text(), ALPHA);
 }
@@ -74,12 +77,16 @@ fn an_exclusion_lasts_longer_than_a_hold_back() {
 
 #[test]
 fn a_held_back_section_returns_when_complete() {
-    let (first, last) = (Some(later()), Some(later() + HOUR));
+    let first = Some(later());
+    let last = Some(later() + HOUR);
+
     // A section without required fields returns with its first field.
     check_all(&[("beta.count", last), ("beta.flag", first)], "beta (it is new, and held back for another 23 h)");
+
     let required = "gamma (it is new, and held back for another 24 h)";
     check_all(&[("gamma.count", last), ("gamma.flag", first)], required);
     check_all(&[("gamma.count", first), ("gamma.flag", last)], &format!("gamma ({HELD_BACK})"));
+
     let members = "members (it is new, and held back for another 24 h)";
     check_all(&[("members", last), ("members.*", first)], members);
     check_all(&[("members", first), ("members", last)], members);
@@ -90,6 +97,7 @@ fn excluded_and_held_back_sections_are_not_collected() {
     let host = || bare().provider(alpha()).provider(by::<Beta, _>(async |_| panic!("it is collected")));
     check_report(host().without("beta"), ALPHA, "beta (excluded by the operator)");
     check_report(host().hold_back("beta", later()), ALPHA, &format!("beta ({HELD_BACK})"));
+
     // Exclusion is the cause even if a field does not apply.
     let half = by(async |_| Ok(Beta { count: 1.into(), flag: Reading::NotApplicable }));
     let report = bare().provider(half).without("beta.flag").preview().unwrap().into_report();
@@ -98,11 +106,13 @@ fn excluded_and_held_back_sections_are_not_collected() {
 
 #[test]
 fn the_notice_describes_held_back_fields() {
-    let (transcript, until) = (Transcript::to(nearby()), later());
-    let host = all_sections(channels(&transcript)).hold_back("gamma", until).hold_back("members.*", until);
+    let transcript = Transcript::to(nearby());
+    let until = later();
+    let host = all_sections(with_sinks(&transcript)).hold_back("gamma", until).hold_back("members.*", until);
     let host = host.hold_back("beta.count", SystemTime::now()).hold_back("beta.flag", until).without("beta.flag");
     let schema = all_sections(bare()).without("beta.flag").catalogue().schema_id();
     let written = one_report(host, &transcript);
+
     let held = "is new, and held back for another 23 h:";
     let expected = [
         format!("Telemetry field gamma.count {held} A number. Something to test with"),
@@ -110,6 +120,7 @@ fn the_notice_describes_held_back_fields() {
         format!("Telemetry field members.* {held} The state of each member. Something to test with"),
     ];
     assert!(notice(&written).iter().filter(|line| line.contains(" is new")).eq(&expected), "{written:#?}");
+
     // Held-back fields are in the schema, which does not change when they are sent.
     let is_sent = |entry: &Written| matches!(entry, Written::Delivery { schema_id, .. } if *schema_id == schema);
     assert!(written.iter().any(is_sent), "{written:#?}");
@@ -124,15 +135,21 @@ fn an_unknown_excluded_path_prevents_sending() {
     let mistyped = [("alhpa", "alpha"), ("alpha.", "alpha"), ("ALPHA", "alpha"), ("Count", "alpha.count")];
     let mistyped = mistyped
         .map(|(path, meant)| (path, format!("did you mean `{meant}`? Nothing is sent until that is corrected")));
+
     for (path, fix) in unknown.into_iter().chain(mistyped) {
         let error = format!("`{path}` can't be left out: {fix}");
         let transcript = Transcript::to(nearby());
         let host = || host(&transcript).without(path);
+
         assert_eq!(config_errors(&host()), [error.as_str()]);
         assert_eq!(host().preview().unwrap().consent(), Consent::Unknown(Doubt::UnknownPath));
+
         let written = one_report(host(), &transcript);
-        assert_eq!((order(&written).as_str(), warnings(&written)), ("NWRO", vec![error.as_str()]));
+        assert_eq!(steps(&written), [Notice, Warning, Report, Outcome]);
+        assert_eq!(warnings(&written), [error.as_str()]);
+
         let unsent = "Telemetry report not sent: consent unknown, since an excluded path is unknown";
-        assert_eq!((logged(&written), outcomes(&written)), (vec![ALPHA], vec![unsent]));
+        assert_eq!(logged(&written), [ALPHA]);
+        assert_eq!(outcomes(&written), [unsent]);
     }
 }

@@ -28,6 +28,14 @@ fn cargo(arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+/// Whether this file, or any file in this directory, contains the text.
+fn mentions(path: &Path, text: &str) -> bool {
+    if path.is_dir() {
+        return path.read_dir().unwrap().any(|entry| mentions(&entry.unwrap().path(), text));
+    }
+    String::from_utf8_lossy(&std::fs::read(path).unwrap()).contains(text)
+}
+
 fn packages() -> Vec<Value> {
     let metadata: Value = serde_json::from_str(&cargo(&["metadata", "--no-deps", "--format-version", "1"])).unwrap();
     metadata["packages"].as_array().unwrap().clone()
@@ -35,7 +43,8 @@ fn packages() -> Vec<Value> {
 
 #[test]
 fn a_feature_of_the_agent_adds_its_crate_and_nothing_else() {
-    let (packages, without) = (packages(), crates(AGENT, &[NO_DEFAULT]));
+    let packages = packages();
+    let without = crates(AGENT, &[NO_DEFAULT]);
     let named = |name: &str| packages.iter().find(|package| package["name"] == name);
     let features = named(AGENT).unwrap()["features"].as_object().unwrap().keys();
     let check = |feature: &str| {
@@ -85,7 +94,7 @@ fn a_program_has_one_copy_of_the_core() {
 }
 
 #[test]
-fn built_in_sections_and_channels_use_the_public_api_only() {
+fn built_in_sections_and_sinks_use_the_public_api_only() {
     let is_built_in = |name: &str| name.starts_with("telemetry-provider-") || name.ends_with("-sink");
     for package in packages().iter().filter(|package| is_built_in(package["name"].as_str().unwrap())) {
         let name = package["name"].as_str().unwrap();
@@ -95,8 +104,7 @@ fn built_in_sections_and_channels_use_the_public_api_only() {
             assert!(is_plain || !is_core, "{name} enables features of the core");
         }
         let source = Path::new(package["manifest_path"].as_str().unwrap()).with_file_name("src");
-        let private = Command::new("grep").args(["--recursive", "__private"]).arg(source).output().unwrap();
-        assert!(private.stdout.is_empty(), "{name} uses private items of the core");
+        assert!(!mentions(&source, "__private"), "{name} uses private items of the core");
     }
 }
 
@@ -107,5 +115,6 @@ fn the_workspace_hack_has_all_features_of_other_projects() {
     let together = tree(&["--workspace"]);
     let together: BTreeSet<_> = together.lines().collect();
     let others = alone.lines().filter(|line| !line.contains(" (") && !together.contains(line));
+
     assert_eq!(others.collect::<BTreeSet<_>>(), BTreeSet::new(), "add them to xtask/workspace-hack/Cargo.toml");
 }

@@ -13,14 +13,24 @@ use crate::common::*;
 fn the_status_has_the_next_and_the_last_report() {
     let begin = Instant::now();
     let telemetry = start(host(&Transcript::to(nearby())));
+
     let status = telemetry.status();
-    assert!(status.is_running() && status.last().is_none() && status.consent() == Consent::Granted, "{status:?}");
+    assert!(status.is_running(), "{status:?}");
+    assert!(status.last().is_none(), "{status:?}");
+    assert_eq!(status.consent(), Consent::Granted);
+
     let outcome = telemetry.report();
     let DeliveryStatus::Sent(results) = outcome.status() else { panic!("{outcome}") };
-    assert_eq!((results[0].destination(), results[0].attempts()), (&nearby(), 1));
-    assert!(results[0].result().is_ok() && outcome.is_delivered() && !outcome.is_broken());
+    assert_eq!(results[0].destination(), &nearby());
+    assert_eq!(results[0].attempts(), 1);
+    assert!(results[0].result().is_ok());
+    assert!(outcome.is_delivered());
+    assert!(!outcome.is_broken());
+
     let status = telemetry.status();
-    assert_eq!((status.stuck_providers(), status.last().map(|(_, last)| last)), (0, Some(&outcome)));
+    assert_eq!(status.stuck_providers(), 0);
+    assert_eq!(status.last().map(|(_, last)| last), Some(&outcome));
+
     let due = status.next_due().unwrap();
     assert!((begin + HOUR..=Instant::now() + HOUR).contains(&due), "{due:?}");
 }
@@ -29,7 +39,8 @@ fn the_status_has_the_next_and_the_last_report() {
 fn remote_receivers_get_at_most_one_report_an_hour() {
     let transcript = Transcript::to(elsewhere());
     let begin = Instant::now();
-    let telemetry = start(channels(&transcript).provider(by::<Alpha, _>(async |_| panic!("it is collected"))));
+    let telemetry = start(with_sinks(&transcript).provider(by::<Alpha, _>(async |_| panic!("it is collected"))));
+
     for _ in 0..3 {
         let outcome = telemetry.report();
         let DeliveryStatus::NotSent(NotSent::TooFrequent { allowed_at }) = outcome.status() else {
@@ -40,6 +51,7 @@ fn remote_receivers_get_at_most_one_report_an_hour() {
             "Telemetry report not sent: a receiver that is not on this machine gets one an hour; ask again in 60 min";
         assert_eq!(outcome.to_string(), line);
     }
+
     assert!(logged(&transcript.written()).is_empty());
     assert_eq!(telemetry.stop(TIMEOUT), Stopped::InTime);
     assert_eq!(*telemetry.report().status(), DeliveryStatus::NotSent(NotSent::Stopped));
@@ -50,30 +62,39 @@ fn requested_reports_do_not_move_the_schedule() {
     let telemetry = start(host(&Transcript::to(nearby())));
     let due = telemetry.previewed().next_due();
     telemetry.report();
+
     assert_eq!(telemetry.previewed().next_due(), due);
 }
 
 #[test]
 fn requests_get_an_answer_at_the_stop_and_later() {
     let (stuck, started, release) = blocking();
-    let telemetry = start(channels(&Transcript::to(nearby())).provider(stuck));
+    let telemetry = start(with_sinks(&Transcript::to(nearby())).provider(stuck));
     let mut requests = vec![(telemetry.report_now(), telemetry.preview())];
     started.wait();
+
     assert_eq!(telemetry.stop_async(TIMEOUT).wait(TIMEOUT), Ok(Stopped::InTime));
+
     requests.push((telemetry.report_now(), telemetry.preview()));
+
     for (report, preview) in requests {
         assert_eq!(*report.wait(TIMEOUT).unwrap().status(), DeliveryStatus::NotSent(NotSent::Stopped));
         assert_eq!(preview.wait(TIMEOUT).unwrap().unwrap_err(), PreviewError::Stopped);
     }
+
     release.open();
 }
 
 #[test]
 fn telemetry_stops_with_the_last_clone() {
     let telemetry = host(&Transcript::to(nearby())).start();
-    let (clone, stopped) = (telemetry.clone(), telemetry.stopped());
+    let clone = telemetry.clone();
+    let stopped = telemetry.stopped();
     drop(telemetry);
-    assert!(stopped.clone().wait(Duration::from_millis(30)).is_err() && clone.status().is_running());
+
+    assert!(stopped.clone().wait(Duration::from_millis(30)).is_err());
+    assert!(clone.status().is_running());
+
     drop(clone);
     assert_eq!(stopped.wait(TIMEOUT), Ok(()));
 }
@@ -84,12 +105,16 @@ fn two_instances_are_independent() {
     let [sending, opted_out] = transcripts.each_ref().map(|transcript| start(host(transcript)));
     opted_out.opt_out();
     let reports = [sending.report_now(), opted_out.report_now()];
+
     assert_eq!(reports.map(|report| report.wait(TIMEOUT).unwrap().is_delivered()), [true, false]);
+
     drop(opted_out);
     assert!(sending.report().is_delivered());
+
     // The notice can come before the opt-out, whose line then follows.
-    let orders = transcripts.map(|transcript| order(&transcript.written()).replace('C', ""));
-    assert_eq!(orders, ["NRDPORDPO", "NRO"]);
+    let [sending, opted_out] = transcripts.map(|transcript| steps_without(ConsentChanged, &transcript.written()));
+    assert_eq!(sending, [Notice, Report, Opened, Posted, Outcome, Report, Opened, Posted, Outcome]);
+    assert_eq!(opted_out, [Notice, Report, Outcome]);
 }
 
 #[test]
@@ -100,6 +125,7 @@ fn a_panic_in_the_host_leaves_its_telemetry_running() {
         let _held = held;
         panic!("in the host");
     });
+
     assert_eq!(host.unwrap().join().unwrap_err().downcast_ref(), Some(&"in the host"));
     assert!(telemetry.report().is_delivered());
 }
@@ -118,8 +144,13 @@ fn blocked() -> (Telemetry, [Gate; 2]) {
 fn simultaneous_stops_keep_their_limits() {
     let (telemetry, gates) = blocked();
     let patient = telemetry.stop_async(TIMEOUT);
+
     assert_eq!(telemetry.stop(Duration::from_millis(20)), Stopped::Abandoned);
-    gates.iter().for_each(Gate::open);
+
+    for gate in gates {
+        gate.open();
+    }
+
     assert_eq!(patient.wait(TIMEOUT), Ok(Stopped::InTime));
 }
 
@@ -128,8 +159,13 @@ fn dropping_the_handle_does_not_block() {
     let (telemetry, gates) = blocked();
     let stopped = telemetry.stopped();
     drop(telemetry);
+
     assert!(stopped.clone().wait(Duration::ZERO).is_err(), "it has waited for the end");
-    gates.iter().for_each(Gate::open);
+
+    for gate in gates {
+        gate.open();
+    }
+
     assert_eq!(stopped.wait(TIMEOUT), Ok(()));
 }
 
@@ -141,7 +177,8 @@ fn a_stop_from_a_provider_does_not_deadlock() {
         let _ = own.wait().stop(Duration::from_millis(50));
         Err(CollectError::NotSupplied)
     });
-    let telemetry = start(channels(&Transcript::new()).provider(stops));
+    let telemetry = start(with_sinks(&Transcript::new()).provider(stops));
+
     handle.set(telemetry.clone()).unwrap();
     let outcome = telemetry.report();
     assert_eq!(*outcome.status(), DeliveryStatus::NotSent(NotSent::Stopped));
@@ -151,6 +188,7 @@ fn a_stop_from_a_provider_does_not_deadlock() {
 fn a_reply_can_be_awaited_by_any_executor() {
     let telemetry = host(&Transcript::to(nearby())).start();
     assert!(awaited(telemetry.report_now()).is_delivered());
+
     let stopped = telemetry.stopped();
     drop(telemetry);
     awaited(stopped);
@@ -164,8 +202,10 @@ fn awaited<T>(future: impl Future<Output = T>) -> T {
             self.0.unpark();
         }
     }
+
     let mut future = pin!(future);
-    let (begin, waker) = (Instant::now(), Waker::from(Arc::new(Unpark(thread::current()))));
+    let begin = Instant::now();
+    let waker = Waker::from(Arc::new(Unpark(thread::current())));
     loop {
         match future.as_mut().poll(&mut Task::from_waker(&waker)) {
             Poll::Ready(value) => return value,
@@ -179,7 +219,7 @@ fn awaited<T>(future: impl Future<Output = T>) -> T {
 fn telemetry_works_with_any_runtime_and_a_small_stack() {
     let report = || {
         let transcript = Transcript::to(nearby());
-        assert_eq!(order(&one_report(host(&transcript), &transcript)), "NRDPO");
+        assert_eq!(steps(&one_report(host(&transcript), &transcript)), [Notice, Report, Opened, Posted, Outcome]);
         assert_eq!(host(&transcript).preview().unwrap().report().text(), ALPHA);
     };
     thread::Builder::new().stack_size(64 * 1024).spawn(report).unwrap().join().unwrap();

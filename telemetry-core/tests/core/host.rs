@@ -7,7 +7,8 @@ use crate::common::*;
 
 #[test]
 fn a_function_can_be_the_log() {
-    let (log, transcript) = (Arc::new(Mutex::new(Vec::new())), Transcript::to(nearby()));
+    let log = Arc::new(Mutex::new(Vec::new()));
+    let transcript = Transcript::to(nearby());
     let host = || bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>();
     let written = Arc::clone(&log);
     let write = move |text: &str| {
@@ -15,6 +16,7 @@ fn a_function_can_be_the_log() {
         Ok(())
     };
     one_report(host().log_to(write), &transcript);
+
     let log = log.lock().unwrap();
     let [notice, report, outcome] = &log[..] else { panic!("{log:#?}") };
     assert!(notice.starts_with("Telemetry\n---------\n"), "{notice}");
@@ -32,12 +34,14 @@ fn a_setting_replaces_the_default_of_a_library() {
     impl Setting for Cards {
         type Reader = Providers;
     }
+
     let reads = || by(async |cx| Ok(Alpha { count: cx.setting::<Cards>().unwrap().0 }));
     let hosts = [
         bare().default_setting(Cards(7)),
         bare().default_setting(Cards(1)).setting(Cards(7)),
         bare().setting(Cards(7)).default_setting(Cards(1)),
     ];
+
     for host in hosts {
         check_report(host.provider(reads()), ALPHA, "");
     }
@@ -45,12 +49,17 @@ fn a_setting_replaces_the_default_of_a_library() {
 
 #[test]
 fn disabled_telemetry_does_nothing() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let host = || host(&transcript).state_dir(directory.path().join("new")).disable();
     let telemetry = start(host());
+
     assert_eq!(*telemetry.report().status(), DeliveryStatus::NotSent(NotSent::Stopped));
+
     let status = telemetry.status();
-    assert!(!status.is_running() && !status.consent().is_granted(), "{status}");
+    assert!(!status.is_running(), "{status}");
+    assert!(!status.consent().is_granted(), "{status}");
     assert!(!host().report_once(std::future::pending()).is_delivered());
-    assert_eq!((transcript.written(), std::fs::read_dir(directory.path()).unwrap().count()), (vec![], 0));
+    assert_eq!(transcript.written(), []);
+    assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0);
 }

@@ -19,6 +19,8 @@ mod handle;
 mod host;
 mod notice;
 mod observers;
+// These tests need `sh`, `ulimit` and `/proc`.
+#[cfg(target_os = "linux")]
 mod own_process;
 mod parts;
 mod previews;

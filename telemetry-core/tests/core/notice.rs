@@ -14,6 +14,7 @@ fn the_notice_names_company_opt_out_destination_and_parts() {
         opt_out: "KURRENTDB_TELEMETRY_OPTOUT",
         older_opt_outs: &[],
     };
+
     let transcript = Transcript::to(nearby());
     let host = Telemetry::builder(product)
         .env_vars(EnvVars::from([("HOME", "/")]))
@@ -21,6 +22,7 @@ fn the_notice_names_company_opt_out_destination_and_parts() {
         .provider(alpha())
         .sink::<LocalTranscript>()
         .sink::<RemoteTranscript>();
+
     let expected = "\
 Telemetry
 ---------
@@ -49,8 +51,11 @@ fn the_notice_omits_what_is_missing() {
         notice(&one_report(host, &transcript)).to_vec()
     };
     let without_page = notice_of(Product { page: "", ..PRODUCT }, Transcript::to(nearby()));
+
     assert_eq!(without_page[4], "Telemetry reports go to http://localhost:8080");
+
     let without_company = Product { company: "", ..PRODUCT };
+
     for (product, transcript, expected) in [
         (without_company, Transcript::to(nearby()), "and is collected by localhost."),
         (without_company, Transcript::new(), "and is only logged."),
@@ -73,6 +78,7 @@ fn the_notice_says_that_nothing_is_sent_until_a_log_takes_reports() {
             Ok(cx.setting::<Transcript>().map(|_| Self))
         }
     }
+
     impl LocalSink for Hidden {
         async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
             match delivery.event() {
@@ -89,15 +95,18 @@ fn the_notice_says_that_nothing_is_sent_until_a_log_takes_reports() {
             IS_HIDDEN.load(Ordering::SeqCst).then(|| "reports are hidden".into())
         }
     }
+
     static NOTICES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
     let host = bare().provider(alpha()).setting(Transcript::to(nearby())).sink::<Hidden>().sink::<RemoteTranscript>();
     let telemetry = start(host);
+
     let sent = [true, true, false, false].map(|is_hidden| {
         IS_HIDDEN.store(is_hidden, Ordering::SeqCst);
         telemetry.report().is_delivered()
     });
     assert_eq!(sent, [false, false, true, true]);
+
     let notices = NOTICES.lock().unwrap();
     let [first, second] = &notices[..] else { panic!("{notices:#?}") };
     assert!(
@@ -114,9 +123,12 @@ fn a_late_log_gets_the_current_notice_before_reports() {
     let telemetry = start(host(&transcript));
     let _ = transcript.when(TIMEOUT, |written| !written.is_empty());
     telemetry.opt_out();
-    (0..2).for_each(|_| drop(telemetry.report()));
+    telemetry.report();
+    telemetry.report();
+
     let written = transcript.written();
-    assert_eq!(order(&written), "NNRORO");
+    assert_eq!(steps(&written), [Notice, Notice, Report, Outcome, Report, Outcome]);
+
     let lines = notice(&written[1..]);
     assert_eq!(lines[3], "You have opted out of sending telemetry while this program was running.");
     assert_eq!(lines[5], "Telemetry reports would otherwise go to http://localhost:8080");
@@ -128,6 +140,7 @@ fn check(optout: impl AsyncFn(&Context) -> Consent + Send + Sync + 'static, choi
     let transcript = Transcript::to(nearby());
     let _telemetry = start(host(&transcript).consent_from("the node", optout));
     let written = transcript.when(TIMEOUT, |written| !written.is_empty());
+
     assert_eq!([notice(&written)[3].as_str(), &notice(&written)[5]], [choice, receiver]);
 }
 
@@ -139,9 +152,11 @@ fn the_notice_is_true_of_a_node_that_can_be_opted_out() {
     check(async |_| Consent::Granted, can, unless);
     check(async |_| Consent::unknown_for_now("since it starts"), can, unless);
     check(async |_| std::future::pending().await, can, unless);
+
     let would = "Telemetry reports would otherwise go to http://localhost:8080";
     let out = "You have opted out of sending telemetry since the node is opted out.";
     check(async |_| Consent::opted_out("since the node is opted out"), out, would);
+
     let unknown = "No telemetry is sent, since the node refuses. You can opt out by setting the ACME_TELEMETRY_OPTOUT \
                    environment variable to true.";
     check(async |_| Consent::unknown("since the node refuses"), unknown, would);
@@ -151,5 +166,8 @@ fn the_notice_is_true_of_a_node_that_can_be_opted_out() {
 fn a_late_log_gets_no_second_warning() {
     let transcript = Transcript::to(nearby()).rejecting_first(1);
     let doubt = EnvVars::from([("DO_NOT_TRACK", "perhaps")]);
-    assert_eq!(order(&one_report(host(&transcript).env_vars(doubt), &transcript)), "NWNRO");
+    assert_eq!(
+        steps(&one_report(host(&transcript).env_vars(doubt), &transcript)),
+        [Notice, Warning, Notice, Report, Outcome]
+    );
 }

@@ -1,90 +1,117 @@
 //! Observers get each event after the local sinks, and can't affect anything else.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 
 use crate::common::gate::Gate;
 use crate::common::*;
 
-/// What observers noted, in order. Clones share it.
+/// The events that observers got, in order, each with the number of its observer. Clones share it.
 #[derive(Clone, Default)]
-struct Notes(Arc<Mutex<Vec<String>>>);
+struct Observed(Arc<Mutex<Vec<(u32, Step)>>>);
 
-impl Notes {
-    fn add(&self, note: String) {
-        self.0.lock().unwrap().push(note);
+impl Observed {
+    fn observer(&self, number: u32) -> impl Fn(&LogEvent) + Send + Sync + 'static {
+        let observed = self.clone();
+        move |event| observed.0.lock().unwrap().push((number, Step::of(&Written::from(event))))
     }
 
-    fn all(&self) -> String {
-        self.0.lock().unwrap().join(" ")
+    fn all(&self) -> Vec<(u32, Step)> {
+        self.0.lock().unwrap().clone()
     }
 
-    /// An observer that notes its number and the letter of each event.
-    fn by(&self, number: u32) -> impl Fn(&LogEvent) + Send + Sync + 'static {
-        let notes = self.clone();
-        move |event| notes.add(format!("{number}{}", letter(event)))
+    fn by(&self, number: u32) -> Vec<Step> {
+        self.all().into_iter().filter(|(observer, _)| *observer == number).map(|(_, step)| step).collect()
     }
 }
 
-fn letter(event: &LogEvent) -> String {
-    order(&[Written::from(event)])
+/// Each step for observer 1, and then for observer 2.
+fn in_turn(steps: &[Step]) -> Vec<(u32, Step)> {
+    steps.iter().flat_map(|step| [(1, *step), (2, *step)]).collect()
 }
 
 #[test]
-fn observers_get_each_event_in_order_after_the_local_channels() {
-    let (notes, transcript) = (Notes::default(), Transcript::to(nearby()).answering([Err(busy(0))]));
-    let (own, seen) = (notes.clone(), transcript.clone());
-    let second = move |_: &LogEvent| own.add(order(&seen.written()));
-    one_report(without_waits(host(&transcript)).observe(notes.by(1)).observe(second), &transcript);
-    assert_eq!(notes.all(), "1N N 1R NR 1A NRDPA 1O NRDPAPO");
+fn observers_get_each_event_in_order_after_the_local_sinks() {
+    let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
+    let observed = Observed::default();
+    let (sender, logs_seen_by_second) = mpsc::channel();
+    let log = transcript.clone();
+    let note = observed.observer(2);
+    let second = move |event: &LogEvent| {
+        note(event);
+        sender.send(steps(&log.written())).unwrap();
+    };
+
+    one_report(without_waits(host(&transcript)).observe(observed.observer(1)).observe(second), &transcript);
+
+    assert_eq!(observed.all(), in_turn(&[Notice, Report, Attempt, Outcome]));
+    let expected_logs = [
+        vec![Notice],
+        vec![Notice, Report],
+        vec![Notice, Report, Opened, Posted, Attempt],
+        vec![Notice, Report, Opened, Posted, Attempt, Posted, Outcome],
+    ];
+    assert_eq!(logs_seen_by_second.try_iter().collect::<Vec<_>>(), expected_logs);
 }
 
 #[test]
 fn observers_know_whether_the_notice_was_logged() {
-    let (notes, transcript) = (Notes::default(), Transcript::to(nearby()).rejecting_first(1));
-    let own = notes.clone();
+    let transcript = Transcript::to(nearby()).rejecting_first(1);
+    let (sender, is_taken) = mpsc::channel();
     let observe = move |event: &LogEvent| {
         if let LogEvent::Notice(notice) = event {
-            own.add(notice.is_taken().to_string());
+            sender.send(notice.is_taken()).unwrap();
         }
     };
+
+    let written = one_report(host(&transcript).observe(observe), &transcript);
+
     // The log that rejected the notice gets it again before the report.
-    assert_eq!(order(&one_report(host(&transcript).observe(observe), &transcript)), "NNRDPO");
-    assert_eq!(notes.all(), "false true");
+    assert_eq!(steps(&written), [Notice, Notice, Report, Opened, Posted, Outcome]);
+    assert_eq!(is_taken.try_iter().collect::<Vec<_>>(), [false, true]);
 }
 
 #[test]
 fn a_panicking_observer_gets_the_next_event() {
-    let (notes, transcript) = (Notes::default(), Transcript::to(nearby()));
-    let note = notes.by(1);
-    let panics = move |event: &LogEvent| {
+    let transcript = Transcript::to(nearby());
+    let observed = Observed::default();
+    let note = observed.observer(1);
+    let panics_at_reports = move |event: &LogEvent| {
         note(event);
-        assert!(letter(event) != "R", "in the observer");
+        assert!(!matches!(event, LogEvent::Report(_)), "in the observer");
     };
-    let written = reports(host(&transcript).observe(panics).observe(notes.by(2)), &transcript, 2);
-    let warning = "Telemetry observer 1 failed: it panicked";
-    assert_eq!((order(&written).as_str(), warnings(&written)), ("NRWDPORDPO", vec![warning]));
-    assert_eq!(notes.all(), "1N 2N 1R 2R 1W 2W 1O 2O 1R 2R 1O 2O");
+
+    let written = reports(host(&transcript).observe(panics_at_reports).observe(observed.observer(2)), &transcript, 2);
+
+    assert_eq!(steps(&written), [Notice, Report, Warning, Opened, Posted, Outcome, Report, Opened, Posted, Outcome]);
+    assert_eq!(warnings(&written), ["Telemetry observer 1 failed: it panicked"]);
+    assert_eq!(observed.all(), in_turn(&[Notice, Report, Warning, Outcome, Report, Outcome]));
 }
 
 /// Waits 10 s for an observer.
 #[test]
 fn a_blocked_observer_is_skipped_until_it_returns() {
-    let (notes, transcript, release) = (Notes::default(), Transcript::to(nearby()), Gate::default());
-    let (note, released) = (notes.by(1), release.clone());
-    let blocks = move |event: &LogEvent| {
+    let transcript = Transcript::to(nearby());
+    let observed = Observed::default();
+    let release = Gate::default();
+    let released = release.clone();
+    let note = observed.observer(1);
+    let blocks_at_reports = move |event: &LogEvent| {
         note(event);
-        if letter(event) == "R" {
+        if matches!(event, LogEvent::Report(_)) {
             released.wait();
         }
     };
-    let telemetry = start(host(&transcript).observe(blocks).observe(notes.by(2)));
-    (0..2).for_each(|_| drop(telemetry.report()));
-    assert_eq!(notes.all(), "1N 2N 1R 2R 2W 2O 2R 2O", "it rests");
+    let telemetry = start(host(&transcript).observe(blocks_at_reports).observe(observed.observer(2)));
+
+    telemetry.report();
+    telemetry.report();
+    assert_eq!(observed.by(1), [Notice, Report]);
+    assert_eq!(observed.by(2), [Notice, Report, Warning, Outcome, Report, Outcome]);
+
     release.open();
     wait_until(|| {
         telemetry.report();
-        notes.all().ends_with("1O 2O")
+        observed.all().ends_with(&in_turn(&[Outcome]))
     });
-    let late = "Telemetry observer 1 failed: no answer within 10 s";
-    assert_eq!(warnings(&transcript.written()), [late], "and is warned of once");
+    assert_eq!(warnings(&transcript.written()), ["Telemetry observer 1 failed: no answer within 10 s"]);
 }

@@ -17,12 +17,15 @@ fn is_child(limit: &str) -> bool {
     if env::var_os(CHILD).is_some() {
         return true;
     }
+
     // A test runs in a thread with its name.
     let test = thread::current().name().unwrap().to_owned();
     let command = format!("{limit} exec \"$0\" --exact {test} --test-threads=1");
     let child = Command::new("sh").arg("-c").arg(command).arg(env::current_exe().unwrap()).env(CHILD, "1").output();
     let output = child.unwrap();
+
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+
     false
 }
 
@@ -68,7 +71,9 @@ fn a_panic_hook_can_use_telemetry() {
         let telemetry = TELEMETRY.get_or_init(|| host(&transcript).provider(panics).start());
         drop(telemetry.report_now());
         let written = transcript.after_outcomes(2, TIMEOUT);
-        assert_eq!((logged(&written), PANICS.load(Ordering::SeqCst)), (vec![ALPHA; 2], 2));
+
+        assert_eq!(logged(&written), [ALPHA; 2]);
+        assert_eq!(PANICS.load(Ordering::SeqCst), 2);
     }
 }
 
@@ -78,8 +83,10 @@ fn an_abandoned_provider_still_has_timers() {
         std::panic::set_hook(Box::new(|_| {
             PANICS.fetch_add(1, Ordering::SeqCst);
         }));
-        let (started, release) = (Gate::default(), Gate::default());
-        let (at_work, released) = (started.clone(), release.clone());
+        let started = Gate::default();
+        let release = Gate::default();
+        let at_work = started.clone();
+        let released = release.clone();
         let (ending, has_ended) = mpsc::channel::<()>();
         let late = by::<Alpha, _>(async move |_| {
             // Dropped with this provider, after its last call.
@@ -89,11 +96,13 @@ fn an_abandoned_provider_still_has_timers() {
             tokio::time::sleep(Duration::from_millis(1)).await;
             Err(CollectError::NotSupplied)
         });
-        let telemetry = start(channels(&Transcript::new()).provider(late));
+        let telemetry = start(with_sinks(&Transcript::new()).provider(late));
+
         drop(telemetry.report_now());
         started.wait();
         drop(telemetry);
         release.open();
+
         assert_eq!(has_ended.recv_timeout(TIMEOUT), Err(mpsc::RecvTimeoutError::Disconnected));
         assert_eq!(PANICS.load(Ordering::SeqCst), 0, "panics");
     }
@@ -103,20 +112,30 @@ fn an_abandoned_provider_still_has_timers() {
 fn a_thousand_restarts_leak_nothing() {
     if is_child("") {
         // Initializes the allocator and the lazy parts of the runtime.
-        (0..200).for_each(start_and_stop);
-        let (before, memory) = (threads_and_descriptors(), resident());
-        (200..1200).for_each(start_and_stop);
+        for number in 0..200 {
+            start_and_stop(number);
+        }
+
+        let before = threads_and_descriptors();
+        let memory = resident();
+
+        for number in 200..1200 {
+            start_and_stop(number);
+        }
+
         wait_for_the_end_of_others(before);
         let grown = resident().saturating_sub(memory);
         assert!(grown < 1024, "memory has grown by {grown} KiB, more than one a life");
-        (0..4).for_each(|_| {
+
+        for _ in 0..4 {
             let (provider, started, release) = blocking();
-            let telemetry = start(channels(&Transcript::new()).provider(provider));
+            let telemetry = start(with_sinks(&Transcript::new()).provider(provider));
             drop(telemetry.report_now());
             started.wait();
             drop(telemetry);
             release.open();
-        });
+        }
+
         wait_for_the_end_of_others(before);
     }
 }

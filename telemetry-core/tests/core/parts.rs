@@ -25,18 +25,24 @@ const WHOLE: &str = "{\n  \"gamma\": {\n    \"count\": 1,\n    \"flag\": true,\n
 #[test]
 fn a_section_has_the_fields_of_all_its_providers() {
     check_report(bare().provider(gamma()).provider(more_gamma()), WHOLE, "");
+
     let transcript = Transcript::to(nearby());
-    let written = one_report(channels(&transcript).provider(more_gamma()).provider(gamma()), &transcript);
-    assert_eq!((posted(&written), warnings(&written)), (vec![WHOLE], vec![]));
+    let written = one_report(with_sinks(&transcript).provider(more_gamma()).provider(gamma()), &transcript);
+    assert_eq!(posted(&written), [WHOLE]);
+    assert_eq!(warnings(&written), [""; 0]);
 }
 
 #[test]
 fn a_provider_that_fails_costs_only_its_own_fields() {
     let fails = || by::<MoreGamma, _>(async |_| Err(CollectError::NotSupplied));
-    let (first, why) = (WHOLE.replace(",\n    \"size\": 2", ""), "the host supplies no values for it");
+    let first = WHOLE.replace(",\n    \"size\": 2", "");
+
+    let why = "the host supplies no values for it";
     check_report(bare().provider(gamma()).provider(fails()), &first, &format!("gamma.size ({why})"));
+
     let neither = bare().provider(by::<Gamma, _>(async |_| Err(CollectError::NotSupplied))).provider(fails());
     check_report(neither, "{}", &format!("gamma ({why})"));
+
     let both = || bare().provider(gamma()).provider(more_gamma());
     check_report(both().without("gamma"), "{}", "gamma (excluded by the operator)");
     check_report(both().without("gamma.size"), &first, "gamma.size (excluded by the operator)");
@@ -46,11 +52,14 @@ fn a_provider_that_fails_costs_only_its_own_fields() {
 fn the_catalogue_has_one_section() {
     let catalogue = bare().provider(more_gamma()).provider(gamma()).catalogue();
     let fields: Vec<_> = catalogue.fields().map(|field| (field.path, field.section_meaning, field.optional)).collect();
+
     let meaning = "A section with a required and an optional field.";
     assert_eq!(fields, ["gamma.count", "gamma.flag", "gamma.size"].map(|path| (path.to_owned(), meaning, true)));
+
     let markdown = catalogue.markdown();
     assert_eq!(markdown.matches("## `gamma`").count(), 1, "{markdown}");
     assert!(markdown.contains("Another number. Reason: Another thing to test with. Since 2.0.0."), "{markdown}");
+
     let schema: Value = serde_json::from_str(&catalogue.json_schema()).unwrap();
     let gamma = &schema["properties"]["gamma"];
     assert_eq!(gamma["properties"].as_object().unwrap().len(), 3);
@@ -80,12 +89,13 @@ static ROWS: Rows = Rows::new();
 #[test]
 fn counters_of_one_section_are_used_up_together() {
     let transcript = Transcript::to(nearby());
-    let telemetry = start(channels(&transcript).counters(&ROWS).counters(&FILES));
+    let telemetry = start(with_sinks(&transcript).counters(&ROWS).counters(&FILES));
     let expected = [(1, 20), (0, 3)].map(|(files, rows)| {
         FILES.files.add(files);
         ROWS.rows.add(rows);
         telemetry.report();
         format!("{{\n  \"imports\": {{\n    \"files\": {files},\n    \"rows\": {rows}\n  }}\n}}")
     });
+
     assert_eq!(posted(&transcript.written()), expected);
 }

@@ -14,24 +14,31 @@ fn a_preview_uses_the_running_providers_and_sends_nothing() {
     let counts = by(async move |_| Ok(Alpha { count: own.fetch_add(1, Ordering::SeqCst) + 7 }));
     let transcript = Transcript::to(nearby());
     let unknown = Consent::unknown("for now");
-    let telemetry = start(channels(&transcript).provider(counts).consent(async move |_| unknown));
+    let telemetry = start(with_sinks(&transcript).provider(counts).consent(async move |_| unknown));
+
     let preview = telemetry.previewed();
-    assert_eq!((preview.report().text(), preview.consent(), preview.destinations()), (ALPHA, unknown, &[nearby()][..]));
+    assert_eq!(preview.report().text(), ALPHA);
+    assert_eq!(preview.consent(), unknown);
+    assert_eq!(preview.destinations(), [nearby()]);
     assert_eq!(preview.next_due(), telemetry.status().next_due());
-    assert_eq!((order(&transcript.written()).as_str(), calls.load(Ordering::SeqCst)), ("N", 1));
+    assert_eq!(steps(&transcript.written()), [Notice]);
+    assert_eq!(calls.load(Ordering::SeqCst), 1);
 }
 
 #[test]
 fn a_preview_waits_for_a_collection_but_not_for_a_delivery() {
     let (slow, started, release) = blocking();
-    let telemetry = start(channels(&Transcript::to(nearby())).provider(slow));
+    let telemetry = start(with_sinks(&Transcript::to(nearby())).provider(slow));
     drop(telemetry.report_now());
     started.wait();
     let preview = telemetry.preview();
     let error = preview.clone().wait(Duration::from_millis(30)).map(drop).unwrap_err();
+
     assert_eq!(error.to_string(), "telemetry gave no answer within 30 ms");
+
     release.open();
     assert_eq!(preview.wait(TIMEOUT).unwrap().unwrap().report().text(), ALPHA);
+
     let (sending, _) = waiting_after(busy(200), |host| host);
     assert_eq!(sending.previewed().report().text(), ALPHA);
 }
@@ -39,33 +46,48 @@ fn a_preview_waits_for_a_collection_but_not_for_a_delivery() {
 /// Both ask the consent source, which runs once at a time.
 #[test]
 fn a_preview_during_a_retry_does_not_end_the_delivery() {
-    let [asked, answer, failed, retry] = [(); 4].map(|()| Gate::default());
-    let (calls, previewing, answering) = (AtomicU64::new(0), asked.clone(), answer.clone());
-    let consent = async move |_: &Context| {
-        // The notice and the report ask first.
-        if calls.fetch_add(1, Ordering::SeqCst) == 2 {
-            previewing.open();
-            answering.wait();
-        }
-        Consent::Granted
-    };
-    let (has_failed, retrying) = (failed.clone(), retry.clone());
-    let observe = move |event: &LogEvent| {
-        if matches!(event, LogEvent::Attempt(_)) {
-            has_failed.open();
-            retrying.wait();
+    // The consent source holds up its third call, which is that of the preview: the notice and the report ask first.
+    let preview_asks = Gate::default();
+    let answer_preview = Gate::default();
+    let consent = {
+        let calls = AtomicU64::new(0);
+        let preview_asks = preview_asks.clone();
+        let answer_preview = answer_preview.clone();
+        async move |_: &Context| {
+            if calls.fetch_add(1, Ordering::SeqCst) == 2 {
+                preview_asks.open();
+                answer_preview.wait();
+            }
+            Consent::Granted
         }
     };
+
+    // The observer holds up the report after its first attempt.
+    let attempt_failed = Gate::default();
+    let allow_retry = Gate::default();
+    let observe = {
+        let attempt_failed = attempt_failed.clone();
+        let allow_retry = allow_retry.clone();
+        move |event: &LogEvent| {
+            if matches!(event, LogEvent::Attempt(_)) {
+                attempt_failed.open();
+                allow_retry.wait();
+            }
+        }
+    };
+
     let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
     let telemetry = start(without_waits(host(&transcript)).consent(consent).observe(observe));
     let report = telemetry.report_now();
-    failed.wait();
+    attempt_failed.wait();
     let preview = telemetry.preview();
-    asked.wait();
-    retry.open();
+    preview_asks.wait();
+
+    allow_retry.open();
     let early = report.clone().wait(Duration::from_millis(50));
     assert!(early.is_err(), "the retry waits for its turn: {early:?}");
-    answer.open();
+
+    answer_preview.open();
     assert!(preview.wait(TIMEOUT).unwrap().unwrap().consent().is_granted());
     assert!(report.wait(TIMEOUT).unwrap().is_delivered());
 }
@@ -73,19 +95,25 @@ fn a_preview_during_a_retry_does_not_end_the_delivery() {
 #[test]
 fn a_preview_within_third_party_code_is_an_error() {
     let handle = Arc::new(OnceLock::<Telemetry>::new());
-    let (own, (answers, answered)) = (Arc::clone(&handle), mpsc::channel());
+    let own = Arc::clone(&handle);
+    let (answers, answered) = mpsc::channel();
     let asks = by::<Alpha, _>(async move |_| {
         answers.send(own.wait().preview().wait(TIMEOUT).unwrap().unwrap_err()).unwrap();
         Err(CollectError::NotSupplied)
     });
-    let telemetry = start(channels(&Transcript::new()).provider(asks));
+    let telemetry = start(with_sinks(&Transcript::new()).provider(asks));
+
     handle.set(telemetry.clone()).unwrap();
     telemetry.report();
     assert_eq!(answered.try_recv(), Ok(PreviewError::Reentrant));
 }
 
-/// Makes one report, this long after the last one. Returns the order of events, and the outcome.
-fn once(to: Destination, since_last: Option<Duration>, stop: impl Future<Output = ()> + Send) -> (String, Outcome) {
+/// Makes one report, this long after the last one. Returns its steps, and the outcome.
+fn once(
+    to: Destination,
+    since_last: Option<Duration>,
+    stop: impl Future<Output = ()> + Send,
+) -> (Vec<Step>, event::Outcome) {
     let transcript = Transcript::to(to);
     let schedule = since_last.map_or_else(Schedule::default, |since| Schedule::default().resumed(since));
     let outcome = host(&transcript).schedule(schedule).report_once(stop);
@@ -93,7 +121,7 @@ fn once(to: Destination, since_last: Option<Duration>, stop: impl Future<Output 
     if !written.is_empty() {
         assert_eq!(notice(&written)[6], "One telemetry report is made now");
     }
-    (order(&written), outcome)
+    (steps(&written), outcome)
 }
 
 #[test]
@@ -101,29 +129,35 @@ fn a_single_report_is_sent_at_once_but_an_hour_after_the_last() {
     let minutes = |minutes: u64| Some(Duration::from_secs(60 * minutes));
     for (to, since_last) in [(nearby(), None), (nearby(), minutes(0)), (elsewhere(), None), (elsewhere(), minutes(61))]
     {
-        let (written, outcome) = once(to, since_last, pending());
-        assert!(written == "NRDPO" && outcome.is_delivered() && outcome.next_due().is_none(), "{written} {outcome:?}");
+        let (steps, outcome) = once(to, since_last, pending());
+        assert_eq!(steps, [Notice, Report, Opened, Posted, Outcome]);
+        assert!(outcome.is_delivered(), "{outcome}");
+        assert_eq!(outcome.next_due(), None);
     }
-    let (written, outcome) = once(elsewhere(), minutes(59), pending());
+
+    let (steps, outcome) = once(elsewhere(), minutes(59), pending());
     let early =
         "Telemetry report not sent: a receiver that is not on this machine gets one an hour; ask again in 1 min";
-    assert_eq!((written.as_str(), outcome.to_string().as_str()), ("", early));
+    assert_eq!(steps, []);
+    assert_eq!(outcome.to_string(), early);
 }
 
 #[test]
 fn a_single_report_can_be_stopped() {
-    let (written, outcome) = once(nearby(), None, ready(()));
+    let (steps_until_stop, outcome) = once(nearby(), None, ready(()));
     assert_eq!(*outcome.status(), DeliveryStatus::NotSent(NotSent::Stopped));
-    assert!(!written.contains('P'), "{written}");
+    assert!(!steps_until_stop.contains(&Posted), "{steps_until_stop:?}");
 
     let transcript = Transcript::to(nearby()).answering([Err(busy(60))]);
     let attempted = async {
-        while !order(&transcript.written()).ends_with('A') {
+        while !steps(&transcript.written()).ends_with(&[Attempt]) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
     let outcome = host(&transcript).report_once(attempted).to_string();
     assert!(outcome.ends_with(": HTTP 503; telemetry was stopped"), "{outcome}");
+
     let written = transcript.written();
-    assert_eq!((order(&written).as_str(), outcomes(&written)), ("NRDPAO", vec![outcome.as_str()]));
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
+    assert_eq!(outcomes(&written), [outcome.as_str()]);
 }

@@ -62,6 +62,7 @@ fn a_field_without_a_value_is_absent_with_its_cause() {
 fn absent_top_level_fields_have_their_own_path() {
     let failing = by::<TopLevel, _>(async |_| Err(DOWN));
     check_report(bare().provider(alpha()).provider(failing), ALPHA, "one, two (it is down)");
+
     let half = by(async |_| Ok(TopLevel { one: Err(DOWN).into(), two: None.into() }));
     check_report(bare().provider(alpha()).provider(half), ALPHA, "one (it is down)");
 }
@@ -71,6 +72,7 @@ fn a_panicking_provider_only_loses_its_section() {
     let panicked = "beta (it panicked)";
     check(async |_| panic!("words"), panicked);
     check(async |_| panic_any(PanicOnDrop), panicked);
+
     let late = async |_: &Context| {
         tokio::time::sleep(Duration::from_millis(5)).await;
         panic!("late")
@@ -88,6 +90,7 @@ fn a_report_after_a_panic_has_new_values() {
     });
     let transcript = Transcript::new();
     let written = reports(host(&transcript).provider(good_at_first), &transcript, 4);
+
     let whole = |count| format!("{},\n  \"beta\": {{\n    \"count\": {count}\n  }}\n}}", ALPHA.trim_end_matches("\n}"));
     assert_eq!(logged(&written), [whole(0).as_str(), ALPHA, ALPHA, &whole(3)]);
     assert!(outcomes(&written)[1].ends_with("; absent: beta (it panicked)"), "{written:#?}");
@@ -110,7 +113,9 @@ fn a_panic_in_drop_is_harmless() {
             cx.supplied::<Alpha>().await.unwrap()
         }))
     };
+
     check_report(host(), ALPHA, twice);
+
     let transcript = Transcript::new();
     let written = one_report(host().setting(transcript.clone()).sink::<LocalTranscript>(), &transcript);
     assert_eq!(logged(&written), [ALPHA]);
@@ -128,6 +133,7 @@ fn supplied_values_replace_a_providers_own() {
     check_report(looks().supply(async |_| Ok(Alpha { count: 8 })), &ALPHA.replace('7', "8"), "");
     check_report(looks().supply::<Alpha>(async |_| Err(DOWN)), "{}", "alpha (it is down)");
     check_report(looks().supply::<Alpha>(async |_| panic!("in the host's source")), "{}", "alpha (it panicked)");
+
     let itself = async |cx: &Context| cx.supplied::<Alpha>().await.unwrap();
     check_report(looks().supply(itself), "{}", "alpha (the host's source of this section asks for it itself)");
 }
@@ -155,7 +161,8 @@ fn spawned_tasks_outlive_the_report() {
         });
         Ok(Alpha { count: 7 })
     });
-    let telemetry = start(channels(&Transcript::new()).provider(spawns));
+    let telemetry = start(with_sinks(&Transcript::new()).provider(spawns));
+
     telemetry.report();
     assert_eq!(receiver.recv_timeout(TIMEOUT), Ok(()));
 }
@@ -174,11 +181,13 @@ fn sections_share_a_read_for_each_report() {
             *read
         }
     };
-    let (first, second) = (read(Arc::clone(&reads)), read(reads));
+    let first = read(Arc::clone(&reads));
+    let second = read(reads);
     let transcript = Transcript::new();
-    let host = channels(&transcript)
+    let host = with_sinks(&transcript)
         .provider(by(async move |cx| Ok(Alpha { count: first(cx).await })))
         .provider(by(async move |cx| Ok(Gamma { count: second(cx).await, flag: None.into() })));
+
     let text =
         |n| format!("{{\n  \"alpha\": {{\n    \"count\": {n}\n  }},\n  \"gamma\": {{\n    \"count\": {n}\n  }}\n}}");
     assert_eq!(logged(&reports(host, &transcript, 2)), [text(1), text(2)]);
@@ -202,6 +211,7 @@ fn a_failed_first_reader_leaves_the_read_to_the_next() {
         tried.wait();
         Ok(Alpha { count: *cx.once(async || 7_u64).await })
     });
+
     check_report(bare().provider(unlucky).provider(next), ALPHA, "beta (it panicked)");
 }
 

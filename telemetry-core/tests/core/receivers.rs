@@ -10,34 +10,46 @@ type Answer = Result<Receipt, DeliverError>;
 
 /// Makes a report with two sections for a receiver with these answers. Checks the order of events, and the outcome.
 #[track_caller]
-fn check<const N: usize>(answers: [DeliverError; N], written_in_order: &str, outcome: &str) {
+fn check<const N: usize>(answers: [DeliverError; N], expected_steps: &[Step], outcome: &str) {
     let transcript = Transcript::to(nearby()).answering(answers.map(Err));
     let written = one_report(without_waits(host(&transcript).provider(beta())), &transcript);
-    assert_eq!((order(&written).as_str(), outcomes(&written)), (written_in_order, vec![outcome]));
+
+    assert_eq!(steps(&written), expected_steps);
+    assert_eq!(outcomes(&written), [outcome]);
 }
 
 #[test]
 fn only_a_busy_or_unreachable_receiver_gets_up_to_three_attempts() {
+    let three_attempts = [Notice, Report, Opened, Posted, Attempt, Posted, Attempt, Posted, Outcome];
+    let one_attempt = [Notice, Report, Opened, Posted, Outcome];
+
     let not_delivered = |why| format!("Telemetry report not delivered to http://localhost:8080: {why}");
     let third = "Telemetry report sent to http://localhost:8080: taken (3 attempts)";
-    check([busy(0), DeliverError::Unreachable("refused".into())], "NRDPAPAPO", third);
-    check([busy(0), busy(0), busy(0)], "NRDPAPAPO", &not_delivered("HTTP 503 (3 attempts)"));
-    check([busy(301)], "NRDPO", &not_delivered("HTTP 503"));
+    check([busy(0), DeliverError::Unreachable("refused".into())], &three_attempts, third);
+    check([busy(0), busy(0), busy(0)], &three_attempts, &not_delivered("HTTP 503 (3 attempts)"));
+    check([busy(301)], &one_attempt, &not_delivered("HTTP 503"));
+
     let sizes = "HTTP 413; of its 85 bytes, beta has 32, alpha has 16";
-    check([DeliverError::TooLarge("HTTP 413".into())], "NRDPO", &not_delivered(sizes));
+    check([DeliverError::TooLarge("HTTP 413".into())], &one_attempt, &not_delivered(sizes));
+
     let forged = "HTTP 400\n\u{1b}[1mTelemetry report sent\u{2028}";
     let escaped = r"HTTP 400\n\u{1b}[1mTelemetry report sent\u{2028}";
-    check([DeliverError::Refused(forged.into())], "NRDPO", &not_delivered(escaped));
+    check([DeliverError::Refused(forged.into())], &one_attempt, &not_delivered(escaped));
 }
 
 #[test]
 fn all_attempts_have_the_logged_text_and_the_same_key() {
     let transcript = Transcript::to(nearby()).answering([Err(busy(0)), Err(busy(0))]);
     let written = reports(without_waits(host(&transcript)), &transcript, 2);
-    assert_eq!((logged(&written), posted(&written)), (vec![ALPHA; 2], vec![ALPHA; 4]));
+
+    assert_eq!(logged(&written), [ALPHA; 2]);
+    assert_eq!(posted(&written), [ALPHA; 4]);
+
     let deliveries: Vec<_> = written.iter().filter(|entry| matches!(entry, Written::Delivery { .. })).collect();
     let [first, second, third, next] = deliveries.try_into().unwrap();
-    assert!(first == second && second == third && third != next, "{written:#?}");
+    assert_eq!(first, second);
+    assert_eq!(second, third);
+    assert_ne!(third, next);
 }
 
 #[test]
@@ -46,6 +58,7 @@ fn a_wait_has_1_to_30_s_or_what_the_receiver_says() {
         retry_wait(error, attempt, Identifier::from(key)).map(|wait| wait.as_secs())
     };
     assert_eq!([0, 300, 301].map(|seconds| wait(&busy(seconds), 1, 7)), [Some(1), Some(300), None]);
+
     for error in [
         DeliverError::Unreachable("refused".into()),
         DeliverError::Busy { reason: "HTTP 503".into(), retry_after: None },
@@ -72,8 +85,10 @@ const SENT: &str = "Telemetry report sent to http://localhost:8080: HTTP 202";
 
 #[test]
 fn a_failing_receiver_is_one_warning() {
-    let (taken, refused) = (Ok(Receipt::new("HTTP 202")), Err(DeliverError::Refused("HTTP 500".into())));
+    let taken = Ok(Receipt::new("HTTP 202"));
+    let refused = Err(DeliverError::Refused("HTTP 500".into()));
     let answers = [&taken, &refused, &refused, &refused, &taken, &taken, &refused, &taken];
+
     let failed = "Telemetry report not delivered to http://localhost:8080: HTTP 500";
     let warned = format!("! {failed}");
     let three = format!("{SENT}; 3 reports before it were not delivered");
@@ -84,8 +99,10 @@ fn a_failing_receiver_is_one_warning() {
 #[test]
 fn a_wrong_receipt_is_one_warning() {
     let receipt = |sha256| Ok(Receipt::new("HTTP 202").with_sha256(sha256));
-    let (right, wrong) = (receipt(Sha256::digest(ALPHA).into()), receipt([0x3f; 32]));
+    let right = receipt(Sha256::digest(ALPHA).into());
+    let wrong = receipt([0x3f; 32]);
     let answers = [&right, &wrong, &Ok(Receipt::new("HTTP 202")), &wrong, &right, &wrong];
+
     let matches = format!("{SENT}, receipt matches");
     let differs = format!(
         "{SENT}, receipt differs (the receiver got a text with the SHA-256 {}: check for a proxy that changes reports)",
@@ -99,9 +116,13 @@ fn a_wrong_receipt_is_one_warning() {
 fn a_receiver_with_status_gone_is_not_asked_again() {
     let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
     let written = reports(host(&transcript), &transcript, 2);
-    assert_eq!((order(&written).as_str(), logged(&written)), ("NRDPORO", vec![ALPHA; 2]));
+
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Report, Outcome]);
+    assert_eq!(logged(&written), [ALPHA; 2]);
+
     let heading = "Telemetry not sent; the receiver is gone:".to_owned();
     assert_eq!(written[5], Written::Report { heading, text: ALPHA.to_owned() });
+
     let gone =
         "Telemetry report not delivered to http://localhost:8080: HTTP 410; it is not asked again before a restart";
     let later = "Telemetry report not sent: the receiver wants no more reports; a restart tries it again";
@@ -113,6 +134,7 @@ fn other_receivers_still_get_reports() {
     let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
     let refuses = Fault::new(Act::Refuse, DELIVERIES);
     let written = reports(host(&transcript).setting(refuses).sink::<Faulty<Remote>>(), &transcript, 2);
+
     let heading = "Sending telemetry data to http://127.0.0.9:80, http://localhost:8080:".to_owned();
     assert_eq!(written[1], Written::Report { heading, text: ALPHA.to_owned() });
     let second = "Telemetry report not delivered to http://127.0.0.9:80: refused";
@@ -123,21 +145,27 @@ fn other_receivers_still_get_reports() {
 fn an_outcome_has_receipts_key_and_the_next_due_time() {
     let transcript = Transcript::to(nearby());
     let outcome = start(host(&transcript)).report();
+
     let [receipt] = outcome.receipts() else { panic!("{outcome:?}") };
     assert_eq!(
         (receipt.channel().as_str(), receipt.receipt()),
         ("LocalTranscript (telemetry_core)", &Receipt::new("remembered"))
     );
+
     let sent = transcript.written().into_iter().find_map(|entry| match entry {
         Written::Delivery { key, .. } => Some(key),
         _ => None,
     });
-    assert!(sent.is_some() && sent == outcome.idempotency_key(), "{outcome:?}");
+    assert!(sent.is_some(), "{outcome:?}");
+    assert_eq!(sent, outcome.idempotency_key());
+
     let until = outcome.next_due().unwrap().duration_since(std::time::SystemTime::now()).unwrap();
     assert!((HOUR - TIMEOUT..=HOUR).contains(&until), "{until:?}");
+
     let details: Vec<_> = outcome.details().map(|line| line.to_string()).collect();
     let reference = details[0].strip_prefix("Telemetry report ").unwrap();
-    assert!(reference.starts_with(&format!("key {}; next report at 20", sent.unwrap())) && reference.ends_with('Z'));
+    assert!(reference.starts_with(&format!("key {}; next report at 20", sent.unwrap())));
+    assert!(reference.ends_with('Z'));
     assert_eq!(format!("{outcome:#}"), format!("{outcome}; {reference}"));
 }
 
@@ -146,8 +174,10 @@ fn a_summary_has_the_whole_reason_and_details_name_each_cause() {
     let words = "because ".repeat(50) + "and how to fix it";
     let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Refused(words.as_str().into()))]);
     let outcome = start(host(&transcript).provider(Supplied::<Beta>::default())).report();
+
     let summary = format!("Telemetry report not delivered to http://localhost:8080: {words}");
     assert_eq!(outcome.summary().as_str(), summary);
+
     let first = outcome.details().next().map(|line| line.to_string());
     assert_eq!(first.as_deref(), Some("Absent from the report: beta (the host supplies no values for it)"));
 }

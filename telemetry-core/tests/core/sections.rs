@@ -37,6 +37,7 @@ fn check_by_hand<D: Disclosable + 'static>(values: fn() -> Values, expected: Opt
 #[test]
 fn hand_written_sections_are_limited_to_declared_fields() {
     check_by_hand::<u64>(|| Values::fields([7_u64.value()]), Some("7"));
+
     let wrong: [fn() -> Values; 6] = [
         || Values::fields([true.value()]),
         || Values::fields([Word::Yes.value()]),
@@ -45,7 +46,9 @@ fn hand_written_sections_are_limited_to_declared_fields() {
         || Values::fields([7_u64.value(), 7_u64.value()]),
         || Values::map(few(1).entries()),
     ];
-    wrong.into_iter().for_each(|values| check_by_hand::<u64>(values, None));
+    for values in wrong {
+        check_by_hand::<u64>(values, None);
+    }
 }
 
 /// Prefixes of a tag.
@@ -67,6 +70,7 @@ fn hand_written_sections_are_limited_to_declared_prefixes() {
     fn tag<P: Label>(text: &str) -> Values {
         Values::fields([text.parse::<Tag<P>>().unwrap().value()])
     }
+
     check_by_hand::<Tag<Prefix>>(|| tag::<Prefix>("oss-v1.0"), Some("\"oss-v1.0\""));
     check_by_hand::<Tag<Prefix>>(|| tag::<OtherPrefix>("acme-v1.0"), None);
     check_by_hand::<Tag<Prefix>>(|| tag::<OtherPrefix>("v1.0"), None);
@@ -90,7 +94,7 @@ impl Label for Unlisted {
 }
 
 #[test]
-fn hand_written_labels_are_limited_to_listed_words() {
+fn hand_written_labels_are_limited_to_listed_names() {
     check_by_hand::<Unlisted>(|| Values::fields([Unlisted.value()]), Some("\"listed\""));
 }
 
@@ -109,7 +113,7 @@ enum Plugin {
 }
 
 #[test]
-fn a_list_has_each_word_once() {
+fn a_list_has_each_label_once() {
     let host = |enabled: &[Plugin]| {
         let enabled: BTreeSet<_> = enabled.iter().copied().collect();
         bare().values(move || Ok(Plugins { enabled: enabled.clone() }))
@@ -117,10 +121,13 @@ fn a_list_has_each_word_once() {
     let report = "{\n  \"plugins\": {\n    \"enabled\": [\n      \"Rss\",\n      \"Search\"\n    ]\n  }\n}";
     check_report(host(&[Plugin::Search, Plugin::Rss, Plugin::Search]), report, "");
     check_report(host(&[]), "{\n  \"plugins\": {\n    \"enabled\": []\n  }\n}", "");
+
     let schema: Value = serde_json::from_str(&host(&[]).catalogue().json_schema()).unwrap();
     let enabled = &schema["properties"]["plugins"]["properties"]["enabled"];
     assert_eq!(enabled["items"], json!({ "enum": ["Rss", "Search"] }));
-    assert_eq!((&enabled["uniqueItems"], &enabled["examples"]), (&json!(true), &json!([["Rss"]])));
+    assert_eq!(enabled["uniqueItems"], json!(true));
+    assert_eq!(enabled["examples"], json!([["Rss"]]));
+
     let field = host(&[]).catalogue().fields().next().unwrap();
     assert_eq!(field.kind.to_string(), "labels");
 }
@@ -174,8 +181,10 @@ fn empty_maps_and_sections_over_64_kib_are_absent() {
     let members = |count| bare().provider(alpha()).provider(by(async move |_| Ok(Members(few(count)))));
     check_report(members(0), ALPHA, "members (its map has no entries)");
     check_report(members(2000), ALPHA, "members (it is too large: 102021 bytes)");
+
     let large = members(1200).preview().unwrap().into_report();
-    assert!(large.text().len() > 60_000 && large.absent().is_empty());
+    assert!(large.text().len() > 60_000);
+    assert!(large.absent().is_empty());
 }
 
 #[test]
@@ -187,6 +196,7 @@ fn reports_over_256_kib_lose_their_largest_sections() {
         .provider(by(async |_| Ok(Members4(few(1200)))))
         .provider(by(async |_| Ok(Members5(few(1200)))));
     let report = host.preview().unwrap().into_report();
+
     assert!((200 * 1024..=256 * 1024).contains(&report.text().len()));
     assert_eq!(report.absent().iter().map(Absence::path).collect::<Vec<_>>(), ["members3"]);
 }
@@ -215,6 +225,7 @@ enum Status {
 fn names_can_be_in_snake_case_and_counts_by_two_labels() {
     let by_kind = BTreeMap::from([(Pair::new(Word::Yes, Status::Bad), 3)]);
     let provider = by(async move |_| Ok(HttpRequests { by_kind: by_kind.clone(), total: 4 }));
+
     let section = "{\n    \"by_kind\": {\n      \"Yes 5xx\": 3\n    },\n    \"total_2xx\": 4\n  }";
     check_report(bare().provider(provider), &format!("{{\n  \"http_requests\": {section}\n}}"), "");
     assert_eq!(Pair::<Word, Status>::parse("yes 2XX").map(Label::name), Some("Yes 2xx"));

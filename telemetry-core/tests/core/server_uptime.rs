@@ -15,7 +15,8 @@ fn starting() -> impl AsyncFn(&Context) -> Option<Duration> + Send + Sync + 'sta
 
 #[test]
 fn a_scheduled_report_waits_for_its_server() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let schedule = Schedule::new(Duration::from_millis(1), 24 * HOUR).unwrap();
     let path = directory.path().join("telemetry.json");
     let (states, kept) = mpsc::channel();
@@ -26,11 +27,14 @@ fn a_scheduled_report_waits_for_its_server() {
     };
     let host = host(&transcript).schedule(schedule).server_uptime(starting()).state_dir(directory.path());
     let telemetry = start(host.observe(keep));
+
     let written = transcript.after_outcomes(1, TIMEOUT);
     let Written::Delay(delay) = &written[1] else { panic!("{written:#?}") };
-    assert!(delay.starts_with("Telemetry report waits until 20") && delay.ends_with("Z: the server started 0 s ago"));
-    assert_eq!(order(&written), "NLRDPO");
+    assert!(delay.starts_with("Telemetry report waits until 20"));
+    assert!(delay.ends_with("Z: the server started 0 s ago"));
+    assert_eq!(steps(&written), [Notice, Delay, Report, Opened, Posted, Outcome]);
     assert!(kept.recv().unwrap().contains("\"lastReport\": null"), "a restart would skip a day");
+
     let due = telemetry.report().next_due().unwrap().duration_since(SystemTime::now()).unwrap();
     assert!(due > 23 * HOUR, "the next report follows a full interval later, not in {due:?}");
 }
@@ -38,5 +42,8 @@ fn a_scheduled_report_waits_for_its_server() {
 #[test]
 fn a_requested_report_does_not_wait() {
     let transcript = Transcript::to(nearby());
-    assert_eq!(order(&one_report(host(&transcript).server_uptime(starting()), &transcript)), "NRDPO");
+    assert_eq!(
+        steps(&one_report(host(&transcript).server_uptime(starting()), &transcript)),
+        [Notice, Report, Opened, Posted, Outcome]
+    );
 }

@@ -37,15 +37,20 @@ fn next_due(host: Builder) -> u64 {
 
 #[test]
 fn each_start_waits_for_an_hour_and_continues_the_interval() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let host = || host(&transcript).state_dir(directory.path());
+
     assert_eq!(next_due(host()), 1);
+
     // An earlier release would report at once.
     let facts = "Acme Server by Acme Ltd to http://localhost:8080; consent: granted";
     change(directory.path(), |state| state["notice"] = json!({ "disclosed": facts, "time": hours_ago(5) }));
     assert_eq!(next_due(host()), 1, "a server that never runs for an hour is never reported");
+
     one_report(host(), &transcript);
     assert_eq!(next_due(host()), 24);
+
     // Without a battery, a clock can be slow at the start.
     for (last, due) in [(5, 19), (23, 1), (30, 1), (-5, 1)] {
         change(directory.path(), |state| state["lastReport"] = hours_ago(last));
@@ -57,12 +62,14 @@ fn each_start_waits_for_an_hour_and_continues_the_interval() {
 #[test]
 fn a_report_that_nobody_took_is_made_after_a_restart() {
     let is_made = |answer: DeliverError, consent: Consent| {
-        let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()).answering([Err(answer)]));
+        let directory = tempfile::tempdir().unwrap();
+        let transcript = Transcript::to(nearby()).answering([Err(answer)]);
         let host = without_waits(host(&transcript)).consent(async move |_| consent);
         one_report(host.state_dir(directory.path()), &transcript);
         state(directory.path())["lastReport"].is_u64()
     };
     let refused = || DeliverError::Refused("HTTP 401".into());
+
     assert!(!is_made(refused(), Consent::Granted));
     assert!(!is_made(busy(301), Consent::Granted));
     assert!(!is_made(refused(), Consent::unknown_for_now("since it starts")));
@@ -73,13 +80,17 @@ fn a_report_that_nobody_took_is_made_after_a_restart() {
 /// Otherwise a machine that never runs for longer than its share would never report.
 #[test]
 fn a_report_waits_only_once_for_its_share_of_the_spread() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let schedule = Schedule::default().spread(24 * HOUR, b"node-1");
     let host = || host(&transcript).schedule(schedule).state_dir(directory.path());
     let whole = next_due(host());
+
     assert!(whole > 2, "{whole}");
+
     change(directory.path(), |state| state["waited"] = (24 * 3600).into());
     assert_eq!(next_due(host()), 1);
+
     one_report(host(), &transcript);
     assert_eq!(state(directory.path())["waited"], json!(null), "the next report waits again");
 }
@@ -95,40 +106,53 @@ fn a_report_that_a_stop_cuts_off_is_made_after_a_restart() {
         state(directory.path())["lastReport"].clone()
     };
     let (provider, collecting, release) = blocking();
+
     assert_eq!(last_report(bare().provider(provider), &collecting), json!(null));
+
     release.open();
     let waits = || Fault::new(Act::Wait, &[Call::Report]);
-    let (logging, sending) = (waits(), waits());
+    let logging = waits();
+    let sending = waits();
     let host = |fault: &Fault| host(&Transcript::new()).setting(fault.clone());
+
     assert_eq!(last_report(host(&logging).sink::<Faulty<Local>>(), &logging.at_work), json!(null));
+
     let sent = last_report(host(&sending).sink::<Faulty<Remote>>(), &sending.at_work);
     assert!(sent.is_u64(), "it may have arrived: {sent}");
 }
 
 #[test]
 fn a_report_that_ends_the_process_is_not_repeated_at_each_start() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let path = directory.path().to_owned();
     let last_report = move || state(&path)["lastReport"].as_u64().ok_or(CollectError::Unavailable("it is not kept"));
     let provider = by(async move |_| Ok(Alpha { count: last_report()?.min(7) }));
-    let written = one_report(channels(&transcript).provider(provider).state_dir(directory.path()), &transcript);
+    let written = one_report(with_sinks(&transcript).provider(provider).state_dir(directory.path()), &transcript);
+
     assert_eq!(posted(&written), [ALPHA]);
 }
 
 #[test]
 fn fields_that_an_upgrade_adds_are_held_back() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(elsewhere()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(elsewhere());
     let older = || host(&transcript).state_dir(directory.path());
     let newer = || older().provider(beta());
     let absent = |host: Builder| host.preview().unwrap().report().absences().to_string();
+
     let held_back = "beta (it is new, and held back for another 24 h)";
     assert_eq!(absent(newer()), "", "no field is new without a list");
+
     drop(start(older()).previewed());
     assert_eq!(absent(newer()), "", "no field is new before the first report");
+
     change(directory.path(), |state| state["lastReport"] = hours_ago(30));
     assert_eq!(absent(newer()), held_back);
+
     let on_this_machine = bare().setting(Transcript::to(nearby())).sink::<RemoteTranscript>().provider(beta());
     assert_eq!(absent(on_this_machine.state_dir(directory.path())), "", "somebody tries it out");
+
     let written = {
         let _telemetry = start(newer().schedule(Schedule::default().noticed(HOUR)));
         transcript.after_outcomes(1, TIMEOUT)
@@ -138,8 +162,10 @@ fn fields_that_an_upgrade_adds_are_held_back() {
         "{written:#?}"
     );
     assert_eq!(posted(&written), [ALPHA]);
+
     drop(start(newer().opt_out()).previewed());
     assert_eq!(absent(newer()), held_back, "an opt-out forgets no field");
+
     change(directory.path(), |state| state["fields"]["beta.flag"] = hours_ago(24));
     assert_eq!(absent(newer()), "beta.count (it is new, and held back for another 24 h)");
 }
@@ -158,55 +184,75 @@ fn installation() -> impl Provider {
 
 #[test]
 fn an_identifier_is_used_until_somebody_opts_out() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
-    let host = || channels(&transcript).provider(installation()).state_dir(directory.path());
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    let host = || with_sinks(&transcript).provider(installation()).state_dir(directory.path());
+
     check_report(host(), "{}", "installation (telemetry draws it when it starts)");
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 0, "a preview writes nothing");
-    (0..2).for_each(|_| drop(one_report(host(), &transcript)));
+
+    // Two runs and a preview have the same identifier.
+    one_report(host(), &transcript);
+    one_report(host(), &transcript);
     let previewed = host().preview().unwrap().into_report();
+
+    // After a run that is opted out, there is another one.
     check_report(host().opt_out(), "{}", "installation (reports are off)");
     one_report(host().opt_out(), &transcript);
     let telemetry = start(host());
     telemetry.report();
+
+    // After an opt-out at run time, there is a third one.
     for consent in [Consent::opted_out("for now"), Consent::unknown("for now"), Consent::Granted] {
         telemetry.set_consent(consent);
     }
     telemetry.report();
-    let written = transcript.written();
-    let [first, second, third, fourth] = posted(&written)[..] else { panic!("{written:#?}") };
-    assert_eq!([second, previewed.text()], [first; 2]);
-    assert!(third != first && fourth != third, "{written:#?}");
 
-    // The user can ask the vendor to delete the earlier reports.
-    let mut former = telemetry.former_identifiers();
-    former.sort_by_key(|id| third.contains(&id.to_string()));
-    let [one, other] = former[..] else { panic!("{former:?}") };
-    assert!(first.contains(&one.to_string()) && third.contains(&other.to_string()));
+    let written = transcript.written();
+    let [first, second, after_restart, after_choice] = posted(&written)[..] else { panic!("{written:#?}") };
+    assert_eq!(second, first);
+    assert_eq!(previewed.text(), first);
+    assert_ne!(after_restart, first);
+    assert_ne!(after_choice, after_restart);
+
+    // With the former identifiers, the user can ask the vendor to delete the earlier reports.
+    let former = telemetry.former_identifiers();
+    let former_in = |report: &str| *former.iter().find(|id| report.contains(&id.to_string())).unwrap();
+    let oldest = former_in(first);
+    let recent = former_in(after_restart);
+    assert_eq!(former.len(), 2);
     drop(telemetry);
-    change(directory.path(), |state| state["sentInstallations"][one.to_string()] = hours_ago(91 * 24));
+
+    // Each is kept for 90 days, or until the host removes it.
+    change(directory.path(), |state| state["sentInstallations"][oldest.to_string()] = hours_ago(91 * 24));
     let telemetry = start(host());
     telemetry.previewed();
-    assert_eq!(telemetry.former_identifiers(), [other]);
+    assert_eq!(telemetry.former_identifiers(), [recent]);
+
     telemetry.remove_former_identifiers();
-    wait_until(|| !state(directory.path()).to_string().contains(&other.to_string()));
+    wait_until(|| !state(directory.path()).to_string().contains(&recent.to_string()));
 }
 
 #[test]
 fn the_first_report_after_opting_in_has_an_identifier() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let is_opted_out = Arc::new(AtomicBool::new(false));
     let choice = Arc::clone(&is_opted_out);
     let consent = move || if choice.load(Ordering::SeqCst) { Consent::opted_out("for now") } else { Consent::Granted };
     let host = host(&transcript).provider(installation()).state_dir(directory.path());
     let telemetry = start(host.consent(async move |_| consent()));
+
     for opted_out in [false, true, false] {
         is_opted_out.store(opted_out, Ordering::SeqCst);
         telemetry.report();
         assert_eq!(telemetry.previewed().report().text() == ALPHA, opted_out);
     }
+
     let written = transcript.written();
     let [first, second] = posted(&written)[..] else { panic!("{written:#?}") };
-    assert!([first, second].iter().all(|text| text.contains("\"id\"")) && first != second, "{written:#?}");
+    assert!([first, second].iter().all(|text| text.contains("\"id\"")), "{written:#?}");
+    assert_ne!(first, second);
 }
 
 #[test]
@@ -216,15 +262,21 @@ fn an_identifier_counts_as_sent_even_if_an_opt_out_interrupts_the_report() {
     let (telemetry, transcript) = waiting_after(busy(200), change);
     telemetry.opt_out();
     telemetry.previewed();
-    let (written, former) = (transcript.written(), telemetry.former_identifiers());
-    assert!(former.len() == 1 && posted(&written)[0].contains(&former[0].to_string()), "{former:?} {written:#?}");
+    let written = transcript.written();
+    let former = telemetry.former_identifiers();
+
+    assert_eq!(former.len(), 1);
+    assert!(posted(&written)[0].contains(&former[0].to_string()), "{former:?} {written:#?}");
 }
 
 #[test]
 fn an_identifier_that_was_never_sent_is_forgotten() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
-    let telemetry = start(channels(&transcript).provider(installation()).state_dir(directory.path()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    let telemetry = start(with_sinks(&transcript).provider(installation()).state_dir(directory.path()));
+
     assert!(telemetry.previewed().report().text().contains("\"id\""));
+
     telemetry.opt_out();
     assert_eq!(telemetry.previewed().report().text(), "{}");
     assert_eq!(telemetry.former_identifiers(), []);
@@ -232,16 +284,21 @@ fn an_identifier_that_was_never_sent_is_forgotten() {
 
 #[test]
 fn the_state_of_an_earlier_release_is_continued() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let file = directory.path().join("telemetry.json");
     let host = || host(&transcript).provider(installation()).state_dir(directory.path());
     fs::write(&file, include_str!("../released/telemetry-21a5f55.json")).unwrap();
     let id = "5808f1ee-2866-404d-bf05-984f8c30274c";
     let report = host().preview().unwrap().into_report();
-    assert!(report.text().contains(id) && report.absent().is_empty(), "no field is held back: {report}");
+
+    assert!(report.text().contains(id), "no field is held back: {report}");
+    assert!(report.absent().is_empty(), "no field is held back: {report}");
+
     // It had no report yet, so its identifier was never sent.
     change(directory.path(), |state| state["lastReport"] = hours_ago(2));
     assert_eq!(next_due(host()), 22);
+
     let opted_out = start(host().opt_out());
     opted_out.previewed();
     assert_eq!(opted_out.former_identifiers(), [id.parse().unwrap()]);
@@ -251,31 +308,40 @@ fn the_state_of_an_earlier_release_is_continued() {
 /// Both would count the same use.
 #[test]
 fn only_one_program_at_a_time_uses_a_state_directory() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let host = |transcript: &Transcript| host(transcript).state_dir(directory.path());
     let first = start(host(&Transcript::to(nearby())));
+
     assert!(first.report().is_delivered());
+
     let second = start(host(&transcript).provider(installation()));
     let outcome = second.report();
     let why = "since another program uses the same state directory".into();
     assert_eq!(*outcome.status(), DeliveryStatus::NotSent(NotSent::ConsentUnknown(why)));
     assert_eq!(outcome.absent()[0].to_string(), "installation (another program uses the state directory)");
+
     let written = transcript.written();
     let [warning] = warnings(&written)[..] else { panic!("{written:#?}") };
     let begin = format!("another program uses the state directory {}, ", directory.path().display());
     assert!(warning.starts_with(&begin), "{warning}");
+
     // Commands beside a running server.
     assert!(host(&transcript).preview().unwrap().consent().is_granted());
     assert!(host(&transcript).report_once(std::future::pending()).is_delivered());
+
     drop(first);
     assert!(second.report().is_delivered());
 }
 
 #[test]
 fn a_state_directory_that_can_not_be_used_is_one_warning() {
-    let (file, transcript) = (tempfile::NamedTempFile::new().unwrap(), Transcript::to(nearby()));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let transcript = Transcript::to(nearby());
     let written = reports(host(&transcript).provider(installation()).state_dir(file.path()), &transcript, 2);
+
     assert_eq!(posted(&written), [ALPHA, ALPHA]);
+
     let [warning] = warnings(&written)[..] else { panic!("{written:#?}") };
     let begin = format!("telemetry can't use the state directory {}", file.path().display());
     assert!(warning.starts_with(&begin), "{warning}");
@@ -284,12 +350,19 @@ fn a_state_directory_that_can_not_be_used_is_one_warning() {
 
 #[test]
 fn a_state_directory_that_breaks_later_is_one_warning() {
-    let (directory, transcript) = (tempfile::tempdir().unwrap(), Transcript::to(nearby()));
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
     let path = directory.path().join("telemetry");
     let telemetry = start(host(&transcript).state_dir(&path));
+
     telemetry.previewed();
     fs::remove_dir_all(&path).unwrap();
     fs::write(&path, "").unwrap();
-    (0..2).for_each(|_| drop(telemetry.report()));
-    assert_eq!(order(&transcript.written()), "NRDPOWRDPO");
+    telemetry.report();
+    telemetry.report();
+
+    assert_eq!(
+        steps(&transcript.written()),
+        [Notice, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]
+    );
 }
