@@ -31,7 +31,6 @@ impl Engine {
             return Ok(());
         }
 
-        self.logged_notice.set(earlier.map(|notice| LoggedNotice { names_obstacle: false, ..notice }));
         let logged = LoggedNotice { delay: self.started.elapsed(), names_obstacle: obstacle.is_some() };
         let answers = log.notify(LogEvent::Notice(self.notice(consent, obstacle.as_ref()))).await;
         if answers.is_taken() {

@@ -1,7 +1,7 @@
 //! The notice is logged first, and describes the current consent and destinations.
 
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use crate::common::*;
 
@@ -115,6 +115,44 @@ fn the_notice_says_that_nothing_is_sent_until_a_log_takes_reports() {
     );
     assert!(first.contains("and is not sent."), "{first}");
     assert!(second.contains("\nTelemetry reports go to http://localhost:8080\n"), "{second}");
+}
+
+#[test]
+fn a_corrected_notice_is_repeated_until_a_log_takes_it() {
+    /// Hides reports at the start, and refuses the first notice that follows.
+    struct Unsteady;
+    static IS_HIDDEN: AtomicBool = AtomicBool::new(true);
+    static NOTICES: AtomicUsize = AtomicUsize::new(0);
+
+    impl Sink for Unsteady {
+        type Channel = Local;
+
+        fn open(_cx: &SinkContext) -> Result<Option<Self>, OpenError> {
+            Ok(Some(Self))
+        }
+    }
+
+    impl LocalSink for Unsteady {
+        async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
+            if matches!(delivery.event(), LogEvent::Notice(_)) && NOTICES.fetch_add(1, Ordering::SeqCst) == 1 {
+                return Err(DeliverError::Refused("not now".into()));
+            }
+            Ok(Receipt::new("taken"))
+        }
+
+        fn obstacle(_cx: &SinkContext) -> Option<Line> {
+            IS_HIDDEN.load(Ordering::SeqCst).then(|| "reports are hidden".into())
+        }
+    }
+
+    let host = bare().provider(alpha()).setting(Transcript::to(nearby())).sink::<Unsteady>().sink::<RemoteTranscript>();
+    let telemetry = start(host);
+    telemetry.previewed();
+    IS_HIDDEN.store(false, Ordering::SeqCst);
+
+    assert!(!telemetry.report().is_delivered(), "the log still says that nothing is sent");
+    assert!(telemetry.report().is_delivered());
+    assert_eq!(NOTICES.load(Ordering::SeqCst), 3);
 }
 
 #[test]
