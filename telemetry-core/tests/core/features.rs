@@ -1,6 +1,6 @@
 //! What Cargo features add to a build, as `cargo tree` lists it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 use std::thread;
@@ -108,9 +108,12 @@ fn built_in_sections_and_sinks_use_the_public_api_only() {
     }
 }
 
-/// Cargo compiles a crate again for each set of features.
+/// Cargo compiles a crate again for each set of features. Other systems turn on other features than the hack has.
+#[cfg(target_os = "linux")]
 #[test]
 fn the_workspace_hack_has_all_features_of_other_projects() {
+    use std::collections::BTreeSet;
+
     let alone = tree(&["--package", "telemetry-core", "--package", "workspace-hack"]);
     let together = tree(&["--workspace"]);
     let together: BTreeSet<_> = together.lines().collect();
