@@ -51,7 +51,8 @@ impl Receiver {
 
     /// Writes these texts into files, which their options name.
     pub(crate) fn with_files(files: &[(&str, &str)], options: &[&str]) -> Self {
-        let (directory, mut options) = (tempfile::tempdir().unwrap(), options.to_vec());
+        let directory = tempfile::tempdir().unwrap();
+        let mut options = options.to_vec();
         for (option, text) in files {
             let name = option.trim_start_matches('-');
             fs::write(directory.path().join(name), text).unwrap();
@@ -342,7 +343,8 @@ pub(crate) fn try_ask(address: &str, request: &[u8]) -> io::Result<Reply> {
 
 /// Reads one answer with its length.
 pub(crate) fn read(stream: impl Read) -> io::Result<Reply> {
-    let (mut stream, mut head) = (BufReader::new(stream), String::new());
+    let mut stream = BufReader::new(stream);
+    let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
         if stream.read_line(&mut head)? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
