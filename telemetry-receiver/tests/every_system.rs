@@ -79,7 +79,7 @@ impl Receiver {
     #[track_caller]
     fn post_report(&self, version: &str) {
         let report = format!(r#"{{"version": "{version}"}}"#);
-        assert_eq!(status_of(&self.reports, "POST /v1/reports HTTP/1.1", &report), 200);
+        assert_eq!(status_of(&self.reports, "POST /v1/reports HTTP/1.1", &report), 202);
     }
 }
 
