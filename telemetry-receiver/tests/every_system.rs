@@ -41,17 +41,20 @@ fn a_backup_is_restored_but_not_under_a_running_receiver() {
 }
 
 #[test]
-fn an_export_is_imported_from_standard_input() {
-    let source = tempfile::tempdir().unwrap();
-    Receiver::start(source.path()).post_report("26.1.0");
-    let export = source.path().join("export.jsonl");
-    fs::write(&export, succeed(command(source.path()).arg("export"))).unwrap();
+fn an_export_of_the_agent_is_imported_from_standard_input() {
+    let directory = tempfile::tempdir().unwrap();
+    let line = serde_json::json!({
+        "consent": true,
+        "idempotencyKey": "00000000-0000-0000-0000-000000000001",
+        "text": r#"{"version": "26.1.0"}"#,
+        "time": jiff::Timestamp::now().to_string(),
+    });
+    let export = directory.path().join("export.jsonl");
+    fs::write(&export, format!("{line}\n")).unwrap();
 
-    let destination = tempfile::tempdir().unwrap();
-    fs::copy(source.path().join("telemetry.key"), destination.path().join("telemetry.key")).unwrap();
-    succeed(command(destination.path()).args(["import", "-"]).stdin(File::open(export).unwrap()));
+    succeed(command(directory.path()).args(["import", "-"]).stdin(File::open(export).unwrap()));
 
-    assert_eq!(stored_versions(destination.path()), ["26.1.0"]);
+    assert_eq!(stored_versions(directory.path()), ["26.1.0"]);
 }
 
 /// A running receiver. Dropping it kills the process.
