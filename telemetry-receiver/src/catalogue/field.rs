@@ -17,47 +17,104 @@ pub(crate) struct Field {
     pub(crate) path: String,
     #[serde(rename = "type")]
     pub(crate) kind: Kind,
-    /// The words of a type that has some. Empty for any word.
+    /// The allowed values, if its type has labels. Empty allows any.
     #[serde(default)]
     pub(crate) labels: Vec<String>,
-    /// The heading. Without one, the path says it.
+    /// Its heading on the dashboard. Without one, the path is split into words.
     pub(crate) title: Option<String>,
     #[serde(default)]
     pub(crate) meaning: String,
     pub(crate) unit: Option<String>,
-    /// A unit that only the page uses.
+    /// A unit that only the dashboard uses. Downloads name their ranges by `unit`, and these names are released.
     #[serde(rename = "pageUnit")]
     pub(crate) page_unit: Option<String>,
-    /// What to call its values.
+    /// What the dashboard calls its values, by their stored form.
     #[serde(default)]
     pub(crate) names: BTreeMap<String, String>,
-    /// Whether users choose it. An unused feature could be removed. `None` if the catalogue does not say.
+    /// Whether users switch it on, so that it can be listed as unused. `None` if the catalogue does not say.
     #[serde(rename = "feature")]
     pub(crate) is_feature: Option<bool>,
-    /// Whether the page shows it, which is the default.
+    /// Whether the dashboard shows it, which is the default.
     #[serde(rename = "card")]
     pub(crate) has_card: Option<bool>,
     /// Whether it tells how large an installation is.
     #[serde(default, rename = "size")]
     pub(crate) is_size: bool,
-    /// 1 marks a lasting identifier of the installation. Higher ranks connect reports of one day.
+    /// The rank of an identifier. 1 is the persistent identifier of the installation, and a higher rank connects its nodes
+    /// on one day. An identifier without a rank is that of a node.
     #[serde(default, deserialize_with = "read_rank")]
     pub(crate) installation: Option<u64>,
-    /// Whether values of several reports are added up.
+    /// Whether the values of a day's reports are added up. Otherwise the last report counts.
     #[serde(default)]
     pub(crate) accumulates: bool,
-    /// The stored form of what a missing field means.
+    /// The value of a report that lacks the field, in its stored form.
     pub(crate) default: Option<Value>,
+    /// Whether it has the product's release.
     #[serde(default, rename = "release")]
     pub(crate) is_release: bool,
     /// The crate that declares it.
     #[serde(rename = "crate")]
     pub(crate) origin: Option<String>,
-    /// Whether it belongs to KurrentDB.
+    /// Whether it is compiled into the receiver, as the fields of KurrentDB are.
     #[serde(skip)]
     pub(crate) is_built_in: bool,
 }
 
+impl Field {
+    /// Whether senders can make up its values, because no list limits them.
+    pub(crate) fn is_open(&self) -> bool {
+        matches!(self.kind, Kind::Version | Kind::Tag) || (self.kind.has_labels() && self.labels.is_empty())
+    }
+
+    /// Whether a report can have several values.
+    pub(crate) fn is_repeated(&self) -> bool {
+        self.path.contains("[]") || self.path.contains('*') || matches!(self.kind, Kind::Labels)
+    }
+
+    /// Whether its several values are stored as a list, and not merged into one.
+    pub(crate) fn is_list(&self) -> bool {
+        let is_merged = matches!(self.kind, Kind::Flag | Kind::Identifier | Kind::Counts | Kind::Map);
+        self.is_repeated() && !self.accumulates && !is_merged
+    }
+
+    /// Whether the paths are equal, or one contains the other.
+    pub(super) fn overlaps(&self, other: &Self) -> bool {
+        let is_inside = |inner: &str, outer: &str| {
+            inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+        };
+        is_inside(&self.path, &other.path) || is_inside(&other.path, &self.path)
+    }
+
+    /// Takes over what an earlier declaration of the same path has and this one lacks. Catalogues of several releases
+    /// can be in use together, and each knows only its own labels.
+    pub(super) fn inherit(&mut self, earlier: &Self) {
+        // Another product can use the path of a built-in field for something else.
+        let has_same_crate = self.origin.is_some() && self.origin == earlier.origin;
+        if earlier.is_built_in && !has_same_crate {
+            return;
+        }
+
+        self.title = self.title.take().or_else(|| earlier.title.clone());
+        self.page_unit = self.page_unit.take().or_else(|| earlier.page_unit.clone());
+        self.is_feature = self.is_feature.or(earlier.is_feature);
+        self.has_card = self.has_card.or(earlier.has_card);
+        self.is_size |= earlier.is_size;
+        if self.names.is_empty() {
+            self.names.clone_from(&earlier.names);
+        }
+
+        // An empty list allows any label, so it must stay empty.
+        if !self.labels.is_empty() {
+            for label in &earlier.labels {
+                if !self.labels.contains(label) {
+                    self.labels.push(label.clone());
+                }
+            }
+        }
+    }
+}
+
+/// The type of a field. docs/your-fields.md says which values each takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Kind {
@@ -66,31 +123,38 @@ pub(crate) enum Kind {
     Integer,
     /// A fraction.
     Number,
-    /// One word.
+    /// One value from a fixed list.
     Label,
-    /// Any number of words.
+    /// Any number of labels.
     Labels,
-    /// A number for each word.
+    /// A number for each label.
     Counts,
     Version,
     Identifier,
+    /// A release tag, such as `oss-v23.10.0`.
     Tag,
     #[serde(rename = "time span")]
     TimeSpan,
     /// Anything. It is not stored, and senders are not told.
     Ignored,
-    /// A word for each name. Only the number of times that each word occurs is stored.
+    /// A label under any key, as in `gossip.*`. The keys are data, so only how often each label occurs is stored.
     #[serde(skip)]
     Map,
 }
 
-fn read_rank<'de, D: Deserializer<'de>>(json: D) -> Result<Option<u64>, D::Error> {
-    match Value::deserialize(json)? {
-        Value::Bool(is_first) => Ok(is_first.then_some(1)),
-        rank => match rank.as_u64() {
-            None | Some(0) => Err(D::Error::custom("expected true, or a rank such as 2")),
-            rank => Ok(rank),
-        },
+impl Kind {
+    /// The ranges in which its values are counted, if they are numbers.
+    pub(crate) fn scale(self) -> Option<Scale> {
+        match self {
+            Self::Count | Self::Integer => Some(Scale::Whole),
+            Self::Number => Some(Scale::Fractions),
+            Self::TimeSpan => Some(Scale::Spans),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn has_labels(self) -> bool {
+        matches!(self, Self::Label | Self::Labels | Self::Counts | Self::Map)
     }
 }
 
@@ -103,69 +167,19 @@ pub(crate) fn derived_fields() -> &'static [Field] {
     &FIELDS
 }
 
-/// The field whose version this one has: `os` for `osVersion`.
+/// The path of the field that a version belongs to: `os` for `osVersion`.
 pub(crate) fn name_of(version: &str) -> Option<&str> {
     version.strip_suffix("Version")
 }
 
-impl Field {
-    /// Whether senders make up its values.
-    pub(crate) fn is_open(&self) -> bool {
-        matches!(self.kind, Kind::Version | Kind::Tag) || (self.kind.has_labels() && self.labels.is_empty())
-    }
-
-    /// Whether a report can have several values.
-    pub(crate) fn is_repeated(&self) -> bool {
-        self.path.contains("[]") || self.path.contains('*') || matches!(self.kind, Kind::Labels)
-    }
-
-    /// Whether several values are stored as a list.
-    pub(crate) fn is_list(&self) -> bool {
-        let is_single = matches!(self.kind, Kind::Flag | Kind::Identifier | Kind::Counts | Kind::Map);
-        self.is_repeated() && !self.accumulates && !is_single
-    }
-
-    /// Whether the paths are equal, or one contains the other.
-    pub(super) fn overlaps(&self, other: &Self) -> bool {
-        let is_inside = |inner: &str, outer: &str| {
-            inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
-        };
-        is_inside(&self.path, &other.path) || is_inside(&other.path, &self.path)
-    }
-
-    /// Adds the labels that another release of the product has, and the words of the page. A built-in field can belong to another
-    /// product, unless the same crate declares both.
-    pub(super) fn inherit(&mut self, known: &Self) {
-        if known.is_built_in && (self.origin.is_none() || self.origin != known.origin) {
-            return;
-        }
-        self.title = self.title.take().or_else(|| known.title.clone());
-        self.page_unit = self.page_unit.take().or_else(|| known.page_unit.clone());
-        self.is_feature = self.is_feature.or(known.is_feature);
-        self.has_card = self.has_card.or(known.has_card);
-        self.is_size |= known.is_size;
-        if self.names.is_empty() {
-            self.names.clone_from(&known.names);
-        }
-        if !self.labels.is_empty() {
-            let new: Vec<_> = known.labels.iter().filter(|label| !self.labels.contains(label)).cloned().collect();
-            self.labels.extend(new);
-        }
-    }
-}
-
-impl Kind {
-    /// How its numbers are counted.
-    pub(crate) fn scale(self) -> Option<Scale> {
-        match self {
-            Self::Count | Self::Integer => Some(Scale::Whole),
-            Self::Number => Some(Scale::Fractions),
-            Self::TimeSpan => Some(Scale::Spans),
-            _ => None,
-        }
-    }
-
-    pub(crate) fn has_labels(self) -> bool {
-        matches!(self, Self::Label | Self::Labels | Self::Counts | Self::Map)
+/// Reads the key `installation`, in which `true` is the rank 1.
+fn read_rank<'de, D: Deserializer<'de>>(json: D) -> Result<Option<u64>, D::Error> {
+    match Value::deserialize(json)? {
+        Value::Bool(true) => Ok(Some(1)),
+        Value::Bool(false) => Ok(None),
+        other => match other.as_u64() {
+            Some(rank @ 1..) => Ok(Some(rank)),
+            _ => Err(D::Error::custom("expected true, or a rank such as 2")),
+        },
     }
 }

@@ -12,19 +12,20 @@ const CATALOGUE: &str = r#"[
 ]
 "#;
 
-/// Sends a report with new fields.
+/// Sends a report with new fields, and returns how many of them were dropped.
 fn send(receiver: &Receiver, installation: u128) -> i64 {
     let report = json!({
         "id": uuid(installation), "version": "1.2.0",
         "wishlists": { "shared": installation, "theme": "dark" }, "steps": { "a/shell": 1 },
         "owner": "jo@example.com", "empty": null,
     });
+
     let reply = receiver.post(&[], &report);
     assert_eq!(reply.status, 202);
     reply.json()["droppedCount"].as_i64().unwrap()
 }
 
-/// The lines that the page offers.
+/// The lines that the dashboard offers under "New fields".
 fn offered(receiver: &Receiver) -> Option<String> {
     let page = receiver.get("/").body;
     let (lines, _) = page.split_once("<pre class=\"copy\">")?.1.split_once("</pre>")?;
@@ -34,10 +35,14 @@ fn offered(receiver: &Receiver) -> Option<String> {
 #[test]
 fn one_copy_is_enough_for_a_new_field() {
     let receiver = Receiver::with_files(&[("--catalogue", CATALOGUE)], &[]);
+
+    // The name of a field is private until three installations have sent it.
     for installation in [1, 2, 2, 1] {
         assert_eq!(send(&receiver, installation), 3);
     }
-    assert_eq!((offered(&receiver), receiver.knows("wishlists")), (None, false));
+    assert_eq!(offered(&receiver), None);
+    assert!(!receiver.knows("wishlists"));
+
     send(&receiver, 3);
     let lines = offered(&receiver).unwrap();
     let expected = r#"  {"path": "steps", "type": "counts"},
@@ -45,10 +50,12 @@ fn one_copy_is_enough_for_a_new_field() {
   {"path": "wishlists.theme", "type": "label"},
   {"path": "owner", "type": "ignored", "meaning": "Not stored: an address, a name or a path can identify someone."},
 "#;
-    assert_eq!((lines.as_str(), receiver.knows("jo@example.com")), (expected, false));
+    assert_eq!(lines, expected);
+    assert!(!receiver.knows("jo@example.com"));
 
     fs::write(receiver.path("catalogue"), format!("{CATALOGUE}{lines}")).unwrap();
     wait_until(|| send(&receiver, 3) == 0);
+
     let stored = receiver.query("SELECT CAST(fields AS TEXT) FROM usage WHERE CAST(fields AS TEXT) LIKE '%wishlists%'");
     let fields = r#"{"steps":{"a/shell":1},"version":"1.2.0","wishlists.shared":3,"wishlists.theme":"dark"}"#;
     assert!(stored.contains(&fields.to_owned()), "{stored:?}");
@@ -63,9 +70,13 @@ fn without_a_catalogue_there_is_a_place_for_one() {
         report["environment"]["wishlists"] = json!(3);
         receiver.post(&[], &report).json()["droppedCount"].as_i64().unwrap()
     };
-    assert_eq!([1, 2, 3].map(send), [1; 3]);
+    for installation in 1..=3 {
+        assert_eq!(send(installation), 1);
+    }
+
     let file = receiver.path("telemetry.catalogue.json");
     assert!(receiver.get("/").body.contains(file.to_str().unwrap()));
+
     fs::write(file, offered(&receiver).unwrap()).unwrap();
     wait_until(|| send(3) == 0);
 }
@@ -73,8 +84,12 @@ fn without_a_catalogue_there_is_a_place_for_one() {
 #[test]
 fn public_pages_name_no_unknown_field() {
     let receiver = Receiver::with_files(&[("--catalogue", CATALOGUE)], &["--public"]);
-    (1..=3).for_each(|installation| _ = send(&receiver, installation));
-    assert!(receiver.knows("wishlists") && !receiver.get("/").body.contains("wishlists"));
+    for installation in 1..=3 {
+        send(&receiver, installation);
+    }
+
+    assert!(receiver.knows("wishlists"));
+    assert!(!receiver.get("/").body.contains("wishlists"));
 }
 
 #[test]
@@ -83,7 +98,9 @@ fn without_identifiers_the_page_names_a_command() {
     for _ in 0..3 {
         assert_eq!(receiver.post(&[], &json!({ "version": "1.2.0", "wishlists": 3 })).status, 202);
     }
+
     let page = receiver.get("/").body;
     assert!(page.contains("telemetry-receiver catalogue reports.jsonl"), "{page}");
-    assert!(!page.contains("wishlists") && !receiver.knows("wishlists"));
+    assert!(!page.contains("wishlists"));
+    assert!(!receiver.knows("wishlists"));
 }

@@ -1,0 +1,126 @@
+use super::*;
+use crate::store::snapshot::OLDEST;
+
+fn read(parameters: &[(&str, &str)]) -> Result<Selection, String> {
+    Selection::read(parameters.iter().copied(), &Catalogue::built_in().unwrap())
+}
+
+/// Those of these stored values that one parameter chooses.
+fn chosen<'a>(field: &str, parameter: &str, stored: &[&'a str]) -> Vec<&'a str> {
+    let selection = read(&[(field, parameter)]).unwrap();
+    stored.iter().copied().filter(|value| selection.conditions()[0].accepts(field, value)).collect()
+}
+
+#[test]
+fn one_or_two_numbers_mean_releases() {
+    let releases = ["", "9.0", "24.10", "25.0", "25.1", "26.0", "26.1", "260.1"];
+
+    for (value, expected) in [
+        ("26.1", &["26.1"][..]),
+        ("26", &["26.0", "26.1"]),
+        ("..24.10", &["9.0", "24.10"]),
+        ("..25", &["9.0", "24.10", "25.0", "25.1"]),
+        ("25.1..26", &["25.1", "26.0", "26.1"]),
+        ("26.1..", &["26.1", "260.1"]),
+        ("99.9", &[]),
+        ("unknown", &[""]),
+    ] {
+        let selection = read(&[("version", value)]).unwrap();
+        let found: Vec<_> = releases.into_iter().filter(|release| selection.accepts_release(release)).collect();
+
+        assert_eq!(found, expected, "{value}");
+        assert!(selection.is_by_release(), "{value}");
+    }
+}
+
+#[test]
+fn three_numbers_mean_one_version() {
+    assert_eq!(chosen("version", "26.1.0", &["26.1.0", "26.1.1"]), ["26.1.0"]);
+    assert!(!read(&[("version", "26.1.0")]).unwrap().is_by_release());
+}
+
+#[test]
+fn a_release_and_a_version_are_one_condition() {
+    let selection = read(&[("version", "25.1"), ("version", "26.1.0")]).unwrap();
+    let [condition] = selection.conditions() else { panic!("{selection:?}") };
+
+    assert!(condition.accepts(RELEASE, "25.1"));
+    assert!(condition.accepts(VERSION, "26.1.0"));
+    assert!(!selection.is_by_release());
+}
+
+/// Rows of the dashboard link to single values, and `erase` must delete no others.
+#[test]
+fn of_other_versions_only_a_range_includes_patches() {
+    let systems = |value| chosen("environment.osVersion", value, &["20.04", "22.04.1", "24.04.2", "24.10"]);
+
+    assert_eq!(systems("22.04..24.04"), ["22.04.1", "24.04.2"]);
+    assert_eq!(systems("24..24"), ["24.04.2", "24.10"]);
+    assert_eq!(systems("22.04"), [""; 0]);
+    assert_eq!(systems("20.04"), ["20.04"]);
+}
+
+#[test]
+fn the_oldest_node_is_chosen_by_its_release_or_version() {
+    let oldest = |value| chosen(OLDEST, value, &["24.10.4", "v25.0.1", "25.0.2", "25.1.0"]);
+
+    assert_eq!(oldest("..25.0"), ["24.10.4", "v25.0.1", "25.0.2"]);
+    assert_eq!(oldest("25.0"), ["v25.0.1", "25.0.2"]);
+    assert_eq!(oldest("..25.0.1"), ["24.10.4", "v25.0.1"]);
+}
+
+#[test]
+fn left_names_another_filter() {
+    let catalogue = Catalogue::built_in().unwrap();
+    let system = read(&[("environment.os", "Debian"), ("environment.osVersion", "1:12")]).unwrap();
+    let mut selection = Selection::default();
+    selection.set(&[Condition::left(system.conditions())]);
+
+    assert_eq!(selection.to_string(), "_left=environment.os%3ADebian&_left=environment.osVersion%3A1%3A12");
+    assert_eq!(selection.left(&catalogue), Ok(system));
+    assert!(read(&[("_left", "Debian")]).unwrap_err().contains("a field and its value"));
+    assert!(read(&[("_left", "environment.isKubernetes:yes")]).unwrap_err().contains("Use true, false"));
+}
+
+#[test]
+fn derived_fields_are_filters() {
+    for (name, value) in [("_reports", "3.."), ("_nodes", "2.."), ("_oldest", "..25.0"), ("_mixed", "true")] {
+        assert_eq!(read(&[(name, value)]).unwrap().to_string(), format!("{name}={value}"));
+    }
+}
+
+#[test]
+fn numbers_are_chosen_by_whole_ranges() {
+    let field = "persistentSubscriptions.count";
+
+    // The stored values are the indexes of ranges. 4 is that of 5 to 8.
+    assert_eq!(chosen(field, "1..8", &["0", "1", "4", "5", ""]), ["1", "4"]);
+    for value in ["7", "1..7", "many", "", "8..1"] {
+        assert!(read(&[(field, value)]).unwrap_err().contains("such as 0, 1..8"), "{value}");
+    }
+}
+
+#[test]
+fn a_field_that_is_given_twice_is_one_condition() {
+    let selection = read(&[("environment.os", "Debian"), ("version", "26.1"), ("environment.os", "Ubuntu")]).unwrap();
+
+    assert_eq!(selection.to_string(), "environment.os=Debian&environment.os=Ubuntu&version=26.1");
+}
+
+#[test]
+fn a_link_replaces_or_removes_a_field_with_its_version() {
+    let mut selection =
+        read(&[("environment.os", "Debian"), ("version", "26.1"), ("environment.os", "Ubuntu")]).unwrap();
+    let link = read(&[("environment.os", "Red Hat Enterprise Linux"), ("environment.osVersion", "9.4")]).unwrap();
+
+    selection.set(link.conditions());
+    assert_eq!(
+        selection.to_string(),
+        "version=26.1&environment.os=Red%20Hat%20Enterprise%20Linux&environment.osVersion=9.4"
+    );
+
+    selection.remove("environment.os");
+    assert_eq!(selection.to_string(), "version=26.1");
+    assert!(selection.accepts_release("26.1"));
+    assert!(!selection.accepts_release("25.1"));
+}

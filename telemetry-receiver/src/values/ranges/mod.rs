@@ -1,0 +1,123 @@
+//! The fixed ranges in which numbers and time spans are counted.
+//!
+//! The database stores the index of a range, and downloads and URLs have its name. So neither may ever change.
+
+mod scale;
+#[cfg(test)]
+mod tests;
+mod units;
+
+use self::scale::SPANS;
+pub(crate) use self::scale::{Scale, round_span};
+use self::units::{between_units, bytes};
+pub(crate) use self::units::{exponent_of_bytes, suffix};
+
+/// The index of the range from 1025 to 2048. From there on, bytes are named in larger units.
+const FIRST_ABOVE_1024: i64 = 12;
+
+/// One range, or several that follow each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Range {
+    pub(crate) scale: Scale,
+    /// The index of the first range; `i64::MIN` if there is no lower end.
+    pub(crate) first: i64,
+    /// The index of the last range; `i64::MAX` if there is no upper end.
+    pub(crate) last: i64,
+}
+
+impl Range {
+    pub(crate) fn single(scale: Scale, index: i64) -> Self {
+        Self { scale, first: index, last: index }
+    }
+
+    /// All numbers above 0. A URL can't tell the first range of fractions from 0, so fractions begin at 10^-9.
+    pub(crate) fn above_zero(scale: Scale) -> Self {
+        Self { scale, first: if scale == Scale::Fractions { 2 } else { 1 }, last: i64::MAX }
+    }
+
+    pub(crate) fn contains(&self, index: i64) -> bool {
+        (self.first..=self.last).contains(&index)
+    }
+
+    /// The lowest number, unless that end is open.
+    pub(crate) fn low(&self) -> Option<f64> {
+        (self.first != i64::MIN).then(|| self.scale.ends(self.first).0)
+    }
+
+    /// The highest number, unless that end is open.
+    pub(crate) fn high(&self) -> Option<f64> {
+        (self.last != i64::MAX).then(|| self.scale.ends(self.last).1)
+    }
+
+    /// Reads what a URL says, such as `1..8`, `9..`, or the name of a time span. The ends of time spans are in seconds.
+    pub(crate) fn read(scale: Scale, text: &str) -> Option<Self> {
+        if text.is_empty() {
+            return None;
+        }
+        if scale == Scale::Spans && !text.contains("..") {
+            let index = SPANS.iter().position(|(_, name)| *name == text)?;
+            return Some(Self::single(scale, index as i64));
+        }
+
+        let (low, high) = text.split_once("..").unwrap_or((text, text));
+        let read_end = |end: &str| (!end.is_empty()).then(|| end.parse::<f64>()).transpose();
+        Self::between(scale, read_end(low).ok()?, read_end(high).ok()?)
+    }
+
+    /// What a URL says to choose it.
+    pub(crate) fn parameter(&self) -> String {
+        if self.scale == Scale::Spans && self.first == self.last {
+            return self.name(None);
+        }
+
+        let [low, high] = [self.low(), self.high()].map(|end| end.map(|end| end.to_string()).unwrap_or_default());
+        if low == high && !low.is_empty() { low } else { format!("{low}..{high}") }
+    }
+
+    /// Its name in downloads, with the unit of the field: `3 to 4` or `1 to 2 KB`.
+    pub(crate) fn name(&self, unit: Option<&str>) -> String {
+        if self.scale == Scale::Spans {
+            let span = usize::try_from(self.first).ok().and_then(|index| SPANS.get(index));
+            return span.map_or_else(String::new, |(_, name)| (*name).to_owned());
+        }
+
+        let magnitude = self.first.saturating_abs();
+        if self.scale == Scale::Whole
+            && magnitude >= FIRST_ABOVE_1024
+            && let Some(unit_exponent) = unit.and_then(exponent_of_bytes)
+        {
+            let smaller = bytes(unit_exponent + magnitude - 2);
+            let larger = bytes(unit_exponent + magnitude - 1);
+            return if self.first < 0 {
+                between_units(&format!("-{larger}"), &format!("-{smaller}"))
+            } else {
+                between_units(&smaller, &larger)
+            };
+        }
+
+        let low = self.low().unwrap_or(f64::NEG_INFINITY);
+        let high = self.high().unwrap_or(f64::INFINITY);
+        if low == high { format!("{low}{}", suffix(unit)) } else { format!("{low} to {high}{}", suffix(unit)) }
+    }
+
+    /// The ranges between two numbers. `None` if one of them is not at the end of a range.
+    fn between(scale: Scale, low: Option<f64>, high: Option<f64>) -> Option<Self> {
+        if low == Some(0.0) && high == Some(0.0) {
+            return Some(Self::single(scale, 0));
+        }
+
+        // One number can be the end of a range and the beginning of the next, so the neighbours are tried, too.
+        let beginning_at = |number| {
+            let index = scale.find(number);
+            [index, index + 1].into_iter().find(|index| Self::single(scale, *index).low() == Some(number))
+        };
+        let ending_at = |number| {
+            let index = scale.find(number);
+            [index, index - 1].into_iter().find(|index| Self::single(scale, *index).high() == Some(number))
+        };
+
+        let first = low.map_or(Some(i64::MIN), beginning_at)?;
+        let last = high.map_or(Some(i64::MAX), ending_at)?;
+        (first <= last).then_some(Self { scale, first, last })
+    }
+}
