@@ -9,7 +9,7 @@ pub const UNKNOWN_AUTHORITY: &str = "the certificate is not signed by a trusted 
 pub const CLIENT_CERTIFICATE: &str =
     "the server asks for a client certificate, which telemetry does not have: let the server make it optional";
 
-/// Says why a TLS handshake failed, then a colon and how to fix it. [`Tls::explain`] knows more about its own handshakes.
+/// Says why a TLS handshake failed, then a colon and how to fix it. [`Tls::explain`](crate::Tls::explain) knows more about its own handshakes.
 #[must_use]
 pub fn explain(error: &rustls::Error) -> String {
     let reason = match error {
