@@ -60,8 +60,23 @@ fn new_items() -> Result<Vec<String>> {
 
     // rustdoc runs twice, because only it knows which implementations disappear with a hidden type or trait.
     let documented = items_of_workspace("--deny warnings")?;
-    let all = &items_of_workspace("--document-hidden-items")? | &documented;
+    let mut all = &items_of_workspace("--document-hidden-items")? | &documented;
+    all.extend(documented.iter().filter_map(|item| method_at_crate_root(item)));
+
     compare(&Api { documented, all }, &listed)
+}
+
+/// Spells a method with the path that its type would have at the root of the crate.
+///
+/// A type that moves into a public module keeps its old path as a re-export, but rustdoc lists its methods only under
+/// the new one. The type's own line guards that the old path still exists.
+fn method_at_crate_root(item: &str) -> Option<String> {
+    let (up_to_crate, rest) = item.split_once("::")?;
+    let (module, type_and_method) = rest.split_once("::")?;
+
+    let is_module = module.chars().all(|letter| letter.is_ascii_lowercase() || letter == '_');
+    let is_method = up_to_crate.contains(" fn ") && type_and_method.starts_with(char::is_uppercase);
+    (is_module && is_method).then(|| format!("{up_to_crate}::{type_and_method}"))
 }
 
 /// Returns the documented items that are not listed yet. Fails if a change would break programs.
