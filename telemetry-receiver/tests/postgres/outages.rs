@@ -17,7 +17,6 @@ fn reports_are_refused_until_the_server_answers() {
     server.tell("kill");
     let mut receiver = Receiver::with(&["--database", &url]);
 
-    // The server may still store a report that it got before it fell silent.
     let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
     let expect_outage = |node| {
         let refused = post(node);
@@ -32,18 +31,18 @@ fn reports_are_refused_until_the_server_answers() {
 
     expect_outage(1);
     server.tell("start");
-    wait_until(|| post(1).status == 202);
+    wait_until(|| post(1).is_stored());
 
     // It accepts connections, and is silent.
     server.tell("pause");
     expect_outage(2);
     server.tell("resume");
-    wait_until(|| [200, 202].contains(&post(2).status));
+    wait_until(|| post(2).is_stored());
 
     server.tell("kill");
     expect_outage(3);
     server.tell("start");
-    wait_until(|| [200, 202].contains(&post(3).status));
+    wait_until(|| post(3).is_stored());
     let Output { status, stdout, .. } = receiver.run(&["verify", "--database", &url]);
     assert!(status.success() && String::from_utf8(stdout).unwrap().contains("of 3 reports"));
 
@@ -108,7 +107,7 @@ fn a_read_only_server_is_left() {
 
     fs::remove_file(&name).unwrap();
     symlink(&new.directory, &name).unwrap();
-    wait_until(|| post(3).status == 202);
+    wait_until(|| post(3).is_stored());
     assert_eq!(new.sql("postgres", "SELECT COUNT(*) FROM usage"), "1\n");
 }
 
@@ -123,18 +122,18 @@ fn the_next_server_of_the_url_takes_over() {
     first.tell("kill");
 
     let receiver = Receiver::with(&["--database", &url]);
-    let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0")).status;
-    assert_eq!(post(1), 202);
+    let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
+    assert_eq!(post(1).status, 202);
 
     second.tell("kill");
     first.tell("start");
     // It has the tables, as a standby has.
     receiver.succeed(&["verify", "--database", &first.url("postgres")]);
-    wait_until(|| post(2) == 202);
+    wait_until(|| post(2).is_stored());
 
     second.tell("start");
     first.set("default_transaction_read_only", "on");
-    wait_until(|| post(3) == 202);
+    wait_until(|| post(3).is_stored());
 
     let verified = receiver.succeed(&["verify", "--database", &url]);
     assert!(verified.starts_with("The totals of 2 reports"), "{verified}");

@@ -141,7 +141,7 @@ fn probes_and_senders_get_answers_while_the_tables_change() {
 
     obstacle.kill().unwrap();
     obstacle.wait().unwrap();
-    wait_until(|| try_ask(&address, request.as_bytes()).is_ok_and(|reply| reply.status == 202));
+    wait_until(|| try_ask(&address, request.as_bytes()).is_ok_and(|reply| reply.is_stored()));
     receiver.kill().unwrap();
     receiver.wait().unwrap();
 

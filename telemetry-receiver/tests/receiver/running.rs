@@ -111,7 +111,9 @@ fn changed_files_apply_while_it_runs() {
     wait_until(|| post("new", &guests) == 202);
 
     fs::write(receiver.path("catalogue"), "[").unwrap();
-    [Signal::USR1, Signal::USR2, Signal::HUP].into_iter().for_each(|signal| receiver.signal(signal));
+    for signal in [Signal::USR1, Signal::USR2, Signal::HUP] {
+        receiver.signal(signal);
+    }
     wait_until(|| receiver.log().contains("Still using catalogue as it was: invalid catalogue"));
     assert_eq!([post("old", &guests), post("new", &json!({ "acme": { "guests": 2 } }))], [401, 202]);
 }
@@ -158,7 +160,7 @@ fn too_many_reports_at_once_are_refused() {
     });
     wait_until(|| !receiver.get("/metrics").body.contains("{status=\"429\"} 0\n"));
     drop(stalled);
-    wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).status == 202);
+    wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).is_stored());
 }
 
 #[test]

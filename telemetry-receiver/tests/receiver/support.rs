@@ -317,6 +317,14 @@ pub(crate) struct Reply {
 }
 
 impl Reply {
+    /// Whether the report is stored: by this request, or by an earlier attempt.
+    ///
+    /// An attempt that the database takes too long for gets 503, although the report may still be stored. Then all
+    /// further attempts get 200, and a test that repeats a report must not wait for 202.
+    pub(crate) fn is_stored(&self) -> bool {
+        matches!(self.status, 200 | 202)
+    }
+
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap()
     }
