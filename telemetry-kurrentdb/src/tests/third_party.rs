@@ -132,3 +132,11 @@ fn a_section_can_use_the_values_of_a_built_in_one() {
 
     check(&report_with(CountLeaders, &Arc::new(as_admin(&simulated))), &[("acme.count", "1")]);
 }
+
+#[test]
+fn without_a_node_such_a_section_gets_the_cause() {
+    let host = Telemetry::builder(PRODUCT).provider(CountLeaders).discover();
+    let host = crate::supply_absence(host, CollectError::NotThere("there is no node"));
+
+    check(&host.preview().unwrap().into_report(), &[("acme", "absent: there is no node")]);
+}
