@@ -12,7 +12,7 @@ mod store;
 mod system;
 mod values;
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
@@ -53,7 +53,7 @@ async fn main() -> ExitCode {
 fn start_log() {
     tracing_subscriber::fmt()
         .with_writer(io::stderr)
-        .with_ansi(io::stderr().is_terminal())
+        .with_ansi(system::has_colours())
         .with_target(false)
         // Otherwise a full disk with the log on it would end the program.
         .log_internal_errors(false)

@@ -1,6 +1,7 @@
 //! Linux and macOS.
 
 use std::fs::{self, File, Metadata};
+use std::io::IsTerminal;
 use std::os::fd::AsFd;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
@@ -27,6 +28,11 @@ pub(crate) const HOW_TO_STOP: &str = if cfg!(target_os = "linux") {
 
 /// The variable that names the directory for temporary files.
 pub(crate) const TEMPORARY_VARIABLE: &str = "TMPDIR";
+
+/// Whether standard error shows colours.
+pub(crate) fn has_colours() -> bool {
+    io::stderr().is_terminal()
+}
 
 /// The directory for large temporary files. `/tmp` is often in memory, so `/var/tmp` comes first.
 pub(crate) fn temporary_directory() -> PathBuf {

@@ -16,6 +16,11 @@ pub(crate) const HOW_TO_STOP: &str = "stop it first";
 
 pub(crate) const TEMPORARY_VARIABLE: &str = "TMP";
 
+/// The console of Windows Server would print the codes of the colours.
+pub(crate) fn has_colours() -> bool {
+    false
+}
+
 pub(crate) fn temporary_directory() -> PathBuf {
     env::temp_dir()
 }
