@@ -177,7 +177,7 @@ impl fmt::Display for Disposition {
             Self::Sending(to) => write!(f, "Sending telemetry data to {}:", joined(to, ", ")),
             Self::NoEndpoint => f.write_str("Telemetry not sent; no endpoint configured:"),
             Self::Gone => f.write_str("Telemetry not sent; the receiver is gone:"),
-            Self::Unusable => f.write_str("Telemetry not sent; no channel can be used:"),
+            Self::Unusable => f.write_str("Telemetry not sent; no sink can be used:"),
             Self::OptedOut => f.write_str("Telemetry not sent; opted out:"),
             Self::ConsentUnknown => f.write_str("Telemetry not sent; consent unknown:"),
             Self::NoIdempotencyKey => f.write_str("Telemetry not sent; no random numbers:"),

@@ -371,7 +371,7 @@ impl fmt::Display for NotSent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoEndpoint => f.write_str("no endpoint configured"),
-            Self::Unusable(why) => write!(f, "no channel can be used: {why}"),
+            Self::Unusable(why) => write!(f, "no sink can be used: {why}"),
             Self::Gone => f.write_str("the receiver wants no more reports; a restart tries it again"),
             Self::OptedOut(how) => write!(f, "opted out, {how}"),
             Self::ConsentUnknown(why) => write!(f, "consent unknown, {why}"),

@@ -179,9 +179,9 @@ pub trait RemoteSink: Sink<Channel = Remote> {
 
 /// Whether a sink is [`Local`] or [`Remote`].
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a telemetry channel",
+    message = "`{Self}` is not a kind of telemetry sink",
     label = "use `Local` or `Remote`",
-    note = "`Local` is for a log on this machine, and `Remote` for a channel that sends reports elsewhere"
+    note = "`Local` is for a log on this machine, and `Remote` for a sink that sends reports elsewhere"
 )]
 pub trait Channel: sealed::Sealed {
     #[doc(hidden)]
@@ -206,9 +206,9 @@ impl Channel for Remote {
 
 mod sealed {
     #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not a telemetry channel",
+        message = "`{Self}` is not a kind of telemetry sink",
         label = "use `Local` or `Remote`",
-        note = "`Local` is for a log on this machine, and `Remote` for a channel that sends reports elsewhere"
+        note = "`Local` is for a log on this machine, and `Remote` for a sink that sends reports elsewhere"
     )]
     pub trait Sealed {}
 }
@@ -328,7 +328,7 @@ pub(crate) type Opened<C> = Result<Option<Box<dyn DynSink<C>>>, OpenError>;
 
 /// A [`LocalSink`] or a [`RemoteSink`].
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a telemetry sink",
+    message = "`{Self}` is not a kind of telemetry sink",
     label = "needs `Sink`, and `LocalSink` or `RemoteSink`",
     note = "a sink with `type Channel = Local` implements `LocalSink`; one with `type Channel = Remote` implements `RemoteSink`, \
             whose `destination` tells where it sends"

@@ -88,7 +88,7 @@ fn a_sink_registered_and_added_is_used_once_and_named_with_its_crate() {
         assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome]);
         let parts = [
             "Telemetry sections: alpha (telemetry-core 0.1.0), beta (telemetry-core 0.1.0), delta (telemetry-core 0.1.0)",
-            "Telemetry channels: LocalTranscript (telemetry-core 0.1.0), RemoteTranscript (telemetry-core 0.1.0)",
+            "Telemetry sinks: LocalTranscript (telemetry-core 0.1.0), RemoteTranscript (telemetry-core 0.1.0)",
         ];
         assert_eq!(notice(&written)[7..], parts);
     }

@@ -75,7 +75,7 @@ fn the_notice_a_warning_and_a_report_have_their_fields() {
     let expected = [
         json!({ "level": "INFO", "kind": "notice", "message": "Telemetry" }),
         json!({ "level": "INFO", "kind": "notice", "message": "---------" }),
-        json!({ "level": "DEBUG", "kind": "notice", "message": "Telemetry channels: LogSink" }),
+        json!({ "level": "DEBUG", "kind": "notice", "message": "Telemetry sinks: LogSink" }),
         json!({ "level": "WARN", "kind": "warning", "message": "something is to be mended" }),
         json!({
             "level": "INFO",

@@ -55,7 +55,8 @@ fn telemetry(directory: &std::path::Path, endpoint: Option<&str>) -> Builder {
 #[test]
 fn a_report_is_logged_recorded_and_sent() {
     let _counters = COUNTERS.lock();
-    let (place, collector) = (tempfile::tempdir().unwrap(), Collector::start().unwrap());
+    let place = tempfile::tempdir().unwrap();
+    let collector = Collector::start().unwrap();
     let preview = telemetry(place.path(), None).preview().unwrap();
     assert!(preview.report().text().starts_with("{\n  \"version\": \"4.2.0\",\n"), "{}", preview.report());
 
@@ -87,10 +88,10 @@ fn a_mistyped_endpoint_is_an_error_of_the_configuration_and_not_of_the_server() 
     let place = tempfile::tempdir().unwrap();
     let error = telemetry(place.path(), Some("htps://telemetry.example.com")).check().unwrap_err().to_string();
     let mistake = "the endpoint is invalid: begin the address with https://";
-    assert!(error.starts_with("Telemetry channel HttpSink (") && error.contains(mistake), "{error}");
+    assert!(error.starts_with("Telemetry sink HttpSink (") && error.contains(mistake), "{error}");
     let running = telemetry(place.path(), Some("htps://telemetry.example.com")).start();
     let outcome = running.report_now().wait(Duration::from_secs(60)).unwrap().to_string();
-    let reason = "Telemetry report not sent: no channel can be used: ";
+    let reason = "Telemetry report not sent: no sink can be used: ";
     assert!(outcome.starts_with(reason) && outcome.contains(mistake), "{outcome}");
     for endpoint in ["", " \n"] {
         assert_eq!(telemetry(place.path(), Some(endpoint)).check(), Ok(()));

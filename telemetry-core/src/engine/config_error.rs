@@ -130,7 +130,7 @@ pub enum ConfigError {
     NothingLinked,
     /// The program has no local sink, so nothing can be sent.
     #[error(
-        "no local telemetry channel is linked into this program, and what is not logged is not sent: \
+        "no local telemetry sink is linked into this program, and what is not logged is not sent: \
          name the crate of a log sink in `link!` and call `discover()`, or pass one to `sink`"
     )]
     NoLocalChannel,
@@ -147,7 +147,7 @@ pub enum ConfigError {
         why: Line,
     },
     /// A remote sink can't be used. The others still get reports.
-    #[error("Telemetry channel {channel} can't be used: {why}")]
+    #[error("Telemetry sink {channel} can't be used: {why}")]
     UnusableChannel {
         /// The sink with its crate.
         channel: Line,

@@ -242,7 +242,7 @@ impl Listener {
         let failure = self.failure.as_ref()?;
         let name = &self.name;
         Some(match self.role {
-            Role::Sink { .. } => Line::new(format_args!("Telemetry channel {name} failed: {failure}")),
+            Role::Sink { .. } => Line::new(format_args!("Telemetry sink {name} failed: {failure}")),
             Role::Observer => Line::new(format_args!("Telemetry {name} failed: {failure}")),
         })
     }

@@ -78,7 +78,7 @@ impl Engine {
 
             let name = setting.name;
             let warning = Line::new(format_args!(
-                "no section or channel reads the telemetry setting {name}: link the crate that does, or remove the setting"
+                "no provider or sink reads the telemetry setting {name}: link the crate that does, or remove the setting"
             ));
             log.warn(name, Some(warning)).await;
         }

@@ -13,7 +13,7 @@ type SinkSlot<C> = Option<PanicSafe<Box<dyn DynSink<C>>>>;
 
 impl<C: Channel + 'static> SinkThread<C> {
     pub(super) fn start(threads: &WorkerThreads, in_flight: &InFlight) -> Self {
-        threads.start("channel", in_flight)
+        threads.start("sink", in_flight)
     }
 
     /// Opens the sink. Returns whether the host has configured it, or why it can't be opened.

@@ -154,7 +154,7 @@ pub fn events() -> Vec<LogEvent> {
     vec![
         LogEvent::Notice(Notice {
             lines: ["Telemetry", "---------"].map(Line::from).into(),
-            parts: [Line::from("Telemetry channels: LogSink")].into(),
+            parts: [Line::from("Telemetry sinks: LogSink")].into(),
             is_taken: true,
             next_due: None,
         }),

@@ -45,7 +45,7 @@ fn a_remote_sink_without_a_destination_in_time_is_left_out() {
     let blocks = Fault::new(Act::Block, &[Call::Destination]);
     let written = reports(host(&transcript).setting(blocks).sink::<Faulty<Remote>>(), &transcript, 2);
 
-    let line = "Telemetry channel Faulty (core) can't be used: asked whether it can be used, it took longer than 10 s";
+    let line = "Telemetry sink Faulty (core) can't be used: asked whether it can be used, it took longer than 10 s";
     assert_eq!(outcomes(&written), [SENT; 2]);
     assert_eq!(warnings(&written), [line]);
 }
@@ -62,7 +62,7 @@ fn a_blocked_local_sink_prevents_sending_and_a_silent_one_is_one_warning() {
     assert_eq!([running[0].report().to_string(), running[1].report().to_string()], [stuck, SENT]);
 
     for transcript in transcripts {
-        let line = "Telemetry channel Faulty (core) failed: no answer within 10 s";
+        let line = "Telemetry sink Faulty (core) failed: no answer within 10 s";
         assert_eq!(warnings(&transcript.written()), [line]);
     }
 }

@@ -38,12 +38,12 @@ fn a_program_without_sections_gets_one_warning() {
     let written = transcript.written();
     assert_eq!(steps(&written), [Notice, Warning]);
     assert_eq!(warnings(&written), [error]);
-    assert!(notice(&written)[7].starts_with("Telemetry channels: "), "{written:#?}");
+    assert!(notice(&written)[7].starts_with("Telemetry sinks: "), "{written:#?}");
 }
 
 #[test]
 fn a_missing_local_sink_is_an_error() {
-    let error = "no local telemetry channel is linked into this program, and what is not logged is not sent: name the \
+    let error = "no local telemetry sink is linked into this program, and what is not logged is not sent: name the \
                  crate of a log sink in `link!` and call `discover()`, or pass one to `sink`";
     assert_eq!(config_errors(&bare().provider(alpha())), [error]);
     assert_eq!(format!("{:?}", bare().provider(alpha()).check().unwrap_err()), error, "`unwrap` shows the text");
@@ -62,7 +62,7 @@ fn reports_more_often_than_every_hour_are_for_this_machine_only() {
     let error = "a first report or an interval of less than an hour is for this machine only, not for \
                  https://telemetry.example.com:443: choose longer times";
     let unusable =
-        format!("Telemetry report not sent: no channel can be used: RemoteTranscript (telemetry_core): {error}");
+        format!("Telemetry report not sent: no sink can be used: RemoteTranscript (telemetry_core): {error}");
     let second = Duration::from_secs(1);
 
     for (first, interval) in [(HOUR, HOUR - second), (HOUR - second, 24 * HOUR)] {
@@ -119,7 +119,7 @@ fn an_unused_setting_is_one_warning() {
 
     assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]);
 
-    let line = "no section or channel reads the telemetry setting core::config_errors::Unread<telemetry_core::context::\
+    let line = "no provider or sink reads the telemetry setting core::config_errors::Unread<telemetry_core::context::\
                 settings::Providers>: link the crate that does, or remove the setting";
     assert_eq!(warnings(&written), [line]);
 

@@ -64,7 +64,7 @@ fn check_local(act: Act, at: &'static [Call], why: &str, expected_steps: &[Step]
         format!("Telemetry report not sent: a log could not write it, and what is not logged is not sent{answer}");
     assert_eq!(outcomes(&written), [if expected_steps.contains(&Posted) { SENT } else { &unsent }; 2]);
 
-    let warning = format!("Telemetry channel Faulty (core) failed: {why}");
+    let warning = format!("Telemetry sink Faulty (core) failed: {why}");
     assert!(warnings(&written).iter().all(|line| *line == warning), "{written:#?}");
 }
 

@@ -32,7 +32,7 @@ For more information visit https://kurrent.io/telemetry
 Telemetry reports go to http://localhost:8080
 Telemetry reports are made 1 h after start and every 24 h
 Telemetry sections: alpha (telemetry-core 0.1.0)
-Telemetry channels: LocalTranscript (telemetry_core), RemoteTranscript (telemetry_core)";
+Telemetry sinks: LocalTranscript (telemetry_core), RemoteTranscript (telemetry_core)";
     assert_eq!(notice(&one_report(host, &transcript)).join("\n"), expected);
 }
 

@@ -156,7 +156,7 @@ impl Registry {
 
     /// The lines of the notice that list all sections and sinks with their crates.
     pub(super) fn parts(&self) -> Vec<Line> {
-        lines("sections", &self.providers).chain(lines("channels", &self.sinks)).collect()
+        lines("sections", &self.providers).chain(lines("sinks", &self.sinks)).collect()
     }
 }
 
