@@ -7,6 +7,8 @@ use telemetry_testkit::Fleet;
 
 fn main() -> io::Result<()> {
     let mut numbers = env::args().skip(1).filter_map(|number| number.parse().ok());
-    let (installations, days) = (numbers.next().unwrap_or(300), numbers.next().unwrap_or(90));
+    let installations = numbers.next().unwrap_or(300);
+    let days = numbers.next().unwrap_or(90);
+
     Fleet::until_yesterday(installations, days).export(&mut io::BufWriter::new(io::stdout().lock()))
 }

@@ -110,10 +110,12 @@ mod tests {
     /// `UPDATE_FIELDS=1 cargo test` writes the list.
     #[test]
     fn the_list_of_fields_is_current() {
-        let (catalogue, file) = (telemetry(Path::new("data"), None).catalogue(), "telemetry-fields.json");
+        let catalogue = telemetry(Path::new("data"), None).catalogue();
+        let file = "telemetry-fields.json";
         if std::env::var_os("UPDATE_FIELDS").is_some() {
             std::fs::write(file, catalogue.json()).unwrap();
         }
+
         let released: PublishedCatalogue = std::fs::read_to_string(file).unwrap().parse().unwrap();
         let changes: Vec<_> = catalogue.diff(&released).iter().map(ToString::to_string).collect();
         assert!(changes.is_empty(), "run `UPDATE_FIELDS=1 cargo test`, and commit the list:\n{}", changes.join("\n"));

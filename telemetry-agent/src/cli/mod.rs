@@ -138,7 +138,8 @@ fn definition() -> clap::Command {
     Command::command().mut_subcommands(|command| {
         let name = command.get_name().to_owned();
         command.mut_args(|arg| {
-            let (id, group) = (arg.get_id().as_str(), arg.get_help_heading().unwrap_or_default());
+            let id = arg.get_id().as_str();
+            let group = arg.get_help_heading().unwrap_or_default();
             let is_hidden = match name.as_str() {
                 "preview" | "compare" => REPORTING_GROUPS.contains(&group) && id != "state_dir",
                 "send" => SCHEDULE_OPTIONS.contains(&id),

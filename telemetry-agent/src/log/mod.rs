@@ -32,7 +32,7 @@ telemetry_core::link!(telemetry_log_sink);
 /// Nothing is sent without the log sink.
 #[cfg(not(feature = "log-sink"))]
 #[derive(Clone, Debug, Default)]
-struct WriteErrors;
+struct WriteErrors {}
 
 #[cfg(not(feature = "log-sink"))]
 impl WriteErrors {

@@ -18,6 +18,7 @@ fn check_names(source: &str, text: &[u8]) {
     for value in serde_json::Deserializer::from_slice(text).into_iter::<Value>() {
         add_names(&mut names, "", &value.unwrap());
     }
+
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/agent/names/{source}.txt"));
     let released = fs::read_to_string(&path).unwrap();
     // Which values are null depends on the report.
@@ -31,6 +32,7 @@ fn check_names(source: &str, text: &[u8]) {
         missing.is_empty(),
         "{source} has lost these names or changed their types: {missing:#?}\nIt has: {names:#?}"
     );
+
     if env::var_os("UPDATE_EXPECT").is_some() {
         names.extend(released.lines().map(str::to_owned));
         fs::write(path, names.iter().map(|line| format!("{line}\n")).collect::<String>()).unwrap();
@@ -44,10 +46,17 @@ const WORDS: [&str; 9] =
 fn add_names(names: &mut BTreeSet<String>, path: &str, value: &Value) {
     let kind = match value {
         Value::Object(fields) => {
-            let member = |name: &str| format!("{path}.{name}").trim_start_matches('.').to_owned();
-            return fields.iter().for_each(|(name, value)| add_names(names, &member(name), value));
+            for (name, value) in fields {
+                add_names(names, format!("{path}.{name}").trim_start_matches('.'), value);
+            }
+            return;
         }
-        Value::Array(values) => return values.iter().for_each(|value| add_names(names, &format!("{path}[]"), value)),
+        Value::Array(values) => {
+            for value in values {
+                add_names(names, &format!("{path}[]"), value);
+            }
+            return;
+        }
         Value::String(word) if path.rsplit('.').next().is_some_and(|name| WORDS.contains(&name)) => word,
         Value::String(_) => "string",
         Value::Number(_) => "number",
@@ -60,12 +69,15 @@ fn add_names(names: &mut BTreeSet<String>, path: &str, value: &Value) {
 /// Sends a report with the directories that a service manager sets, and reads everything about it.
 #[test]
 fn names_in_output_for_programs() {
-    let (node, receiver) = (Node::recorded("specified").start().unwrap(), Collector::start().unwrap());
+    let node = Node::recorded("specified").start().unwrap();
+    let receiver = Collector::start().unwrap();
     receiver.answering_with(vec![Answer::status(503).with_header("retry-after", "1"), Answer::status(200)]);
+
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).display().to_string();
     fs::write(path("password"), "changeit").unwrap();
     fs::write(path("headers"), "Authorization: Bearer token").unwrap();
+
     let agent = agent()
         .variable("TELEMETRY_AGENT_NODE", node.url())
         .variable("TELEMETRY_AGENT_USER", "ops")
@@ -80,10 +92,12 @@ fn names_in_output_for_programs() {
     let log = run(&["send", "--log-format", "json"]).stderr;
     check_names("log", &log);
     assert!(fs::read_dir(path("logs")).unwrap().count() > 0);
+
     let request = receiver.received().pop().unwrap();
     let headers: serde_json::Map<_, _> =
         request.headers.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect();
     check_names("request", json!({ &request.method: headers }).to_string().as_bytes());
+
     check_names("check", &run(&["check", "--json"]).stdout);
     check_names("history", &run(&["history", "--json"]).stdout);
     run(&["export", "--output", &path("export")]);
@@ -92,8 +106,8 @@ fn names_in_output_for_programs() {
 
     let running = agent.clone().option("--first-report", "0s").option("--interval", "1s").start().unwrap();
     // The status of the first one is written by then.
-    let two = |log: &str| log.matches("Telemetry report sent to ").nth(1).map(drop);
-    running.wait_until("a second report", two).unwrap();
+    let second_report = |log: &str| log.matches("Telemetry report sent to ").nth(1).map(drop);
+    running.wait_until("a second report", second_report).unwrap();
     check_names("status", &run(&["status", "--json"]).stdout);
 }
 
@@ -112,15 +126,21 @@ fn state_directory() {
 
     use crate::session::Session;
 
-    let (node, receiver) = (Node::recorded("specified").start().unwrap(), Collector::start().unwrap());
-    let session = Session::new().stopped().set("NODE", node.url()).set("ENDPOINT", receiver.url());
+    let node = Node::recorded("specified").start().unwrap();
+    let receiver = Collector::start().unwrap();
     let releases = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/agent");
-    let session = session.set("FOLDER", folder(&node.url())).set("RELEASED", releases);
+    let session = Session::new()
+        .stopped()
+        .set("NODE", node.url())
+        .set("ENDPOINT", receiver.url())
+        .set("FOLDER", folder(&node.url()))
+        .set("RELEASED", releases);
+
     let archive = format!("{releases}/state-e03b98a.tar.gz");
     let mut tar = Command::new("tar");
-    tar.args(["--extract", "--no-same-owner", "--strip-components=1", "--file", &archive])
-        .current_dir(session.path(""));
-    assert!(tar.status().unwrap().success());
+    tar.args(["--extract", "--no-same-owner", "--strip-components=1", "--file", &archive]);
+    assert!(tar.current_dir(session.path("")).status().unwrap().success());
     assert!(session.path("state").join(folder("http://127.0.0.1:22113")).exists());
+
     session.check("state");
 }

@@ -21,6 +21,7 @@ fn check_value(schema: &Value, value: &Value) -> Result<(), String> {
     if let Some(is_allowed) = schema.as_bool() {
         return if is_allowed { Ok(()) } else { Err(format!("unknown field with the value {value}")) };
     }
+
     schema.as_object().unwrap().iter().try_for_each(|(keyword, rule)| {
         let is_valid = match keyword.as_str() {
             "$comment" | "$id" | "$schema" | "deprecated" | "description" | "examples" | "title" => true,

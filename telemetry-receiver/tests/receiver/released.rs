@@ -119,7 +119,9 @@ fn reports_and_keys_survive_an_update() {
     let mut lines: Vec<_> = export.lines().collect();
     lines.sort_unstable();
     let expected = fs::read_to_string(receiver.path("expected/export.jsonl")).unwrap();
-    lines.iter().zip(expected.lines()).for_each(|(line, expected)| assert_eq!(*line, expected));
+    for (line, expected) in lines.iter().zip(expected.lines()) {
+        assert_eq!(*line, expected);
+    }
     assert_eq!(lines.len(), expected.lines().count());
 
     for key in ["uncounted", "counted", "second"] {

@@ -104,8 +104,10 @@ fn changed_files_apply_while_it_runs() {
     let field = |path: &str| json!([{ "path": path, "type": "count", "meaning": "Users." }]).to_string();
     let receiver = Receiver::with_files(&[("--token-file", "old"), ("--catalogue", &field("acme.users"))], &[]);
     let post = |token: &str, body: &Value| receiver.post(&[&format!("Authorization: Bearer {token}")], body).status;
-    let (users, guests) = (json!({ "acme": { "users": 1 } }), json!({ "acme": { "guests": 1 } }));
+    let users = json!({ "acme": { "users": 1 } });
+    let guests = json!({ "acme": { "guests": 1 } });
     assert_eq!([post("old", &users), post("old", &guests), post("new", &users)], [202, 422, 401]);
+
     fs::write(receiver.path("catalogue"), field("acme.guests")).unwrap();
     fs::write(receiver.path("token-file"), "new").unwrap();
     wait_until(|| post("new", &guests) == 202);
@@ -166,7 +168,8 @@ fn too_many_reports_at_once_are_refused() {
 #[test]
 fn both_addresses_speak_tls_also_with_a_renewed_certificate() {
     let create = || rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-    let (first, second) = (create(), create());
+    let first = create();
+    let second = create();
     let files = [("--tls-cert", &*first.cert.pem()), ("--tls-key", &*first.signing_key.serialize_pem())];
     let receiver = Receiver::with_files(&files, &[]);
     let addresses = [&receiver.reports, &receiver.dashboard];

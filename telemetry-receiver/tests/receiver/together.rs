@@ -51,6 +51,7 @@ fn imports_at_once_beside_receivers_add_up() {
     first.succeed(&["import", "one"]);
     let imported = run_together(&first, [&["import", "two"], &["import", "three"]]);
     assert_eq!(imported, ["Imported 600 reports\n"; 2]);
+
     first.verify(1800);
     assert_eq!(first.days(), [2, 1].map(|days| (time(days)[..10].to_owned(), 900)));
 }
@@ -96,10 +97,12 @@ fn any_commands_at_once_lose_nothing() {
     write_export(&first, "one", 1..4, 0..200);
     write_export(&first, "two", 1..4, 200..400);
     first.succeed(&["import", "one"]);
+
     // Another database with other reports.
     write_export(&first, "three", 1..4, 400..600);
     let other = ["--database", "other.sqlite", "--key-file", "telemetry.key"];
     first.succeed(&[&["import", "three"], &other[..]].concat());
+
     let day = &time(3)[..10];
     let to = database::location(first.directory.path());
     run_together(
@@ -113,6 +116,7 @@ fn any_commands_at_once_lose_nothing() {
             &["erase", "--installation", &uuid(1000)],
         ],
     );
+
     first.verify(1800);
     assert_eq!(first.days(), [3, 2, 1].map(|days| (time(days)[..10].to_owned(), 600)));
 }

@@ -43,7 +43,8 @@ fn wrong_commands(program: &Command, pages: &[Page]) -> Vec<String> {
 }
 
 fn wrong_options(program: &Command) -> Result<Vec<String>> {
-    let (page, heading) = (Page::read(OPTIONS)?, format!("\n## {}\n", program.get_name()));
+    let page = Page::read(OPTIONS)?;
+    let heading = format!("\n## {}\n", program.get_name());
     let section = page.text.split(&heading).nth(1).with_context(|| format!("{OPTIONS} lacks {heading:?}"))?;
     let section = section.split("\n## ").next().unwrap_or_default();
     let rows: Vec<_> = section.lines().filter(|line| line.starts_with('|')).map(inline_code).collect();
@@ -85,9 +86,17 @@ fn options(program: &Command) -> impl Iterator<Item = &Arg> {
 
 /// Such as `--node URL`.
 fn shown(option: &Arg) -> Option<String> {
-    let long = option.get_long().filter(|_| !option.is_hide_set())?;
-    let value = option.get_value_names().filter(|_| option.get_action().takes_values());
-    Some(value.into_iter().flatten().fold(format!("--{long}"), |shown, value| format!("{shown} {value}")))
+    if option.is_hide_set() {
+        return None;
+    }
+
+    let mut shown = format!("--{}", option.get_long()?);
+    if option.get_action().takes_values() {
+        for value in option.get_value_names().unwrap_or_default() {
+            shown += &format!(" {value}");
+        }
+    }
+    Some(shown)
 }
 
 /// Whether the text is the option, with or without its value.
@@ -95,7 +104,10 @@ fn is_named(option: &str, text: &str) -> bool {
     option.strip_prefix(text).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
 }
 
+/// A flag has no default to show, although clap gives it `false`.
 fn default(option: &Arg) -> Option<String> {
-    let value = option.get_default_values().first().filter(|_| option.get_action().takes_values())?;
-    Some(value.to_string_lossy().into_owned())
+    if !option.get_action().takes_values() {
+        return None;
+    }
+    Some(option.get_default_values().first()?.to_string_lossy().into_owned())
 }
