@@ -41,12 +41,13 @@ pub use texts::Texts;
 
 use std::borrow::Cow;
 use std::io;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use form::{Choice, Token};
 use history::History;
 use html::View;
-use telemetry_core::{Builder, Catalogue, Preview, PreviewError, Telemetry};
+use telemetry_core::{Builder, Catalogue, Consent, Preview, PreviewError, Telemetry};
 use texts::Deletion;
 
 /// Running telemetry with a page for the users of the server.
@@ -60,6 +61,8 @@ pub struct Page {
     deletion: Deletion,
     style: Cow<'static, str>,
     token: Token,
+    /// Whoever stores a choice holds this lock.
+    switching: Mutex<()>,
 }
 
 /// The style of the page, for a host that adds to it with [`Page::style`].
@@ -106,7 +109,17 @@ impl Page {
         let observer = history.clone();
         let telemetry = builder.initial_consent(choice.consent()).observe(move |event| observer.observe(event)).start();
 
-        Self { telemetry, choice, catalogue, history, texts, deletion, style: STYLE.into(), token: Token::random() }
+        Self {
+            telemetry,
+            choice,
+            catalogue,
+            history,
+            texts,
+            deletion,
+            style: STYLE.into(),
+            token: Token::random(),
+            switching: Mutex::default(),
+        }
     }
 
     /// Replaces texts.
@@ -190,17 +203,25 @@ impl Page {
 
         match Choice::read(form).ok_or(ChooseError::NoChoice)? {
             Choice::RemoveIdentifiers => self.telemetry.remove_former_identifiers(),
-            // The order differs on purpose: if the choice can't be stored, reports go off all the same, but never on.
-            Choice::Reports(consent) if consent.is_granted() => {
-                self.choice.store(consent)?;
-                self.telemetry.set_consent(consent);
-            }
-            Choice::Reports(consent) => {
-                self.telemetry.set_consent(consent);
-                self.choice.store(consent)?;
-            }
+            Choice::Reports(consent) => self.switch(consent)?,
         }
         Ok(())
+    }
+
+    /// If the choice can't be stored, reports go off all the same, but never on.
+    fn switch(&self, consent: Consent) -> io::Result<()> {
+        // Storing can be slow, and switching off must not wait for it.
+        if !consent.is_granted() {
+            self.telemetry.set_consent(consent);
+        }
+
+        // Of two choices at once, the one that is stored last has to hold. So "off" is set here again.
+        let _turn = self.switching.lock().unwrap_or_else(PoisonError::into_inner);
+        let stored = self.choice.store(consent);
+        if stored.is_ok() || !consent.is_granted() {
+            self.telemetry.set_consent(consent);
+        }
+        stored
     }
 
     fn respond_to_form<'a>(&self, body: &[u8], header: impl Fn(&str) -> Option<&'a str>) -> Response {

@@ -1,9 +1,9 @@
 //! The page and its switch, with running telemetry.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-use std::fs;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Barrier, Mutex};
 use std::time::{Duration, SystemTime};
+use std::{fs, thread};
 
 use axum::Router;
 use axum::extract::State;
@@ -127,6 +127,42 @@ fn the_host_can_keep_the_choice_in_its_settings() {
 
     let undecided = Page::start(host(), StoredChoice::in_settings(|| Ok(None), |_| Ok(())).ask_first());
     assert_switch(&undecided, "Nothing is sent until you decide.", &["on", "off"]);
+}
+
+#[test]
+fn of_two_choices_at_once_the_one_that_is_stored_last_holds() {
+    let stored = Arc::new(Mutex::new(None));
+    let storing_on = Arc::new(Barrier::new(2));
+    let write = {
+        let stored = Arc::clone(&stored);
+        let storing_on = Arc::clone(&storing_on);
+        move |is_on| {
+            *stored.lock().unwrap() = Some(is_on);
+            if is_on {
+                // The test waits here twice: until this write has begun, and to let it end.
+                storing_on.wait();
+                storing_on.wait();
+            }
+            Ok(())
+        }
+    };
+    let page = Page::start(host(), StoredChoice::in_settings(|| Ok(Some(true)), write));
+    let is_on = || page.telemetry().status().consent().is_granted();
+
+    thread::scope(|scope| {
+        scope.spawn(|| choose(&page, "reports=on", OWN_SITE).unwrap());
+        storing_on.wait();
+
+        // "Off" takes effect without waiting for the other choice.
+        scope.spawn(|| choose(&page, "reports=off", OWN_SITE).unwrap());
+        while is_on() {
+            thread::yield_now();
+        }
+        storing_on.wait();
+    });
+
+    assert_eq!(*stored.lock().unwrap(), Some(false));
+    assert!(!is_on());
 }
 
 #[test]
