@@ -4,6 +4,7 @@
 //! Once a response takes longer than a second, the waiting ends, and each request gets its own connection.
 
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -35,6 +36,8 @@ pub(crate) struct Client {
     /// Each request takes a permit. Closing the semaphore lets all of them run at once.
     permits: Semaphore,
     idle: Mutex<Vec<Connection>>,
+    /// Whether any request has succeeded.
+    has_responded: AtomicBool,
     /// The error after which nothing else is requested.
     fatal_error: OnceLock<EndpointError>,
 }
@@ -63,6 +66,7 @@ impl Client {
             end: Instant::now() + timeouts.total,
             permits: Semaphore::new(MAX_CONNECTIONS),
             idle: Mutex::default(),
+            has_responded: AtomicBool::new(false),
             fatal_error: OnceLock::new(),
         }
     }
@@ -86,11 +90,24 @@ impl Client {
             }
         };
 
-        result.inspect_err(|error| {
-            if is_fatal(endpoint, error) {
+        match &result {
+            Ok(_) => self.has_responded.store(true, Ordering::Relaxed),
+            Err(error) if self.is_fatal(endpoint, error) => {
                 self.fatal_error.get_or_init(|| error.clone());
             }
-        })
+            Err(_) => {}
+        }
+        result
+    }
+
+    /// Whether further requests would fail as well. Repeated wrong credentials could even lock the account.
+    fn is_fatal(&self, endpoint: &Endpoint, error: &EndpointError) -> bool {
+        match error {
+            EndpointError::LoginNeeded | EndpointError::WrongCredentials => true,
+            // `/info` is the first request, but it is repeated after each list.
+            EndpointError::Connect(_) => endpoint.is(&INFO) && !self.has_responded.load(Ordering::Relaxed),
+            _ => false,
+        }
     }
 
     /// Tries a second time if the connection breaks, as it does when the node has just closed an idle one.
@@ -171,15 +188,6 @@ impl Client {
 /// Parses a response. The parser's own error is dropped, because it quotes the response.
 pub(crate) fn parse<T: DeserializeOwned>(response: &Response) -> Result<T, EndpointError> {
     serde_json::from_slice(&response.body).map_err(|_| EndpointError::Unexpected)
-}
-
-/// Whether further requests would fail as well. Repeated wrong credentials could even lock the account.
-fn is_fatal(endpoint: &Endpoint, error: &EndpointError) -> bool {
-    match error {
-        EndpointError::LoginNeeded | EndpointError::WrongCredentials => true,
-        EndpointError::Connect(_) => endpoint.is(&INFO),
-        _ => false,
-    }
 }
 
 fn error_before_status(error: &hyper::Error) -> ConnectError {

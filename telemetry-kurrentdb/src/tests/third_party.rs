@@ -140,3 +140,29 @@ fn without_a_node_such_a_section_gets_the_cause() {
 
     check(&host.preview().unwrap().into_report(), &[("acme", "absent: there is no node")]);
 }
+
+/// Asks for `/info` a second time, and then counts the list at `/numbers`.
+struct CountNumbersAfterInfo;
+
+impl Provider for CountNumbersAfterInfo {
+    type Section = Acme;
+
+    const ASKS_A_SERVER: bool = true;
+
+    async fn collect(&self, cx: &Context) -> Result<Acme, CollectError> {
+        let node = NodeReader::of::<Acme>(cx)?;
+        node.state().await?;
+        assert_eq!(node.uncached().version().await, None);
+
+        CountNumbersAt("/numbers").collect(cx).await
+    }
+}
+
+#[test]
+fn a_connection_that_breaks_at_a_second_read_of_info_ends_no_other_request() {
+    // HTTP has no such status, so the node closes the connection.
+    let info = vec![Answer::json(r#"{"esVersion": "23.10.0.0", "state": "follower"}"#), Answer::status(0)];
+    let simulated = loaded().answering("/info", info).answering("/numbers", Answer::json("[1, 2]")).start().unwrap();
+
+    check(&report_with(CountNumbersAfterInfo, &Arc::new(as_admin(&simulated))), &[("acme.count", "2")]);
+}
