@@ -28,8 +28,9 @@ pub(crate) struct KnownReport {
     pub(crate) content: String,
     node: String,
     received: i64,
+    number: i64,
 }
-read_by_name!(KnownReport { key, content, node, received });
+read_by_name!(KnownReport { key, content, node, received, number });
 
 /// The stored reports of a day.
 #[derive(Debug, Default)]
@@ -54,8 +55,11 @@ pub(crate) enum Standing {
 }
 
 impl KnownDay {
-    pub(crate) fn reports(&self) -> &[KnownReport] {
-        &self.reports
+    /// The reports in the order in which they were stored. For imported ones, that is the order of their file.
+    pub(crate) fn reports(&self) -> Vec<&KnownReport> {
+        let mut reports: Vec<_> = self.reports.iter().collect();
+        reports.sort_unstable_by_key(|report| report.number);
+        reports
     }
 
     /// Finds the place of a report from a file. A report with an unknown key is taken for its node's last one.
@@ -87,7 +91,7 @@ impl KnownDay {
 
 impl Store {
     pub(crate) async fn known_day(&self, day: Day) -> sqlx::Result<KnownDay> {
-        let query = "SELECT key, content, node, received FROM telemetry_report WHERE day = $1 AND node <> ''
+        let query = "SELECT key, content, node, received, number FROM telemetry_report WHERE day = $1 AND node <> ''
             ORDER BY node, received, number";
         let reports: Vec<KnownReport> = self.snapshot().await?.fetch(query, [day.into()]).await?;
 

@@ -312,6 +312,22 @@ fn importing_again_adds_new_fields() {
 }
 
 #[test]
+fn importing_again_completes_equal_reports_in_a_file_that_begins_with_the_newest() {
+    let receiver = Receiver::start();
+    let heartbeat = json!({ "version": "3.1.0", "database": { "firstEpochId": uuid(1) }, "jobs": 5 });
+    let rows =
+        || ["20", "08"].map(|hour| json!({ "received_at": format!("{}T{hour}:00:00Z", date(1)), "body": heartbeat }));
+    receiver.import(&TABLE, rows());
+
+    let fields = json!([{ "path": "jobs", "type": "count", "accumulates": true }]);
+    fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
+    let imported = receiver.import(&[&TABLE[..], &["--catalogue", "catalogue"]].concat(), rows());
+
+    assert_eq!(imported, "Imported 0 reports; updated 2 by the catalogue\n");
+    assert_eq!(receiver.export(&[])[0]["fields"]["jobs"], 10);
+}
+
+#[test]
 fn analysts_get_a_row_per_node_and_day() {
     let receiver = Receiver::start();
     receiver.import(&[], [exported(&of(1, "26.1.0"), 3, 1), exported(&of(1, "26.1.0"), 1, 2)]);
