@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::support::{TestStore, catalogue, daily, day, node_report, report_with};
+use crate::catalogue::Catalogue;
 use crate::store::report::NewReport;
 use crate::store::snapshot::{ALL, NODES, OLDEST, RARE, REPORTS};
 
@@ -58,6 +59,17 @@ async fn the_oldest_version_comes_from_the_field_with_the_release() {
     store.count_through(1).await;
 
     store.note_fields(&catalogue(&json!([{ "path": "server", "type": "version", "release": true }]))).await.unwrap();
+    store.count_through(1).await;
+
+    assert_eq!(store.active(1, OLDEST).await, ["26.1.4: 1"]);
+}
+
+#[tokio::test]
+async fn a_command_without_a_catalogue_keeps_the_field_with_the_release() {
+    let store = TestStore::with_fields(&json!([{ "path": "server", "type": "version", "release": true }])).await;
+    store.add([report_with(1, 1, &json!({ "version": "1.0.0", "server": "26.1.4" }))]).await;
+
+    store.note_fields(&Catalogue::built_in().unwrap()).await.unwrap();
     store.count_through(1).await;
 
     assert_eq!(store.active(1, OLDEST).await, ["26.1.4: 1"]);
