@@ -83,6 +83,7 @@ fn tables_are_read_as_programs_write_them() {
         ("mysql --batch, of text from Windows", "at\tbody\n", "TIME\tRETURNS\n", ""),
         ("mysql --batch, on Windows", "at\tbody\r\n", "TIME\tESCAPED\r\n", ""),
         ("mysql --batch, with a quotation mark", "note\tat\tbody\n", "\"big\tTIME\tESCAPED\n", ""),
+        ("a script that quotes all but the JSON", "\"at\"\t\"body\"\n", "\"TIME\"\tJSON\n", ""),
         ("a spreadsheet, with tabs", "at\tbody\r\n", "TIME\t\"DOUBLED\"\r\n", ""),
     ] {
         let text = table(header, row, footer);
@@ -139,6 +140,11 @@ fn spreadsheets_quote_cells_between_tabs() {
     let cells = ["north", "\"19\"\" rack\"", "\"two\nlines\"", "\"a\ttab\""];
 
     assert_eq!(names('\t', "\r\n", &cells), ["north", "19\" rack", "two\nlines", "a\ttab"]);
+}
+
+#[test]
+fn a_quoted_cell_can_have_both_a_tab_and_a_line_feed() {
+    assert_eq!(names('\t', "\n", &["north", "\"a\tb\nc\""]), ["north", "a\tb\nc"]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::io::Read;
+use std::ops::Range;
 
 use csv::{ReaderBuilder, Terminator};
 use serde_json::Value;
@@ -39,8 +40,8 @@ impl Dialect {
         let json_cell = JsonCell::first(start);
 
         [b'\t', b'|', b';', b','].map(|separator| {
-            // With tabs or bars, `mysql` and `psql` quote nothing, while spreadsheets quote as in CSV.
-            let can_be_unquoted = matches!(separator, b'\t' | b'|');
+            // With tabs or bars, `mysql` and `psql` quote nothing, not even the header. Spreadsheets quote as in CSV.
+            let can_be_unquoted = matches!(separator, b'\t' | b'|') && !start.starts_with('"');
             let quoting = match json_cell {
                 Some(JsonCell::Quoted(quoting)) => Some(quoting),
                 Some(JsonCell::Bare) if can_be_unquoted => None,
@@ -143,6 +144,10 @@ fn has_quoted_cells(start: &str, separator: char) -> bool {
 
         let Some(length) = quoted_length(&start[index..], separator) else { return false };
         end_of_last = index + length;
+        if spans_whole_rows(start, index..end_of_last, separator) {
+            return false;
+        }
+
         quoted_cells += 1;
         if quoted_cells == CHECKED_CELLS {
             break;
@@ -163,9 +168,17 @@ fn quoted_length(text: &str, separator: char) -> Option<usize> {
         }
     }
 
-    let cell = &text[..text.len() - rest.len()];
     let ends_cell = rest.is_empty() || rest.starts_with([separator, '\r', '\n']);
-    // Two stray marks in different rows look like one cell with all that is between them.
-    let spans_rows = cell.contains(separator) && cell.contains('\n');
-    (ends_cell && !spans_rows).then_some(cell.len())
+    ends_cell.then_some(text.len() - rest.len())
+}
+
+/// Two stray marks in different rows look like one cell with all that is between them. Unlike in a real cell with line
+/// feeds, each of its lines is then a row with as many cells as the others.
+fn spans_whole_rows(text: &str, cell: Range<usize>, separator: char) -> bool {
+    let start = text[..cell.start].rfind('\n').map_or(0, |index| index + 1);
+    let end = text[cell.end..].find('\n').map_or(text.len(), |length| cell.end + length);
+    let separators: Vec<_> = text[start..end].split('\n').map(|line| line.matches(separator).count()).collect();
+
+    let content = &text[cell];
+    content.contains('\n') && content.contains(separator) && separators.iter().all(|count| *count == separators[0])
 }
