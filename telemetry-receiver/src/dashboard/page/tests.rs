@@ -120,6 +120,20 @@ async fn a_half_updated_cluster_is_still_affected_by_its_oldest_node() {
     assert_eq!(sizes.footnote.as_deref(), Some("A cluster counts with its largest node."));
 }
 
+/// In the second week of data, those that report weekly count only from their second report on.
+#[tokio::test]
+async fn weekly_reporters_do_not_look_like_growth() {
+    let weekly = |installation, day| {
+        if i64::from(installation) % 7 == day % 7 { vec![json!({ "version": "1.0.0" })] } else { Vec::new() }
+    };
+    let product = Product::new(json!([{ "path": "on", "type": "flag" }]), 70, weekly).await;
+    let query = product.query(&[]).await;
+
+    assert_eq!(query.timeline.installations(day(8)), 10);
+    assert_eq!(query.timeline.installations(day(15)), 70);
+    assert_eq!(query.start, None);
+}
+
 #[tokio::test]
 async fn a_card_has_features_labels_sizes_and_counters_in_this_order() {
     let fields = json!([

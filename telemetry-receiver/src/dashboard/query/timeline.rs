@@ -79,7 +79,16 @@ impl Timeline {
     pub(super) fn start(&self, period: Period, is_usable: impl Fn(Day) -> bool) -> Option<Day> {
         let available_weeks = (self.last.0 - self.first.0) / WEEK - 1;
         let weeks = available_weeks.min(period.days / WEEK);
-        (1..=weeks).rev().map(|week| Day(self.last.0 - WEEK * week)).find(|day| is_usable(*day))
+
+        let mut days = (1..=weeks).rev().map(|week| Day(self.last.0 - WEEK * week));
+        days.find(|day| is_usable(*day) && !self.awaits_second_reports(*day))
+    }
+
+    /// In the second week of data, an installation of the first one counts only from its second report on. So if many
+    /// report weekly, the number dips, and a comparison with such a day would show growth that never happened.
+    fn awaits_second_reports(&self, day: Day) -> bool {
+        let end_of_first_week = Day(self.first.0 + WEEK - 1);
+        day.0 < end_of_first_week.0 + WEEK && self.installations(day) < self.installations(end_of_first_week)
     }
 
     async fn read_counted(store: &Store) -> sqlx::Result<Option<(Self, Transaction)>> {

@@ -78,7 +78,10 @@ impl FieldPage {
 }
 
 fn description(context: &Context<'_>, field: &Field) -> String {
-    let meaning = field.meaning.replace('`', "");
+    let mut meaning = field.meaning.replace('`', "");
+    if field.path == context.query.catalogue.release() && has_clusters(context) {
+        meaning += " A cluster counts by its newest node.";
+    }
     if !context.query.address.is_filtered() {
         return meaning;
     }
