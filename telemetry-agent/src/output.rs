@@ -144,6 +144,6 @@ mod tests {
         assert_eq!(format(noon).as_deref(), Some("2026-11-28T12:00:00Z"));
         assert_eq!(format(at(0)).as_deref(), Some("1970-01-01T00:00:00Z"));
         assert_eq!(format(at(0) - Duration::from_secs(1)), None);
-        assert_eq!(format(at(1 << 40)), None);
+        assert_eq!(format(at(1 << 38)), None, "after the year 9999");
     }
 }

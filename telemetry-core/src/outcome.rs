@@ -412,6 +412,6 @@ mod tests {
             assert_eq!(rfc3339(time).as_deref(), Some(expected));
         }
         assert_eq!(rfc3339(SystemTime::UNIX_EPOCH - Duration::from_secs(1)), None);
-        assert_eq!(rfc3339(SystemTime::UNIX_EPOCH + Duration::from_secs(1 << 40)), None);
+        assert_eq!(rfc3339(SystemTime::UNIX_EPOCH + Duration::from_secs(1 << 38)), None, "after the year 9999");
     }
 }

@@ -126,6 +126,8 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
             Expected::Answered => "sent: HTTP 200".to_owned(),
             Expected::Invalid(_) => format!("refused: {NOT_HTTP}"),
             Expected::Closed => "unanswered: the server closed the connection".to_owned(),
+            // Under Wine, a reset looks like a close.
+            Expected::Reset if cfg!(windows) => "unanswered: ".to_owned(),
             Expected::Reset => format!("unanswered: {}", system_errors::connection_reset()),
             // The system can notice a reset before it reports the connection, which is then unreachable.
             Expected::Lost => "un".to_owned(),

@@ -183,7 +183,9 @@ mod tests {
 
     #[test]
     fn a_file_that_was_moved_or_deleted_is_created_again() {
-        let (folder, log) = log();
+        // This log holds no lock file, which would keep Windows from deleting the directory.
+        let folder = tempfile::tempdir().unwrap();
+        let log = DailyFile::open(folder.path(), noon(0), Reports::One).unwrap();
         let today = path(&folder, "2026-01-01");
         write(&log, 0, "a\n");
 

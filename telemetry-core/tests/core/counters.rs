@@ -125,6 +125,7 @@ fn nobody_learns_what_was_used_without_consent() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Wine can't replace the state file while this test reads it")]
 fn a_choice_at_run_time_forgets_counts_at_once() {
     counters!(IMPORTS);
     let transcript = Transcript::to(nearby());

@@ -183,6 +183,7 @@ fn installation() -> impl Provider {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Wine can't replace the state file while this test reads it")]
 fn an_identifier_is_used_until_somebody_opts_out() {
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
@@ -349,6 +350,7 @@ fn a_state_directory_that_can_not_be_used_is_one_warning() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "Windows does not delete a directory whose lock file is open")]
 fn a_state_directory_that_breaks_later_is_one_warning() {
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
