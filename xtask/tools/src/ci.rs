@@ -108,14 +108,14 @@ fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
     runs.extend(longest.into_iter().map(|name| vec!["--test", name]));
 
     let runs: Vec<_> = runs.iter().map(|run| [&ALL[..], run].concat()).collect();
-    tally.tests("Run all tests", Some("3 min"), &runs, &[]);
+    tally.tests("Run all tests", Some("6 min"), &runs, &[]);
     tally.check("Open the pages in a browser", open_pages);
 }
 
 /// Checks the code without building programs.
 fn check_code(tally: &mut Tally) {
-    tally.step("Lint without optional features", Some("20 s"), || lint(&["--workspace"]));
-    tally.step("Compile each feature alone", Some("1 min"), libraries::check_each_feature);
+    tally.step("Lint without optional features", Some("1 min"), || lint(&["--workspace"]));
+    tally.step("Compile each feature alone", Some("2 min"), libraries::check_each_feature);
     tally.step("Build the documentation, and compare the public API", Some("2 min"), public_api::check);
     cross::lint_all(tally);
 }
