@@ -328,7 +328,7 @@ pub(crate) type Opened<C> = Result<Option<Box<dyn DynSink<C>>>, OpenError>;
 
 /// A [`LocalSink`] or a [`RemoteSink`].
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a kind of telemetry sink",
+    message = "`{Self}` is not a telemetry sink",
     label = "needs `Sink`, and `LocalSink` or `RemoteSink`",
     note = "a sink with `type Channel = Local` implements `LocalSink`; one with `type Channel = Remote` implements `RemoteSink`, \
             whose `destination` tells where it sends"

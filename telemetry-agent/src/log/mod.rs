@@ -29,7 +29,7 @@ use crate::{service, system, threads};
 #[cfg(feature = "log-sink")]
 telemetry_core::link!(telemetry_log_sink);
 
-/// Nothing is sent without the log sink.
+/// Nothing is sent without the log sink. The braces keep Clippy from objecting to the `default()` that both builds call.
 #[cfg(not(feature = "log-sink"))]
 #[derive(Clone, Debug, Default)]
 struct WriteErrors {}

@@ -99,6 +99,13 @@ fn columns_without_names_are_given_by_number() {
 }
 
 #[test]
+fn a_file_without_a_header_can_begin_with_a_stray_quotation_mark() {
+    let text = table("", "\"big\tTIME\tESCAPED\n", "");
+
+    assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(reports_of_table()));
+}
+
+#[test]
 fn joined_files_can_have_different_columns() {
     let first = table("\u{feff}AT,Body\n", "TIME,\"DOUBLED\"\n", "");
     let second = table("\u{feff}\"Body\",id,AT\n", "\"DOUBLED\",7,TIME\n", "");

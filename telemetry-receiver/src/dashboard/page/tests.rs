@@ -118,6 +118,9 @@ async fn a_half_updated_cluster_is_still_affected_by_its_oldest_node() {
     let sizes = &card(&page, "Host").tables[0];
     assert_eq!(numbers(&sizes.rows[0]), ["4", "4", "120"]);
     assert_eq!(sizes.footnote.as_deref(), Some("A cluster counts with its largest node."));
+
+    let description = product.field("version").await.description;
+    assert!(description.ends_with("A cluster counts by its newest node."), "{description}");
 }
 
 /// In the second week of data, those that report weekly count only from their second report on.

@@ -38,10 +38,11 @@ impl Dialect {
     /// The dialect that the start of a table would have with each of the usual separators.
     pub(super) fn candidates(start: &str) -> [Self; 4] {
         let json_cell = JsonCell::first(start);
+        let first_line = start.lines().next().unwrap_or_default();
 
         [b'\t', b'|', b';', b','].map(|separator| {
             // With tabs or bars, `mysql` and `psql` quote nothing, not even the header. Spreadsheets quote as in CSV.
-            let can_be_unquoted = matches!(separator, b'\t' | b'|') && !start.starts_with('"');
+            let can_be_unquoted = matches!(separator, b'\t' | b'|') && !has_quoted_cells(first_line, separator.into());
             let quoting = match json_cell {
                 Some(JsonCell::Quoted(quoting)) => Some(quoting),
                 Some(JsonCell::Bare) if can_be_unquoted => None,
