@@ -10,10 +10,11 @@ use croaring::Bitmap;
 
 use super::Query;
 use super::comparison::{Baseline, Comparison};
+use super::counter_day::CounterDay;
 use super::group::Group;
 use super::known_days::{KnownDay, KnownDays, week_until};
 use super::row_filter::RowFilter;
-use super::totals::{Summands, Total, daily_average, has_total};
+use super::totals::{ExtremePart, Extremes, Summands, Total, has_total};
 use super::week;
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::filter::{RELEASE, week_of};
@@ -34,14 +35,19 @@ pub(crate) struct Counters {
 /// The installations of a page that reported on one day of a week.
 struct Senders {
     day: KnownDay,
+    /// All that reported, also those that don't count.
+    reported: Bitmap,
     /// Those that the filter selects.
     selected: Bitmap,
     /// Those that the page would have without a filter.
     everybody: Bitmap,
 }
 
-/// The sets of one counter on the days of a week on which it was stored.
-struct CounterDays<'w>(Vec<(&'w Senders, Sets)>);
+/// One counter on the days of a week on which it was stored.
+struct CounterWeek<'a> {
+    counter: &'a Field,
+    days: Vec<(&'a Senders, CounterDay<'a>)>,
+}
 
 impl Counters {
     /// Reads the counters among these fields, and adds the [week] of each to the last day of the comparison.
@@ -63,8 +69,8 @@ impl Counters {
         let mut counters = Self::default();
         for field in fields {
             let known = query.days_of(&field.path).await?;
-            let days = CounterDays::read(query, field, &known, &last_week, &[ALL]).await?;
-            comparison.add_to_last_day(days.week(field, last));
+            let mut week = CounterWeek::new(query, field, &known, &last_week);
+            comparison.add_to_last_day(week.values(last).await?);
 
             if !query.audience.sees_totals() {
                 continue;
@@ -79,14 +85,12 @@ impl Counters {
             let baseline = match &comparison.baseline {
                 // Weekdays differ, so a part of a week would show a change that never happened.
                 Baseline::Start(start, _) if [*start, last].iter().all(|day| known.is_whole(week_until(*day))) => {
-                    let days = CounterDays::read(query, field, &known, &first_week, &[]).await?;
-                    days.baseline(field, |senders| &senders.selected)
+                    CounterWeek::new(query, field, &known, &first_week).baseline(|senders| &senders.selected).await?
                 }
-                Baseline::Everybody => days.baseline(field, |senders| &senders.everybody),
+                Baseline::Everybody => week.baseline(|senders| &senders.everybody).await?,
                 Baseline::Start(..) | Baseline::Nothing => None,
             };
-            let summands = days.summands(|senders| &senders.selected);
-            if let Some(total) = Total::new(field, &comparison.selected, &summands, baseline) {
+            if let Some(total) = week.total(&comparison.selected, baseline).await? {
                 counters.totals.insert(field.path.clone(), total);
             }
         }
@@ -121,11 +125,13 @@ impl Counters {
         let Some((total, selected)) = self.total(field).zip(selected.members()) else { return Ok(BTreeMap::new()) };
         let followed = persistent(&selected.installations);
         let known = query.days_of(&field.path).await?;
-        let days = CounterDays::read(query, field, &known, &self.last_week, &[RELEASE]).await?;
 
         let mut sums = BTreeMap::<String, f64>::new();
-        let mut installation_days = BTreeMap::<&str, u64>::new();
-        for (senders, sets) in &days.0 {
+        let mut installation_days = BTreeMap::<String, u64>::new();
+        for senders in &self.last_week {
+            let Some(day) = known.get(senders.day.day()) else { continue };
+            let sets = &query.stored_sets(day, &[RELEASE, &field.path, &digits_of(&field.path)]).await?;
+
             // A silent day counts, too, because the next report has what happened on it.
             let with_field = (&followed | &senders.selected) & &*sets.holders(&field.path);
             let ordinary = total.without_extremes(field, sets, with_field);
@@ -134,13 +140,13 @@ impl Counters {
                 let of_release = holders & &ordinary;
                 let summands = Summands { sets, installations: &(&of_release & &senders.selected) };
                 *sums.entry(release.to_owned()).or_default() += summands.sum(field).unwrap_or_default();
-                *installation_days.entry(release).or_default() += of_release.cardinality();
+                *installation_days.entry(release.to_owned()).or_default() += of_release.cardinality();
             }
         }
 
-        sums.retain(|release, _| installation_days[release.as_str()] > 0);
+        sums.retain(|release, _| installation_days[release] > 0);
         for (release, sum) in &mut sums {
-            *sum /= installation_days[release.as_str()] as f64;
+            *sum /= installation_days[release] as f64;
         }
         Ok(sums)
     }
@@ -165,57 +171,80 @@ impl Senders {
                 let Some(members_of_day) = group_of_day.as_ref().and_then(Group::members) else { continue };
                 selected |= &unrecognised & &members_of_day.installations;
             }
-            week.push(Self { day, selected, everybody: (reported & &all_followed) | unrecognised });
+            let everybody = (&reported & &all_followed) | unrecognised;
+            week.push(Self { day, reported, selected, everybody });
         }
         Ok(week)
     }
 }
 
-impl<'w> CounterDays<'w> {
-    /// `known` has the days on which the counter was stored. `further` names sets to read besides those of the counter.
-    async fn read(
-        query: &Query<'_>,
-        counter: &Field,
-        known: &KnownDays,
-        week: &'w [Senders],
-        further: &[&str],
-    ) -> sqlx::Result<Self> {
-        let digits = digits_of(&counter.path);
-        let fields = [further, &[&counter.path, &digits]].concat();
-
+impl<'a> CounterWeek<'a> {
+    /// `known` has the days on which the counter was stored.
+    fn new(query: &'a Query<'a>, counter: &'a Field, known: &KnownDays, week: &'a [Senders]) -> Self {
         let mut days = Vec::new();
         for senders in week {
             if let Some(day) = known.get(senders.day.day()) {
-                days.push((senders, query.stored_sets(day, &fields).await?));
+                days.push((senders, CounterDay::new(query, counter, day, &senders.reported, Sets::default())));
             }
         }
-        Ok(Self(days))
+        Self { counter, days }
     }
 
     /// The sets of the derived field in which installations have all values of these days.
-    fn week(&self, field: &Field, last: Day) -> Sets {
-        let mut week = Sets::default();
-        for (senders, sets) in &self.0 {
-            week::add_day(&mut week, &field.path, sets, senders.day.day(), last);
+    async fn values(&mut self, last: Day) -> sqlx::Result<Sets> {
+        let mut values = Sets::default();
+        for (senders, day) in &mut self.days {
+            let sets = day.ranges().await?;
+            week::add_day(&mut values, &self.counter.path, sets, &senders.reported, senders.day.day(), last);
         }
-        week
+        Ok(values)
     }
 
-    /// What each day adds to the total of a group, which `group` picks from its senders.
-    fn summands(&self, group: impl Fn(&Senders) -> &Bitmap) -> Vec<Summands<'_>> {
-        self.0.iter().map(|(senders, sets)| Summands { sets, installations: group(senders) }).collect()
+    /// The total of the `selected` installations. `None` if none of them reports the counter.
+    async fn total(&mut self, selected: &Group, baseline: Option<f64>) -> sqlx::Result<Option<Total>> {
+        let Some(distribution) = selected.distribution_of(self.counter) else { return Ok(None) };
+        let Some(amount) = self.average(|senders| &senders.selected).await? else { return Ok(None) };
+
+        let mut summands = Vec::new();
+        for (senders, day) in &mut self.days {
+            summands.push(Summands { sets: day.ranges().await?, installations: &senders.selected });
+        }
+
+        let mut extremes = Vec::new();
+        for members in Extremes::find(self.counter, &summands, distribution.reporting) {
+            let mut sum = 0.0;
+            for (senders, day) in &mut self.days {
+                let of_day = members.on_day(self.counter, day.ranges().await?) & &senders.selected;
+                sum += day.sum(&of_day).await?;
+            }
+            extremes.push(ExtremePart::new(self.counter, &distribution, members, sum / self.days.len() as f64));
+        }
+        Ok(Some(Total { amount, baseline, extremes }))
     }
 
-    /// The daily average of a group. `None` if too few of it report the counter to compare with.
-    fn baseline(&self, field: &Field, group: impl Fn(&Senders) -> &Bitmap) -> Option<f64> {
-        let days = self.summands(group);
-
+    /// The [average](Self::average) of a group. `None` if too few of it report the counter to compare with.
+    async fn baseline(&mut self, group: impl Fn(&Senders) -> &Bitmap) -> sqlx::Result<Option<f64>> {
         let mut reporting = Bitmap::new();
-        let is_large = days.iter().any(|day| {
-            reporting |= &*day.sets.holders(&field.path) & day.installations;
-            reporting.cardinality() >= FEW
-        });
-        if is_large { daily_average(&days, field) } else { None }
+        for (senders, day) in &mut self.days {
+            reporting |= &*day.ranges().await?.holders(&self.counter.path) & group(senders);
+            if reporting.cardinality() >= FEW {
+                return self.average(group).await;
+            }
+        }
+        Ok(None)
+    }
+
+    /// The sum of an average day for a group, which `group` picks from the senders of each day. `None` without a day.
+    async fn average(&mut self, group: impl Fn(&Senders) -> &Bitmap) -> sqlx::Result<Option<f64>> {
+        if self.days.is_empty() {
+            return Ok(None);
+        }
+
+        let mut sum = 0.0;
+        for (senders, day) in &mut self.days {
+            sum += day.sum(group(senders)).await?;
+        }
+        Ok(Some(sum / self.days.len() as f64))
     }
 }
 

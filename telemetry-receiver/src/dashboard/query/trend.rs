@@ -1,12 +1,14 @@
 //! The numbers behind the charts.
 
 use super::Query;
+use super::counter_day::CounterDay;
 use super::group::Group;
+use super::known_days::KnownDay;
 use super::row_filter::RowFilter;
-use super::totals::{Summands, Total};
+use super::totals::Total;
 use crate::catalogue::field::Field;
 use crate::store::calendar::WEEK;
-use crate::store::sets::{ALL, digits_of};
+use crate::store::sets::ALL;
 use crate::values::day::Day;
 
 /// With more installations, a chart has one day of each week.
@@ -66,8 +68,11 @@ impl Query<'_> {
     pub(crate) async fn trend_of_total(&self, counter: &Field, total: &Total) -> sqlx::Result<Vec<TrendDay>> {
         let mut trend = Vec::new();
         for day in self.chart_days() {
-            let group = self.group(day, &[ALL, &counter.path, &digits_of(&counter.path)]).await?;
-            let total = group.as_ref().and_then(|group| DailyTotal::new(group, counter, total));
+            let group = self.group(day, &[ALL, &counter.path]).await?;
+            let total = match self.days.get(day).zip(group.as_ref()) {
+                Some((day, group)) => DailyTotal::read(self, day, group, counter, total).await?,
+                None => None,
+            };
             trend.push(TrendDay { total, ..TrendDay::new(day, group.as_ref(), &counter.path, &[]) });
         }
         Ok(trend)
@@ -86,24 +91,31 @@ impl Query<'_> {
 
 impl DailyTotal {
     /// `None` if the day has no sets, or no report with the counter.
-    fn new(group: &Group, counter: &Field, week: &Total) -> Option<Self> {
-        let members = group.members()?;
+    async fn read(
+        query: &Query<'_>,
+        day: KnownDay,
+        group: &Group,
+        counter: &Field,
+        week: &Total,
+    ) -> sqlx::Result<Option<Self>> {
+        let Some(members) = group.members() else { return Ok(None) };
         let sets = &*members.sets;
 
         // Installations keep their values while they are silent, so an outage would show as a total of 0.
         let reported = sets.holders(ALL);
-        if !sets.values(&counter.path).any(|(_, holders)| holders.intersect(&reported)) {
-            return None;
+        let is_reported = sets.values(&counter.path).any(|(_, holders)| holders.intersect(&reported));
+        if !is_reported || group.distribution(&counter.path).is_none() {
+            return Ok(None);
         }
-        group.distribution(&counter.path)?;
 
         let senders = &members.installations & &*reported;
-        let all = Summands { sets, installations: &senders }.sum(counter)?;
+        let mut numbers = CounterDay::new(query, counter, day, &reported, sets.clone());
+        let all = numbers.sum(&senders).await?;
         if week.extremes.is_empty() {
-            return Some(Self { all, without_extremes: all });
+            return Ok(Some(Self { all, without_extremes: all }));
         }
 
         let ordinary = week.without_extremes(counter, sets, senders);
-        Some(Self { all, without_extremes: Summands { sets, installations: &ordinary }.sum(counter)? })
+        Ok(Some(Self { all, without_extremes: numbers.sum(&ordinary).await? }))
     }
 }

@@ -4,6 +4,8 @@
 //! week. So pages show a counter through a derived field, its *week*, in which an installation has each value that it
 //! reported on any of the seven days. `_week=exports:1..` is an ordinary filter on that field.
 
+use croaring::Bitmap;
+
 use super::Query;
 use super::known_days::{KnownDay, week_until};
 use crate::catalogue::filter::week_of;
@@ -21,20 +23,19 @@ impl Query<'_> {
 
         for day in self.days.among(week_until(last.day())) {
             let sets = self.stored_sets(day, &[ALL, counter]).await?;
-            add_day(&mut week, counter, &sets, day.day(), last.day());
+            add_day(&mut week, counter, &sets, &sets.holders(ALL), day.day(), last.day());
         }
         Ok(week)
     }
 }
 
-/// Adds the reports of one day to the week that ends with `last`. `sets` has the counter and [`ALL`].
-pub(super) fn add_day(week: &mut Sets, counter: &str, sets: &Sets, day: Day, last: Day) {
+/// Adds the reports of one day to the week that ends with `last`. `sets` has the counter on that day.
+pub(super) fn add_day(week: &mut Sets, counter: &str, sets: &Sets, reported: &Bitmap, day: Day, last: Day) {
     let field = week_of(counter);
 
     // An installation keeps its values while it is silent, so only those that reported on the day add theirs. On earlier
     // days, the numbers of installations without a persistent identifier belonged to others.
-    let reported = sets.holders(ALL);
-    let senders = if day == last { reported.into_owned() } else { persistent(&reported) };
+    let senders = if day == last { reported.clone() } else { persistent(reported) };
     for (value, holders) in sets.values(counter) {
         week.add(&field, value, holders & &senders);
     }

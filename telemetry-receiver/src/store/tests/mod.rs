@@ -7,6 +7,7 @@ mod fields;
 mod random;
 mod retention;
 mod sets;
+mod sums;
 mod support;
 mod values;
 mod verify;

@@ -12,11 +12,11 @@ use super::visitor::Visitor;
 use crate::store::sets::ACTIVE;
 use crate::values::day::Day;
 
-/// Pages that follow installations from day to day, with filters that do so, too.
-const PAGES_WITH_CHANGES: [&str; 12] = [
+/// Pages that follow installations from day to day, with filters that do so, too, and pages with stored sums.
+const PAGES_WITH_CHANGES: [&str; 15] = [
     "/?os=a", "/?_left=os:a", "/?_left=ssl:true", "/?_left=size:1..", "/?_left=size:3..4", "/?_back=25.0",
     "/fields/version", "/fields/os?_mixed=false", "/fields/os?size=3..", "/fields/ssl?_new=true", "/fields/size",
-    "/fields/_oldest",
+    "/fields/_oldest", "/", "/fields/calls", "/fields/calls?os=a",
 ];
 
 /// A field and the value that a filter asks for.

@@ -7,13 +7,13 @@
 
 use croaring::Bitmap;
 
+use super::sets::{Sets, digits_of, union};
 use crate::catalogue::field::Field;
-use crate::store::sets::{Sets, digits_of, union};
 use crate::values::fields::DIGITS;
 use crate::values::ranges::{Scale, round_span};
 
 /// The numbers of one field on one day.
-pub(super) struct Numbers<'a> {
+pub(crate) struct Numbers<'a> {
     scale: Scale,
     /// By index, the lowest first.
     ranges: Vec<(i64, &'a Bitmap)>,
@@ -32,29 +32,32 @@ struct Ranked {
 }
 
 impl<'a> Numbers<'a> {
-    /// `None` for a list, whose numbers are known only by their ranges.
-    pub(super) fn new(sets: &'a Sets, field: &Field) -> Option<Self> {
-        if field.is_list() {
-            return None;
-        }
-
+    pub(crate) fn new(sets: &'a Sets, path: &str, scale: Scale) -> Self {
         let sorted = |field: &str| {
             let numbered = sets.values(field).filter_map(|(value, holders)| Some((value.parse().ok()?, holders)));
             let mut numbered: Vec<(i64, _)> = numbered.collect();
             numbered.sort_by_key(|(index, _)| *index);
             numbered
         };
-        Some(Self { scale: field.kind.scale()?, ranges: sorted(&field.path), digits: sorted(&digits_of(&field.path)) })
+        Self { scale, ranges: sorted(path), digits: sorted(&digits_of(path)) }
+    }
+
+    /// `None` if the field has no numbers, or is a list, whose numbers are known only by their ranges.
+    pub(crate) fn of_field(sets: &'a Sets, field: &Field) -> Option<Self> {
+        if field.is_list() {
+            return None;
+        }
+        Some(Self::new(sets, &field.path, field.kind.scale()?))
     }
 
     /// The lowest number that `percent` of these installations don't exceed.
-    pub(super) fn percentile(&self, installations: &Bitmap, percent: u64) -> Option<f64> {
+    pub(crate) fn percentile(&self, installations: &Bitmap, percent: u64) -> Option<f64> {
         let ranked = self.at_rank(installations, |reporting| (reporting * percent).div_ceil(100).saturating_sub(1))?;
         Some(ranked.number)
     }
 
     /// Who has the highest numbers: the part that comes nearest to a tenth of these installations.
-    pub(super) fn largest_tenth(&self, installations: &Bitmap) -> Bitmap {
+    pub(crate) fn largest_tenth(&self, installations: &Bitmap) -> Bitmap {
         let wanted = installations.cardinality().div_ceil(10);
         let Some(threshold) = self.at_rank(installations, |reporting| reporting.saturating_sub(wanted)) else {
             return Bitmap::new();
@@ -69,7 +72,7 @@ impl<'a> Numbers<'a> {
     }
 
     /// The sum of the numbers of these installations, which is an estimate if they are large. Time spans have no sum.
-    pub(super) fn sum(&self, installations: &Bitmap) -> f64 {
+    pub(crate) fn sum(&self, installations: &Bitmap) -> f64 {
         // Most numbers of a counter are 0, so skipping them saves the largest set.
         let ranges = self.ranges.iter().filter(|(index, _)| *index != 0);
         let sums = ranges.map(|(index, holders)| self.sum_of_range(*index, &(*holders & installations)));
@@ -150,8 +153,6 @@ impl<'a> Numbers<'a> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
     use crate::values::fields::Measured;
 
@@ -168,14 +169,10 @@ mod tests {
         sets
     }
 
-    fn field() -> Field {
-        serde_json::from_value(json!({ "path": "x", "type": "count" })).unwrap()
-    }
-
     #[test]
     fn numbers_are_found_by_their_digits() {
         let sets = sets(&(0..=16).chain([24, 24, 24]).collect::<Vec<_>>());
-        let numbers = Numbers::new(&sets, &field()).unwrap();
+        let numbers = Numbers::new(&sets, "x", Scale::Whole);
         let all = (0..20).collect();
 
         assert_eq!(numbers.percentile(&all, 50), Some(9.0));
@@ -189,7 +186,7 @@ mod tests {
     fn digits_that_are_0_everywhere_need_no_set() {
         for number in [3, 5, 10, 16] {
             let sets = sets(&[number; 20]);
-            let numbers = Numbers::new(&sets, &field()).unwrap();
+            let numbers = Numbers::new(&sets, "x", Scale::Whole);
             let all = (0..20).collect();
 
             assert_eq!(numbers.percentile(&all, 50), Some(number as f64));

@@ -1,0 +1,65 @@
+//! The numbers of one counter on one day, of which a page reads only as much as it needs.
+//!
+//! For a million installations, the ranges and digits of a counter take up to 2.4 MB a day, and a page adds two weeks of
+//! each counter. So a sum comes from the [stored one](crate::store::sums) wherever that fits.
+
+use croaring::Bitmap;
+
+use super::Query;
+use super::known_days::KnownDay;
+use crate::catalogue::field::Field;
+use crate::store::numbers::Numbers;
+use crate::store::sets::{Sets, digits_of};
+
+pub(super) struct CounterDay<'a> {
+    query: &'a Query<'a>,
+    counter: &'a Field,
+    day: KnownDay,
+    /// All installations that reported on the day.
+    reported: &'a Bitmap,
+    /// What has been read so far.
+    sets: Sets,
+}
+
+impl<'a> CounterDay<'a> {
+    /// `sets` has whatever the caller has read of the day already.
+    pub(super) fn new(
+        query: &'a Query<'a>,
+        counter: &'a Field,
+        day: KnownDay,
+        reported: &'a Bitmap,
+        sets: Sets,
+    ) -> Self {
+        Self { query, counter, day, reported, sets }
+    }
+
+    /// Sets that have at least the ranges of the counter, or its labels.
+    pub(super) async fn ranges(&mut self) -> sqlx::Result<&Sets> {
+        let path = &self.counter.path;
+        self.read(path).await?;
+        Ok(&self.sets)
+    }
+
+    /// The sum of what some of those that reported on the day counted. It is 0 for a counter with labels.
+    pub(super) async fn sum(&mut self, senders: &Bitmap) -> sqlx::Result<f64> {
+        let path = &self.counter.path;
+        let Some(scale) = self.counter.kind.scale() else { return Ok(0.0) };
+
+        let stored = self.query.stored_sum(self.day, path).await?;
+        if let Some(sum) = stored.and_then(|stored| stored.of(path, scale, senders, self.reported)) {
+            return Ok(sum);
+        }
+
+        self.read(path).await?;
+        self.read(&digits_of(path)).await?;
+        Ok(Numbers::new(&self.sets, path, scale).sum(senders))
+    }
+
+    /// Reads the sets of a field, unless they are here.
+    async fn read(&mut self, field: &str) -> sqlx::Result<()> {
+        if self.sets.values(field).next().is_none() {
+            self.sets.merge(self.query.stored_sets(self.day, &[field]).await?);
+        }
+        Ok(())
+    }
+}

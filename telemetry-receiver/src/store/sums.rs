@@ -1,0 +1,87 @@
+//! Stores the sum of each counter on a day, so that a page need not read the number of every installation.
+//!
+//! A page adds what its installations reported on a day. Without a filter, these are all that counted on that day, and
+//! a few others, whose first report it was and who count by now. So the former are stored as one amount, and only the
+//! others keep their numbers:
+//!
+//! | installation | counts on the day | reported | is stored |
+//! |---|---|---|---|
+//! | 1 | yes | 5 | in the amount, 12 |
+//! | 2 | yes | 7 | in the amount, 12 |
+//! | 3 | no | 4 | as 4 |
+//!
+//! That gives the sum of 1 and 2, and the sum of all three. For any other group, a page reads the whole day.
+//!
+//! The sums are stored among the [changes](super::changes) of their day, and are valid whenever those are.
+
+use croaring::Bitmap;
+
+use super::database::driver::Transaction;
+use super::fields::FieldRules;
+use super::numbers::Numbers;
+use super::sets::{ACTIVE, ALL, CHANGES, Sets, digits_of};
+use crate::values::day::Day;
+use crate::values::ranges::Scale;
+
+/// Stands before each field that is stored here.
+pub(super) const SUMS: &str = ".sum.";
+
+/// The sum of one counter on one day.
+#[derive(Debug)]
+pub(crate) struct StoredSum {
+    /// What the installations that count on the day reported together.
+    amount: f64,
+    /// The installations that reported on the day, but don't count on it.
+    uncounted: Bitmap,
+    /// Their numbers.
+    sets: Sets,
+}
+
+impl StoredSum {
+    /// The sum of `senders`, which are some of those that `reported` on the day. `None` if they lack one that counts.
+    pub(crate) fn of(&self, path: &str, scale: Scale, senders: &Bitmap, reported: &Bitmap) -> Option<f64> {
+        let has_all_that_count = (reported - senders).is_subset(&self.uncounted);
+        has_all_that_count.then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
+    }
+}
+
+impl Transaction {
+    /// The sum of a counter as it is stored, valid or not. `None` if there is none.
+    pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
+        let prefix = format!("{CHANGES}{SUMS}");
+        let fields = [&amount_of(path), path, &digits_of(path)].map(|field| format!("{prefix}{field}"));
+        let stored = self.sets(day, &fields.each_ref().map(String::as_str)).await?;
+        let sets = stored.renamed(|field| field[prefix.len()..].to_owned());
+
+        let Some((amount, uncounted)) = sets.values(&amount_of(path)).next() else { return Ok(None) };
+        let amount = amount.parse().map_err(|_| sqlx::Error::Decode("a stored sum is damaged".into()))?;
+        Ok(Some(StoredSum { amount, uncounted: uncounted.clone(), sets }))
+    }
+
+    /// Works out the sums of a day, as they are stored among its changes. `sets` has all its sets except the digits.
+    pub(super) async fn work_out_sums(&mut self, day: Day, sets: &Sets, rules: &FieldRules) -> sqlx::Result<Sets> {
+        let reported = sets.holders(ALL);
+        let counted = &*reported & &*sets.holders(ACTIVE);
+        let uncounted = &*reported - &counted;
+
+        let mut sums = Sets::default();
+        for path in sets.fields() {
+            let Some(scale) = rules.scale_of_counter(path) else { continue };
+            let mut numbers = self.sets(day, &[path, &digits_of(path)]).await?;
+            let amount = Numbers::new(&numbers, path, scale).sum(&counted);
+
+            numbers.retain(|_, holders| {
+                *holders &= &uncounted;
+                !holders.is_empty()
+            });
+            sums.merge(numbers);
+            sums.add(&amount_of(path), &amount.to_string(), uncounted.clone());
+        }
+        Ok(sums.renamed(|field| format!("{SUMS}{field}")))
+    }
+}
+
+/// The field of a set whose value is the amount of a counter, and which has the installations that the amount lacks.
+fn amount_of(path: &str) -> String {
+    format!(".amount.{path}")
+}

@@ -1,0 +1,102 @@
+//! The stored sums of counters, and when they are not used.
+
+use croaring::Bitmap;
+use serde_json::json;
+
+use super::support::{TestStore, day, report_with};
+use crate::store::sets::REPORTS;
+use crate::values::ranges::Scale;
+
+/// The day whose sums are read. The first week of all data is over by then.
+const SUMMED: i64 = 12;
+
+/// Installations 1 and 2 report 5 and 7 calls each day, and 3 reports 50 until the day before [`SUMMED`]. On that day,
+/// installation 4 reports for the first time, with 11 calls.
+async fn store() -> TestStore {
+    let store = TestStore::with_fields(&json!([
+        { "path": "calls", "type": "count", "accumulates": true },
+        { "path": "size", "type": "count" },
+    ]))
+    .await;
+
+    for (installation, calls, days) in
+        [(1, 5, 1..=SUMMED), (2, 7, 1..=SUMMED), (3, 50, 1..=11), (4, 11, SUMMED..=SUMMED)]
+    {
+        store.add(days.map(|on| report_with(installation, on, &json!({ "calls": calls, "size": 1 })))).await;
+    }
+    store.count_through(SUMMED).await;
+    store
+}
+
+/// `None` if a page has to read the whole day.
+async fn sum(store: &TestStore, path: &str, senders: &[u32]) -> Option<f64> {
+    let mut snapshot = store.snapshot().await.unwrap();
+    let reader = snapshot.change_reader().await.unwrap();
+    let stored = reader.sum(&mut snapshot, day(SUMMED), path).await.unwrap()?;
+
+    stored.of(path, Scale::Whole, &Bitmap::of(senders), &Bitmap::of(&[1, 2, 4]))
+}
+
+#[tokio::test]
+async fn the_sum_has_a_first_report_only_if_it_is_asked_for() {
+    let store = store().await;
+
+    assert_eq!(sum(&store, "calls", &[1, 2]).await, Some(12.0));
+    assert_eq!(sum(&store, "calls", &[1, 2, 4]).await, Some(23.0));
+}
+
+#[tokio::test]
+async fn a_part_of_those_that_count_has_no_stored_sum() {
+    assert_eq!(sum(&store().await, "calls", &[1, 4]).await, None);
+}
+
+#[tokio::test]
+async fn the_reports_have_a_stored_sum_and_a_size_has_none() {
+    let store = store().await;
+
+    assert_eq!(sum(&store, REPORTS, &[1, 2]).await, Some(2.0));
+    assert_eq!(sum(&store, "size", &[1, 2]).await, None);
+}
+
+#[tokio::test]
+async fn a_sum_is_not_used_without_the_seal_of_its_day() {
+    let store = store().await;
+
+    store.execute(&format!("DELETE FROM telemetry_set WHERE field = '.+' AND day = {}", day(SUMMED).0)).await;
+
+    assert_eq!(sum(&store, "calls", &[1, 2]).await, None);
+}
+
+/// An earlier release sealed its changes with the fingerprint alone.
+#[tokio::test]
+async fn changes_without_sums_are_worked_out_again() {
+    let store = store().await;
+    store.execute("DELETE FROM telemetry_set WHERE field LIKE '.+.sum.%'").await;
+    store.execute("UPDATE telemetry_set SET value = SUBSTR(value, LENGTH(value) - 15) WHERE field = '.+'").await;
+    assert!(store.has_work(day(SUMMED + 1)).await.unwrap());
+
+    store.count_through(SUMMED).await;
+
+    assert_eq!(sum(&store, "calls", &[1, 2]).await, Some(12.0));
+}
+
+#[tokio::test]
+async fn an_erased_installation_leaves_the_sum_of_a_closed_day() {
+    let store = store().await;
+    store.delete_through(SUMMED, 1).await;
+
+    store.erase_installation("installation 2", day(SUMMED + 1)).await.unwrap();
+
+    assert_eq!(sum(&store, "calls", &[1, 2]).await, Some(5.0));
+}
+
+#[tokio::test]
+async fn verify_finds_and_corrects_a_wrong_sum() {
+    let store = store().await;
+    store.execute("UPDATE telemetry_set SET value = '13' WHERE field = '.+.sum..amount.calls' AND value = '12'").await;
+
+    let differences = store.verify(day(SUMMED + 1)).await.unwrap().differences;
+
+    assert_eq!(differences, ["2027-01-12 sums of counters"]);
+    assert_eq!(sum(&store, "calls", &[1, 2]).await, Some(12.0));
+}
