@@ -53,6 +53,22 @@ fn a_total_is_that_of_the_installations_that_the_page_counts() {
 }
 
 #[test]
+fn a_total_has_the_first_report_of_a_newcomer_but_not_that_of_a_test_system() {
+    let line = |number, days_ago, sales| shop_line(number, days_ago, "1.0.0", json!({ "sales": sales }));
+    let mut lines = Vec::new();
+    for days_ago in 1..=15 {
+        lines.extend((1..=30).map(|number| line(number, days_ago, 10)));
+    }
+    let newcomer = [line(31, 3, 14), line(31, 2, 0)];
+    let test_system = line(32, 3, 28);
+    lines.extend(newcomer);
+    lines.push(test_system);
+    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
+
+    assert_eq!(Page::open(&receiver, "/").row("Shop", "Sales"), "31 100% | 302 | +1%");
+}
+
+#[test]
 fn an_extreme_installation_has_the_same_part_on_its_own_page() {
     let wrapped = |number, days_ago| json!(if (number, days_ago) == (7, 4) { 4_294_967_277_u64 } else { 10 });
     let receiver = shops("count", &[], 30, wrapped);
