@@ -95,7 +95,7 @@ fn each_label_of_a_counter_has_its_share_of_the_week_and_its_total() {
     page.check_links(&receiver, 4);
     assert_eq!(Page::open(&receiver, "/fields/shop.sales").row("Who has it", "card"), "10 33% | 10 33% | 30");
 
-    // Only the release divides the stored sums.
+    // Only the release divides the stored counts.
     assert_eq!(Page::open(&receiver, "/?version=1.0").rows("Shop"), ["cash | 14 70% | 10"]);
     assert_eq!(Page::open(&receiver, "/?_nodes=1").rows("Shop"), ["cash | 14 47%", "card | 10 33%"]);
 

@@ -10,7 +10,7 @@ use crate::dashboard::query::totals::has_total;
 
 pub(super) const TOTAL_A_DAY: &str = "Total a day";
 
-/// The stored sums can't leave anybody out, unlike all other figures.
+/// The stored counts can't leave anybody out, unlike all other figures.
 pub(super) const ABOUT_LABEL_TOTALS: &str = "These totals cover all reports, also those of test systems.";
 
 /// A counter on a card.

@@ -11,6 +11,7 @@ use crate::catalogue::field::Field;
 use crate::store::numbers::Numbers;
 use crate::store::sets::{Sets, digits_of};
 
+/// Reads the sets of a counter when they are first needed, and keeps them.
 pub(super) struct CounterDay<'a> {
     query: &'a Query<'a>,
     counter: &'a Field,
@@ -35,8 +36,7 @@ impl<'a> CounterDay<'a> {
 
     /// Sets that have at least the ranges of the counter, or its labels.
     pub(super) async fn ranges(&mut self) -> sqlx::Result<&Sets> {
-        let path = &self.counter.path;
-        self.read(path).await?;
+        self.read(&self.counter.path).await?;
         Ok(&self.sets)
     }
 

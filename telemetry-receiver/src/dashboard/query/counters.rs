@@ -1,26 +1,17 @@
 //! The figures of counters, all of which are about the same seven days.
-//!
-//! A total adds what the page's installations, which are those that it selects on the last day, reported in that week.
-//! Applying the filter to each day instead would be wrong: `crashes=1..` would select whoever crashed on that day, and
-//! so always have all crashes. Only an installation without a persistent identifier has to be selected by its own day.
 
 use std::collections::BTreeMap;
 
-use croaring::Bitmap;
-
 use super::Query;
 use super::comparison::{Baseline, Comparison};
-use super::counter_day::CounterDay;
+use super::counter_week::{CounterWeek, Senders};
 use super::group::Group;
-use super::known_days::{KnownDay, KnownDays, week_until};
+use super::known_days::{KnownDays, week_until};
 use super::row_filter::RowFilter;
-use super::totals::{ExtremePart, Extremes, Summands, Total, has_total};
-use super::week;
+use super::totals::{Summands, Total, has_total};
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::filter::{RELEASE, week_of};
-use crate::dashboard::audience::FEW;
-use crate::store::sets::{ACTIVE, ALL, ONE_DAY, Sets, digits_of, persistent};
-use crate::values::day::Day;
+use crate::store::sets::{digits_of, persistent};
 
 /// The totals of the counters of a page, each as the average of a day.
 #[derive(Default)]
@@ -32,25 +23,8 @@ pub(crate) struct Counters {
     last_week: Vec<Senders>,
 }
 
-/// The installations of a page that reported on one day of a week.
-struct Senders {
-    day: KnownDay,
-    /// All that reported, also those that don't count.
-    reported: Bitmap,
-    /// Those that the filter selects.
-    selected: Bitmap,
-    /// Those that the page would have without a filter.
-    everybody: Bitmap,
-}
-
-/// One counter on the days of a week on which it was stored.
-struct CounterWeek<'a> {
-    counter: &'a Field,
-    days: Vec<(&'a Senders, CounterDay<'a>)>,
-}
-
 impl Counters {
-    /// Reads the counters among these fields, and adds the [week] of each to the last day of the comparison.
+    /// Reads the counters among these fields, and adds the [week](super::week) of each to the last day of the comparison.
     ///
     /// The counters are read one after the other, because a week of one can have many megabytes.
     pub(crate) async fn read(query: &Query<'_>, comparison: &mut Comparison, fields: &[&Field]) -> sqlx::Result<Self> {
@@ -102,7 +76,7 @@ impl Counters {
         self.totals.get(&field.path)
     }
 
-    /// Whether the labels of a field have totals. They come from the stored sums, which only the release divides.
+    /// Whether the labels of a field have totals. They come from the stored counts, which only the release divides.
     pub(crate) fn has_label_totals(&self, field: &Field) -> bool {
         self.label_totals.contains_key(&field.path)
     }
@@ -152,103 +126,7 @@ impl Counters {
     }
 }
 
-impl Senders {
-    /// The known days of the week that ends with `last`, on which the filter selects `group`.
-    async fn of_week(query: &Query<'_>, last: Day, group: &Group) -> sqlx::Result<Vec<Self>> {
-        let Some(members) = group.members() else { return Ok(Vec::new()) };
-        let followed = persistent(&members.installations);
-        let all_followed = members.sets.persistent(ACTIVE);
-
-        let mut week = Vec::new();
-        for day in query.days.among(week_until(last)) {
-            let reported = query.stored_sets(day, &[ALL]).await?.holders(ALL).into_owned();
-            let mut unrecognised = reported.clone();
-            unrecognised.remove_range(..ONE_DAY);
-
-            let mut selected = &reported & &followed;
-            if !unrecognised.is_empty() {
-                let group_of_day = query.group(day.day(), &[]).await?;
-                let Some(members_of_day) = group_of_day.as_ref().and_then(Group::members) else { continue };
-                selected |= &unrecognised & &members_of_day.installations;
-            }
-            let everybody = (&reported & &all_followed) | unrecognised;
-            week.push(Self { day, reported, selected, everybody });
-        }
-        Ok(week)
-    }
-}
-
-impl<'a> CounterWeek<'a> {
-    /// `known` has the days on which the counter was stored.
-    fn new(query: &'a Query<'a>, counter: &'a Field, known: &KnownDays, week: &'a [Senders]) -> Self {
-        let mut days = Vec::new();
-        for senders in week {
-            if let Some(day) = known.get(senders.day.day()) {
-                days.push((senders, CounterDay::new(query, counter, day, &senders.reported, Sets::default())));
-            }
-        }
-        Self { counter, days }
-    }
-
-    /// The sets of the derived field in which installations have all values of these days.
-    async fn values(&mut self, last: Day) -> sqlx::Result<Sets> {
-        let mut values = Sets::default();
-        for (senders, day) in &mut self.days {
-            let sets = day.ranges().await?;
-            week::add_day(&mut values, &self.counter.path, sets, &senders.reported, senders.day.day(), last);
-        }
-        Ok(values)
-    }
-
-    /// The total of the `selected` installations. `None` if none of them reports the counter.
-    async fn total(&mut self, selected: &Group, baseline: Option<f64>) -> sqlx::Result<Option<Total>> {
-        let Some(distribution) = selected.distribution_of(self.counter) else { return Ok(None) };
-        let Some(amount) = self.average(|senders| &senders.selected).await? else { return Ok(None) };
-
-        let mut summands = Vec::new();
-        for (senders, day) in &mut self.days {
-            summands.push(Summands { sets: day.ranges().await?, installations: &senders.selected });
-        }
-
-        let mut extremes = Vec::new();
-        for members in Extremes::find(self.counter, &summands, distribution.reporting) {
-            let mut sum = 0.0;
-            for (senders, day) in &mut self.days {
-                let of_day = members.on_day(self.counter, day.ranges().await?) & &senders.selected;
-                sum += day.sum(&of_day).await?;
-            }
-            extremes.push(ExtremePart::new(self.counter, &distribution, members, sum / self.days.len() as f64));
-        }
-        Ok(Some(Total { amount, baseline, extremes }))
-    }
-
-    /// The [average](Self::average) of a group. `None` if too few of it report the counter to compare with.
-    async fn baseline(&mut self, group: impl Fn(&Senders) -> &Bitmap) -> sqlx::Result<Option<f64>> {
-        let mut reporting = Bitmap::new();
-        for (senders, day) in &mut self.days {
-            reporting |= &*day.ranges().await?.holders(&self.counter.path) & group(senders);
-            if reporting.cardinality() >= FEW {
-                return self.average(group).await;
-            }
-        }
-        Ok(None)
-    }
-
-    /// The sum of an average day for a group, which `group` picks from the senders of each day. `None` without a day.
-    async fn average(&mut self, group: impl Fn(&Senders) -> &Bitmap) -> sqlx::Result<Option<f64>> {
-        if self.days.is_empty() {
-            return Ok(None);
-        }
-
-        let mut sum = 0.0;
-        for (senders, day) in &mut self.days {
-            sum += day.sum(group(senders)).await?;
-        }
-        Ok(Some(sum / self.days.len() as f64))
-    }
-}
-
-/// The daily average of each label in the last week. Sets don't have these numbers, so they come from the stored sums.
+/// The daily average of each label in the last week. Sets don't have these numbers, so they come from the stored counts.
 async fn label_totals(query: &Query<'_>, field: &Field, known: &KnownDays) -> sqlx::Result<BTreeMap<String, f64>> {
     let week = week_until(query.timeline.last);
     let days = known.among(week.clone()).len();
