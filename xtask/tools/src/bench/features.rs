@@ -18,8 +18,8 @@ const PAGE: &str = "docs/build-sizes.md";
 const TABLE_BEGIN: &str = "<!-- features -->\n";
 const TABLE_END: &str = "<!-- /features -->";
 
-/// The CPU time of builds can differ by this many seconds without a reason.
-const NOISE: u64 = 5;
+/// On a shared machine, the CPU time of equal builds differs by up to this many percent.
+const NOISE_PERCENT: u64 = 20;
 
 /// What one build of the agent costs.
 struct Cost {
@@ -31,7 +31,7 @@ struct Cost {
 
 pub(super) fn measure() -> Result<()> {
     let features = libraries::features_of(AGENT)?;
-    line(format_args!("{} builds from nothing: this takes ten minutes or more.", features.len() + 2));
+    line(format_args!("{} builds from nothing: this takes up to an hour on two cores.", features.len() + 2));
 
     let none = Cost::measure("")?;
     let all = Cost::measure(&features.join(","))?;
@@ -90,8 +90,9 @@ impl Cost {
         let crates = self.crates - none.crates;
         let kilobytes = (self.bytes as f64 - none.bytes as f64) / 1e3;
         let seconds = self.cpu_seconds.saturating_sub(none.cpu_seconds);
+        let noise = none.cpu_seconds * NOISE_PERCENT / 100;
 
-        let time = if seconds < NOISE { format!("< {NOISE} s") } else { format!("+{seconds} s") };
+        let time = if seconds < noise { format!("< {noise} s") } else { format!("+{seconds} s") };
         format!("| `{feature}` | +{crates} | {kilobytes:+.0} kB | {time} |\n")
     }
 }
