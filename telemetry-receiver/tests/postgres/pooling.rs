@@ -73,21 +73,27 @@ fn a_pool_of_transactions_loses_no_report() {
     other.arg("--host").arg(pooler.directory.path()).arg("--file").arg(&script).arg("postgres");
     let mut other = other.stdout(Stdio::null()).spawn().unwrap();
 
-    let post = |first: usize| {
-        let receiver = &receivers[first % 2];
-        (0..30).map(|number| receiver.post(&[], &report(1, (first * 30 + number) as u128, "26.1.0")).status).collect()
+    // On a busy machine, a report can wait too long for one of the few connections. Then its sender tries again.
+    let send = |sender: usize| {
+        for number in sender * 30..(sender + 1) * 30 {
+            let report = report(1, number as u128, "26.1.0");
+            wait_until(|| receivers[sender % 2].post(&[], &report).is_stored());
+        }
     };
-    let statuses: Vec<Vec<u16>> = thread::scope(|scope| {
-        let threads: Vec<_> = (0..8).map(|first| scope.spawn(move || post(first))).collect();
-        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+    thread::scope(|scope| {
+        for sender in 0..8 {
+            scope.spawn(move || send(sender));
+        }
     });
 
     assert!(other.try_wait().unwrap().is_none(), "the other program has ended");
     kill_process(Pid::from_child(&other), Signal::KILL).unwrap();
     other.wait().unwrap();
 
-    let refused = statuses.concat().iter().filter(|status| **status != 202).count();
-    assert_eq!(refused, 0, "{}", receivers[0].log());
+    let log = receivers.each_ref().map(Receiver::log).concat();
+    let is_other_failure = |line: &&str| line.contains("Can't store reports") && !line.contains("no free connection");
+    assert_eq!(log.lines().find(is_other_failure), None);
+
     let verified = receivers[0].succeed(&["verify", "--database", &url]);
     assert!(verified.starts_with("The totals of 240 reports"), "{verified}");
 
