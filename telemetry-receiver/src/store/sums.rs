@@ -1,8 +1,8 @@
 //! Stores the sum of each counter on a day, so that a page need not read the number of every installation.
 //!
 //! A page adds what its installations reported on a day. Without a filter, these are all that counted on that day, and
-//! a few others, whose first report it was and who count by now. So the former are stored as one amount, and only the
-//! others keep their numbers:
+//! a few newcomers: their first report did not make them count, but a second one has arrived since. The store can't know
+//! yet who will come back. So it adds up those that count as one amount, and keeps the number of each of the others:
 //!
 //! | installation | counts on the day | reported | is stored |
 //! |---|---|---|---|

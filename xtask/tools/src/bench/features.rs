@@ -77,7 +77,8 @@ impl Cost {
         let bytes = fs::metadata(scratch.path().join("release").join(AGENT))?.len();
 
         let cost = Self { crates, bytes, cpu_seconds: cpu_time.as_secs() };
-        line(cost.row(features).trim_end());
+        let name = if features.is_empty() { "none" } else { features };
+        line(cost.row(name).trim_end());
         Ok(cost)
     }
 
