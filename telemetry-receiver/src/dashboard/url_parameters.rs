@@ -4,6 +4,8 @@ use std::fmt;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::{AGAINST, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, WENT_BACK, is_ignored};
+use crate::store::calendar::WEEK;
+use crate::values::day::Day;
 
 /// Pages show the whole weeks of a period, and downloads all of its days.
 pub(super) const PERIODS: [Period; 4] = [
@@ -30,6 +32,13 @@ pub(super) struct Period {
     parameter: &'static str,
     pub(super) title: &'static str,
     pub(super) days: i64,
+}
+
+impl Period {
+    /// The start of its whole weeks, if they end on `last`. It can be long before the first report.
+    pub(super) fn first_day(self, last: Day) -> Day {
+        last - self.days / WEEK * WEEK
+    }
 }
 
 impl UrlParameters {

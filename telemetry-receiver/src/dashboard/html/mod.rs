@@ -119,7 +119,11 @@ fn framed(frame: &Frame, title: &str, content: &Markup) -> Markup {
                 (downloads(frame))
             }
         }
-        main { (content) }
+        main {
+            @for warning in &frame.warnings { p.warning role="alert" { (warning) } }
+            @if let Some(note) = &frame.period_note { p.footnote { (note) } }
+            (content)
+        }
         footer { (frame.footer.join(" ")) }
     };
     document(title, frame.home_path, &body)

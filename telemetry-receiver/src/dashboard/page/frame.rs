@@ -9,7 +9,7 @@ use super::{Link, Name};
 use crate::catalogue::filter::GONE;
 use crate::dashboard::audience::Audience;
 use crate::dashboard::format::{capitalized, long_day, plural, short_day};
-use crate::dashboard::query::Intake;
+use crate::dashboard::query::{Intake, Query};
 use crate::dashboard::url_parameters::{PERIODS, UrlParameters};
 
 const FORMATS: [(&str, &str); 3] = [("CSV", "csv"), ("Excel", "xlsx"), ("JSON", "json")];
@@ -26,6 +26,10 @@ pub(crate) struct Frame {
     pub(crate) baselines: Vec<Tab>,
     pub(crate) periods: Vec<Tab>,
     pub(crate) downloads: Vec<Download>,
+    /// What is wrong with the receiver, in whole sentences. They stand above the content.
+    pub(crate) warnings: Vec<String>,
+    /// Why the page begins later than its period would.
+    pub(crate) period_note: Option<String>,
     /// Whole sentences.
     pub(crate) footer: Vec<String>,
 }
@@ -68,6 +72,8 @@ impl Frame {
             baselines: baselines(context),
             periods: periods(context),
             downloads,
+            warnings: Vec::new(),
+            period_note: period_note(context),
             footer: footer(context, &intake),
         })
     }
@@ -129,6 +135,22 @@ fn periods(context: &Context<'_>) -> Vec<Tab> {
         Tab::new(period.title.to_owned(), period.title.to_owned(), &changed, period == url.period)
     });
     tabs.into()
+}
+
+/// `None` if the data is old enough for the whole period.
+fn period_note(context: &Context<'_>) -> Option<String> {
+    let Query { timeline, url, start, .. } = context.query;
+    let start = (*start)?;
+    if !timeline.is_first_usable_day(start, url.period) {
+        return None;
+    }
+
+    Some(format!(
+        "The first report is from {}. The page begins on {}, because it compares whole weeks, and skips the first days, \
+         when weekly reporters were still missing.",
+        long_day(timeline.first),
+        long_day(start)
+    ))
 }
 
 /// The rules by which the page counts, and what the reader should know about the newest reports.

@@ -75,6 +75,11 @@ impl Timeline {
         self.totals.contains_key(&day)
     }
 
+    /// Whether a period begins on this day only because the data does not reach further back.
+    pub(crate) fn is_first_usable_day(&self, day: Day, period: Period) -> bool {
+        day > period.first_day(self.last) && self.start(period, |_| true) == Some(day)
+    }
+
     /// Forgets the days after `last`.
     pub(super) fn end_with(&mut self, last: Day) {
         self.totals.retain(|day, _| *day <= last);
