@@ -1,4 +1,4 @@
-//! The shorter examples of `docs/extending.md` and `docs/embedding.md`. The longer ones are crates in `examples`.
+//! The shorter examples of `docs/library` and `docs/reference/library.md`. The longer ones are crates in `examples`.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use telemetry_core::testing::PRODUCT;

@@ -47,7 +47,7 @@ fn the_manual_has_compiled_code() {
 fn the_first_program_prints_the_report_of_the_manual() {
     let preview = orbit().preview().unwrap();
 
-    outputs("docs/embedding.md")[0].check_output(preview.report().text()).unwrap();
+    outputs("docs/library/embedding.md")[0].check_output(preview.report().text()).unwrap();
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn a_counter_makes_the_section_of_the_manual() {
 
     let preview = orbit().counters(&IMPORTS).preview().unwrap();
 
-    outputs("docs/embedding.md")[1].check_output(preview.report().text()).unwrap();
+    outputs("docs/library/embedding.md")[1].check_output(preview.report().text()).unwrap();
 }
 
 /// The manual's server.

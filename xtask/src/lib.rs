@@ -170,7 +170,7 @@ pub enum Part {
     Receiver,
     /// The dashboard's pages with a million installations, and with a million reports. Takes some minutes.
     Dashboard,
-    /// What each feature adds to the agent. Updates docs/build-sizes.md, and takes ten minutes or more.
+    /// What each feature adds to the agent. Updates docs/reference/benchmarks.md, and takes ten minutes or more.
     Features,
 }
 

@@ -121,7 +121,7 @@ impl Field {
     }
 }
 
-/// The type of a field. docs/your-fields.md says which values each takes.
+/// The type of a field. docs/reference/catalogue.md says which values each takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Kind {

@@ -248,7 +248,7 @@ systemctl() { echo "systemctl $*"; }
 
 /// Runs the hook for certbot in the manual.
 fn run_hook(variable: Option<&str>) -> String {
-    let blocks = Page::read("docs/receiver.md").unwrap().code_blocks();
+    let blocks = Page::read("docs/receiver/operations.md").unwrap().code_blocks();
     let hook = blocks.iter().find(|block| block.text.contains("RENEWED_LINEAGE")).unwrap();
     let variable = variable.map(|domain| ("RENEWED_LINEAGE", format!("/etc/letsencrypt/live/{domain}")));
     let mut shell = Command::new("/bin/sh");

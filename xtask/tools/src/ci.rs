@@ -150,9 +150,9 @@ fn lint(packages: &[&str]) -> Result<()> {
 /// The node in the manual's commands.
 const NODE: &str = "http://127.0.0.1:2113";
 
-/// Skips the tests, which CI runs before these commands.
+/// Skips the tests and the packages, which are separate steps of CI.
 const SHELL: &str = r#"
-cargo() { [ "$*" = "test --workspace" ] || command cargo "$@"; }
+cargo() { [ "$*" = "test --workspace" ] || [ "$*" = "xtask package" ] || command cargo "$@"; }
 "#;
 
 /// Runs the manual's commands for this repository as they are printed, and compares the output that it shows.

@@ -9,18 +9,38 @@ use telemetry_testkit::Page;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
+/// The page that lists all options.
+const CONFIGURATION: &str = "docs/reference/configuration.md";
+
+/// The manual suggests this option for servers that embed the library.
+const SERVER_OPTION: &str = "--no-telemetry";
+
 #[test]
 fn links_lead_to_files_and_headings() {
     let pages = Page::all().unwrap();
     let anchors: BTreeMap<_, _> = pages.iter().map(|page| (PathBuf::from(&page.path), page.anchors())).collect();
     for page in &pages {
-        for link in page.links().iter().filter(|link| !link.contains("://") && !link.starts_with("mailto:")) {
-            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
-            let path = Path::new(&page.path);
-            let target = if file.is_empty() { path.to_owned() } else { normalized(&path.with_file_name(file)) };
+        for link in local_links(page) {
+            let target = target(page, &link);
+            let (_, anchor) = link.split_once('#').unwrap_or_default();
             assert!(Path::new(ROOT).join(&target).exists(), "{}: {link} leads nowhere", page.path);
             let is_found = anchor.is_empty() || anchors[&target].iter().any(|known| known == anchor);
             assert!(is_found, "{}: {link} leads to no heading", page.path);
+        }
+    }
+}
+
+#[test]
+fn links_also_work_in_the_packages() {
+    for program in xtask::PROGRAMS {
+        let patterns = packaged_documents(program);
+        let is_packaged = |file: &Path| patterns.iter().any(|pattern| matches(pattern, file));
+        assert!(is_packaged(Path::new("docs/agent/install.md")), "{program} lacks the manual");
+
+        for page in Page::all().unwrap().iter().filter(|page| is_packaged(Path::new(&page.path))) {
+            for link in local_links(page) {
+                assert!(is_packaged(&target(page, &link)), "{}: add {link} to the assets of {program}", page.path);
+            }
         }
     }
 }
@@ -51,13 +71,58 @@ fn json_is_valid() {
 
 #[test]
 fn options_are_those_of_the_page_about_configuration() {
-    let known = Page::read("docs/configuration.md").unwrap().inline_code();
+    let known = Page::read(CONFIGURATION).unwrap().inline_code();
     let known: Vec<_> = known.iter().map(|code| name(code)).collect();
     for page in Page::manual().unwrap() {
         for code in page.inline_code().iter().filter(|code| code.starts_with("--")) {
-            assert!(known.contains(&name(code)), "{}: {code} is not in docs/configuration.md", page.path);
+            let is_known = known.contains(&name(code)) || code == SERVER_OPTION;
+            assert!(is_known, "{}: {code} is not in {CONFIGURATION}", page.path);
         }
     }
+}
+
+fn local_links(page: &Page) -> Vec<String> {
+    page.links().into_iter().filter(|link| !link.contains("://") && !link.starts_with("mailto:")).collect()
+}
+
+/// The file that a link leads to, relative to the root of the repository.
+fn target(page: &Page, link: &str) -> PathBuf {
+    let path = Path::new(&page.path);
+    let (file, _) = link.split_once('#').unwrap_or((link, ""));
+    if file.is_empty() { path.to_owned() } else { normalized(&path.with_file_name(file)) }
+}
+
+/// The patterns of the files that a package installs in `/usr/share/doc/PROGRAM`, at their paths in the repository.
+fn packaged_documents(program: &str) -> Vec<String> {
+    let manifest = fs::read_to_string(Path::new(ROOT).join(program).join("Cargo.toml")).unwrap();
+    let documents = format!("usr/share/doc/{program}/");
+
+    let patterns = manifest.lines().filter_map(|line| {
+        let [source, destination, _mode]: [String; 3] = serde_json::from_str(line.trim_end_matches(',')).ok()?;
+        let pattern = source.strip_prefix("../")?;
+        let folder = destination.strip_prefix(&documents)?;
+
+        // cargo-deb replaces the folders before the first `*` with the destination.
+        let fixed_part = pattern.split('*').next()?;
+        let replaced = fixed_part.trim_end_matches(|letter| letter != '/');
+        (replaced == folder).then(|| pattern.to_owned())
+    });
+    patterns.collect()
+}
+
+/// Whether a file matches a pattern such as `docs/**/*` or `examples/*/src/*.rs`. `**/*` has to be at the end.
+fn matches(pattern: &str, file: &Path) -> bool {
+    if let Some(folder) = pattern.strip_suffix("**/*") {
+        return file.starts_with(folder);
+    }
+
+    let parts: Vec<_> = pattern.split('/').collect();
+    let names: Vec<_> = file.iter().map(|name| name.to_str().unwrap()).collect();
+    let is_match = |(part, name): (&&str, &&str)| match part.strip_prefix('*') {
+        Some(ending) => name.ends_with(ending),
+        None => part == name,
+    };
+    parts.len() == names.len() && parts.iter().zip(&names).all(is_match)
 }
 
 /// `--node` of `--node URL`.

@@ -20,7 +20,7 @@ const OTHERS: [&str; 4] = ["target", "templates", "fixtures", "generated"];
 /// A Markdown page.
 #[derive(Debug)]
 pub struct Page {
-    /// Such as `docs/install.md`.
+    /// Such as `docs/agent/install.md`.
     pub path: String,
     /// Its Markdown.
     pub text: String,
@@ -41,7 +41,7 @@ impl Page {
         Ok(Self::all()?.into_iter().filter(is_of_manual).collect())
     }
 
-    /// Reads the page at this path, such as `docs/install.md`.
+    /// Reads the page at this path, such as `docs/agent/install.md`.
     pub fn read(path: &str) -> Result<Self> {
         let text = fs::read_to_string(Path::new(ROOT).join(path)).with_context(|| path.to_owned())?;
         // Git for Windows can check files out with CRLF.

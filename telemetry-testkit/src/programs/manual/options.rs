@@ -10,7 +10,7 @@ use clap::{Arg, Command};
 use super::{Page, inline_code};
 
 /// The page with the options of all programs, under a heading for each.
-const OPTIONS: &str = "docs/configuration.md";
+const OPTIONS: &str = "docs/reference/configuration.md";
 
 /// Finds command lines that the program rejects, options that are missing in the manual or in the program, and unknown
 /// variables. `variables` has the program's variables that are not options.

@@ -12,7 +12,7 @@ use crate::terminal::line;
 use crate::{libraries, workspace};
 
 const AGENT: &str = "telemetry-agent";
-const PAGE: &str = "docs/build-sizes.md";
+const PAGE: &str = "docs/reference/benchmarks.md";
 
 /// The lines around the table in that page.
 const TABLE_BEGIN: &str = "<!-- features -->\n";
@@ -36,15 +36,15 @@ pub(super) fn measure() -> Result<()> {
     let none = Cost::measure("")?;
     let all = Cost::measure(&features.join(","))?;
 
-    let mut table = "| feature | crates | binary | build time |\n|---|---:|---:|---:|\n".to_owned();
+    let mut table = "| Feature | Crates | Binary size | Build time |\n|---|---:|---:|---:|\n".to_owned();
     table += &none.row("none");
     for feature in features {
         table += &Cost::measure(&feature)?.row_above(&feature, &none);
     }
     table += &all.row("all");
     table += &format!(
-        "\n`none` and `all` are complete release builds of the agent on {} cores of Linux. The other rows show what one feature \
-         adds to `none`.\nBuild time is CPU time. Crates that two features share count for both.\n",
+        "\n`none` and `all` are clean release builds of the agent on Linux with {} cores. The other rows show what each feature \
+         adds to `none`.\nBuild time is CPU time. A crate shared by two features is included in both rows.\n",
         available_parallelism()?
     );
 
