@@ -13,6 +13,10 @@
 //! ```
 //!
 //! If one of them needs a setting, call [`main_with`] instead. Each section and sink of the agent is a Cargo feature.
+//!
+//! The default feature `reqwest` turns on `rustls` for every `reqwest` client in your program, and both functions install a
+//! `CryptoProvider` of `rustls` if there is none. So install your own provider before you call them, and build your own
+//! clients in the closure of [`main_with`] or in a sink.
 
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
 
@@ -79,6 +83,10 @@ pub fn main_with(configure: impl FnOnce(Builder) -> Builder) -> ExitCode {
         Ok(read) => read,
         Err(usage) => return usage.report(),
     };
+
+    // The feature gives `rustls` to the `reqwest` clients of third parties, too, which panic without a provider.
+    #[cfg(feature = "reqwest")]
+    telemetry_http_client::install_provider();
 
     let builder = configure(Telemetry::builder(PRODUCT).discover());
     dispatch(command, builder, warnings).unwrap_or_else(|error| {

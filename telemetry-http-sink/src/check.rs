@@ -6,23 +6,22 @@ use std::pin::Pin;
 use std::thread;
 use std::time::Duration;
 
-use http_body_util::Full;
-use hyper::body::Incoming;
 use hyper::header::HeaderValue;
-use hyper::{Request, Response};
 use telemetry_core::{Line, OpenError};
 use telemetry_http_client::UNKNOWN_AUTHORITY;
 use tokio::io::AsyncWrite;
 use tokio::runtime::Builder;
-use tokio::time::{Instant, timeout, timeout_at};
-use url::Position;
+use tokio::time::{timeout, timeout_at};
+use url::Url;
 
 use crate::answer::DASHBOARD;
 use crate::client::Client;
 use crate::cloud_event::{SOURCE, encoded, source};
+use crate::connector::Connector;
 use crate::endpoint::HttpEndpoint;
 use crate::failure::{Failure, Step};
 use crate::proxy::HttpProxy;
+use crate::transport::Response;
 
 /// The stack of the checking thread, in bytes. The default would depend on the host's `RUST_MIN_STACK`.
 const STACK_SIZE: usize = 2 << 20;
@@ -108,11 +107,11 @@ impl HttpEndpoint {
     /// If a report could not be sent.
     pub fn reach(&self) -> Result<Reached, ReachError> {
         let client = Client::new(self)?;
-        if self.host_client.is_some() {
+        if self.transport.is_of_host() {
             return Ok(Reached::HostClient);
         }
 
-        let result = match on_own_thread(move || async move { client.reach().await }) {
+        let result = match on_own_thread(move || async move { client.connector.reach().await }) {
             Ok(result) => result,
             Err(no_thread) => Err(Failure::new(Step::Connect, &no_thread, None)),
         };
@@ -134,9 +133,9 @@ fn on_own_thread<T: Send + 'static, F: Future<Output = T>>(work: impl FnOnce() -
     thread.join().unwrap_or_else(|_| Err(io::Error::other("no thread")))
 }
 
-impl Client {
+impl Connector {
     async fn reach(&self) -> Result<Reached, Failure> {
-        let deadline = Instant::now() + self.connect_timeout;
+        let deadline = self.deadline();
         if self.endpoint.proxy_in_use().is_some() {
             return self.tcp(deadline).await.map(|_| Reached::Proxy);
         }
@@ -156,7 +155,7 @@ impl Client {
 /// A `telemetry-receiver` has this header in every response.
 const RECEIVER: &str = "telemetry-receiver";
 
-/// How long [`HttpEndpoint::ask`] waits for each response.
+/// How long [`HttpEndpoint::ask`] waits for each response, including its connection.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How a receiver would answer a report.
@@ -201,7 +200,7 @@ impl HttpEndpoint {
     }
 
     fn ask_with(&self, client: Client) -> Result<ReceiverAnswer, ReachError> {
-        if self.host_client.is_some() {
+        if self.transport.is_of_host() {
             return Ok(ReceiverAnswer::Unknown);
         }
 
@@ -214,37 +213,39 @@ impl HttpEndpoint {
 
 impl Client {
     async fn ask(&self) -> Result<ReceiverAnswer, Failure> {
-        let answer = self.ask_at(&self.endpoint.url[Position::BeforePath..Position::AfterQuery]).await?;
+        let answer = self.ask_at(self.endpoint().url.clone()).await?;
         if answer != ReceiverAnswer::Refuses(404) {
             return Ok(answer);
         }
 
         // A receiver takes reports at any path, but answers this question only at its own.
-        match self.ask_at("/v1/reports").await? {
+        let mut own_url = self.endpoint().url.clone();
+        own_url.set_path("/v1/reports");
+        own_url.set_query(None);
+
+        match self.ask_at(own_url).await? {
             // A proxy in front of it sends this path to the dashboard, which says nothing about the endpoint's path.
             ReceiverAnswer::Dashboard => Ok(ReceiverAnswer::Unknown),
             answer => Ok(answer),
         }
     }
 
-    async fn ask_at(&self, path: &str) -> Result<ReceiverAnswer, Failure> {
-        let mut connection = self.connect().await?;
-        let Ok(mut request) = Request::get(path).body(Full::default()) else { return Ok(ReceiverAnswer::Unknown) };
-        *request.headers_mut() = self.headers.clone();
-
-        let answer = match timeout(RESPONSE_TIMEOUT, connection.send(request)).await {
+    async fn ask_at(&self, url: Url) -> Result<ReceiverAnswer, Failure> {
+        let answer = match timeout(RESPONSE_TIMEOUT, self.get(url)).await {
             Ok(Ok(response)) => receiver_answer(&response),
-            _ => ReceiverAnswer::Unknown,
+            Ok(Err(failure)) if failure.step != Step::Request => return Err(failure),
+            // It accepts connections, and may take reports although it does not answer this request.
+            Ok(Err(_)) | Err(_) => ReceiverAnswer::Unknown,
         };
 
-        if answer == ReceiverAnswer::Unknown && self.speaks_tls().await {
+        if answer == ReceiverAnswer::Unknown && self.connector.speaks_tls().await {
             return Ok(ReceiverAnswer::Encrypted);
         }
         Ok(answer)
     }
 }
 
-fn receiver_answer(response: &Response<Incoming>) -> ReceiverAnswer {
+fn receiver_answer(response: &Response) -> ReceiverAnswer {
     if response.headers().contains_key(DASHBOARD) {
         ReceiverAnswer::Dashboard
     } else if !response.headers().contains_key(RECEIVER) {

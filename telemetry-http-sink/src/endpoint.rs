@@ -8,8 +8,10 @@ use telemetry_core::{Destination, Setting, Sinks};
 use telemetry_http_client::text;
 use url::{ParseError, Url};
 
-use crate::host_client::HostClient;
 use crate::proxy::{HttpProxy, UrlError, has_credentials};
+use crate::transport::Transport;
+#[cfg(feature = "reqwest")]
+use crate::transport::{HostClient, ReqwestClient};
 
 /// The endpoint that receives reports: `https`, or `http` on this machine.
 ///
@@ -38,7 +40,7 @@ pub struct HttpEndpoint {
     pub(crate) ca_file: Option<PathBuf>,
     proxy: Option<HttpProxy>,
     pub(crate) header_file: Option<PathBuf>,
-    pub(crate) host_client: Option<HostClient>,
+    pub(crate) transport: Transport,
 }
 
 impl Setting for HttpEndpoint {
@@ -92,7 +94,7 @@ impl HttpEndpoint {
             return Err(ParseEndpointError::Credentials);
         }
 
-        let endpoint = Self { url, ca_file: None, proxy: None, header_file: None, host_client: None };
+        let endpoint = Self { url, ca_file: None, proxy: None, header_file: None, transport: Transport::DEFAULT };
         if endpoint.is_encrypted() || endpoint.destination().is_loopback() {
             Ok(endpoint)
         } else {
@@ -113,6 +115,11 @@ impl HttpEndpoint {
     #[must_use]
     pub fn proxy(mut self, proxy: HttpProxy) -> Self {
         self.proxy = Some(proxy);
+
+        // `reqwest` drops the status with which a proxy refuses a tunnel, and the advice depends on that status.
+        if self.proxy_in_use().is_some() && !self.transport.is_of_host() {
+            self.transport = Transport::Hyper;
+        }
         self
     }
 
@@ -139,7 +146,7 @@ impl HttpEndpoint {
         // A report without encryption has to stay on this machine, whatever proxy and resolver the host has set.
         let builder =
             if self.is_encrypted() { builder } else { builder.no_proxy().resolve_to_addrs("localhost", &LOOPBACK) };
-        self.host_client = Some(HostClient::new(builder, CONNECT_TIMEOUT));
+        self.transport = Transport::Reqwest(ReqwestClient::OfHost(HostClient::new(builder, CONNECT_TIMEOUT)));
         self
     }
 
@@ -164,7 +171,21 @@ impl HttpEndpoint {
 
     /// Whether the sink does TLS itself, and not a client of the host.
     pub(crate) fn needs_own_tls(&self) -> bool {
-        self.is_encrypted() && self.host_client.is_none()
+        self.is_encrypted() && !self.transport.is_of_host()
+    }
+
+    /// Checks that the host's client, if there is one, could be built and fits the other settings.
+    #[cfg(feature = "reqwest")]
+    pub(crate) fn check_host_client(&self) -> Result<(), telemetry_core::OpenError> {
+        let Transport::Reqwest(ReqwestClient::OfHost(client)) = &self.transport else { return Ok(()) };
+        client.get().map_err(Clone::clone)?;
+
+        if self.ca_file.is_some() || self.proxy_in_use().is_some() {
+            return Err(telemetry_core::OpenError::new(
+                "the host's HTTP client has its own CA file and proxy: set them there",
+            ));
+        }
+        Ok(())
     }
 
     pub(crate) fn proxy_in_use(&self) -> Option<&HttpProxy> {

@@ -35,9 +35,9 @@ pub(crate) enum Step {
 }
 
 impl Failure {
-    /// Finds the reason in an error and its causes, because a host's own client returns nothing else.
+    /// Finds the reason in an error and its causes, because `reqwest` returns nothing else.
     ///
-    /// `tls` is that of the sink's own client, which knows more about its handshake.
+    /// `tls` knows more about its handshake. A client of the host has none.
     pub(crate) fn new(step: Step, error: &(dyn Error + 'static), tls: Option<&Tls>) -> Self {
         if let Some(tls_error) = cause::find::<rustls::Error>(error) {
             return Self::of_tls(step, tls_error, tls);
@@ -123,5 +123,6 @@ fn is_permanent(error: &(dyn Error + 'static)) -> bool {
 }
 
 fn is_io(error: &(dyn Error + 'static), kind: io::ErrorKind) -> bool {
-    cause::find::<io::Error>(error).is_some_and(|error| error.kind() == kind)
+    // `reqwest` wraps the error of a handshake in a second `io::Error`, which has another kind.
+    cause::chain(error).filter_map(|cause| cause.downcast_ref::<io::Error>()).any(|error| error.kind() == kind)
 }

@@ -1,8 +1,7 @@
 //! The headers of a report: those of the sink, of CloudEvents, and of the header file.
 
-use hyper::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderValue, USER_AGENT};
+use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT};
 use telemetry_core::OpenError;
-use url::Position;
 
 use crate::cloud_event::EVENT_HEADERS;
 use crate::endpoint::HttpEndpoint;
@@ -37,11 +36,8 @@ impl HttpEndpoint {
 
 /// Returns the headers that are the same in all attempts.
 pub(crate) fn common_headers(endpoint: &HttpEndpoint) -> Result<HeaderMap, OpenError> {
-    let host = HeaderValue::from_str(&endpoint.url[Position::BeforeHost..Position::AfterPort]);
-
     let mut headers = endpoint.headers_from_file()?;
     headers.extend([
-        (HOST, host.map_err(OpenError::new)?),
         (ACCEPT, HeaderValue::from_static("*/*")),
         (USER_AGENT, AGENT),
         (CONTENT_TYPE, HeaderValue::from_static("application/json")),

@@ -2,8 +2,18 @@
 //!
 //! Add an [`HttpEndpoint`] to the builder of the host, the program that embeds telemetry. Without it, this sink sends nothing.
 //!
-//! The sink has its own small HTTP client, so that linking it never changes the TLS of the host. A host that uses `reqwest` can
-//! pass its client instead, with the feature `reqwest` and `HttpEndpoint::client`.
+//! # The HTTP client
+//!
+//! The sink posts with `reqwest`, or with `hyper`, which is the layer below it. The request is the same.
+//!
+//! | feature | client |
+//! |---|---|
+//! | none | `hyper`, so that linking the sink never changes the TLS of the host |
+//! | `reqwest` | the host's `reqwest` client, if the host passes it to `HttpEndpoint::client` |
+//! | `own-reqwest` | a `reqwest` client that the sink builds, except behind a [proxy](HttpEndpoint::proxy) |
+//!
+//! `own-reqwest` is for programs such as `telemetry-agent`, and not for libraries. It turns on `rustls-no-provider` for every
+//! `reqwest` client in the program, so `reqwest::Client::new()` panics until a `CryptoProvider` of `rustls` is installed.
 //!
 //! # The request
 //!
@@ -37,16 +47,16 @@ mod answer;
 mod check;
 mod client;
 mod cloud_event;
+mod connector;
 mod endpoint;
 mod failure;
 mod header_file;
 mod headers;
-#[cfg_attr(not(feature = "reqwest"), path = "no_host_client.rs")]
-mod host_client;
 mod proxy;
 mod remarks;
 #[cfg(test)]
 mod tests;
+mod transport;
 
 pub use check::{ReachError, Reached, ReceiverAnswer};
 pub use endpoint::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
@@ -111,7 +121,7 @@ impl RemoteSink for HttpSink {
             Ok(answer) => answer.is_bad_request(),
             Err(failure) => failure.step == Step::Request,
         };
-        if may_need_tls && self.client.speaks_tls().await {
+        if may_need_tls && self.client.connector.speaks_tls().await {
             return Err(DeliverError::Refused(Line::new("this port speaks TLS: begin the endpoint with https://")));
         }
 
@@ -125,17 +135,17 @@ impl HttpSink {
     }
 
     fn verdict(&self, answer: Result<Answer, Failure>, attempt: Attempt) -> Result<Receipt, DeliverError> {
-        let endpoint = &self.client.endpoint;
+        let endpoint = self.client.endpoint();
         let answer = answer.map_err(|failure| failure.into_deliver_error(endpoint.proxy_in_use()))?;
 
-        let wants_certificate = self.client.wants_certificate();
+        let wants_certificate = self.client.connector.wants_certificate();
         answer.verdict(AnsweredRequest { url: &endpoint.url, attempt, wants_certificate })
     }
 }
 
 impl fmt::Debug for HttpSink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "HttpSink({})", self.client.endpoint.destination())
+        write!(f, "HttpSink({})", self.client.endpoint().destination())
     }
 }
 

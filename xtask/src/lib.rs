@@ -134,6 +134,8 @@ pub enum Case {
     ThirdPartySection,
     /// An own agent takes this workspace from a git URL, without a warning, and sends through its own sink.
     GitAgent,
+    /// An own agent has a sink with its own reqwest client, which works beside the agent's.
+    ReqwestAgent,
     /// A server embeds telemetry with a section and a sink of other teams.
     ThirdParty,
     /// A program reads two sections of a node without the agent.

@@ -173,6 +173,7 @@ pub(super) fn features() -> Setting {
         ("kurrentdb", cfg!(feature = "kurrentdb")),
         ("log-sink", cfg!(feature = "log-sink")),
         ("record-sink", cfg!(feature = "record-sink")),
+        ("reqwest", cfg!(feature = "reqwest")),
     ];
     let built: Vec<_> = features.iter().filter(|(_, is_built)| *is_built).map(|(name, _)| *name).collect();
     Setting::new("features of this build", built.join(", "))

@@ -93,9 +93,10 @@ fn filter(level: LogLevel) -> FilterFn<impl Fn(&Metadata<'_>) -> bool> {
     let is_needed = move |event: &Metadata<'_>| level.has_reports() && event.fields().field("kind").is_some();
 
     filter_fn(move |event| {
-        // `h2` logs the frames of the gRPC call, which can have text of the node.
-        let is_of_h2 = event.target().starts_with("h2::");
-        !is_of_h2 && (*event.level() <= most || (*event.level() <= Level::INFO && is_needed(event)))
+        // `h2` logs the frames of the gRPC call, which can have text of the node. `hyper_util` logs the connection pool of
+        // `reqwest`, which tells an operator nothing.
+        let is_of_http = ["h2::", "hyper_util::"].iter().any(|prefix| event.target().starts_with(prefix));
+        !is_of_http && (*event.level() <= most || (*event.level() <= Level::INFO && is_needed(event)))
     })
 }
 

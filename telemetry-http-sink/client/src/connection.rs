@@ -16,7 +16,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// The most headers of a response. Proxies can add many, and `hyper` fails with more than 100 by default. It reserves 64 bytes for
 /// each, in every response.
-const MOST_HEADERS: usize = 512;
+#[doc(hidden)]
+pub const MOST_HEADERS: usize = 512;
 
 /// A request whose body is in memory.
 pub type Request = hyper::Request<Full<Bytes>>;

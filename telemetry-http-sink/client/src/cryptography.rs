@@ -8,6 +8,17 @@ use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
 
+/// Installs the provider that telemetry uses as the default of the whole program, unless the program has one.
+///
+/// It is for `telemetry-agent` only. A library must leave this choice to its host.
+#[doc(hidden)]
+pub fn install_provider() {
+    if let Some(provider) = provider() {
+        // This fails if a provider is installed already, which then stays.
+        let _ = CryptoProvider::clone(&provider).install_default();
+    }
+}
+
 /// Returns the provider that the program installed, else the one in its `rustls`, else Graviola if this processor supports it.
 pub(crate) fn provider() -> Option<Arc<CryptoProvider>> {
     if let Some(installed) = CryptoProvider::get_default() {

@@ -19,7 +19,8 @@ pub mod text;
 mod tls;
 
 pub use certificates::{CertificateFormat, RootsError, roots_of_file};
-pub use connection::{Connection, Request, Stream};
+pub use connection::{Connection, MOST_HEADERS, Request, Stream};
+pub use cryptography::install_provider;
 pub use explanations::{CLIENT_CERTIFICATE, UNKNOWN_AUTHORITY, certificate_names, explain, is_other_authority};
 #[cfg(feature = "reqwest")]
 #[expect(deprecated, reason = "programs written for the first release use them")]

@@ -76,6 +76,13 @@ impl Tls {
         Self { config: Arc::new(config), name: self.name.clone(), requests: Arc::clone(&self.requests) }
     }
 
+    /// Returns the configuration, for a client that does the handshake itself. It is for `telemetry-http-sink` only.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn config(&self) -> ClientConfig {
+        ClientConfig::clone(&self.config)
+    }
+
     /// Whether the server has asked for a client certificate, which telemetry does not have. A server that requires one can close
     /// the connection, or respond with an HTTP error.
     #[must_use]

@@ -17,8 +17,7 @@ pub(crate) use xtask::root;
 use crate::system;
 
 /// Selects all crates, with the features that `cargo test --workspace` leaves out.
-pub(crate) const ALL: [&str; 3] =
-    ["--workspace", "--features", "telemetry-http-sink/reqwest,telemetry-receiver/postgres"];
+pub(crate) const ALL: [&str; 3] = ["--workspace", "--features", "telemetry-receiver/postgres"];
 
 /// A shell in the root of the workspace.
 pub(crate) fn shell() -> Result<Shell> {

@@ -2,7 +2,7 @@
 //! party.
 //!
 //! In each case, an agent reads a simulated node and sends one report to the real receiver. The case prints what the
-//! receiver has stored, and checks it.
+//! receiver has stored, and checks it. One more case has an agent with the sink of a third party.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Map, Value};
-use telemetry_testkit::Node;
+use telemetry_testkit::{Authority, Collector, Node};
 
 use super::outside::{Package, built_program, isolated, output_of};
 use crate::terminal::{block, headline, line};
@@ -89,6 +89,26 @@ pub(super) fn third_party_section() -> Result<()> {
     let endpoint = check.lines().find(|text| text.contains("/stats?group=false") && text.contains("acmeLoad"));
     line("`acme-agent check` lists the section beside the path that it reads:");
     block(endpoint.with_context(|| format!("`check` lists no path for acmeLoad:\n{check}"))?.trim());
+    Ok(())
+}
+
+/// The agent turns on `rustls` for all `reqwest` clients in the program, which then panic without a crypto provider.
+pub(super) fn a_sinks_own_reqwest_client_works() -> Result<()> {
+    let agent = Package::sharing_dependencies("xtask/fixtures/reqwest-agent")?.build("reqwest-agent")?;
+    let endpoint = Collector::start()?;
+    let webhook = Collector::start()?;
+    let webhook_url = webhook.url();
+    let (_, webhook_port) = webhook_url.rsplit_once(':').context("the URL has no port")?;
+
+    // The sink's client also panics without any CA certificate, and this machine may have none.
+    let authority = Authority::new()?;
+    let mut send = isolated(&agent);
+    send.env("SSL_CERT_FILE", authority.file()).env("WEBHOOK_PORT", webhook_port);
+    let output = send.args(["send", "--no-node", "--endpoint", &endpoint.url()]).output()?;
+
+    let log = String::from_utf8_lossy(&output.stderr);
+    ensure!(endpoint.received().len() == 1, "the endpoint has no report:\n{log}");
+    ensure!(webhook.received().len() == 1, "the sink's server has no report:\n{log}");
     Ok(())
 }
 

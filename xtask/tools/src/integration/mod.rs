@@ -13,11 +13,12 @@ use xtask::Case;
 use crate::checking::{Tally, begin};
 
 /// The cases that every change can break.
-const USUAL_CASES: [Case; 10] = [
+const USUAL_CASES: [Case; 11] = [
     Case::WholeAgent,
     Case::ChosenSections,
     Case::ThirdPartySection,
     Case::GitAgent,
+    Case::ReqwestAgent,
     Case::ThirdParty,
     Case::ThirdPartyNode,
     Case::ServerPage,
@@ -66,6 +67,7 @@ fn run_case(case: Case) -> Result<()> {
         Case::ChosenSections => agents::chosen_sections(),
         Case::ThirdPartySection => agents::third_party_section(),
         Case::GitAgent => git::an_agent_builds_quietly_and_sends_through_its_own_sink(),
+        Case::ReqwestAgent => agents::a_sinks_own_reqwest_client_works(),
         Case::ThirdParty => hosts::a_server_has_the_section_and_the_sink_of_others(),
         Case::ThirdPartyNode => hosts::a_program_reads_two_sections_of_a_node(),
         Case::ServerPage => hosts::a_server_has_a_page_with_a_switch(),

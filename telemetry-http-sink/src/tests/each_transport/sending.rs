@@ -1,58 +1,12 @@
 //! Reports of a host.
 
 use std::fs;
-use std::time::Duration;
 
-use telemetry_core::testing::{LocalTranscript, PRODUCT, Transcript, Written, without_waits};
-use telemetry_core::{Builder, EnvVars, Section, Supplied, Telemetry};
-use telemetry_http_sink::{HttpEndpoint, HttpSink};
+use telemetry_core::testing::Transcript;
 use telemetry_testkit::{Answer, Authority, Collector, Flaw, Listener, Step, hostile};
 
-/// Sold licences.
-#[derive(Section)]
-#[section(reason = "Tells which editions to keep on sale")]
-struct Sales {
-    /// Licences in use.
-    licence_count: u64,
-}
-
-/// The longest wait for a report, on a busy machine.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
-
-fn endpoint(url: &str) -> HttpEndpoint {
-    HttpEndpoint::parse(url).unwrap()
-}
-
-fn host(endpoint: HttpEndpoint, transcript: &Transcript) -> Builder {
-    Telemetry::builder(PRODUCT)
-        .env_vars(EnvVars::from([("DO_NOT_TRACK", "0")]))
-        .provider(Supplied::<Sales>::default())
-        .supply::<Sales>(async |_| Ok(Sales { licence_count: 7 }))
-        .setting(transcript.clone())
-        .setting(endpoint)
-        .sink::<LocalTranscript>()
-        .sink::<HttpSink>()
-}
-
-/// What became of a report.
-pub(crate) struct Reported {
-    pub(crate) outcome: String,
-    /// The text of the report in the log.
-    pub(crate) logged: String,
-}
-
-/// Makes one report, without waits between attempts.
-pub(crate) fn report(endpoint: HttpEndpoint) -> Reported {
-    let transcript = Transcript::new();
-    let telemetry = without_waits(host(endpoint, &transcript)).start();
-    let outcome = telemetry.report_now().wait(REPORT_TIMEOUT).unwrap().to_string();
-
-    let logged = transcript.written().into_iter().find_map(|entry| match entry {
-        Written::Report { text, .. } => Some(text),
-        _ => None,
-    });
-    Reported { outcome, logged: logged.unwrap_or_default() }
-}
+use super::endpoint;
+use crate::tests::host::{Reported, host, report};
 
 #[test]
 fn the_logged_text_is_sent_as_an_event() {

@@ -2,10 +2,11 @@
 
 use std::fs;
 
-use telemetry_http_sink::{HttpEndpoint, HttpProxy, Reached, ReceiverAnswer};
 use telemetry_testkit::{Authority, Collector, Flaw, Listener, ReservedPort, Step};
 
-use crate::sending::report;
+use super::attempt;
+use super::host::report;
+use crate::{HttpEndpoint, HttpProxy, Reached, ReceiverAnswer};
 
 fn endpoint(url: &str, builder: reqwest::ClientBuilder) -> HttpEndpoint {
     // `reqwest` leaves the choice of the cryptography to the host.
@@ -75,4 +76,21 @@ fn only_the_hosts_client_connects() {
     let proxied = endpoint.proxy(HttpProxy::parse(&listener.url()).unwrap());
     assert!(report(proxied).outcome.ends_with("has its own CA file and proxy: set them there"));
     assert_eq!(listener.connections(), 0);
+}
+
+#[test]
+fn the_hosts_client_says_that_a_lookup_failed() {
+    use reqwest::dns::{Name, Resolve, Resolving};
+
+    struct Unknown;
+    impl Resolve for Unknown {
+        fn resolve(&self, _: Name) -> Resolving {
+            Box::pin(async { Err("no such name".into()) })
+        }
+    }
+
+    let builder = reqwest::Client::builder().dns_resolver(std::sync::Arc::new(Unknown));
+
+    let result = attempt(&endpoint("https://telemetry.example.com", builder));
+    assert!(result.starts_with("unreachable: its name can't be resolved (no such name): "), "{result}");
 }

@@ -1,100 +1,31 @@
-//! Tests of one attempt with faulty collectors, connections and settings.
+//! Tests that run once for each transport. Those in this file make one attempt, with faulty collectors and connections.
 
+mod asking;
 mod encryption;
+mod environment;
 mod proxies;
-mod transports;
+mod sending;
 
 use std::future::pending;
-use std::io;
-use std::thread;
-use std::time::Duration;
+use std::net::{Ipv4Addr, Ipv6Addr};
+use std::{io, thread};
 
-use telemetry_core::{DeliverError, Identifier, OpenError};
 use telemetry_testkit::hostile::{Expected, HostilePeer};
 use telemetry_testkit::{
     Answer, CANARIES, Collector, ENDLESS, Listener, ReservedPort, SilentPort, Step, hostile, system_errors,
 };
-use tokio::runtime::{Builder, Runtime};
-use tokio::time::timeout;
 
-use crate::answer::Attempt;
-use crate::client::{Client, Found};
-use crate::cloud_event::CloudEvent;
-use crate::{HttpEndpoint, HttpSink};
-
-const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
-
-/// For steps that succeed. It is shorter than the 30 s after which the system itself gives up a connection.
-const LONG_TIMEOUT: Duration = Duration::from_secs(20);
-/// For steps that never finish. The test waits that long.
-const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
-
-/// The time limits of an attempt.
-#[derive(Clone, Copy)]
-struct Deadlines {
-    /// For the connection. The sink enforces it.
-    connection: Duration,
-    /// For the whole attempt. The core enforces it.
-    attempt: Duration,
-}
-
-const LONG_DEADLINES: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: LONG_TIMEOUT };
-const SHORT_CONNECTION: Deadlines = Deadlines { connection: SHORT_TIMEOUT, attempt: LONG_TIMEOUT };
-const SHORT_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: SHORT_TIMEOUT };
-
-const NOT_HTTP: &str = "the response is not HTTP/1.1, or its head is too large";
-
-/// How to fix a failed connection.
-const START: &str = ": start the server, open the firewall, or correct the address";
-
-/// The result of an attempt that the core cancels.
-const CUT_OFF: &str = "cut off";
+use super::*;
+use crate::connector::Found;
 
 fn endpoint(url: &str) -> HttpEndpoint {
-    HttpEndpoint::parse(url).unwrap()
+    endpoint_with(TRANSPORT, url)
 }
 
-/// Sends a report once, and returns the result as text.
-fn attempt(endpoint: &HttpEndpoint) -> String {
-    attempt_within(LONG_DEADLINES, endpoint)
-}
-
-fn attempt_within(deadlines: Deadlines, endpoint: &HttpEndpoint) -> String {
-    let client = Client::new(endpoint).map(|client| Client { connect_timeout: deadlines.connection, ..client });
-    attempt_by(client, deadlines.attempt, BODY)
-}
-
-fn attempt_by(client: Result<Client, OpenError>, deadline: Duration, body: &str) -> String {
-    let client = match client {
-        Ok(client) => client,
-        Err(error) => return format!("not opened: {error}"),
-    };
-    let sink = HttpSink::new(client);
-    let event = CloudEvent { data: body, id: Identifier::from(7), product: "Acme Server", data_schema: "urn:acme" };
-
-    let runtime = runtime();
-    let answer = runtime.block_on(async { timeout(deadline, sink.client.post(&event)).await });
-    runtime.shutdown_background();
-    let Ok(answer) = answer else { return CUT_OFF.to_owned() };
-
-    match sink.verdict(answer, Attempt::First) {
-        Ok(receipt) => format!("sent: {receipt}"),
-        Err(DeliverError::Unreachable(reason)) => format!("unreachable: {reason}"),
-        Err(DeliverError::Unanswered(reason)) => format!("unanswered: {reason}"),
-        Err(DeliverError::Refused(reason)) => format!("refused: {reason}"),
-        Err(DeliverError::Gone(reason)) => format!("gone: {reason}"),
-        Err(DeliverError::TooLarge(reason)) => format!("too large: {reason}"),
-        Err(DeliverError::Busy { reason, retry_after: None }) => format!("busy: {reason}"),
-        Err(DeliverError::Busy { reason, retry_after: Some(wait) }) => {
-            format!("busy for {} s: {reason}", wait.as_secs())
-        }
-        Err(other) => format!("{other:?}"),
-    }
-}
-
-/// The same kind of runtime as in telemetry's own thread.
-fn runtime() -> Runtime {
-    Builder::new_current_thread().enable_all().build().unwrap()
+/// The result of a handshake that never ends. `reqwest` does not say whether TCP or TLS took too long.
+fn silent_handshake() -> String {
+    let fix = if TRANSPORT == Transport::Hyper { ": look at the server's log" } else { START };
+    format!("unreachable: no answer in time{fix}")
 }
 
 /// Whether the listener got the report without encryption.
@@ -122,7 +53,8 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
     const ENDLESS_INTERIM: &str = "refused: the server sends interim responses (HTTP 1xx) without end";
     let check_peer = |peer: HostilePeer| {
         let expected = match peer.expected {
-            _ if peer.name == "endless interim answers" => ENDLESS_INTERIM.to_owned(),
+            // `reqwest` does not show interim responses, so only the deadline ends them.
+            _ if peer.name == "endless interim answers" && TRANSPORT == Transport::Hyper => ENDLESS_INTERIM.to_owned(),
             Expected::Answered => "sent: HTTP 200".to_owned(),
             Expected::Invalid(_) => format!("refused: {NOT_HTTP}"),
             Expected::Closed => "unanswered: the server closed the connection".to_owned(),
@@ -197,7 +129,7 @@ fn servers_that_do_not_answer_end_in_a_connection_timeout() {
     let authority = telemetry_testkit::Authority::new().unwrap();
     let encrypted = endpoint(&silent.url().replace("http:", "https:")).ca_file(authority.file());
     let result = attempt_within(SHORT_CONNECTION, &encrypted);
-    assert_eq!(result, "unreachable: no answer in time: look at the server's log");
+    assert_eq!(result, silent_handshake());
 }
 
 #[test]
@@ -216,27 +148,27 @@ fn a_failed_lookup_can_be_retried() {
         (&localhost, silent, LONG_TIMEOUT, format!("{}{START}", system_errors::connection_refused())),
     ] {
         let authority = telemetry_testkit::Authority::new().unwrap();
-        let client = Client::new(&endpoint(url).ca_file(authority.file()));
-        let client = client.map(|client| Client { connect_timeout, lookup, ..client });
-        assert_eq!(attempt_by(client, LONG_TIMEOUT, BODY), format!("unreachable: {expected}"));
+        let mut client = Client::new(&endpoint(url).ca_file(authority.file())).unwrap();
+        client.connector.timeout = connect_timeout;
+        client.connector.lookup = lookup;
+
+        assert_eq!(attempt_by(Ok(client), LONG_TIMEOUT, BODY), format!("unreachable: {expected}"));
     }
 }
 
-#[cfg(feature = "reqwest")]
 #[test]
-fn the_hosts_client_says_that_a_lookup_failed() {
-    use reqwest::dns::{Name, Resolve, Resolving};
+fn an_unusable_address_of_the_other_family_does_not_hide_a_refusal() {
+    // TCP can't connect to a multicast address, and this one never leaves the machine.
+    const UNUSABLE: Ipv6Addr = Ipv6Addr::new(0xff01, 0, 0, 0, 0, 0, 0, 1);
 
-    struct Unknown;
-    impl Resolve for Unknown {
-        fn resolve(&self, _: Name) -> Resolving {
-            Box::pin(async { Err("no such name".into()) })
-        }
-    }
+    let closed = ReservedPort::new().unwrap();
+    let authority = telemetry_testkit::Authority::new().unwrap();
+    let url = closed.url().replace("http://127.0.0.1", "https://telemetry.example.com");
 
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = reqwest::Client::builder().dns_resolver(std::sync::Arc::new(Unknown));
+    let mut client = Client::new(&endpoint(&url).ca_file(authority.file())).unwrap();
+    client.connector.timeout = LONG_TIMEOUT;
+    client.connector.lookup = |_| Box::pin(async { Ok(vec![Ipv4Addr::LOCALHOST.into(), UNUSABLE.into()]) });
 
-    let result = attempt(&endpoint("https://telemetry.example.com").client(builder));
-    assert!(result.starts_with("unreachable: its name can't be resolved (no such name): "), "{result}");
+    let expected = format!("unreachable: {}{START}", system_errors::connection_refused());
+    assert_eq!(attempt_by(Ok(client), LONG_TIMEOUT, BODY), expected);
 }

@@ -1,4 +1,5 @@
 //! Checks the connection to an endpoint without a request.
+#![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::time::Duration;
 

@@ -5,10 +5,10 @@ use std::io::{self, BufRead, BufReader, Lines, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::{env, fs};
 
-use telemetry_http_sink::HttpEndpoint;
 use telemetry_testkit::{Authority, Collector, Flaw, Listener};
 
-use crate::sending::report;
+use super::endpoint;
+use crate::tests::host::report;
 
 /// Begins each line of the child's answers.
 const PREFIX: &str = "the child says: ";
@@ -24,8 +24,11 @@ struct Reporter {
 
 impl Reporter {
     fn with<'a>(variables: impl IntoIterator<Item = (&'a str, OsString)>) -> Self {
+        // The name of a test lacks that of its crate.
+        let (_crate, test) = concat!(module_path!(), "::child_process").split_once("::").unwrap();
+
         let mut command = Command::new(env::current_exe().unwrap());
-        command.args(["--exact", "environment::child_process", "--ignored", "--nocapture"]);
+        command.args(["--exact", test, "--ignored", "--nocapture"]);
         command.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, "1").envs(variables);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
 
@@ -55,7 +58,7 @@ impl Drop for Reporter {
 fn child_process() {
     if env::var_os(CHILD).is_some() {
         for url in io::stdin().lines().map(Result::unwrap) {
-            println!("{PREFIX}{}", report(HttpEndpoint::parse(&url).unwrap()).outcome);
+            println!("{PREFIX}{}", report(endpoint(&url)).outcome);
         }
     }
 }

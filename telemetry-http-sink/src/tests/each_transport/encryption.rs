@@ -112,6 +112,5 @@ fn a_collector_without_tls_gets_no_report() {
     let closed = "unreachable: the server closed the connection: look at the server's log";
     check(vec![Step::ReadSome], LONG_DEADLINES, closed);
 
-    let silent = "unreachable: no answer in time: look at the server's log";
-    check(vec![Step::ReadSome, Step::Wait], SHORT_CONNECTION, silent);
+    check(vec![Step::ReadSome, Step::Wait], SHORT_CONNECTION, &silent_handshake());
 }

@@ -119,7 +119,7 @@ fn debug_hides_secrets() {
     let endpoint = endpoint("https://127.0.0.1:1/s3cret?s3cret").header_file(file.path()).proxy(proxy);
     let sink = HttpSink::new(Client::new(&endpoint.ca_file(Authority::new().unwrap().file())).unwrap());
 
-    let endpoint = &sink.client.endpoint;
+    let endpoint = sink.client.endpoint();
     let shown = format!("{sink:?} {endpoint:?} {endpoint:#?} {:?}", endpoint.proxy_in_use());
     assert!(!shown.contains("s3cret"), "{shown}");
 }

@@ -1,33 +1,39 @@
-//! Statuses, redirects and time limits mean the same with the sink's own client and with a `reqwest` client of the host.
+//! Statuses, redirects and time limits mean the same with both clients of the sink, and with a client of the host.
 
-use telemetry_testkit::Authority;
+use telemetry_testkit::{Answer, Authority, Collector, Listener, Step, hostile};
 
 use super::*;
 
 #[derive(Clone, Copy, Debug)]
-enum Transport {
-    Own,
+enum HttpClient {
+    Hyper,
+    #[cfg(feature = "own-reqwest")]
+    OwnReqwest,
     #[cfg(feature = "reqwest")]
-    Reqwest,
+    OfHost,
 }
 
-const TRANSPORTS: &[Transport] = &[
-    Transport::Own,
+const CLIENTS: &[HttpClient] = &[
+    HttpClient::Hyper,
+    #[cfg(feature = "own-reqwest")]
+    HttpClient::OwnReqwest,
     #[cfg(feature = "reqwest")]
-    Transport::Reqwest,
+    HttpClient::OfHost,
 ];
 
-impl Transport {
-    /// An endpoint that is reached with this transport, and trusts a new authority.
+impl HttpClient {
+    /// An endpoint that is reached with this client, and trusts a new authority.
     fn to(self, url: &str, authority: &Authority) -> HttpEndpoint {
         match self {
-            Self::Own => endpoint(url).ca_file(authority.file()),
+            Self::Hyper => endpoint_with(Transport::Hyper, url).ca_file(authority.file()),
+            #[cfg(feature = "own-reqwest")]
+            Self::OwnReqwest => HttpEndpoint::parse(url).unwrap().ca_file(authority.file()),
             #[cfg(feature = "reqwest")]
-            Self::Reqwest => {
+            Self::OfHost => {
                 // `reqwest` leaves the choice of the cryptography to the host.
                 let _ = rustls::crypto::ring::default_provider().install_default();
                 let root = reqwest::Certificate::from_pem(&std::fs::read(authority.file()).unwrap()).unwrap();
-                endpoint(url).client(reqwest::Client::builder().no_proxy().tls_certs_only([root]))
+                HttpEndpoint::parse(url).unwrap().client(reqwest::Client::builder().no_proxy().tls_certs_only([root]))
             }
         }
     }
@@ -50,16 +56,16 @@ fn statuses_mean_the_same() {
         (Answer::status(503), "busy: HTTP 503: look at the server's log"),
     ];
 
-    for transport in TRANSPORTS {
-        let endpoint = transport.to(&collector.url(), &authority);
+    for client in CLIENTS {
+        let endpoint = client.to(&collector.url(), &authority);
         for (answer, expected) in &cases {
             collector.answering_with(vec![answer.clone()]);
-            assert_eq!(attempt(&endpoint), *expected, "{transport:?}");
+            assert_eq!(attempt(&endpoint), *expected, "{client:?}");
         }
     }
 
     // Retries are up to the core, which counts them and waits in between.
-    assert_eq!(collector.received().len(), TRANSPORTS.len() * cases.len());
+    assert_eq!(collector.received().len(), CLIENTS.len() * cases.len());
 }
 
 #[test]
@@ -68,8 +74,8 @@ fn no_redirect_is_followed() {
     let collector = Collector::start().unwrap();
     let elsewhere = Collector::start().unwrap();
 
-    for transport in TRANSPORTS {
-        let endpoint = transport.to(&collector.url(), &authority);
+    for client in CLIENTS {
+        let endpoint = client.to(&collector.url(), &authority);
         for status in [301, 302, 303, 307, 308] {
             collector.answering_with(vec![Answer::status(status).with_header("location", &elsewhere.url())]);
 
@@ -77,7 +83,7 @@ fn no_redirect_is_followed() {
                 "refused: HTTP {status} redirects to {}, which is not followed: set that endpoint if it is right",
                 elsewhere.url()
             );
-            assert_eq!(attempt(&endpoint), expected, "{transport:?}");
+            assert_eq!(attempt(&endpoint), expected, "{client:?}");
         }
     }
 
@@ -90,12 +96,12 @@ fn connecting_has_a_time_limit() {
     // It accepts connections, but never takes part in a TLS handshake.
     let silent = Listener::start().unwrap();
 
-    for transport in TRANSPORTS {
-        let endpoint = transport.to(&silent.url().replace("http:", "https:"), &authority);
+    for client in CLIENTS {
+        let endpoint = client.to(&silent.url().replace("http:", "https:"), &authority);
 
         // The fix differs, because `reqwest` does not say which step of connecting took too long.
         let result = attempt_within(SHORT_CONNECTION, &endpoint);
-        assert!(result.starts_with("unreachable: no answer in time: "), "{transport:?}: {result}");
+        assert!(result.starts_with("unreachable: no answer in time: "), "{client:?}: {result}");
     }
 }
 
@@ -104,9 +110,9 @@ fn the_core_can_cut_off_an_attempt_without_a_response() {
     let authority = Authority::new().unwrap();
     let silent = Listener::scripted(vec![Step::Read, Step::Wait]).unwrap();
 
-    for transport in TRANSPORTS {
-        let endpoint = transport.to(&silent.url(), &authority);
-        assert_eq!(attempt_within(SHORT_ATTEMPT, &endpoint), CUT_OFF, "{transport:?}");
+    for client in CLIENTS {
+        let endpoint = client.to(&silent.url(), &authority);
+        assert_eq!(attempt_within(SHORT_ATTEMPT, &endpoint), CUT_OFF, "{client:?}");
     }
 }
 
@@ -116,7 +122,7 @@ fn a_status_counts_although_its_body_never_ends() {
     let head = "HTTP/1.1 202 Accepted\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
     let stalling = Listener::scripted([hostile::answer(head), vec![Step::Wait]].concat()).unwrap();
 
-    for transport in TRANSPORTS {
-        assert_eq!(attempt(&transport.to(&stalling.url(), &authority)), "sent: HTTP 202", "{transport:?}");
+    for client in CLIENTS {
+        assert_eq!(attempt(&client.to(&stalling.url(), &authority)), "sent: HTTP 202", "{client:?}");
     }
 }

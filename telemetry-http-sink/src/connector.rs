@@ -1,0 +1,147 @@
+//! The way to an endpoint: its addresses, its proxy and its TLS.
+
+use std::error::Error;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::path::Path;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustls::RootCertStore;
+use telemetry_core::OpenError;
+use telemetry_http_client::{RootsError, Stream, Tls, roots_of_file, roots_of_system, speaks_tls, tcp};
+use tokio::time::{Instant, timeout_at};
+
+use crate::endpoint::{CONNECT_TIMEOUT, HttpEndpoint};
+use crate::failure::{Failure, Step};
+use crate::proxy::open_tunnel;
+
+/// The addresses that a lookup finds.
+pub(crate) type Found = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
+
+/// Connects to one endpoint, for one report or one check.
+pub(crate) struct Connector {
+    pub(crate) endpoint: HttpEndpoint,
+    /// The TLS of both transports. It is absent for `http`, and with a client of the host.
+    pub(crate) tls: Option<Tls>,
+    pub(crate) timeout: Duration,
+    /// Resolves a name. Tests replace it.
+    pub(crate) lookup: fn(String) -> Found,
+}
+
+impl HttpEndpoint {
+    /// Reads the CA file and the header file as a report does.
+    ///
+    /// # Errors
+    ///
+    /// If one of them is unreadable or invalid. The error shows no values.
+    pub fn check_files(&self) -> Result<(), OpenError> {
+        if let Some(path) = &self.ca_file {
+            roots(path)?;
+        }
+        self.headers_from_file()?;
+        Ok(())
+    }
+}
+
+impl Connector {
+    pub(crate) fn new(endpoint: &HttpEndpoint) -> Result<Self, OpenError> {
+        let tls = if endpoint.needs_own_tls() { Some(tls(endpoint)?) } else { None };
+        Ok(Self {
+            endpoint: endpoint.clone(),
+            tls,
+            timeout: CONNECT_TIMEOUT,
+            lookup: |name| Box::pin(tcp::lookup(name)),
+        })
+    }
+
+    /// The deadline for a connection that begins now. All steps of connecting share it.
+    pub(crate) fn deadline(&self) -> Instant {
+        Instant::now() + self.timeout
+    }
+
+    /// Connects, through the proxy if there is one, and does the TLS handshake.
+    pub(crate) async fn stream(&self, deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
+        let mut stream = self.tcp(deadline).await?;
+
+        if let Some(proxy) = self.endpoint.proxy_in_use() {
+            let tunnel = open_tunnel(stream, proxy, &self.endpoint.url);
+            stream = self.step(Step::Tunnel, deadline, tunnel).await?;
+        }
+
+        match &self.tls {
+            Some(tls) => self.step(Step::Handshake, deadline, tls.over(stream)).await,
+            // Nothing meant for `https` may ever leave without encryption.
+            None if self.endpoint.is_encrypted() => {
+                Err(self.failure(Step::Handshake, &io::Error::other("only the host's client has TLS")))
+            }
+            None => Ok(stream),
+        }
+    }
+
+    /// Connects to the endpoint, or to its proxy.
+    pub(crate) async fn tcp(&self, deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
+        let addresses = self.addresses(deadline).await?;
+        self.tcp_to(&addresses, deadline).await
+    }
+
+    /// Finds the addresses of the endpoint, or of its proxy.
+    pub(crate) async fn addresses(&self, deadline: Instant) -> Result<Vec<SocketAddr>, Failure> {
+        let url = self.endpoint.proxy_in_use().map_or(&self.endpoint.url, |proxy| proxy.url());
+        self.step(Step::Lookup, deadline, tcp::resolve(url, self.lookup)).await
+    }
+
+    /// Connects to the first of these addresses that accepts.
+    pub(crate) async fn tcp_to(&self, addresses: &[SocketAddr], deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
+        let stream = self.step(Step::Connect, deadline, tcp::connect(addresses, deadline)).await?;
+        Ok(Box::new(stream))
+    }
+
+    /// Whether the server speaks TLS although the endpoint begins with `http`.
+    pub(crate) async fn speaks_tls(&self) -> bool {
+        if self.endpoint.is_encrypted() {
+            return false;
+        }
+
+        let deadline = self.deadline();
+        match self.tcp(deadline).await {
+            Ok(stream) => speaks_tls(&self.endpoint.url, stream, deadline).await,
+            Err(_) => false,
+        }
+    }
+
+    /// Whether the server has asked for a client certificate.
+    pub(crate) fn wants_certificate(&self) -> bool {
+        self.tls.as_ref().is_some_and(Tls::wants_client_certificate)
+    }
+
+    pub(crate) fn failure(&self, step: Step, error: &(dyn Error + 'static)) -> Failure {
+        Failure::new(step, error, self.tls.as_ref())
+    }
+
+    /// Runs one step of connecting.
+    async fn step<T>(
+        &self,
+        step: Step,
+        deadline: Instant,
+        work: impl Future<Output = io::Result<T>>,
+    ) -> Result<T, Failure> {
+        let result = timeout_at(deadline, work).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        result.map_err(|error| self.failure(step, &error))
+    }
+}
+
+/// Trusts the CA file, or else the authorities of the system.
+fn tls(endpoint: &HttpEndpoint) -> Result<Tls, OpenError> {
+    let roots = match &endpoint.ca_file {
+        Some(path) => roots(path)?,
+        None => roots_of_system().map_err(OpenError::new)?,
+    };
+    Tls::new(&endpoint.url, roots).map_err(OpenError::new)
+}
+
+fn roots(ca_file: &Path) -> Result<Arc<RootCertStore>, OpenError> {
+    let unusable = |error: RootsError| format!("the CA file {} {}", ca_file.display(), error.problem(ca_file));
+    roots_of_file(ca_file).map_err(|error| OpenError::new(unusable(error)))
+}

@@ -1,0 +1,45 @@
+//! The `GET` request of a check.
+
+use telemetry_testkit::{Authority, Flaw};
+
+use super::*;
+use crate::{ReachError, ReceiverAnswer};
+
+fn of_receiver(status: u16) -> Answer {
+    Answer::status(status).with_header("telemetry-receiver", "1")
+}
+
+#[test]
+fn a_receiver_is_asked_at_the_endpoints_path_and_then_at_its_own() {
+    let collector = Collector::start().unwrap();
+    collector.answering_with(vec![of_receiver(404), of_receiver(200)]);
+
+    let answer = endpoint(&format!("{}/usage?key=secret", collector.url())).ask_as("Acme");
+    assert_eq!(answer, Ok(ReceiverAnswer::Ready));
+
+    let requests = collector.received();
+    let paths: Vec<_> = requests.iter().map(|request| format!("{} {}", request.method, request.path)).collect();
+    assert_eq!(paths, ["GET /usage?key=secret", "GET /v1/reports"]);
+
+    let mut names: Vec<_> = requests[0].headers.iter().map(|(name, _)| name.as_str()).collect();
+    names.sort_unstable();
+    assert_eq!(names, ["accept", "ce-source", "content-type", "host", "user-agent"]);
+}
+
+#[test]
+fn a_server_that_closes_the_connection_is_unknown() {
+    let closing = Listener::scripted(vec![Step::ReadSome]).unwrap();
+    assert_eq!(endpoint(&closing.url()).ask(), Ok(ReceiverAnswer::Unknown));
+}
+
+#[test]
+fn a_failed_connection_is_an_error() {
+    let closed = ReservedPort::new().unwrap();
+    let error = endpoint(&closed.url()).ask().unwrap_err();
+    assert!(matches!(error, ReachError::Unconnected(_)), "{error:?}");
+
+    let authority = Authority::new().unwrap();
+    let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
+    let error = endpoint(&expired.url()).ca_file(authority.file()).ask().unwrap_err();
+    assert!(matches!(error, ReachError::Untrusted(_)), "{error:?}");
+}

@@ -1,0 +1,122 @@
+//! Tests of the sink over real sockets. `cargo test --workspace` runs them with both transports, because the agent turns on
+//! the feature `own-reqwest`.
+#![allow(clippy::duplicate_mod, reason = "each transport has its own copy of the same tests")]
+
+mod every_client;
+mod host;
+#[cfg(feature = "reqwest")]
+mod host_client;
+
+#[path = "."]
+mod with_hyper {
+    use super::*;
+
+    const TRANSPORT: Transport = Transport::Hyper;
+    mod each_transport;
+}
+
+#[cfg(feature = "own-reqwest")]
+#[path = "."]
+mod with_reqwest {
+    use super::*;
+
+    const TRANSPORT: Transport = Transport::Reqwest(crate::transport::ReqwestClient::Own);
+    mod each_transport;
+
+    #[test]
+    fn it_is_the_default() {
+        assert!(HttpEndpoint::parse("https://telemetry.example.com").unwrap().transport == TRANSPORT);
+    }
+}
+
+use std::time::Duration;
+
+use telemetry_core::{DeliverError, Identifier, OpenError};
+use tokio::runtime::{Builder, Runtime};
+use tokio::time::timeout;
+
+use crate::answer::Attempt;
+use crate::client::Client;
+use crate::cloud_event::CloudEvent;
+use crate::transport::Transport;
+use crate::{HttpEndpoint, HttpSink};
+
+const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
+
+/// For steps that succeed. It is shorter than the 30 s after which the system itself gives up a connection.
+const LONG_TIMEOUT: Duration = Duration::from_secs(20);
+/// For steps that never finish. The test waits that long.
+const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// The time limits of an attempt.
+#[derive(Clone, Copy)]
+struct Deadlines {
+    /// For the connection. The sink enforces it.
+    connection: Duration,
+    /// For the whole attempt. The core enforces it.
+    attempt: Duration,
+}
+
+const LONG_DEADLINES: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: LONG_TIMEOUT };
+const SHORT_CONNECTION: Deadlines = Deadlines { connection: SHORT_TIMEOUT, attempt: LONG_TIMEOUT };
+const SHORT_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: SHORT_TIMEOUT };
+
+const NOT_HTTP: &str = "the response is not HTTP/1.1, or its head is too large";
+
+/// How to fix a failed connection.
+const START: &str = ": start the server, open the firewall, or correct the address";
+
+/// The result of an attempt that the core cancels.
+const CUT_OFF: &str = "cut off";
+
+fn endpoint_with(transport: Transport, url: &str) -> HttpEndpoint {
+    let mut endpoint = HttpEndpoint::parse(url).unwrap();
+    endpoint.transport = transport;
+    endpoint
+}
+
+/// Sends a report once, and returns the result as text.
+fn attempt(endpoint: &HttpEndpoint) -> String {
+    attempt_within(LONG_DEADLINES, endpoint)
+}
+
+fn attempt_within(deadlines: Deadlines, endpoint: &HttpEndpoint) -> String {
+    let mut client = Client::new(endpoint);
+    if let Ok(client) = &mut client {
+        client.connector.timeout = deadlines.connection;
+    }
+    attempt_by(client, deadlines.attempt, BODY)
+}
+
+fn attempt_by(client: Result<Client, OpenError>, deadline: Duration, body: &str) -> String {
+    let client = match client {
+        Ok(client) => client,
+        Err(error) => return format!("not opened: {error}"),
+    };
+    let sink = HttpSink::new(client);
+    let event = CloudEvent { data: body, id: Identifier::from(7), product: "Acme Server", data_schema: "urn:acme" };
+
+    let runtime = runtime();
+    let answer = runtime.block_on(async { timeout(deadline, sink.client.post(&event)).await });
+    runtime.shutdown_background();
+    let Ok(answer) = answer else { return CUT_OFF.to_owned() };
+
+    match sink.verdict(answer, Attempt::First) {
+        Ok(receipt) => format!("sent: {receipt}"),
+        Err(DeliverError::Unreachable(reason)) => format!("unreachable: {reason}"),
+        Err(DeliverError::Unanswered(reason)) => format!("unanswered: {reason}"),
+        Err(DeliverError::Refused(reason)) => format!("refused: {reason}"),
+        Err(DeliverError::Gone(reason)) => format!("gone: {reason}"),
+        Err(DeliverError::TooLarge(reason)) => format!("too large: {reason}"),
+        Err(DeliverError::Busy { reason, retry_after: None }) => format!("busy: {reason}"),
+        Err(DeliverError::Busy { reason, retry_after: Some(wait) }) => {
+            format!("busy for {} s: {reason}", wait.as_secs())
+        }
+        Err(other) => format!("{other:?}"),
+    }
+}
+
+/// The same kind of runtime as in telemetry's own thread.
+fn runtime() -> Runtime {
+    Builder::new_current_thread().enable_all().build().unwrap()
+}

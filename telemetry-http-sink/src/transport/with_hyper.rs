@@ -1,0 +1,31 @@
+//! Sends a request with `hyper`, over a connection of the sink.
+
+use http_body_util::Full;
+use hyper::Response;
+use hyper::body::Incoming;
+use hyper::header::HOST;
+use telemetry_http_client::Connection;
+use url::Position;
+
+use super::Request;
+use crate::connector::Connector;
+use crate::failure::{Failure, Step};
+
+pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response<Incoming>, Failure> {
+    let request = for_hyper(request).map_err(|error| connector.failure(Step::Request, &error))?;
+
+    let stream = connector.stream(connector.deadline()).await?;
+    let mut connection = Connection::over(stream).await.map_err(|error| connector.failure(Step::Connect, &error))?;
+
+    connection.send(request).await.map_err(|error| connector.failure(Step::Request, &error))
+}
+
+/// `hyper` sends a request as it is, so the URL has to be split into the path and the header `Host`.
+fn for_hyper(Request { method, url, headers, body }: Request) -> hyper::http::Result<telemetry_http_client::Request> {
+    let path = &url[Position::BeforePath..Position::AfterQuery];
+    let host = &url[Position::BeforeHost..Position::AfterPort];
+
+    let mut request = hyper::Request::builder().method(method).uri(path).header(HOST, host).body(Full::from(body))?;
+    request.headers_mut().extend(headers);
+    Ok(request)
+}
