@@ -82,14 +82,15 @@ macro_rules! register_counters {
 
 /// Declares a label for each range of numbers, to count sizes or durations.
 ///
-/// Each number begins a range. The first range begins at 0. `From<u64>` returns the label of a value.
+/// Each number begins a range. The first range begins at 0. `From<u64>` returns the label of a value. The type is
+/// private unless you write `pub` before its name, which a public field of a public section needs.
 ///
 /// ```
 /// use telemetry_core::{CounterBy, Label};
 ///
 /// telemetry_core::ranges! {
 ///     /// How long an import takes, in seconds.
-///     Seconds: 1, 10, 60
+///     pub Seconds: 1, 10, 60
 /// }
 /// assert_eq!(Seconds::NAMES, ["0", "1 to 9", "10 to 59", "60 or more"]);
 ///

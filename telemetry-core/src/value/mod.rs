@@ -7,7 +7,8 @@
 //! |---|---|---|
 //! | yes or no | `bool` | `true` |
 //! | a whole number | `u8` to `u64`, `i8` to `i64`, `usize` or `isize` | `4096` |
-//! | a duration | [`TimeSpan`] | `"01:30:00"` |
+//! | a duration of less than an hour | a whole number with a unit, such as `#[section(unit = "ms")]` | `250` |
+//! | a longer duration | [`TimeSpan`] | `"01:30:00"` |
 //! | a UUID | [`Identifier`] | `"81e9ca2a-8acc-41ed-b9d0-65a652b36801"` |
 //! | a version | [`Version`] | `"24.10.1-rc.2"` |
 //! | a release tag | [`Tag`] | `"oss-v23.10.0"` |
@@ -49,8 +50,10 @@ pub use version::{ParseTagError, ParseVersionError, Tag, Version};
 #[diagnostic::on_unimplemented(
     message = "a telemetry report can't contain `{Self}`",
     label = "this type could hold free text, or its value has no exact form",
-    note = "use a `bool`, a whole number such as `u64`, an `Identifier`, a `Version`, a `Tag`, or a `TimeSpan` for a `Duration`; write \
-            `Reading<…>` instead of `Option<…>` if the value can be absent",
+    note = "use a `bool`, a whole number such as `u64`, an `Identifier`, a `Version` or a `Tag`; write `Reading<…>` instead of \
+            `Option<…>` if the value can be absent",
+    note = "for a `Duration` of less than an hour, use a whole number with a unit, such as `#[section(unit = \"ms\")]`; for a longer \
+            one, use a `TimeSpan`",
     note = "for one of several words, derive `Label` on an enum; for several of them, use `BTreeSet<L>`, and for a number for each word \
             `BTreeMap<L, u64>`, where `L` derives `Label`",
     note = "a section can't contain another struct or section: write its fields here, or make it a separate section with its own provider"

@@ -5,6 +5,9 @@ use std::time::Duration;
 
 /// A duration in .NET's constant format `[d.]hh:mm:ss[.fffffff]`, in ticks of 100 ns.
 ///
+/// Use it for durations of an hour or more, such as an uptime. The dashboard has only two buckets below an hour, so report
+/// a timeout or a latency as a whole number with a unit.
+///
 /// ```
 /// use std::time::Duration;
 /// use telemetry_core::value::TimeSpan;
