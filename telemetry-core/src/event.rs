@@ -25,7 +25,8 @@ pub use crate::text::Line;
 
 /// An event for local sinks and observers. Clones share their content.
 ///
-/// The [module](self) lists their order. The notice is repeated before each report until a local sink has taken it.
+/// The [module](self) lists their order. The notice is repeated before each report until a local sink has taken it. A
+/// notice that said that nothing is sent can be followed by one that corrects it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum LogEvent {
@@ -45,7 +46,7 @@ pub enum LogEvent {
     Consent(Line),
 }
 
-/// The text for operators. Notices and reports have several lines, the others one. `{:#}` adds the idempotency key
+/// The text for operators. Notices and reports can have several lines, the others one. `{:#}` adds the idempotency key
 /// and the next due time to an [`Outcome`].
 impl fmt::Display for LogEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -178,7 +178,7 @@
 //! | users have a switch, such as on a settings page | [`Builder::initial_consent`], then [`Telemetry::set_consent`] | at once | yes | yes |
 //! | the answer is elsewhere, such as in a licence or a database | [`Builder::consent`] | before each attempt to send | yes | yes |
 //! | the host opts out for good while it runs | [`Telemetry::opt_out`] | at once | no | yes |
-//! | tests and CI | [`Builder::disable`] | at the start | no | no |
+//! | a flag such as `--no-telemetry`, or tests | [`Builder::disable`] | at the start | no | no |
 //!
 //! # Features and versions
 //!

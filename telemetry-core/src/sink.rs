@@ -72,6 +72,12 @@ pub trait Sink: Sized + 'static {
 /// ```
 #[doc(alias = "log")]
 pub trait LocalSink: Sink<Channel = Local> {
+    /// Whether this sink writes to the log that the host's operators watch, and not to a place of its own. Default: no.
+    ///
+    /// The sink of `telemetry-log-sink` and [`Builder::log_to`](crate::Builder::log_to) are main logs. If a host has one,
+    /// but none takes the notice, the engine writes the notice to standard error before it sends the first report.
+    const IS_MAIN_LOG: bool = false;
+
     /// Writes an event.
     ///
     /// # Errors
@@ -167,6 +173,17 @@ pub trait RemoteSink: Sink<Channel = Remote> {
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
         let _ = cx;
         Ok(())
+    }
+
+    /// Why sending would fail now, and how to fix that, such as missing certificates. By default, there is no obstacle.
+    ///
+    /// The engine asks once at the start, if reports may be sent, and logs the answer as a warning. Unlike an error of
+    /// [`check`](Self::check), it leaves the sink in use, because the operator can remove the obstacle before the first report.
+    /// It must not connect to anything.
+    #[must_use]
+    fn obstacle(cx: &SinkContext) -> Option<Line> {
+        let _ = cx;
+        None
     }
 
     /// Makes one attempt to send a report.
@@ -307,10 +324,12 @@ pub enum Opener {
         open: Open<Local>,
         obstacle: fn(&SinkContext) -> Option<Line>,
         check: fn(&SinkContext) -> Result<(), OpenError>,
+        is_main_log: bool,
     },
     Remote {
         check: fn(&SinkContext) -> Result<(), OpenError>,
         destination: fn(&SinkContext) -> Option<Destination>,
+        obstacle: fn(&SinkContext) -> Option<Line>,
         open: Open<Remote>,
     },
 }
@@ -343,6 +362,7 @@ impl<S: LocalSink> Deliver<Local> for S {
         open: |cx| Ok(S::open(cx)?.map(|sink| Box::new(sink) as Box<dyn DynSink<Local>>)),
         obstacle: S::obstacle,
         check: S::check,
+        is_main_log: S::IS_MAIN_LOG,
     };
 }
 
@@ -350,6 +370,7 @@ impl<S: RemoteSink> Deliver<Remote> for S {
     const OPENER: Opener = Opener::Remote {
         check: S::check,
         destination: S::destination,
+        obstacle: S::obstacle,
         open: |cx| Ok(S::open(cx)?.map(|sink| Box::new(sink) as Box<dyn DynSink<Remote>>)),
     };
 }

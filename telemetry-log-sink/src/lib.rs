@@ -2,7 +2,8 @@
 //!
 //! The host, which is the program that embeds telemetry, chooses the subscriber. A report counts as logged if a
 //! subscriber enables the target `telemetry` at INFO. Otherwise it is sent only if another local sink takes it, such as
-//! the record. The log then has the notice as one event at WARN, or else at ERROR.
+//! the record. The log then has the notice as one event at WARN, or else at ERROR. If the log hides these, too,
+//! telemetry writes the notice to standard error before it sends the first report.
 //!
 //! With the feature `log`, a program without a subscriber logs through the crate `log`, with the same target and levels.
 //!
@@ -122,6 +123,8 @@ impl Sink for LogSink {
 }
 
 impl LocalSink for LogSink {
+    const IS_MAIN_LOG: bool = true;
+
     async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
         // The host's own events pass through the same writer. Their errors say nothing about this event.
         self.take_write_error();

@@ -7,6 +7,9 @@ use telemetry_http_sink::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
 use telemetry_log_sink::ReportText;
 use telemetry_record_sink::RecordDirectory;
 
+const NO_DATA_DIRECTORY: &str = "Telemetry has no data directory, so each report is counted as a separate installation: \
+                                 pass a directory to `Setup::data_dir`";
+
 /// What a server says about itself: product, version, data directory and endpoint.
 ///
 /// Nothing here can fail, so a mistake in the configuration of telemetry never keeps your server from starting. The log
@@ -40,10 +43,11 @@ impl Setup {
     /// Names the directory in which the server keeps its data.
     ///
     /// Telemetry adds the file `telemetry.json` with its [state](Builder::state_dir), and the directory
-    /// `telemetry-reports` with the exact text of each report.
+    /// `telemetry-reports` with the exact text of each report. Never use a directory that your server serves: anyone
+    /// could download the installation's identifier and its reports.
     ///
     /// Without a data directory, telemetry writes no files. Reports then have no `installation.id`, so a receiver
-    /// counts reports instead of installations.
+    /// counts reports instead of installations. If an endpoint is set, the log warns about that at the start.
     pub fn data_dir(mut self, directory: impl Into<PathBuf>) -> Self {
         self.data_dir = Some(directory.into());
         self
@@ -67,6 +71,7 @@ impl Setup {
         let mut builder = Telemetry::builder(self.product)
             .values(move || Ok(Release { version: version.clone()? }))
             .default_setting(ReportText::PlainText)
+            .warn_without_state_dir("installation", NO_DATA_DIRECTORY)
             .discover();
 
         if let Some(directory) = self.data_dir {

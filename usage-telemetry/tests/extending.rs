@@ -1,11 +1,16 @@
 //! The shorter examples of `docs/library` and `docs/reference/library.md`. The longer ones are crates in `examples`.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+use std::path::Path;
+use std::time::Duration;
+
 use telemetry_core::testing::PRODUCT;
 use telemetry_core::{
     CollectError, Context, Provider, Providers, Section, Setting, register_provider, register_values,
 };
-use usage_telemetry::{EnvVars, Product, Setup};
+use telemetry_testkit::{Authority, Collector, Flaw};
+use usage_telemetry::http::{HttpEndpoint, ParseEndpointError};
+use usage_telemetry::{Builder, EnvVars, Product, Reading, Setup};
 
 /// Graphics processors.
 #[derive(Section)]
@@ -46,6 +51,57 @@ struct Gpus {
 
 register_values!(Gpus, || Ok(Gpus { gpu_count: 2 }));
 
+/// Limits of uploads.
+#[derive(Debug, Section)]
+#[section(reason = "Shows which defaults to change")]
+pub struct Uploads {
+    /// The size limit of a file, if there is one.
+    #[section(unit = "bytes")]
+    pub max_size: Reading<u64>,
+    /// How long an upload may take.
+    #[section(unit = "seconds")]
+    pub timeout: u64,
+    /// Accounts that may upload.
+    pub accounts: Accounts,
+}
+
+usage_telemetry::ranges! {
+    /// A number of accounts.
+    pub Accounts: 1, 10, 100
+}
+
+fn uploads(max_size: Option<u64>, timeout: Duration, accounts: u64) -> Uploads {
+    Uploads { max_size: max_size.into(), timeout: timeout.as_secs(), accounts: accounts.into() }
+}
+
+fn with_flag(telemetry: Builder, no_telemetry: bool) -> Builder {
+    let telemetry = telemetry.one_line_notice("pass --no-telemetry");
+    if no_telemetry { telemetry.disable() } else { telemetry }
+}
+
+fn with_private_ca(telemetry: Builder, url: &str, ca_file: &Path) -> Result<Builder, ParseEndpointError> {
+    Ok(telemetry.setting(HttpEndpoint::parse(url)?.ca_file(ca_file)))
+}
+
+fn with_own_name(builder: Builder) -> Builder {
+    let product = Product { name: "Acme Agent", ..*builder.product() };
+    builder.with_product(product)
+}
+
+/// The manual's server, which does not read the variables of this process.
+fn orbit(endpoint: &str) -> Builder {
+    let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
+    Setup::new(product, "1.0.0").endpoint(endpoint).builder().env_vars(EnvVars::from([("DO_NOT_TRACK", "0")]))
+}
+
+/// The first line that telemetry logs when it starts; `None` if it logs nothing.
+fn first_line(telemetry: Builder) -> Option<String> {
+    let (sender, events) = std::sync::mpsc::channel();
+    let _running = telemetry.log_to(move |text| sender.send(text.to_owned()).map_err(std::io::Error::other)).start();
+
+    events.recv().ok()?.lines().next().map(str::to_owned)
+}
+
 fn report() -> serde_json::Value {
     let preview = Setup::new(PRODUCT, "1.0.0").builder().setting(GpuCount(3)).preview().unwrap();
     serde_json::from_str(preview.report().text()).unwrap()
@@ -81,4 +137,44 @@ fn a_product_has_its_own_variables_and_its_own_introduction() {
     let notice = events.recv().unwrap();
     assert!(notice.contains("\nOrbit counts which features are used. Orbit "), "{notice}");
     assert!(notice.contains("\nYou have opted out of sending telemetry by setting the COMET_NO_REPORTS "), "{notice}");
+}
+
+#[test]
+fn a_section_has_units_buckets_and_optional_values() {
+    let section = |max_size| {
+        let preview = orbit("").values(move || Ok(uploads(max_size, Duration::from_secs(30), 42))).preview().unwrap();
+        serde_json::from_str::<serde_json::Value>(preview.report().text()).unwrap()["uploads"].take()
+    };
+
+    assert_eq!(section(Some(1024)), serde_json::json!({ "maxSize": 1024, "timeout": 30, "accounts": "10 to 99" }));
+    assert_eq!(section(None), serde_json::json!({ "timeout": 30, "accounts": "10 to 99" }));
+}
+
+#[test]
+fn a_server_names_its_flag_in_one_line_and_is_silent_with_it() {
+    let server = || orbit("https://telemetry.example.com/v1/reports");
+    let notice = "Orbit sends a daily usage report to Example Ltd at telemetry.example.com (https://orbit.example/telemetry). \
+                  To opt out, pass --no-telemetry or set ORBIT_TELEMETRY_OPTOUT=true.";
+
+    assert_eq!(first_line(with_flag(server(), false)).unwrap(), notice);
+    assert_eq!(first_line(with_flag(server(), true)), None);
+}
+
+#[test]
+fn a_server_trusts_a_private_ca() {
+    let authority = Authority::new().unwrap();
+    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+
+    let telemetry = with_private_ca(orbit(""), &collector.url(), authority.file()).unwrap();
+    let outcome = telemetry.log_to(|_| Ok(())).report_once(std::future::pending());
+
+    assert!(outcome.is_delivered(), "{outcome}");
+}
+
+#[test]
+fn a_program_changes_the_name_in_the_notice_and_keeps_the_variable() {
+    let telemetry = with_own_name(orbit("")).one_line_notice("");
+
+    assert_eq!(telemetry.product().opt_out, "ORBIT_TELEMETRY_OPTOUT");
+    assert_eq!(first_line(telemetry).unwrap(), "Acme Agent sends no usage reports: no endpoint is configured.");
 }

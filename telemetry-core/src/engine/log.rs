@@ -43,10 +43,11 @@ impl Engine {
         let mut listeners = Vec::new();
 
         for sink in &self.registry.sinks {
-            let Opener::Local { open, obstacle, .. } = sink.opener else { continue };
+            let Opener::Local { open, obstacle, is_main_log, .. } = sink.opener else { continue };
             let thread = SinkThread::start(&self.threads, &sink.in_flight);
             let cx = self.sink_cx.clone();
-            listeners.push(Listener::open(sink.to_string(), Role::Sink { obstacle }, thread, move || open(&cx)).await);
+            let role = Role::Sink { obstacle, is_main_log };
+            listeners.push(Listener::open(sink.to_string(), role, thread, move || open(&cx)).await);
         }
 
         for (index, observer) in self.registry.observers.iter().enumerate() {
@@ -86,11 +87,30 @@ impl Log<'_> {
             }
 
             let answer = listener.notify(event.clone()).await;
-            if let (Role::Sink { .. }, Some(answer)) = (listener.role, answer) {
+            if let (Role::Sink { is_main_log, .. }, Some(answer)) = (listener.role, answer) {
+                if is_main_log {
+                    answers.is_taken_by_main_logs.push(answer.is_ok());
+                }
                 answers.add(&listener.name, answer);
             }
         }
         answers
+    }
+
+    /// Hands an event to the main logs only. Returns whether one of them took it.
+    pub(super) async fn notify_main_log(&mut self, event: LogEvent) -> bool {
+        for listener in &mut self.listeners {
+            let Role::Sink { is_main_log: true, .. } = listener.role else { continue };
+            if let Some(Ok(_)) = listener.notify(event.clone()).await {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Whether a sink has failed since this log was opened.
+    pub(super) fn has_failed(&self) -> bool {
+        self.listeners.iter().any(|listener| matches!(listener.role, Role::Sink { .. }) && listener.failure.is_some())
     }
 
     /// Logs a warning for each listener that has failed, if one is due.
@@ -119,7 +139,7 @@ impl Log<'_> {
         let mut has_willing_sink = false;
 
         for listener in &mut self.listeners {
-            let Role::Sink { obstacle } = listener.role else { continue };
+            let Role::Sink { obstacle, .. } = listener.role else { continue };
             match &listener.opened {
                 Ok(true) => {}
                 Ok(false) => continue,
@@ -158,11 +178,18 @@ pub(super) struct Answers {
     errors: Vec<Line>,
     /// One line for each sink that failed.
     failures: Vec<Line>,
+    /// One entry for each main log.
+    is_taken_by_main_logs: Vec<bool>,
 }
 
 impl Answers {
     pub(super) fn is_taken(&self) -> bool {
         !self.receipts.is_empty()
+    }
+
+    /// Whether the host has a main log, and none took the event.
+    pub(super) fn is_hidden(&self) -> bool {
+        !self.is_taken_by_main_logs.is_empty() && !self.is_taken_by_main_logs.contains(&true)
     }
 
     /// The reason for the outcome, if no sink took the event.
@@ -204,6 +231,7 @@ enum Role {
     Sink {
         /// Asks why the sink would not take a report now.
         obstacle: fn(&SinkContext) -> Option<Line>,
+        is_main_log: bool,
     },
     Observer,
 }

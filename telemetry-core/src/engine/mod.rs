@@ -52,7 +52,7 @@ use self::requests::Requests;
 use self::schedule::{NextDue, Schedule};
 use self::state::State;
 use self::warnings::Warnings;
-use self::worker::{Source, WorkerThreads};
+use self::worker::{InFlight, Source, WorkerThreads};
 use crate::context::Settings;
 use crate::outcome::{DueTime, rfc3339};
 use crate::text::joined;
@@ -66,6 +66,8 @@ struct Engine {
     // What the host has configured.
     product: Product,
     introduction: Option<String>,
+    /// The host's own way to opt out. If it is set, the notice has one line.
+    own_opt_out: Option<String>,
     frequency: Frequency,
     schedule: Schedule,
     registry: Registry,
@@ -89,6 +91,7 @@ struct Engine {
     started: std::time::Instant,
     /// `None` until a log has taken the notice.
     logged_notice: Cell<Option<LoggedNotice>>,
+    writing_to_stderr: InFlight,
     next_due: NextDue,
     requests: Arc<Requests>,
     consent: ConsentGate,

@@ -2,7 +2,6 @@
 
 use std::convert::Infallible;
 use std::future::pending;
-use std::io::{self, Write};
 use std::pin::pin;
 use std::thread;
 use std::time::{Duration, SystemTime};
@@ -19,10 +18,13 @@ use super::status::{Preview, PreviewError, Status};
 use super::worker::WorkerThreads;
 use super::{Engine, warnings};
 use crate::panic_safe::thread_named;
-use crate::{Line, NotSent, Outcome};
+use crate::{NotSent, Outcome};
 
 /// How long the notice waits for the consent sources.
 const NOTICE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// What the notice assumes if the consent sources take longer.
+const STILL_ASKING: Consent = Consent::unknown_for_now("since it is still checking its settings");
 
 /// How often the state is saved. A crash loses at most the counts of this time.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
@@ -113,14 +115,13 @@ impl Engine {
         let mut asking = pin!(self.consent.ask_sources(&cx, &self.threads));
         let early_answer = async { timeout(NOTICE_TIMEOUT, asking.as_mut()).await.ok() };
         let (early_answer, mut log) = tokio::join!(early_answer, self.open_log());
-        let consent = self.consent.with_answer(early_answer.unwrap_or(Consent::Granted));
+        let consent = match early_answer {
+            Some(answer) => self.consent.with_answer(answer),
+            None => self.consent.with_answer(Consent::Granted).and(STILL_ASKING),
+        };
 
         // If no log takes the notice now, the first report tries again.
-        let would_send = consent.may_be_granted() && self.has_destination();
-        match self.log_notice(consent, &mut log).await {
-            Err(NotSent::NotLogged(why)) if would_send => warn_without_log(&why),
-            _ => {}
-        }
+        self.log_first_notice(consent, &mut log).await;
 
         // The state needs the real answer, because an opt-out deletes counts and the identifier.
         if early_answer.is_none() {
@@ -129,6 +130,9 @@ impl Engine {
         self.state.begin(&self.consent, &self.present_exclusions());
         self.save().await;
 
+        if self.consent.known().may_be_granted() {
+            self.warn_of_remote_obstacles(&mut log).await;
+        }
         log.warn(warnings::STATE, self.state.failure()).await;
         log.warn_of_failures().await;
         log.end().await;
@@ -161,13 +165,6 @@ impl Engine {
         self.state.end(&self.consent, self.next_due.spread_waited(), &self.threads).await;
         self.threads.ended().await;
     }
-}
-
-/// Without this line, a vendor who forgot the log would never learn why no report arrives.
-fn warn_without_log(why: &Line) {
-    let why = if why.as_str().is_empty() { "no log sink is linked" } else { why.as_str() };
-    // `eprintln!` would panic if the stream is closed.
-    let _ = writeln!(io::stderr(), "Telemetry sends nothing until a log takes its notice: {why}");
 }
 
 /// Composes one report without starting telemetry.

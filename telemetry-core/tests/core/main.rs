@@ -19,6 +19,7 @@ mod handle;
 mod host;
 mod notice;
 mod observers;
+mod one_line_notice;
 // These tests need `sh`, `ulimit` and `/proc`.
 #[cfg(target_os = "linux")]
 mod own_process;

@@ -53,6 +53,8 @@ use crate::{
 pub struct Builder {
     product: Product,
     introduction: Option<String>,
+    /// The host's own way to opt out. If it is set, the notice has one line.
+    own_opt_out: Option<String>,
     schedule: Schedule,
     /// Whether a test has switched off the waits between attempts.
     skips_waits: bool,
@@ -69,9 +71,17 @@ pub struct Builder {
     server_uptime: Option<Source<Option<Duration>>>,
     exclusions: Exclusions,
     state_dir: Option<Directory>,
+    identifier_warning: Option<IdentifierWarning>,
     installation: Arc<InstallationId>,
     /// The errors for settings and sources that were given twice.
     given_twice: Vec<ConfigError>,
+}
+
+/// The arguments of [`Builder::warn_without_state_dir`].
+#[derive(Clone, Copy)]
+struct IdentifierWarning {
+    section: &'static str,
+    text: &'static str,
 }
 
 impl Telemetry {
@@ -80,6 +90,7 @@ impl Telemetry {
         Builder {
             product,
             introduction: None,
+            own_opt_out: None,
             schedule: Schedule::default(),
             skips_waits: false,
             is_disabled: false,
@@ -93,6 +104,7 @@ impl Telemetry {
             server_uptime: None,
             exclusions: Exclusions::default(),
             state_dir: None,
+            identifier_warning: None,
             installation: Arc::default(),
             given_twice: Vec::new(),
         }
@@ -261,10 +273,11 @@ impl Builder {
         self
     }
 
-    /// Switches telemetry off for tests and CI: nothing is collected, logged, written or sent. [`Builder::start`] returns a handle
-    /// that does nothing.
+    /// Switches telemetry off, for a flag such as `--no-telemetry`, or in tests: nothing is collected, logged, written or sent.
+    /// [`Builder::start`] returns a handle that does nothing.
     ///
-    /// An [opt-out](Builder::opt_out) still logs reports.
+    /// An [opt-out](Builder::opt_out) differs in two ways: it still logs reports, and it deletes the identifier and the counts
+    /// in the state directory.
     #[doc(alias = "turn off")]
     pub fn disable(mut self) -> Self {
         self.is_disabled = true;
@@ -315,6 +328,14 @@ impl Builder {
         self
     }
 
+    /// Logs a warning at the start if reports are sent without an installation identifier, because `section` keeps its
+    /// identifier in the state directory, and there is none. For crates that prepare a builder for their users.
+    #[doc(hidden)]
+    pub fn warn_without_state_dir(mut self, section: &'static str, text: &'static str) -> Self {
+        self.identifier_warning = Some(IdentifierWarning { section, text });
+        self
+    }
+
     /// Sets the schedule. Default: one hour after start, then every 24 hours.
     pub fn schedule(mut self, schedule: Schedule) -> Self {
         self.schedule = schedule;
@@ -339,14 +360,39 @@ impl Builder {
         self
     }
 
+    /// Shortens the [notice](crate::event::Notice) to one line, which also names the host's own way to opt out.
+    ///
+    /// `own_opt_out` completes the sentence "To opt out, …". Leave it empty if the host has no switch of its own.
+    /// Telemetry only quotes it: the host reads its switch, and calls [`Builder::disable`] or [`Builder::opt_out`].
+    ///
+    /// ```
+    /// # use telemetry_core::Builder;
+    /// fn with_flag(telemetry: Builder, no_telemetry: bool) -> Builder {
+    ///     let telemetry = telemetry.one_line_notice("pass --no-telemetry");
+    ///     if no_telemetry { telemetry.disable() } else { telemetry }
+    /// }
+    /// ```
+    ///
+    /// ```text
+    /// Orbit sends a daily usage report to Example Ltd at telemetry.example.com (https://orbit.example/telemetry). To opt out, pass --no-telemetry or set ORBIT_TELEMETRY_OPTOUT=true.
+    /// ```
+    ///
+    /// If nothing is sent, the line says why. Should that change, the line above is logged before the first report is sent.
+    /// An [introduction](Builder::introduction) begins the line, and each field that is [held back](Builder::hold_back)
+    /// adds another one.
+    #[doc(alias = "short notice", alias = "quiet", alias = "no-telemetry")]
+    pub fn one_line_notice(mut self, own_opt_out: impl Into<String>) -> Self {
+        self.own_opt_out = Some(own_opt_out.into());
+        self
+    }
+
     /// The product that reports are about.
     #[must_use]
     pub fn product(&self) -> &Product {
         &self.product
     }
 
-    /// Replaces the product, for a host that learns from its [destinations](Builder::destinations) who gets the reports.
-    #[doc(hidden)]
+    /// Replaces the product of a builder that another crate has prepared, such as the one that a custom agent gets.
     pub fn with_product(self, product: Product) -> Self {
         Self { product, ..self }
     }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use tokio::sync::Mutex;
 
-use super::Builder;
+use super::{Builder, IdentifierWarning};
 use crate::engine::consent::choice::HostChoice;
 use crate::engine::consent::gate::{ConsentGate, ConsentSource};
 use crate::engine::consent::variables::{Decision, OptOutVariable, opt_out_variables};
@@ -19,7 +19,7 @@ use crate::engine::schedule::NextDue;
 use crate::engine::state::State;
 use crate::engine::status::{Preview, PreviewError};
 use crate::engine::warnings::{self, Warnings};
-use crate::engine::worker::WorkerThreads;
+use crate::engine::worker::{InFlight, WorkerThreads};
 use crate::engine::{Engine, Frequency, run};
 use crate::sink::Opener;
 use crate::{Context, Line, NotSent, Outcome, SinkContext};
@@ -138,7 +138,8 @@ impl Builder {
 
         let mut config_warnings = decision.warnings;
         config_warnings.extend(self.config_errors(&checks).iter().map(Line::new));
-        if cfg!(panic = "abort") {
+        // Operators can't change this, so it is no reason to add to a notice of one line.
+        if cfg!(panic = "abort") && self.own_opt_out.is_none() {
             let warning = "this program is built with panic = \"abort\": a provider or a sink that panics ends it";
             config_warnings.push(Line::from(warning));
         }
@@ -158,6 +159,10 @@ impl Builder {
         let always_absent = self.registry.remove_conflicts();
         self.registry.sort();
 
+        if !consent.is_opted_out() {
+            config_warnings.extend(self.missing_identifier());
+        }
+
         let counters = Counters::new(&self.registry.providers);
         let state = State::open(self.state_dir, Arc::clone(&self.installation), counters, &threads).await;
         let schedule = match frequency {
@@ -173,6 +178,7 @@ impl Builder {
         let mut engine = Engine {
             product: self.product,
             introduction: self.introduction,
+            own_opt_out: self.own_opt_out,
             frequency,
             schedule,
             registry: self.registry,
@@ -186,6 +192,7 @@ impl Builder {
             always_absent,
             started: Instant::now(),
             logged_notice: Cell::default(),
+            writing_to_stderr: InFlight::default(),
             next_due: NextDue::from_now(&schedule),
             requests,
             consent: ConsentGate::new(consent, self.consent_sources, choice),
@@ -196,6 +203,21 @@ impl Builder {
         };
         hold_back_new_fields(&mut engine);
         engine
+    }
+
+    /// The warning of [`Builder::warn_without_state_dir`], if it applies.
+    fn missing_identifier(&self) -> Option<Line> {
+        let IdentifierWarning { section, text } = self.identifier_warning?;
+        let has_destination = self.registry.destinations().next().is_some();
+        let is_supplied = self.sources.sections().any(|supplied| supplied.name() == section);
+        if self.state_dir.is_some() || !has_destination || is_supplied {
+            return None;
+        }
+
+        // The host may have excluded the section, or have an identifier in another one.
+        let identifiers: Vec<_> = self.catalogue().fields().filter(|field| field.installation.is_some()).collect();
+        let [identifier] = identifiers.as_slice() else { return None };
+        identifier.path.starts_with(&format!("{section}.")).then(|| Line::from(text))
     }
 }
 

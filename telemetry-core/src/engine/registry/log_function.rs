@@ -35,6 +35,8 @@ impl Sink for LogFunction {
 }
 
 impl LocalSink for LogFunction {
+    const IS_MAIN_LOG: bool = true;
+
     async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
         (self.0)(delivery.event())?;
         Ok(Receipt::new("written"))

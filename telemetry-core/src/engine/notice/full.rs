@@ -1,0 +1,99 @@
+//! The text of the default notice, which has several lines.
+
+use crate::engine::consent::{Consent, Doubt};
+use crate::engine::{Engine, Frequency};
+use crate::text::joined;
+use crate::{Line, NotSent, Product};
+
+/// In these methods, `obstacle` is why no report can be logged.
+impl Engine {
+    pub(super) fn full_notice(&self, consent: Consent, obstacle: Option<&Line>) -> Vec<String> {
+        let mut lines = vec![
+            "Telemetry".to_owned(),
+            "---------".to_owned(),
+            self.introduction(obstacle),
+            how_to_opt_out(&self.product, consent),
+        ];
+        if !self.product.page.is_empty() {
+            lines.push(format!("For more information visit {}", self.product.page));
+        }
+
+        lines.push(self.where_reports_go(consent, obstacle));
+        lines.push(match self.frequency {
+            Frequency::Scheduled => format!("Telemetry reports are made {}", self.schedule),
+            Frequency::Once => "One telemetry report is made now".to_owned(),
+        });
+        lines
+    }
+
+    /// What is collected, and who gets it.
+    fn introduction(&self, obstacle: Option<&Line>) -> String {
+        let name = self.product.name;
+
+        if let Some(text) = &self.introduction {
+            return match (obstacle, self.recipient()) {
+                (Some(_), _) => format!("{text} {name} sends no reports."),
+                (None, Some(recipient)) => format!("{text} {name} reports to {recipient}."),
+                (None, None) => format!("{text} {name} only logs its reports."),
+            };
+        }
+
+        let fate = match (obstacle, self.recipient()) {
+            (Some(_), _) => "not sent".to_owned(),
+            (None, Some(recipient)) => format!("collected by {recipient}"),
+            (None, None) => "only logged".to_owned(),
+        };
+        format!(
+            "{name} collects usage data in order to improve your experience. The data has no names, content or addresses, and is {fate}."
+        )
+    }
+
+    /// The company that gets the reports, or else the hosts of the receivers. `None` without a receiver.
+    fn recipient(&self) -> Option<String> {
+        if !self.has_destination() {
+            return None;
+        }
+
+        // The sentence has its own full stop, so "Acme Inc." loses one.
+        let company = self.product.company.trim_end_matches('.');
+        if !company.is_empty() {
+            return Some(company.to_owned());
+        }
+
+        Some(self.destination_hosts())
+    }
+
+    /// Names the destination even without consent, because consent can change later.
+    fn where_reports_go(&self, consent: Consent, obstacle: Option<&Line>) -> String {
+        let destinations = joined(self.destinations(), ", ");
+        let servers = joined(self.consent.servers(), " or ");
+
+        match (self.why_no_destination(), obstacle) {
+            (Some(NotSent::NoEndpoint), _) => "Telemetry reports go nowhere: no endpoint is configured".to_owned(),
+            (Some(why), _) => format!("Telemetry reports go nowhere: {why}"),
+            (None, Some(why)) => format!("Telemetry reports go nowhere, because they can't be logged: {why}"),
+            (None, None) if !consent.may_be_granted() => {
+                format!("Telemetry reports would otherwise go to {destinations}")
+            }
+            (None, None) if servers.is_empty() => format!("Telemetry reports go to {destinations}"),
+            (None, None) => format!("Telemetry reports go to {destinations}, unless {servers} is opted out"),
+        }
+    }
+}
+
+/// How to opt out, or who opted out, or why consent is unknown.
+fn how_to_opt_out(product: &Product, consent: Consent) -> String {
+    let opt_out = product.opt_out;
+    match consent {
+        Consent::Granted | Consent::Unknown(Doubt::Temporary(_)) => {
+            format!("You can opt out of sending telemetry by setting the {opt_out} environment variable to true.")
+        }
+        Consent::OptedOut(how) => format!("You have opted out of sending telemetry {how}."),
+        Consent::Unknown(Doubt::Variable { name }) => format!(
+            "No telemetry is sent, since the {name} environment variable is neither true nor false; opt out by setting it to true."
+        ),
+        Consent::Unknown(why) => format!(
+            "No telemetry is sent, {why}. You can opt out by setting the {opt_out} environment variable to true."
+        ),
+    }
+}

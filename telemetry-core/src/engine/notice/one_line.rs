@@ -1,0 +1,64 @@
+//! The text of the notice for hosts that call [`Builder::one_line_notice`](crate::Builder::one_line_notice).
+
+use std::time::Duration;
+
+use crate::engine::consent::{Consent, Doubt};
+use crate::engine::{Engine, Frequency};
+use crate::text::{HumanDuration, joined};
+use crate::{Line, NotSent};
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+impl Engine {
+    /// `own_opt_out` is the host's own way to opt out, and `obstacle` is why no report can be logged.
+    pub(super) fn one_line_notice(&self, own_opt_out: &str, consent: Consent, obstacle: Option<&Line>) -> String {
+        let variable = self.product.opt_out;
+        let how_to_opt_out = if own_opt_out.is_empty() {
+            format!("To opt out, set {variable}=true.")
+        } else {
+            format!("To opt out, {own_opt_out} or set {variable}=true.")
+        };
+
+        // Of several reasons to send nothing, the line gives the most lasting one.
+        let what_it_sends = match (consent, self.why_no_destination(), obstacle) {
+            (Consent::OptedOut(how), _, _) => format!("no usage reports: you have opted out {how}."),
+            (_, Some(NotSent::NoEndpoint), _) => "no usage reports: no endpoint is configured.".to_owned(),
+            (_, Some(why), _) => format!("no usage reports: {why}"),
+            (_, None, Some(why)) => format!("no usage reports, because they can't be logged: {why}"),
+            (Consent::Unknown(Doubt::Temporary(why)), None, None) => {
+                format!("no usage reports for now, {why}. {how_to_opt_out}")
+            }
+            (Consent::Unknown(why), None, None) => format!("no usage reports, {why}. {how_to_opt_out}"),
+            (Consent::Granted, None, None) => format!("{} to {}. {how_to_opt_out}", self.reports(), self.receivers()),
+        };
+
+        let name = self.product.name;
+        match &self.introduction {
+            Some(introduction) => format!("{introduction} {name} sends {what_it_sends}"),
+            None => format!("{name} sends {what_it_sends}"),
+        }
+    }
+
+    /// How many reports are sent, such as `a daily usage report`.
+    fn reports(&self) -> String {
+        match (self.frequency, self.schedule.interval) {
+            (Frequency::Once, _) => "one usage report".to_owned(),
+            (Frequency::Scheduled, DAY) => "a daily usage report".to_owned(),
+            (Frequency::Scheduled, interval) => format!("a usage report every {}", HumanDuration(interval)),
+        }
+    }
+
+    /// Who gets the reports, such as `Example Ltd at telemetry.example.com (https://example.com/telemetry)`.
+    fn receivers(&self) -> String {
+        let mut text = self.destination_hosts();
+        if !self.product.company.is_empty() {
+            text = format!("{} at {text}", self.product.company);
+        }
+        if !self.product.page.is_empty() {
+            text = format!("{text} ({})", self.product.page);
+        }
+
+        let servers = joined(self.consent.servers(), " or ");
+        if servers.is_empty() { text } else { format!("{text}, unless {servers} is opted out") }
+    }
+}

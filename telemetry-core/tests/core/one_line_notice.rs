@@ -1,0 +1,180 @@
+//! The one-line notice is true in every state.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::SystemTime;
+
+use crate::common::*;
+
+const HOW_TO_OPT_OUT: &str = "To opt out, pass --no-telemetry or set ACME_TELEMETRY_OPTOUT=true.";
+
+const SENDS: &str = "Acme Server sends a daily usage report to Acme Ltd at localhost (https://acme.example/telemetry). \
+                     To opt out, pass --no-telemetry or set ACME_TELEMETRY_OPTOUT=true.";
+
+fn server(transcript: &Transcript) -> Builder {
+    host(transcript).one_line_notice("pass --no-telemetry")
+}
+
+/// The lines of each notice, without the list of sections and sinks.
+fn notices(written: &[Written]) -> Vec<String> {
+    let is_part = |line: &&String| line.starts_with("Telemetry sections: ") || line.starts_with("Telemetry sinks: ");
+
+    let mut notices = Vec::new();
+    for entry in written {
+        let Written::Notice(lines) = entry else { continue };
+        let lines: Vec<_> = lines.iter().filter(|line| !is_part(line)).cloned().collect();
+        notices.push(lines.join("\n"));
+    }
+    notices
+}
+
+/// The notice at the start of a server that has a receiver, with this change.
+fn notice_with(change: impl FnOnce(Builder) -> Builder) -> String {
+    let transcript = Transcript::to(nearby());
+    let _telemetry = start(change(server(&transcript)));
+
+    notices(&transcript.when(TIMEOUT, |written| !written.is_empty())).remove(0)
+}
+
+#[test]
+fn it_names_product_company_destination_and_both_switches() {
+    let transcript = Transcript::to(nearby());
+
+    assert_eq!(notices(&reports(server(&transcript), &transcript, 2)), [SENDS]);
+}
+
+#[test]
+fn it_omits_what_is_missing() {
+    let product = Product { company: "", page: "", ..PRODUCT };
+
+    assert_eq!(
+        notice_with(|server| server.with_product(product).one_line_notice("")),
+        "Acme Server sends a daily usage report to localhost. To opt out, set ACME_TELEMETRY_OPTOUT=true."
+    );
+}
+
+#[test]
+fn it_begins_with_the_introduction() {
+    let notice = notice_with(|server| server.introduction("Counts show what to build next."));
+
+    assert_eq!(notice, format!("Counts show what to build next. {SENDS}"));
+}
+
+#[test]
+fn it_names_the_schedule() {
+    let notice = notice_with(|server| server.schedule(Schedule::new(HOUR, 6 * HOUR).unwrap()));
+    assert!(notice.starts_with("Acme Server sends a usage report every 6 h to Acme Ltd "), "{notice}");
+
+    let transcript = Transcript::to(nearby());
+    assert!(server(&transcript).report_once(std::future::pending()).is_delivered());
+    let notice = notices(&transcript.written()).remove(0);
+    assert!(notice.starts_with("Acme Server sends one usage report to Acme Ltd "), "{notice}");
+}
+
+#[test]
+fn it_says_who_opted_out() {
+    assert_eq!(
+        notice_with(|server| server.env_vars(EnvVars::from([("ACME_TELEMETRY_OPTOUT", "true")]))),
+        "Acme Server sends no usage reports: you have opted out by setting the ACME_TELEMETRY_OPTOUT environment variable to true."
+    );
+    assert_eq!(
+        notice_with(Builder::opt_out),
+        "Acme Server sends no usage reports: you have opted out in the configuration of this program."
+    );
+}
+
+#[test]
+fn it_says_that_there_is_no_endpoint() {
+    let transcript = Transcript::new();
+
+    assert_eq!(
+        notices(&reports(server(&transcript), &transcript, 2)),
+        ["Acme Server sends no usage reports: no endpoint is configured."]
+    );
+}
+
+#[test]
+fn it_says_that_the_endpoint_is_unusable() {
+    let transcript = Transcript::to(elsewhere());
+    let too_often = Schedule::new(HOUR, HOUR / 2).unwrap();
+
+    let notice = notices(&one_report(server(&transcript).schedule(too_often), &transcript)).remove(0);
+    assert!(notice.starts_with("Acme Server sends no usage reports: no sink can be used: "), "{notice}");
+}
+
+#[test]
+fn it_says_why_consent_is_unknown() {
+    assert_eq!(
+        notice_with(|server| server.env_vars(EnvVars::from([("DO_NOT_TRACK", "perhaps")]))),
+        format!(
+            "Acme Server sends no usage reports, since the DO_NOT_TRACK environment variable is neither true nor false. {HOW_TO_OPT_OUT}"
+        )
+    );
+    assert_eq!(
+        notice_with(|server| server.consent(async |_| Consent::unknown_for_now("since the database starts"))),
+        format!("Acme Server sends no usage reports for now, since the database starts. {HOW_TO_OPT_OUT}")
+    );
+}
+
+/// Waits 2 s for a source that does not answer.
+#[test]
+fn it_promises_no_reports_before_a_slow_source_has_answered() {
+    assert_eq!(
+        notice_with(|server| server.consent(async |_| std::future::pending().await)),
+        format!(
+            "Acme Server sends no usage reports for now, since it is still checking its settings. {HOW_TO_OPT_OUT}"
+        )
+    );
+}
+
+#[test]
+fn it_says_that_a_log_is_unusable_and_is_corrected_when_the_log_works() {
+    struct Unsteady;
+    static IS_BROKEN: AtomicBool = AtomicBool::new(true);
+
+    impl Sink for Unsteady {
+        type Channel = Local;
+
+        fn open(_cx: &SinkContext) -> Result<Option<Self>, OpenError> {
+            if IS_BROKEN.load(Ordering::SeqCst) { Err(OpenError::new("the disk is full")) } else { Ok(Some(Self)) }
+        }
+    }
+
+    impl LocalSink for Unsteady {
+        async fn deliver(&mut self, _delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
+            Ok(Receipt::new("taken"))
+        }
+    }
+
+    let transcript = Transcript::to(nearby());
+    let telemetry = start(server(&transcript).sink::<Unsteady>());
+    assert!(!telemetry.report().is_delivered());
+    IS_BROKEN.store(false, Ordering::SeqCst);
+    assert!(telemetry.report().is_delivered());
+
+    let unusable =
+        "Acme Server sends no usage reports, because they can't be logged: Unsteady (core): the disk is full";
+    assert_eq!(notices(&transcript.written()), [unusable, SENDS]);
+}
+
+#[test]
+fn it_is_corrected_before_the_first_report_that_is_sent() {
+    let transcript = Transcript::to(nearby());
+    let telemetry = start(server(&transcript).initial_consent(Consent::opted_out("on the settings page")));
+    telemetry.report();
+    telemetry.set_consent(Consent::Granted);
+    telemetry.report();
+
+    let written = transcript.written();
+    let opted_out = "Acme Server sends no usage reports: you have opted out on the settings page.";
+    assert_eq!(notices(&written), [opted_out, SENDS]);
+    assert_eq!(steps(&written), [Notice, Report, Outcome, ConsentChanged, Notice, Report, Opened, Posted, Outcome]);
+}
+
+#[test]
+fn a_field_that_is_held_back_gets_a_second_line() {
+    let notice = notice_with(|server| server.hold_back("alpha", SystemTime::now() + HOUR));
+
+    let (first, second) = notice.split_once('\n').unwrap();
+    assert_eq!(first, SENDS);
+    assert!(second.starts_with("Telemetry field alpha.count is new, and held back for another "), "{second}");
+}

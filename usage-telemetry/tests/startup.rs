@@ -1,0 +1,277 @@
+//! What an operator sees when a server starts. Each server is a child process, which logs to its standard output.
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests")]
+
+use std::env;
+use std::io::{self, Write};
+use std::process::{Command, Output};
+use std::thread;
+use std::time::Duration;
+
+use log::{LevelFilter, Log, Metadata, Record};
+use tempfile::TempDir;
+use usage_telemetry::{Builder, Consent, Product, Setup, Telemetry};
+
+/// Set in the child only. Its value is a directory for the child.
+const CHILD: &str = "TELEMETRY_TEST_CHILD";
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+const HOW_TO_OPT_OUT: &str = "You can opt out of sending telemetry by setting the ORBIT_TELEMETRY_OPTOUT ";
+
+mod hidden_log {
+    use telemetry_testkit::Collector;
+
+    use super::*;
+
+    /// A server that keeps a report history, and whose log shows only the server's own lines.
+    fn server(endpoint: &str) -> Builder {
+        start_log("my_server");
+        orbit().data_dir(directory()).endpoint(endpoint).builder()
+    }
+
+    #[test]
+    fn the_notice_is_on_standard_error_from_the_start() {
+        let Some(printed) = in_child(|| wait_for_start(&server("https://telemetry.invalid").start())) else { return };
+
+        assert!(printed.errors.contains(HOW_TO_OPT_OUT), "{printed:?}");
+        assert!(printed.errors.contains("\nTelemetry reports go to https://telemetry.invalid:443\n"), "{printed:?}");
+    }
+
+    #[test]
+    fn the_notice_is_written_once() {
+        let Some(printed) = in_child(|| {
+            let collector = Collector::start().unwrap();
+            let telemetry = server(&collector.url()).start();
+            assert!(is_delivered(&telemetry));
+            assert!(is_delivered(&telemetry));
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.errors.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+    }
+
+    #[test]
+    fn a_server_without_an_endpoint_is_silent() {
+        let Some(printed) = in_child(|| assert!(!is_delivered(&server("").start()))) else { return };
+
+        assert_eq!(printed.errors, "");
+    }
+
+    #[test]
+    fn a_server_is_silent_until_its_users_switch_reports_on() {
+        let Some(printed) = in_child(|| {
+            let collector = Collector::start().unwrap();
+            let telemetry = server(&collector.url()).initial_consent(Consent::opted_out("on the page")).start();
+            assert!(!is_delivered(&telemetry));
+
+            writeln!(io::stderr(), "switched on").unwrap();
+            telemetry.set_consent(Consent::Granted);
+            assert!(is_delivered(&telemetry));
+        }) else {
+            return;
+        };
+
+        assert!(printed.errors.starts_with("switched on\nTelemetry\n"), "{printed:?}");
+        assert!(printed.errors.contains(HOW_TO_OPT_OUT), "{printed:?}");
+    }
+
+    #[test]
+    fn a_log_that_is_set_up_late_gets_the_notice() {
+        let Some(printed) = in_child(|| {
+            let collector = Collector::start().unwrap();
+            let builder = orbit().data_dir(directory()).endpoint(&collector.url()).builder();
+            let telemetry = builder.initial_consent(Consent::opted_out("on the page")).start();
+            wait_for_start(&telemetry);
+
+            start_log("telemetry");
+            telemetry.set_consent(Consent::Granted);
+            assert!(is_delivered(&telemetry));
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+        assert_eq!(printed.errors, "");
+    }
+
+    #[test]
+    fn a_function_of_the_server_can_be_its_log() {
+        let Some(printed) = in_child(|| {
+            let collector = Collector::start().unwrap();
+            let telemetry = server(&collector.url()).log_to(|text| writeln!(io::stdout(), "{text}")).start();
+            assert!(is_delivered(&telemetry));
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+        assert_eq!(printed.errors, "");
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")] // It needs `/dev/full`.
+    fn nothing_is_sent_if_standard_error_fails_too() {
+        if is_child() {
+            let collector = Collector::start().unwrap();
+            println!("{}", server(&collector.url()).start().report_now().wait(TIMEOUT).unwrap());
+            assert_eq!(collector.connections(), 0);
+            return;
+        }
+
+        let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let printed = Printed::by(child(&directory).stderr(full));
+
+        assert!(printed.log.contains("the notice can't be written to standard error: No space left"), "{printed:?}");
+    }
+}
+
+#[cfg(feature = "installation")]
+mod missing_data_directory {
+    use usage_telemetry::Identifier;
+    use usage_telemetry::http::HttpEndpoint;
+    use usage_telemetry::installation::Installation;
+
+    use super::*;
+
+    /// Nothing listens there, and no test sends to it.
+    const ENDPOINT: &str = "http://127.0.0.1:9/v1/reports";
+
+    const WARNING: &str = "Telemetry has no data directory, so each report is counted as a separate installation: \
+                           pass a directory to `Setup::data_dir`";
+
+    fn server() -> Builder {
+        orbit().endpoint(ENDPOINT).builder()
+    }
+
+    #[test]
+    fn the_log_warns_once() {
+        let collector = telemetry_testkit::Collector::start().unwrap();
+
+        assert_eq!(warnings(orbit().endpoint(&collector.url()).builder(), 2), [WARNING]);
+    }
+
+    #[test]
+    fn the_log_also_warns_if_the_endpoint_is_a_setting() {
+        assert_eq!(warnings(orbit().builder().setting(HttpEndpoint::parse(ENDPOINT).unwrap()), 0), [WARNING]);
+    }
+
+    #[test]
+    fn the_log_does_not_warn_if_nothing_is_sent() {
+        assert_eq!(warnings(orbit().builder(), 0), [""; 0]);
+        assert_eq!(warnings(server().opt_out(), 0), [""; 0]);
+    }
+
+    #[test]
+    fn the_log_does_not_warn_if_the_server_has_taken_care_of_the_identifier() {
+        let directory = tempfile::tempdir().unwrap();
+
+        assert_eq!(warnings(orbit().endpoint(ENDPOINT).data_dir(directory.path()).builder(), 0), [""; 0]);
+        assert_eq!(warnings(server().state_dir(directory.path()), 0), [""; 0]);
+        assert_eq!(warnings(server().values(|| Ok(Installation { id: Identifier::from(7) })), 0), [""; 0]);
+        assert_eq!(warnings(server().without("installation"), 0), [""; 0]);
+        assert_eq!(warnings(server().without("installation.id"), 0), [""; 0]);
+    }
+
+    /// The warnings of a server that makes this many reports.
+    fn warnings(server: Builder, reports: usize) -> Vec<String> {
+        let (sender, warnings) = std::sync::mpsc::channel();
+        let server = server.env_vars([("DO_NOT_TRACK", "0")].into()).log_to(|_| Ok(())).observe(move |event| {
+            if let usage_telemetry::LogEvent::Warning(line) = event {
+                sender.send(line.to_string()).unwrap();
+            }
+        });
+
+        let telemetry = server.start();
+        wait_for_start(&telemetry);
+        for _ in 0..reports {
+            assert!(is_delivered(&telemetry));
+        }
+
+        assert_eq!(telemetry.stop(TIMEOUT), usage_telemetry::Stopped::InTime);
+        warnings.try_iter().collect()
+    }
+}
+
+fn orbit() -> Setup {
+    Setup::new(Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry"), "4.2.0")
+}
+
+/// Telemetry answers a preview only after it has logged the notice and the startup warnings.
+fn wait_for_start(telemetry: &Telemetry) {
+    telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
+}
+
+fn is_delivered(telemetry: &Telemetry) -> bool {
+    telemetry.report_now().wait(TIMEOUT).unwrap().is_delivered()
+}
+
+/// A log that shows one target, as with `RUST_LOG=my_server=info`.
+struct Logger {
+    target: &'static str,
+}
+
+fn start_log(target: &'static str) {
+    log::set_logger(Box::leak(Box::new(Logger { target }))).unwrap();
+    log::set_max_level(LevelFilter::Info);
+}
+
+impl Log for Logger {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        metadata.target() == self.target
+    }
+
+    fn log(&self, record: &Record<'_>) {
+        if self.enabled(record.metadata()) {
+            println!("{} {}", record.level(), record.args());
+        }
+    }
+
+    fn flush(&self) {}
+}
+
+/// What a child has printed.
+#[derive(Debug)]
+struct Printed {
+    log: String,
+    errors: String,
+}
+
+impl Printed {
+    fn by(child: &mut Command) -> Self {
+        let Output { status, stdout, stderr } = child.output().unwrap();
+        let printed = Self { log: String::from_utf8(stdout).unwrap(), errors: String::from_utf8(stderr).unwrap() };
+
+        assert!(status.success(), "{printed:?}");
+        assert!(printed.log.contains("1 passed"), "{printed:?}");
+        printed
+    }
+}
+
+/// Runs the current test again in a child process, and returns what that printed. In the child, it runs `server` instead.
+fn in_child(server: impl FnOnce()) -> Option<Printed> {
+    if is_child() {
+        server();
+        return None;
+    }
+
+    let directory = tempfile::tempdir().unwrap();
+    Some(Printed::by(&mut child(&directory)))
+}
+
+/// The command that runs the current test again, without the variables of this process.
+fn child(directory: &TempDir) -> Command {
+    let mut command = Command::new(env::current_exe().unwrap());
+    command.args(["--exact", thread::current().name().unwrap(), "--nocapture"]);
+    command.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, directory.path());
+    command
+}
+
+fn is_child() -> bool {
+    env::var_os(CHILD).is_some()
+}
+
+/// The child's empty directory.
+fn directory() -> std::ffi::OsString {
+    env::var_os(CHILD).unwrap()
+}
