@@ -23,41 +23,41 @@ use crate::service::{self, SERVICE_VARIABLE};
 use crate::state::record::RecordCommand;
 use crate::status::StatusOptions;
 
-/// Usage telemetry beside a KurrentDB or EventStoreDB node.
+/// Usage telemetry for a KurrentDB or EventStoreDB node.
 ///
-/// The agent logs a pseudonymous report one hour after start and then every 24 hours. It sends reports only to an
-/// endpoint that you set. To opt out, set KURRENTDB_TELEMETRY_OPTOUT, EVENTSTORE_TELEMETRY_OPTOUT or DO_NOT_TRACK to
-/// true.
+/// The agent logs a pseudonymous report an hour after startup, then every 24 hours. Nothing is sent until you set an
+/// endpoint. To opt out, set KURRENTDB_TELEMETRY_OPTOUT, EVENTSTORE_TELEMETRY_OPTOUT or DO_NOT_TRACK to true.
 #[derive(Debug, Parser)]
 #[command(name = "telemetry-agent", version)]
 pub(crate) enum Command {
-    /// Log and send reports on the schedule, until you stop it.
+    /// Log and send reports on schedule until stopped.
     Run(Options),
-    /// Print the report that would be sent now. Sends nothing, and also works after an opt-out.
+    /// Print the report that would be sent now, without sending it. This also works after opting out.
     ///
-    /// The exit code is 0 if the node responded, 1 if it can't be read, and 2 for bad input.
+    /// Exits with 0 if the node responded, 1 if it can't be read, and 2 for invalid input.
     Preview(Options),
     /// Send one report now and show the result, to test the connection to a receiver.
     ///
-    /// Takes the options of `run`. You can use it while the agent runs: the schedule stays the same. To a receiver on
-    /// another machine, it sends nothing within an hour after the last report of its state directory. The exit code is 0 if every receiver
-    /// accepted the report, 1 if not, and 2 for bad input.
+    /// Accepts the same options as `run`, and doesn't affect the schedule of a running agent. With a state directory,
+    /// it won't send to a remote receiver within an hour of the previous report. Exits with 0 if every receiver
+    /// accepted the report, 1 if not, and 2 for invalid input.
     Send(Options),
-    /// Show whether reports will be sent. If not, show why and how to fix that. Sends no report.
+    /// Show whether reports will be sent and, if not, why and how to fix it. Doesn't send a report.
     ///
-    /// Takes the options of `run`. Unless you opted out, it connects to the endpoint, checks its certificate, and asks a
-    /// `telemetry-receiver` whether it accepts reports. If an agent runs with the state directory, the first line is about
-    /// that agent. The exit code is 0 if reports will be sent, if you opted out, or if no endpoint is set. It is 2 for bad
-    /// input, and otherwise 1, also if the running agent lacks your opt-out.
+    /// Accepts the same options as `run`. Unless you have opted out, it connects to the endpoint, verifies its
+    /// certificate, and asks whether it accepts reports if it is a `telemetry-receiver`. If an agent is running with
+    /// the same state directory, the first line describes that agent. Exits with 0 if reports will be sent, you have
+    /// opted out or no endpoint is set, and with 2 for invalid input. Otherwise it exits with 1, including when the
+    /// running agent hasn't picked up your opt-out.
     Check(CheckOptions),
     #[cfg(feature = "kurrentdb")]
-    /// Compare the node's own report with this agent's, field by field.
+    /// Compare the node's built-in report with the agent's, field by field.
     ///
-    /// The node logs its report one hour after its start and then every 24 hours. The exit code is 0 if every
-    /// difference is explained, 1 if one is not, and 2 if there is nothing to compare.
+    /// The node logs its report an hour after startup, then every 24 hours. Exits with 0 if every difference is
+    /// explained, 1 if not, and 2 if there is nothing to compare.
     Compare {
-        /// The node's log of a day on which it logged its report, such as log20261122.json. For a journal,
-        /// the output of `journalctl --output=cat`.
+        /// A node log file that contains the built-in report, such as log20261122.json. If the node logs to the
+        /// journal, use the output of `journalctl --output=cat`.
         #[arg(long, value_name = "FILE", requires = "node")]
         node_log: PathBuf,
         #[command(flatten)]
@@ -66,10 +66,11 @@ pub(crate) enum Command {
     #[cfg(feature = "record-sink")]
     #[command(flatten)]
     Record(RecordCommand),
-    /// Show whether an agent runs, the result of its last report, and when the next one is due.
+    /// Show whether an agent is running, the result of its last report and when the next one is due.
     ///
-    /// The exit code is 0 if all is well or no report is due yet, 1 if the last report failed, 3 if no agent runs or
-    /// its report is over an hour late, and 2 for bad input. With --alive, a failed report is 0, too.
+    /// Exits with 0 if all is well or no report has been due yet, 1 if the last report failed, 2 for invalid input, and
+    /// 3 if no agent is running or its report is more than an hour overdue. With --alive, a failed report also exits
+    /// with 0.
     Status(StatusOptions),
     /// List every field that this build can send.
     Fields {
@@ -95,7 +96,7 @@ pub(crate) enum Format {
 
 /// The groups of options that only reporting commands need. Other commands accept them, but `--help` hides them.
 /// Every command shows `--state-dir`, because new fields are held back until a state directory has seen them.
-const REPORTING_GROUPS: [&str; 3] = ["The endpoint", "Times", "The log"];
+const REPORTING_GROUPS: [&str; 3] = ["Endpoint", "Schedule", "Logging"];
 
 /// The options that only `run` needs.
 const SCHEDULE_OPTIONS: [&str; 4] = ["first_report", "interval", "spread", "metrics_file"];
@@ -207,14 +208,14 @@ mod tests {
         });
         let options: Vec<_> = options.collect();
 
-        let password = "The password, if it is not in a file. A file is safer";
+        let password = "The password, if you don't use a password file. A file is safer";
         let password = commented(PASSWORD_VARIABLE, "", password);
         let opt_out = "Set this to true to send nothing. Reports are still logged";
         let opt_out = commented(PRODUCT.opt_out, "true", opt_out);
 
-        let head = "# The options of `telemetry-agent run`. Remove the # to set one. An empty value counts as not set.\n\
-                    # systemd reads this file, not a shell: omit `export`, and put values with blanks, quotes or backslashes between\n\
-                    # single quotes.\n";
+        let head = "# The options of `telemetry-agent run`. Uncomment a line to set it. Empty values are ignored.\n\
+                    # This file is read by systemd, not by a shell: omit `export`, and wrap values that contain spaces, quotes or\n\
+                    # backslashes in single quotes.\n";
         let text = [&[head.to_owned()], options.as_slice(), &[password, opt_out]].concat().join("\n");
         check("telemetry-agent.env", &text);
     }
@@ -279,7 +280,7 @@ mod tests {
 
     const CATALOGUE_HEAD: &str = "# Fields of a report
 
-A report contains only these fields. Any section can be absent. `schema.json` beside this file is a JSON Schema that rejects everything else.
+A report contains only these fields. Any section can be absent. `schema.json`, in the same directory, is a JSON Schema that rejects everything else.
 `cargo xtask catalogue` generates both files from the sections.
 
 ";

@@ -14,35 +14,34 @@ use crate::files;
 telemetry_core::link!(telemetry_http_sink);
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "The endpoint")]
+#[command(next_help_heading = "Endpoint")]
 pub(crate) struct EndpointOptions {
-    /// Where to send reports: an https URL, or http on this machine. Without it, nothing is sent.
+    /// The URL to send reports to, which must use https unless it is on this machine. Without it, nothing is sent.
     #[arg(long, value_name = "URL", env = "TELEMETRY_AGENT_ENDPOINT", hide_env_values = true)]
     #[arg(value_parser = HttpEndpoint::parse)]
     endpoint: Option<HttpEndpoint>,
 
-    /// A PEM file with the certificates to trust for the endpoint, instead of the system's. The agent reads it for
-    /// each report.
+    /// A PEM file of CA certificates to trust for the endpoint, instead of the system's. It is reread for every report.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_ENDPOINT_CA_FILE", requires = "endpoint")]
     endpoint_ca_file: Option<PathBuf>,
 
-    /// The proxy for an https endpoint, such as http://proxy.example.com:3128.
+    /// The proxy to use for an https endpoint, such as http://proxy.example.com:3128.
     #[arg(long, value_name = "URL", env = "TELEMETRY_AGENT_ENDPOINT_PROXY", hide_env_values = true)]
     #[arg(requires = "endpoint", value_parser = HttpProxy::parse)]
     endpoint_proxy: Option<HttpProxy>,
 
-    /// A file with headers for the endpoint, such as Authorization: Bearer TOKEN; the service needs the drop-in
-    /// headers.conf instead. The agent reads the file for each report. The default is the service's credential
-    /// `headers`, if it has one.
+    /// A file of extra request headers, such as Authorization: Bearer TOKEN; for the systemd service, use the
+    /// headers.conf drop-in instead. It is reread for every report. Defaults to the service's `headers` credential, if
+    /// there is one.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_ENDPOINT_HEADER_FILE", requires = "endpoint")]
     endpoint_header_file: Option<PathBuf>,
 
-    /// The company that receives the reports. The startup notice names it, or else the endpoint's host.
+    /// The company that receives the reports, as shown in the startup notice. Defaults to the endpoint's host name.
     #[arg(long, value_name = "NAME", env = "TELEMETRY_AGENT_COMPANY", value_parser = company)]
     company: Option<String>,
 
-    /// The URL of the company's privacy page, for the startup notice. The default is Kurrent's page if Kurrent receives
-    /// the reports.
+    /// The URL of the company's privacy page, as shown in the startup notice. Defaults to Kurrent's page if reports go
+    /// to Kurrent.
     #[arg(long, value_name = "URL", env = "TELEMETRY_AGENT_COMPANY_PAGE", value_parser = page)]
     company_page: Option<String>,
 }

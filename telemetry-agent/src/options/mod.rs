@@ -47,10 +47,10 @@ pub(crate) enum Reports {
 }
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "The report")]
+#[command(next_help_heading = "Report")]
 pub(crate) struct ReportOptions {
-    /// Leave out a section or a field, such as gossip or database.firstEpochId. `fields` lists them. You can repeat the
-    /// option. The variable takes a comma-separated list.
+    /// Exclude a section or field, such as gossip or database.firstEpochId. Run `fields` to list them. The option can
+    /// be repeated, and the environment variable accepts a comma-separated list.
     #[arg(long, value_name = "PATH", env = "TELEMETRY_AGENT_WITHOUT", value_delimiter = ',')]
     without: Vec<String>,
 }
@@ -65,14 +65,14 @@ impl ReportOptions {
 const LOOK_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "This machine")]
+#[command(next_help_heading = "Machine")]
 pub(crate) struct MachineOptions {
-    /// A directory on the disk whose size is reported, such as the data directory.
+    /// Any directory on the disk whose size should be reported, such as the data directory.
     #[cfg_attr(feature = "environment", arg(long, value_name = "DIR", env = "TELEMETRY_AGENT_DATA_DIR"))]
     #[cfg_attr(not(feature = "environment"), arg(skip))]
     data_dir: Option<PathBuf>,
 
-    /// The number of cores that the node can use. Set it if the agent runs in another container than the node.
+    /// The number of cores available to the node. Set this if the agent runs in a different container from the node.
     #[cfg(feature = "environment")]
     #[arg(long, value_name = "NUMBER", env = "TELEMETRY_AGENT_CORE_COUNT", value_parser = core_count)]
     core_count: Option<NonZeroU32>,
@@ -118,28 +118,27 @@ fn core_count(text: &str) -> Result<NonZeroU32, &'static str> {
 }
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Times")]
+#[command(next_help_heading = "Schedule")]
 pub(crate) struct Times {
-    /// How long the agent and the node have to run before a report. Less than an hour is only possible with an endpoint on
-    /// this machine.
+    /// How long the agent and the node must be up before a report. Values under an hour require an endpoint on this
+    /// machine.
     #[arg(long, value_name = "TIME", default_value = "1h", env = "TELEMETRY_AGENT_FIRST_REPORT")]
     #[arg(value_parser = duration)]
     pub(crate) first_report: Duration,
 
-    /// The time between reports. Less than an hour is only possible with an endpoint on this machine.
+    /// The time between reports. Values under an hour require an endpoint on this machine.
     #[arg(long, value_name = "TIME", default_value = "24h", env = "TELEMETRY_AGENT_INTERVAL")]
     #[arg(value_parser = duration)]
     pub(crate) interval: Duration,
 
-    /// The maximum extra delay before the first report. Each agent gets a fixed part of it, so that agents that start
-    /// together do not report together.
+    /// The maximum offset to add to the schedule. Each agent picks a fixed offset up to this value, so that agents that
+    /// start together don't report together.
     #[arg(long, value_name = "TIME", default_value = "0s", env = "TELEMETRY_AGENT_SPREAD")]
     #[arg(value_parser = duration)]
     pub(crate) spread: Duration,
 
-    /// The directory for the schedule, the status and the report history. With it, restarts don't cause extra
-    /// reports. A report that can't be added to the history is not sent. The default is the directory that systemd sets in
-    /// STATE_DIRECTORY.
+    /// The directory for the schedule, status and report history. It prevents restarts from causing extra reports. A
+    /// report that can't be added to the history is not sent. Defaults to systemd's STATE_DIRECTORY.
     #[arg(long, value_name = "DIR", env = "TELEMETRY_AGENT_STATE_DIR")]
     pub(crate) state_dir: Option<PathBuf>,
 }
@@ -158,21 +157,20 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
 }
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "The log")]
+#[command(next_help_heading = "Logging")]
 pub(crate) struct LogOptions {
-    /// The directory for log files. The agent writes one per day and keeps 30. The default is the directory that
-    /// systemd sets in LOGS_DIRECTORY.
+    /// The directory for log files. The agent writes one per day and keeps the last 30. Defaults to systemd's
+    /// LOGS_DIRECTORY.
     #[arg(long = "log-dir", value_name = "DIR", env = "TELEMETRY_AGENT_LOG_DIR")]
     pub(crate) directory: Option<PathBuf>,
 
-    /// A file for metrics in the text format of Prometheus, for the text file collector of node_exporter. No port is
-    /// opened.
+    /// A file to write Prometheus metrics to, for node_exporter's textfile collector. No port is opened.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_METRICS_FILE")]
     #[arg(value_parser = PathBufValueParser::new().try_map(file))]
     pub(crate) metrics_file: Option<PathBuf>,
 
     /// The log level. The startup notice, reports and their results are logged at every level except off, which also
-    /// stops sending.
+    /// disables sending.
     #[arg(
         long = "log-level",
         value_enum,
@@ -183,7 +181,7 @@ pub(crate) struct LogOptions {
     )]
     pub(crate) level: LogLevel,
 
-    /// The format of the console and the log files. The journal of systemd always gets text.
+    /// The log format for the console and log files. The systemd journal always receives text.
     #[arg(long = "log-format", value_enum, ignore_case = true, value_name = "FORMAT", default_value_t)]
     #[arg(env = "TELEMETRY_AGENT_LOG_FORMAT")]
     pub(crate) format: LogFormat,
@@ -202,7 +200,7 @@ pub(crate) fn word(value: &impl ValueEnum) -> String {
 /// The format of log events.
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
 pub(crate) enum LogFormat {
-    /// Text. A report has several lines.
+    /// Plain text, with reports spanning several lines.
     #[default]
     Text,
     /// One JSON object per line.
@@ -239,8 +237,8 @@ impl From<LogLevel> for LevelFilter {
 
 #[derive(Args, Debug)]
 pub(crate) struct StateDirOption {
-    /// The agent's state directory, or the folder of one node in it. `history` and `export` also take the data
-    /// directory of a server that embeds `usage-telemetry`. The default is the installed service's.
+    /// The agent's state directory, or one node's subdirectory. `history` and `export` also accept the data directory
+    /// of a server that embeds `usage-telemetry`. Defaults to the installed service's directory.
     #[arg(long, value_name = "DIR", env = "TELEMETRY_AGENT_STATE_DIR")]
     state_dir: Option<PathBuf>,
 }
@@ -296,7 +294,7 @@ pub(crate) mod node {
 
     #[derive(Args, Debug)]
     pub(crate) struct NodeOptions {
-        /// Changes nothing, because this build always reports on this machine only.
+        /// Has no effect, because this build can only report on this machine.
         #[arg(long, env = "TELEMETRY_AGENT_NO_NODE", hide = true, value_parser = clap::builder::BoolishValueParser::new())]
         no_node: bool,
     }

@@ -14,10 +14,10 @@ use self::operator::OperatorOptions;
 use crate::files::{self, CREDENTIALS};
 
 #[derive(Args, Debug)]
-#[command(next_help_heading = "The node")]
+#[command(next_help_heading = "Node")]
 pub(crate) struct NodeOptions {
-    /// The URL of the node, such as https://127.0.0.1:2113. A node with `EnableUnixSocket: true` can also be read
-    /// without a user at unix:/var/lib/kurrentdb/kurrent.sock (up to 25.0: eventstore.sock).
+    /// The URL of the node, such as https://127.0.0.1:2113. If the node has `EnableUnixSocket: true`, you can use
+    /// unix:/var/lib/kurrentdb/kurrent.sock, which needs no user (eventstore.sock in 25.0 and earlier).
     #[arg(long = "node", id = "node", value_name = "URL", env = "TELEMETRY_AGENT_NODE", hide_env_values = true)]
     #[arg(value_parser = node_address)]
     pub(crate) address: Option<NodeAddress>,
@@ -26,29 +26,30 @@ pub(crate) struct NodeOptions {
     #[arg(long, env = "TELEMETRY_AGENT_NO_NODE", value_parser = clap::builder::BoolishValueParser::new())]
     pub(crate) no_node: bool,
 
-    /// A PEM file with the certificates to trust for the node, instead of the system's.
+    /// A PEM file of CA certificates to trust for the node, instead of the system's.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_CA_FILE", requires = "node")]
     pub(crate) ca_file: Option<PathBuf>,
 
-    /// Whether the node runs on this machine, so that the agent can read its cores, architecture, operating system
-    /// and container.
+    /// Whether the node runs on this machine, in which case the agent reads the core count, architecture, operating
+    /// system and container status locally.
     #[arg(long, value_enum, ignore_case = true, value_name = "WHEN", default_value_t)]
     #[arg(env = "TELEMETRY_AGENT_SAME_MACHINE", requires = "node", num_args = 0..=1, default_missing_value = "yes")]
     pub(crate) same_machine: SameMachine,
 
-    /// The user for reading the node. Set the password with --password-file or the variable TELEMETRY_AGENT_PASSWORD.
+    /// The user to authenticate as. Supply the password with --password-file or the TELEMETRY_AGENT_PASSWORD
+    /// environment variable.
     #[arg(long, value_name = "NAME", env = "TELEMETRY_AGENT_USER", value_parser = user)]
     pub(crate) user: Option<String>,
 
     #[arg(long, hide = true, value_parser = no_password)]
     password: Option<Infallible>,
 
-    /// The file with the password; the service needs the drop-in password.conf instead. A line feed at the end of the
-    /// file is ignored. The default is the service's credential `password`, if it has one.
+    /// A file containing the password; for the systemd service, use the password.conf drop-in instead. A trailing
+    /// newline is ignored. Defaults to the service's `password` credential, if there is one.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_PASSWORD_FILE", requires = "user")]
     pub(crate) password_file: Option<PathBuf>,
 
-    /// What to do if the node is opted out, or if its opt-out is unknown.
+    /// What to do if the node is opted out, or if its opt-out setting can't be read.
     #[arg(long, value_enum, ignore_case = true, value_name = "WHAT", default_value_t)]
     #[arg(env = "TELEMETRY_AGENT_NODE_OPTOUT")]
     pub(crate) node_optout: NodeOptout,
@@ -112,19 +113,19 @@ pub(crate) enum NodeOptout {
     /// Log reports, but send nothing.
     #[default]
     Honour,
-    /// Send reports anyway. Use this only with an endpoint of your own.
+    /// Send reports anyway. Use this only with an endpoint that you control.
     Ignore,
 }
 
 /// Whether the node runs on this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum SameMachine {
-    /// Yes if its URL is a loopback address or a socket.
+    /// Assume so if the node URL is a loopback address or a socket.
     #[default]
     Auto,
-    /// Yes, whatever its URL is.
+    /// The node runs on this machine, regardless of its URL.
     Yes,
-    /// No, for example if it runs in another container with a published port.
+    /// The node runs elsewhere, such as in another container with a published port.
     No,
 }
 
@@ -153,13 +154,13 @@ mod operator {
     use telemetry_providers::release::{Edition, TagPrefix};
 
     #[derive(Args, Debug)]
-    #[command(next_help_heading = "The node")]
+    #[command(next_help_heading = "Node")]
     pub(crate) struct OperatorOptions {
-        /// The release tag to report, such as oss-v23.10.0. Nodes do not supply it.
+        /// The release tag to report, such as oss-v23.10.0. The node's API doesn't expose it.
         #[arg(long, value_name = "TEXT", env = "TELEMETRY_AGENT_TAG", requires = "node")]
         tag: Option<Tag<TagPrefix>>,
 
-        /// The edition to report, for nodes from 24.2 on: local, oss, ce or ee.
+        /// The edition to report for nodes running 24.2 or later: local, oss, ce or ee.
         #[arg(long, value_name = "NAME", env = "TELEMETRY_AGENT_EDITION", requires = "node", value_parser = edition)]
         edition: Option<Edition>,
     }

@@ -63,15 +63,15 @@ const RECORD_OF_SERVER: &str = "telemetry-reports";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecordCommand {
-    /// List the recorded reports with their time, destination and result.
+    /// List past reports with their time, destination and result.
     ///
-    /// The exit code is 0, or 1 if the record was changed. It is 2 for bad input, or if there is no record.
+    /// Exits with 0 on success, 1 if the history has been modified, and 2 for invalid input or if there is no history.
     History(HistoryOptions),
-    /// Export the exact text of each recorded report to a file, to import it into a receiver or to compare it.
+    /// Export the exact text of each past report to a file, for comparison or for import into a receiver.
     ///
-    /// Each line is a JSON object with text, hash and key. The last line has the hash of the record's end, for
-    /// `history --head`. The exit code is 0, or 1 if the record was changed. It is 2 for bad input, or if there is no
-    /// record.
+    /// Each line is a JSON object with text, hash and key. The last line contains the history's final hash, for use
+    /// with `history --head`. Exits with 0 on success, 1 if the history has been modified, and 2 for invalid input or
+    /// if there is no history.
     Export(ExportOptions),
 }
 
@@ -212,31 +212,32 @@ pub(crate) struct HistoryOptions {
     #[command(flatten)]
     state_dir: StateDirOption,
 
-    /// List only the last NUMBER lines.
+    /// List only the last NUMBER entries.
     #[arg(long, value_name = "NUMBER", conflicts_with_all = ["show", "verify", "head"])]
     last: Option<usize>,
 
-    /// List events since a day, such as 2026-11-28, or a time, such as 2026-11-28T12:00:00Z.
+    /// List events since a date, such as 2026-11-28, or a time, such as 2026-11-28T12:00:00Z.
     #[arg(long, value_name = "DATE", value_parser = moment, conflicts_with_all = ["show", "verify", "head"])]
     since: Option<SystemTime>,
 
-    /// List only reports with this section or field, such as gossip or environment.os.
+    /// List only reports that contain this section or field, such as gossip or environment.os.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["show", "verify", "head"])]
     with: Option<String>,
 
-    /// Print the exact text of a report. HASH is the start of the hash of its line or text.
+    /// Print the exact text of a report. HASH is a prefix of the hash of its line or of its text.
     #[arg(long, value_name = "HASH", conflicts_with_all = ["verify", "head"])]
     show: Option<String>,
 
-    /// Print the recorded lines, which are JSON objects.
+    /// Print the history's raw lines, which are JSON objects.
     #[arg(long, conflicts_with_all = ["verify", "head"])]
     json: bool,
 
-    /// Check whether the record was changed.
+    /// Verify that the history hasn't been modified.
     #[arg(long)]
     verify: bool,
 
-    /// Check whether the record has a line with this hash. Outcomes in the log and exports end with such a hash.
+    /// Verify that the history contains a line with this hash. Such a hash ends each result in the log, and each
+    /// export.
     #[arg(long, value_name = "HASH")]
     head: Option<Sha256>,
 }
@@ -246,11 +247,11 @@ pub(crate) struct ExportOptions {
     #[command(flatten)]
     state_dir: StateDirOption,
 
-    /// Export reports since a day, such as 2026-11-28, or a time, such as 2026-11-28T12:00:00Z.
+    /// Export reports since a date, such as 2026-11-28, or a time, such as 2026-11-28T12:00:00Z.
     #[arg(long, value_name = "DATE", value_parser = moment)]
     since: Option<SystemTime>,
 
-    /// The file to create, or - for standard output. It must not exist.
+    /// The file to create, or - for standard output. The file must not already exist.
     #[arg(long, value_name = "FILE")]
     output: PathBuf,
 }

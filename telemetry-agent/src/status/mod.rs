@@ -41,7 +41,7 @@ pub(crate) struct StatusOptions {
     #[arg(long)]
     json: bool,
 
-    /// Only check whether an agent runs and is not overdue. Failures of the receiver are ignored.
+    /// Check only that an agent is running and isn't overdue, ignoring failed reports.
     #[arg(long)]
     alive: bool,
 }

@@ -20,101 +20,105 @@ const SERVICE_DATABASE: &str = "/var/lib/telemetry-receiver/telemetry.sqlite";
 /// Where other receivers keep theirs.
 const DATABASE: &str = "telemetry.sqlite";
 
-/// Takes usage reports over HTTP, stores them, and shows the results on a dashboard.
+/// Accepts usage reports over HTTP, stores them and shows the results on a dashboard.
 #[derive(Debug, Parser)]
 #[command(name = "telemetry-receiver", version)]
 pub(crate) enum Command {
-    /// Take reports and serve the dashboard, until the process is told to stop.
+    /// Accept reports and serve the dashboard until stopped.
     Serve(Box<ServeOptions>),
-    /// Describe the fields of sample reports, and print a catalogue for `serve --catalogue`.
+    /// Generate a catalogue for `serve --catalogue` from sample reports.
     ///
-    /// A file can have one report, an array of reports, one report on each line, a table such as CSV, or what
-    /// `telemetry-agent export` wrote. The fields that are left out are listed on standard error.
+    /// A file can contain a single report, a JSON array, JSON Lines, a table such as CSV, or the output of
+    /// `telemetry-agent export`. Any fields that are left out are listed on standard error.
     Catalogue(SampleOptions),
-    /// Take reports from files that `telemetry-agent export` or another collector wrote.
+    /// Import reports exported by `telemetry-agent export` or by another collector.
     ///
-    /// The files can have JSON, or a table such as CSV, and be compressed by gzip. Each report counts on the day when it was made. A
-    /// report that the receiver has already counts once; if the catalogue has new fields, they are added. Old reports are stored for
-    /// --retention after their import.
+    /// Files can be JSON or a table such as CSV, optionally gzipped. Each report is counted on its original date.
+    /// Reports that are already stored are counted once, and gain any fields that have since been added to the
+    /// catalogue. Reports that are already older than --retention are kept for that long after the import.
     Import(ImportOptions),
-    /// Print what each node reported on a day, as one JSON object a line.
+    /// Print what each node reported on each day, as JSON Lines.
     Export(ExportOptions),
-    /// Print the keyed hashes of identifiers, by which the database and `export` name installations.
+    /// Print the keyed hashes that stand for these identifiers in the database and in `export`.
     Hash(HashOptions),
-    /// Count the totals again from the stored reports, and compare.
+    /// Recount the daily totals from the stored reports, and list any that were wrong.
     ///
-    /// The exit code is 0 if all totals are right, 1 if not, and 2 if the database can't be read.
+    /// Exits with 0 if all totals are correct, 1 if not, and 2 if the database can't be read.
     Verify(VerifyOptions),
-    /// Write a copy of the database into a new file.
+    /// Back up the database to a new file.
     Backup(BackupOptions),
-    /// Put a backup in the place of the database. The receiver must be stopped.
+    /// Replace the database with a backup. Stop the receiver first.
     ///
-    /// The replaced database is kept beside it, with the ending .replaced. Those of earlier restores get numbers.
+    /// The replaced database is kept in the same directory with the suffix .replaced. Those from earlier restores are
+    /// numbered.
     Restore(RestoreOptions),
-    /// Remove the stored reports of an installation or of some days, and their part of the totals.
+    /// Delete the reports of an installation or a range of days, and subtract them from the totals.
     ///
-    /// Reports that were erased by --day can be imported again. Those erased by --installation can't.
+    /// Reports erased with --day can be reimported. Reports erased with --installation can't.
     Erase(EraseOptions),
-    /// Take all reports, keys and totals from another database, such as the file of a receiver that moves to PostgreSQL.
+    /// Copy all reports, keys and totals from another database, for example to migrate from SQLite to PostgreSQL.
     ///
-    /// Receivers of both databases may be running. A report that both have counts once, and the command can be repeated.
+    /// Both databases can stay in use, and the command can be repeated. Reports that are in both are counted once.
     Copy(CopyOptions),
-    /// Write a new key into a new file, for receivers that share a PostgreSQL database.
+    /// Generate a key file for receivers that share a PostgreSQL database.
     Key {
-        /// The new file, or - for standard output.
+        /// The file to create, or - for standard output.
         file: PathBuf,
     },
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct ServeOptions {
-    /// The address that takes reports.
+    /// The address to accept reports on.
     #[arg(long, value_name = "ADDRESS", env = "TELEMETRY_RECEIVER_LISTEN", default_value = "127.0.0.1:8480", value_parser = address)]
     pub(crate) listen: SocketAddr,
 
-    /// The address of the dashboard. Addresses that other machines can reach need --password-file or --public.
+    /// The address to serve the dashboard on. A non-loopback address requires --password-file or --public.
     #[arg(long, value_name = "ADDRESS", env = "TELEMETRY_RECEIVER_DASHBOARD", default_value = "127.0.0.1:8481", value_parser = address)]
     pub(crate) dashboard: SocketAddr,
 
-    /// A file with the password of the dashboard. The user name can be anything.
+    /// A file containing the dashboard password. Any user name is accepted.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_PASSWORD_FILE")]
     pub(crate) password_file: Option<PathBuf>,
 
-    /// Show the dashboard without a password, with counts rounded to tens. /metrics still needs the password.
+    /// Serve the dashboard without a password, with counts rounded to the nearest ten. /metrics stays exact, and is
+    /// protected only if you set --password-file.
     #[arg(long, env = "TELEMETRY_RECEIVER_PUBLIC")]
     pub(crate) public: bool,
 
-    /// A file with tokens, one per line. Senders then need `Authorization: Bearer TOKEN`.
+    /// A file of tokens, one per line. Senders must then send one as `Authorization: Bearer TOKEN`.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_TOKEN_FILE")]
     pub(crate) token_file: Option<PathBuf>,
 
-    /// The PEM file with the certificate of both addresses. The receiver reads it again when it changes.
+    /// The PEM certificate for both addresses. It is reloaded when it changes.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_TLS_CERT", requires = "tls_key")]
     pub(crate) tls_cert: Option<PathBuf>,
 
-    /// The PEM file with the key of the certificate.
+    /// The PEM private key for the certificate.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_TLS_KEY", requires = "tls_cert")]
     pub(crate) tls_key: Option<PathBuf>,
 
-    /// The only product whose reports are accepted, such as KurrentDB. By default the first report decides.
+    /// Accept reports from this product only, such as KurrentDB. Defaults to the product in the first report.
     #[arg(long, value_name = "NAME", env = "TELEMETRY_RECEIVER_PRODUCT")]
     pub(crate) product: Option<String>,
 
     #[command(flatten)]
     pub(crate) catalogue: CatalogueOptions,
 
-    /// A file with the response that released servers expect, such as their newest release. They get it with the status 200.
+    /// A file containing the response that already shipped servers expect, such as the latest version number. It is
+    /// returned with status 200.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_ANSWER")]
     pub(crate) answer: Option<PathBuf>,
 
-    /// The header in which a proxy adds the sender's country, such as CF-IPCountry. It is stored as the field `country`.
+    /// The header in which a proxy passes the sender's country, such as CF-IPCountry. It is stored in the `country`
+    /// field.
     #[arg(long, value_name = "NAME", env = "TELEMETRY_RECEIVER_COUNTRY_HEADER")]
     pub(crate) country_header: Option<HeaderName>,
 
     #[command(flatten)]
     pub(crate) retention: Retention,
 
-    /// The database: an SQLite file that the receiver creates, or the URL of a PostgreSQL database.
+    /// An SQLite file, which is created if it doesn't exist, or a PostgreSQL URL.
     #[arg(
         long,
         value_name = "FILE",
@@ -124,41 +128,42 @@ pub(crate) struct ServeOptions {
     )]
     pub(crate) database: PathBuf,
 
-    /// The file with the key by which identifiers are hashed. It is created beside an SQLite file, and is required with PostgreSQL.
+    /// The file containing the key used to hash identifiers. For SQLite, it is created next to the database. For
+    /// PostgreSQL, it is required.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_KEY_FILE")]
     pub(crate) key_file: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct SampleOptions {
-    /// Files with reports, or - for standard input.
+    /// The files of sample reports, or - for standard input.
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
 
-    /// An existing catalogue. The output has its fields unchanged, and adds the new ones.
+    /// An existing catalogue to extend. Its fields are kept unchanged.
     #[arg(long, value_name = "FILE")]
     pub(crate) catalogue: Option<PathBuf>,
 
-    /// The field or column with the report. Without it, the whole line is the report.
+    /// The field or column that contains the report. By default, the whole line is the report.
     #[arg(long, value_name = "FIELD")]
     pub(crate) report: Option<String>,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct ImportOptions {
-    /// The files, or - for standard input.
+    /// The files to import, or - for standard input.
     #[arg(required = true, value_name = "FILE")]
     pub(crate) paths: Vec<PathBuf>,
 
-    /// The field or column with the time of the report. Without it, the files are exports of telemetry-agent.
+    /// The field or column that contains the report's timestamp. Omit it for files exported by telemetry-agent.
     #[arg(long, value_name = "FIELD")]
     pub(crate) time: Option<String>,
 
-    /// The field or column with the report. Without it, the whole line is the report.
+    /// The field or column that contains the report. By default, the whole line is the report.
     #[arg(long, value_name = "FIELD", requires = "time")]
     pub(crate) report: Option<String>,
 
-    /// Replace the totals of days whose reports were deleted with totals from these files alone.
+    /// Recount days whose reports have expired, using only these files.
     #[arg(long)]
     pub(crate) replace: bool,
 
@@ -183,7 +188,7 @@ pub(crate) struct VerifyOptions {
 
 #[derive(Args, Debug)]
 pub(crate) struct HashOptions {
-    /// The identifiers as in the reports, or - for standard input with one on each line.
+    /// The identifiers as they appear in reports, or - to read one per line from standard input.
     #[arg(required = true, value_name = "IDENTIFIER")]
     pub(crate) identifiers: Vec<String>,
 
@@ -193,11 +198,11 @@ pub(crate) struct HashOptions {
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportOptions {
-    /// Print only what is stored of the installation with this identifier, such as its database.firstEpochId.
+    /// Print only the reports of the installation with this identifier, such as its database.firstEpochId.
     #[arg(long, value_name = "IDENTIFIER", value_parser = identifier::installation)]
     pub(crate) installation: Option<String>,
 
-    /// Leave out the days before this one, such as 2026-11-28. Days are in UTC.
+    /// Skip days before this UTC date, such as 2026-11-28.
     #[arg(long, value_name = "DATE")]
     pub(crate) since: Option<Day>,
 
@@ -207,7 +212,7 @@ pub(crate) struct ExportOptions {
 
 #[derive(Args, Debug)]
 pub(crate) struct BackupOptions {
-    /// The new file, or - for standard output.
+    /// The file to create, or - for standard output.
     pub(crate) file: PathBuf,
 
     #[command(flatten)]
@@ -216,7 +221,7 @@ pub(crate) struct BackupOptions {
 
 #[derive(Args, Debug)]
 pub(crate) struct RestoreOptions {
-    /// The backup, or - for standard input.
+    /// The backup to restore, or - for standard input.
     pub(crate) file: PathBuf,
 
     #[command(flatten)]
@@ -225,15 +230,15 @@ pub(crate) struct RestoreOptions {
 
 #[derive(Args, Debug)]
 pub(crate) struct CopyOptions {
-    /// The database to read.
+    /// The source database.
     #[arg(long, value_name = "FILE")]
     pub(crate) from: PathBuf,
 
-    /// The database to add to.
+    /// The destination database.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_DATABASE", hide_env_values = true)]
     pub(crate) to: PathBuf,
 
-    /// The key file of both databases. The default is the one beside the database to read.
+    /// The key file shared by both databases. Defaults to the one next to the source database.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_KEY_FILE")]
     pub(crate) key_file: Option<PathBuf>,
 
@@ -244,15 +249,15 @@ pub(crate) struct CopyOptions {
 #[derive(Args, Debug)]
 #[command(group = ArgGroup::new("what").required(true))]
 pub(crate) struct EraseOptions {
-    /// Erase the installation with this identifier, such as the database.firstEpochId of its reports.
+    /// Erase the installation with this identifier, such as its database.firstEpochId.
     #[arg(long, value_name = "IDENTIFIER", group = "what", value_parser = identifier::installation)]
     pub(crate) installation: Option<String>,
 
-    /// Erase the reports of this day in UTC, such as 2026-11-28, or of several: 2026-11-28..2026-11-30.
+    /// Erase the reports for this UTC date, such as 2026-11-28, or for a range, such as 2026-11-28..2026-11-30.
     #[arg(long, value_name = "DATE", group = "what")]
     pub(crate) day: Option<Days>,
 
-    /// Erase only installations with these values, written as in the dashboard's URL: 'version=9.9&environment.os=Debian'.
+    /// Erase only installations that match these dashboard filters, such as 'version=9.9&environment.os=Debian'.
     #[arg(long = "where", value_name = "FILTERS", requires = "day", conflicts_with = "installation")]
     pub(crate) filters: Option<String>,
 
@@ -260,11 +265,11 @@ pub(crate) struct EraseOptions {
     #[arg(long, requires = "day", conflicts_with = "installation")]
     pub(crate) first_time: bool,
 
-    /// Also erase the totals of days whose reports were deleted, such as days with a wrong date.
+    /// Also erase the totals of days that have no stored reports, such as days with a wrong date.
     #[arg(long, requires = "day", conflicts_with_all = ["installation", "filters", "first_time"])]
     pub(crate) totals: bool,
 
-    /// Print what would be erased, and change nothing.
+    /// Show what would be erased, without changing anything.
     #[arg(long)]
     pub(crate) dry_run: bool,
 
@@ -277,8 +282,8 @@ pub(crate) struct EraseOptions {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CatalogueOptions {
-    /// A catalogue with more fields, as `telemetry-receiver catalogue` prints it. Can be repeated. The default is the file
-    /// beside the database whose name ends with `.catalogue.json`.
+    /// A catalogue of custom fields, as generated by `telemetry-receiver catalogue`. Can be repeated. Defaults to the
+    /// file next to the database with the extension `.catalogue.json`.
     #[arg(long = "catalogue", value_name = "FILE", env = "TELEMETRY_RECEIVER_CATALOGUE", value_delimiter = ',')]
     pub(crate) files: Vec<PathBuf>,
 }
@@ -323,8 +328,8 @@ pub(crate) fn add_catalogue(catalogue: &mut Catalogue, path: &Path, json: &str) 
 
 #[derive(Args, Debug)]
 pub(crate) struct Retention {
-    /// How long individual reports are kept, such as 30d. Daily totals are kept for ever. The default is the last value
-    /// that was set, and at first 90d.
+    /// How long to keep individual reports, such as 30d. Daily totals are kept indefinitely. Defaults to the last value
+    /// set, initially 90d.
     #[arg(long = "retention", value_name = "TIME", env = "TELEMETRY_RECEIVER_RETENTION", value_parser = days)]
     pub(crate) days: Option<i64>,
 }
@@ -343,11 +348,11 @@ fn days(text: &str) -> Result<i64, &'static str> {
 /// The database of a receiver, which may be running.
 #[derive(Args, Debug)]
 pub(crate) struct DatabaseOptions {
-    /// The database. The default is that of the installed service, or else telemetry.sqlite in this directory.
+    /// The database. Defaults to the installed service's, or else telemetry.sqlite in the working directory.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_DATABASE", hide_env_values = true)]
     database: Option<PathBuf>,
 
-    /// The key file of the database. The default is the one beside it.
+    /// The database's key file. Defaults to the one next to the database.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_KEY_FILE")]
     key_file: Option<PathBuf>,
 }
@@ -423,7 +428,7 @@ mod tests {
             Some(format!("\n# {}.\n#{name}={value}\n", option.get_help()?))
         };
         let options = command.find_subcommand("serve").unwrap().get_arguments().filter_map(variable);
-        let head = "# The options of `telemetry-receiver serve`. Remove the # to set one. Relative paths are in /var/lib/telemetry-receiver.\n";
+        let head = "# The options of `telemetry-receiver serve`. Uncomment a line to set it. Paths are relative to /var/lib/telemetry-receiver.\n";
         let text = format!("{head}{}", options.collect::<String>());
         expect_file![concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/telemetry-receiver.env")].assert_eq(&text);
     }
