@@ -236,8 +236,8 @@ pub(crate) struct HistoryOptions {
     #[arg(long)]
     verify: bool,
 
-    /// Verify that the history contains a line with this hash. Such a hash ends each result in the log, and each
-    /// export.
+    /// Verify that the history contains a line with this hash. The log shows a hash after each report, and each export
+    /// ends with one.
     #[arg(long, value_name = "HASH")]
     head: Option<Sha256>,
 }
