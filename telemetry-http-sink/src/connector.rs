@@ -132,13 +132,27 @@ impl Connector {
     }
 }
 
-/// Trusts the CA file, or else the authorities of the system.
+/// Trusts the CA file, or else the default authorities.
 fn tls(endpoint: &HttpEndpoint) -> Result<Tls, OpenError> {
     let roots = match &endpoint.ca_file {
         Some(path) => roots(path)?,
-        None => roots_of_system().map_err(OpenError::new)?,
+        None => default_roots().map_err(OpenError::new)?,
     };
     Tls::new(&endpoint.url, roots).map_err(OpenError::new)
+}
+
+/// The roots of the system, or else the bundled ones.
+///
+/// The bundle is only for a system without any roots. An operator who has removed an authority, or who names other roots
+/// in a variable, must not get it back.
+fn default_roots() -> Result<Arc<RootCertStore>, RootsError> {
+    let roots = roots_of_system();
+
+    #[cfg(feature = "webpki-roots")]
+    if matches!(roots, Err(RootsError::NotInstalled)) {
+        return Ok(Arc::new(RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() }));
+    }
+    roots
 }
 
 fn roots(ca_file: &Path) -> Result<Arc<RootCertStore>, OpenError> {

@@ -15,6 +15,12 @@
 //! `own-reqwest` is for programs such as `telemetry-agent`, and not for libraries. It turns on `rustls-no-provider` for every
 //! `reqwest` client in the program, so `reqwest::Client::new()` panics until a `CryptoProvider` of `rustls` is installed.
 //!
+//! # Certificates
+//!
+//! The sink trusts the first of these that is set: the [CA file](HttpEndpoint::ca_file), the environment variables
+//! `SSL_CERT_FILE` and `SSL_CERT_DIR`, or the system's root certificates. On a system without any, the feature `webpki-roots`
+//! supplies Mozilla's. If the sink has no usable certificates, the log warns at the start.
+//!
 //! # The request
 //!
 //! The body of a request is the text that was logged. Its headers are `Content-Type: application/json`, a `User-Agent` with the
@@ -109,6 +115,12 @@ impl RemoteSink for HttpSink {
             check_tls().map_err(OpenError::new)?;
         }
         Ok(())
+    }
+
+    fn obstacle(cx: &SinkContext) -> Option<Line> {
+        // A new client reads the certificates and the headers, but makes no connection.
+        let error = Client::new(cx.setting()?).err()?;
+        Some(error.line().clone())
     }
 
     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {

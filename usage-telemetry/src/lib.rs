@@ -99,6 +99,7 @@
 //! |---|---|---|
 //! | `environment` | on | the section with the cores, memory, disk and system of the machine |
 //! | `installation` | on | the section with a random identifier, by which a receiver counts each installation once |
+//! | `webpki-roots` | on | Mozilla's root certificates, for systems that have none, such as an image that is built `FROM scratch` |
 //! | `uptime` | off | the field with the time since the server started |
 //! | `cluster` | off | KurrentDB's section with the node's role in its cluster |
 //! | `configuration` | off | KurrentDB's section with the node's options |

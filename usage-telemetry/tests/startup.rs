@@ -193,6 +193,86 @@ mod missing_data_directory {
     }
 }
 
+/// A server in an image that is built `FROM scratch`.
+#[cfg(target_os = "linux")]
+mod empty_root_directory {
+    use telemetry_testkit::{Authority, Collector, Flaw};
+
+    use super::*;
+
+    const SKIPPED: &str = "Skipped: be root";
+
+    /// The log of a server without any files. It has these variables, and sends one report to a receiver with a private CA.
+    fn log_with(variables: &[(&str, &str)]) -> Option<String> {
+        if is_child() {
+            report_without_files();
+            return None;
+        }
+
+        let directory = tempfile::tempdir().unwrap();
+        let log = Printed::by(child(&directory).envs(variables.iter().copied())).log;
+        if log.contains(SKIPPED) {
+            let _ = writeln!(io::stderr(), "{SKIPPED}");
+            return None;
+        }
+        Some(log)
+    }
+
+    fn report_without_files() {
+        let authority = Authority::new().unwrap();
+        let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+        if std::os::unix::fs::chroot(directory()).is_err() {
+            println!("{SKIPPED}");
+            return;
+        }
+
+        start_log("telemetry");
+        let telemetry = orbit().data_dir("/data").endpoint(&collector.url()).builder().start();
+        assert!(!is_delivered(&telemetry));
+    }
+
+    /// The reason in the warning that comes before the first report.
+    fn startup_warning(log: &str) -> Option<&str> {
+        let (startup, _) = log.split_once("INFO Sending telemetry data").unwrap();
+        let warning =
+            startup.lines().find(|line| line.starts_with("WARN Telemetry reports can't be sent to https://"))?;
+        Some(warning.split_once(": ")?.1)
+    }
+
+    #[test]
+    #[cfg(feature = "webpki-roots")]
+    fn the_receiver_is_checked_with_the_bundled_certificates() {
+        let Some(log) = log_with(&[]) else { return };
+
+        // No public authority signs for a test, so the handshake comes only as far as this.
+        assert!(log.contains("not signed by a trusted authority"), "{log}");
+        assert_eq!(startup_warning(&log), None);
+    }
+
+    /// It runs with `cargo test --package usage-telemetry --no-default-features`.
+    #[test]
+    #[cfg(not(feature = "webpki-roots"))]
+    fn without_bundled_certificates_the_log_warns_at_the_start() {
+        let Some(log) = log_with(&[]) else { return };
+
+        let warning =
+            "this system has no root certificates: install them (package ca-certificates), or set SSL_CERT_FILE";
+        assert_eq!(startup_warning(&log), Some(warning), "{log}");
+    }
+
+    #[test]
+    fn the_bundled_certificates_never_replace_those_that_the_operator_names() {
+        for variable in ["SSL_CERT_FILE", "SSL_CERT_DIR"] {
+            let Some(log) = log_with(&[(variable, "/missing")]) else { return };
+
+            let error =
+                format!("{variable} names /missing, which can't be read: No such file or directory (os error 2)");
+            assert_eq!(startup_warning(&log), Some(error.as_str()), "{log}");
+            assert!(!log.contains("trusted authority"), "{log}");
+        }
+    }
+}
+
 fn orbit() -> Setup {
     Setup::new(Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry"), "4.2.0")
 }

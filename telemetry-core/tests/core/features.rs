@@ -48,7 +48,9 @@ fn a_feature_of_the_agent_adds_its_crate_and_nothing_else() {
     let named = |name: &str| packages.iter().find(|package| package["name"] == name);
     let features = named(AGENT).unwrap()["features"].as_object().unwrap().keys();
     let check = |feature: &str| {
-        let names = [format!("telemetry-provider-{feature}"), format!("telemetry-{feature}")];
+        // `reqwest` chooses the client of the HTTP sink, and has no crate of its own here.
+        let own_name = if feature == "reqwest" { "http-sink" } else { feature };
+        let names = [format!("telemetry-provider-{own_name}"), format!("telemetry-{own_name}")];
         let own = names.iter().find(|name| named(name).is_some()).expect(feature);
         // The library that reads a node has the sections as features, and the agent picks its TLS.
         let own = match feature {
@@ -78,6 +80,17 @@ fn the_libraries_leave_the_tls_of_their_host_as_it_is() {
         let features = ["reqwest", "rustls", "tokio-rustls"].map(|library| crates[library].as_str());
         assert_eq!(features, ["", "std,tls12", "tls12"], "{package}");
     }
+}
+
+/// The agent's packages and image provide the system's certificates, so it needs no bundle.
+#[test]
+fn only_the_facade_bundles_root_certificates() {
+    let has_bundle = |package, options: &[&str]| crates(package, options).contains_key("webpki-roots");
+
+    assert!(has_bundle("usage-telemetry", &[]));
+    assert!(!has_bundle("usage-telemetry", &[NO_DEFAULT]));
+    assert!(!has_bundle("telemetry-kurrentdb", ALL));
+    assert!(!has_bundle(AGENT, &[]));
 }
 
 #[test]

@@ -1,0 +1,49 @@
+//! The log warns at the start if sending would fail without any connection.
+
+use std::fs;
+
+use telemetry_core::testing::{Transcript, Written};
+use telemetry_testkit::{Authority, Collector, Flaw};
+
+use super::LONG_TIMEOUT;
+use super::host::host;
+use crate::HttpEndpoint;
+
+fn warnings(transcript: &Transcript) -> Vec<String> {
+    let warning = |entry| if let Written::Warning(line) = entry { Some(line) } else { None };
+    transcript.written().into_iter().filter_map(warning).collect()
+}
+
+#[test]
+fn a_missing_ca_file_is_a_warning_and_can_be_added_before_the_first_report() {
+    let authority = Authority::new().unwrap();
+    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let ca_file = directory.path().join("ca.pem");
+    let endpoint = HttpEndpoint::parse(&collector.url()).unwrap().ca_file(&ca_file);
+
+    // Telemetry answers a preview only after it has logged the startup warnings.
+    let transcript = Transcript::new();
+    let telemetry = host(endpoint, &transcript).start();
+    telemetry.preview().wait(LONG_TIMEOUT).unwrap().unwrap();
+
+    let [warning] = &warnings(&transcript)[..] else { panic!("{:#?}", transcript.written()) };
+    let expected =
+        format!("Telemetry reports can't be sent to {}: the CA file {} ", collector.url(), ca_file.display());
+    assert!(warning.starts_with(&expected), "{warning}");
+    assert_eq!(collector.connections(), 0);
+
+    fs::copy(authority.file(), &ca_file).unwrap();
+    assert!(telemetry.report_now().wait(LONG_TIMEOUT).unwrap().is_delivered());
+}
+
+#[test]
+fn there_is_no_warning_after_an_opt_out() {
+    let endpoint = HttpEndpoint::parse("https://telemetry.invalid").unwrap().ca_file("/no/such.pem");
+
+    let transcript = Transcript::new();
+    let telemetry = host(endpoint, &transcript).opt_out().start();
+    telemetry.preview().wait(LONG_TIMEOUT).unwrap().unwrap();
+
+    assert_eq!(warnings(&transcript), [""; 0]);
+}
