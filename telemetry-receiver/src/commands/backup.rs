@@ -7,12 +7,13 @@ use std::fs::{self, File};
 use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
-use telemetry_files::{sync, sync_directory_of};
+use telemetry_files::{Access, sync, sync_directory_of};
 use tempfile::NamedTempFile;
 
 use super::terminal::{self, print};
 use super::unwritable;
 use crate::cli::options::{BackupOptions, RestoreOptions};
+use crate::commands;
 use crate::failure::Failure;
 use crate::files::{GZIP, NewFile, directory, is_standard, packing_problem, with_ending};
 use crate::store::database::Store;
@@ -20,9 +21,9 @@ use crate::store::database::backup::{copy_file, empty_log};
 use crate::store::database::error::{Problem, StoreError};
 use crate::store::database::lock::Lock;
 use crate::store::database::log::{self, HEADER, Header, INDEX, LOGS, MAGIC};
+use crate::store::database::owner::Owner;
 use crate::system::temporary_directory;
 use crate::values::identifier::Key;
-use crate::{commands, system};
 
 /// How many bytes are read to find out what kind of file a backup is.
 const START_LENGTH: u64 = 512;
@@ -56,12 +57,13 @@ pub(crate) async fn restore(options: RestoreOptions) -> Result<(), Failure> {
     let key = Key::read(&key_file)?;
 
     let _no_receiver = commands::lock_out_receivers(&key_file)?;
-    let _no_other_command = Lock::wait(&location).await?;
+    let _no_other_command = Lock::wait(&location, Some(&key_file)).await?;
+    let owner = Owner::find(&database, Some(&key_file)).map_err(|cause| unwritable(&database, &cause))?;
 
     // An interrupted run may have left this file.
     let new = with_ending(&database, ".new");
     delete_database(&new);
-    let result = match write_checked_copy(&options.file, &new, &key).await {
+    let result = match write_checked_copy(&options.file, &new, &key, &owner).await {
         Ok(()) => replace(&database, &new).await.map_err(|cause| unwritable(&database, &cause)),
         Err(cause) => Err(cause),
     };
@@ -102,7 +104,7 @@ async fn write_to_file(store: Store, path: &Path) -> Result<(), StoreError> {
 }
 
 /// Copies a backup to the path `new`, and makes sure that a receiver with this key can use the copy.
-async fn write_checked_copy(backup: &Path, new: &Path, key: &Key) -> Result<(), Failure> {
+async fn write_checked_copy(backup: &Path, new: &Path, key: &Key, owner: &Owner) -> Result<(), Failure> {
     let refuse = |problem: &str| Err(format!("the backup {} {problem}", backup.display()).into());
 
     let input = if is_standard(backup) { Some(read_input()?) } else { None };
@@ -125,12 +127,12 @@ async fn write_checked_copy(backup: &Path, new: &Path, key: &Key) -> Result<(), 
         Err(cause) => return Err(cause.into()),
     }
 
-    finish_copy(new).map_err(|cause| unwritable(new, &cause))
+    finish_copy(new, owner).map_err(|cause| unwritable(new, &cause))
 }
 
 /// Gives the copy its owner, checks that nothing of it is left in a log, and gives it a number of its own.
-fn finish_copy(new: &Path) -> io::Result<()> {
-    system::give_to_owner_of(directory(new), new)?;
+fn finish_copy(new: &Path, owner: &Owner) -> io::Result<()> {
+    owner.give(&owner.open(new, Access::Read)?)?;
 
     // SQLite leaves a log behind if it had no room to move the log into the file.
     if LOGS.iter().any(|ending| with_ending(new, ending).exists()) {

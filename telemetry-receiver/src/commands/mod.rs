@@ -19,7 +19,7 @@ use self::terminal::Progress;
 use crate::cli::options::DatabaseOptions;
 use crate::failure::{Failure, Transient};
 use crate::store::database::lock::{HeldLock, Lock, LockedStore};
-use crate::store::database::{Location, Store, log};
+use crate::store::database::{Location, Store, log, owner};
 use crate::system::{HOW_TO_STOP, WITH_ALL_RIGHTS, open_restore_lock};
 use crate::values::day::Day;
 use crate::values::identifier::Key;
@@ -28,12 +28,13 @@ use crate::values::identifier::Key;
 /// `restore` may replace the file while this waits.
 pub(crate) async fn run_alone<T, F: Future<Output = Result<T, Failure>>>(
     location: &Location,
+    key_file: &Path,
     work: impl FnOnce(HeldLock) -> F,
 ) -> Result<T, Failure> {
     // This fails for a file of another program, which should not get a lock file beside it.
     Store::is_new(location).await?;
 
-    Lock::wait(location).await?.run(work).await
+    Lock::wait(location, Some(key_file)).await?.run(work).await
 }
 
 /// Finds a database that exists, and reads its key.
@@ -61,6 +62,9 @@ pub(crate) async fn open_upgraded(options: &DatabaseOptions, lock: HeldLock) -> 
 pub(crate) async fn open_or_create(location: &Location, key_file: &Path) -> Result<(Store, Key), Failure> {
     // A database that exists must not get a new key, with which none of its hashes would match.
     let key = if Store::is_new(location).await? { Key::read_or_create(key_file)? } else { Key::read(key_file)? };
+    if let Some(database) = location.file() {
+        owner::create_for_owner(database, key_file)?;
+    }
     Ok((Store::open_or_create(location, &key).await?, key))
 }
 

@@ -1,16 +1,16 @@
 //! Linux and macOS.
 
-use std::fs::{self, File, Metadata};
+use std::fs::{File, Metadata};
 use std::io::IsTerminal;
 use std::os::fd::AsFd;
-use std::os::unix::fs::{MetadataExt, chown};
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 use std::{env, io};
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::process::{Resource, Rlimit, geteuid, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time;
 
@@ -66,10 +66,14 @@ pub(crate) fn open_restore_lock(key_file: &Path) -> io::Result<File> {
     File::open(key_file)
 }
 
-/// Gives a file to the owner of a directory: a command may run as root, and the service as another user.
-pub(crate) fn give_to_owner_of(directory: &Path, file: &Path) -> io::Result<()> {
-    let directory = fs::metadata(directory)?;
-    chown(file, Some(directory.uid()), Some(directory.gid()))
+/// Whether a file belongs to the user who has all rights.
+pub(crate) fn belongs_to_root(file: &Metadata) -> bool {
+    file.uid() == 0
+}
+
+/// Gives a file the user and the group of another one. Does nothing unless this process runs as root, who alone can.
+pub(crate) fn give_to_owner_of(model: &Metadata, file: &File) -> io::Result<()> {
+    if geteuid().is_root() { fchown(file, Some(model.uid()), Some(model.gid())) } else { Ok(()) }
 }
 
 /// What the system knows about a file, by which the receiver notices a change without reading it. It also differs after a

@@ -39,8 +39,12 @@ pub(crate) fn open_restore_lock(key_file: &Path) -> io::Result<File> {
     File::options().write(true).create(true).truncate(false).open(key_file.with_added_extension("lock"))
 }
 
+pub(crate) fn belongs_to_root(_file: &Metadata) -> bool {
+    false
+}
+
 /// A file inherits the access rights of its directory.
-pub(crate) fn give_to_owner_of(_directory: &Path, _file: &Path) -> io::Result<()> {
+pub(crate) fn give_to_owner_of(_model: &Metadata, _file: &File) -> io::Result<()> {
     Ok(())
 }
 

@@ -19,6 +19,7 @@ mod maintenance;
 mod mistakes;
 mod movement;
 mod moving;
+mod owners;
 mod page;
 mod products;
 mod public;

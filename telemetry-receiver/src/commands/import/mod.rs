@@ -53,7 +53,8 @@ pub(crate) async fn run(options: ImportOptions) -> Result<(), Failure> {
         None => Format::Export,
     };
     let files = Files::open(&options.paths, format)?;
-    commands::run_alone(&location, |lock| import(&options, &location, lock, catalogue, files)).await
+    let key_file = options.database.key_file()?;
+    commands::run_alone(&location, &key_file, |lock| import(&options, &location, lock, catalogue, files)).await
 }
 
 async fn import(

@@ -31,7 +31,7 @@ pub(crate) async fn erase(options: EraseOptions) -> Result<(), Failure> {
         Ok(outcome)
     };
 
-    let message = match commands::run_alone(&location, erase).await? {
+    let message = match commands::run_alone(&location, &options.database.key_file()?, erase).await? {
         Outcome::Found(what) if options.dry_run => format!("Would erase {what}"),
         Outcome::Found(what) => format!("Erased {what}"),
         Outcome::Nothing(why) => format!("Nothing to erase: {why}"),

@@ -44,7 +44,7 @@ pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> 
         store.close().await;
         Ok(verified)
     };
-    let verified = commands::run_alone(&location, verify).await?;
+    let verified = commands::run_alone(&location, &options.database.key_file()?, verify).await?;
 
     let counted = format!("{} of {}", quantity(verified.reports, "report"), quantity(verified.days, "day"));
     if verified.differences.is_empty() {
@@ -63,7 +63,8 @@ pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> 
 pub(crate) async fn copy(options: CopyOptions) -> Result<(), Failure> {
     let from = existing(Location::read(&options.from)?)?;
     let to = existing(Location::read(&options.to)?)?;
-    let key = Key::read(&from.key_file(options.key_file.as_deref())?)?;
+    let key_file = from.key_file(options.key_file.as_deref())?;
+    let key = Key::read(&key_file)?;
     let catalogue = options.catalogue.read(&to)?;
     let has_catalogue = options.catalogue.paths(&to).iter().any(|path| path.exists());
 
@@ -89,7 +90,7 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), Failure> {
         target.close().await;
         Ok(copied)
     };
-    let Copied { reports, new_reports, days } = commands::run_alone(&to, copy).await?;
+    let Copied { reports, new_reports, days } = commands::run_alone(&to, &key_file, copy).await?;
 
     let copied = quantity(new_reports, "report");
     print(&format!("Copied {copied}. The other database has {reports}, and totals of {}", quantity(days, "day")))?;

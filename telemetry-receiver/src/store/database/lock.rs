@@ -14,10 +14,11 @@ use telemetry_files::Access;
 use tokio::time;
 
 use super::error::StoreError;
+use super::owner::Owner;
 use super::postgres;
 use super::statement::limited;
 use super::{Location, Store};
-use crate::files::{directory, with_ending};
+use crate::files::with_ending;
 
 /// The time between two attempts to take the lock.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -57,9 +58,11 @@ impl Lock {
     ///
     /// `restore` replaces the file of the database. So take the lock before you open a database, except in `serve`, beside which
     /// `restore` does not run.
-    pub(crate) async fn wait(location: &Location) -> Result<Self, StoreError> {
+    ///
+    /// The key file tells the [`Owner`] of a database whose file is missing.
+    pub(crate) async fn wait(location: &Location, key_file: Option<&Path>) -> Result<Self, StoreError> {
         let mut lock = match location {
-            Location::File(path) => Self::File(open(path)?),
+            Location::File(path) => Self::File(open(path, key_file)?),
             Location::Postgres(servers) => {
                 let pools = postgres::pools(servers);
                 Self::Postgres(pools.begin(&pools.writing, BEGIN).await?)
@@ -127,7 +130,7 @@ impl Store {
         &self,
         work: impl FnOnce(LockedStore) -> F,
     ) -> Result<T, StoreError> {
-        let lock = Lock::wait(&self.location).await?;
+        let lock = Lock::wait(&self.location, None).await?;
         lock.run(|held| async move { Ok(work(LockedStore::new(self.clone(), &held)).await?) }).await
     }
 }
@@ -154,20 +157,23 @@ impl Deref for LockedStore {
 }
 
 /// Opens the file with the lock. It stays there: deleting it could give the lock to two processes.
-fn open(database: &Path) -> Result<File, StoreError> {
+fn open(database: &Path, key_file: Option<&Path>) -> Result<File, StoreError> {
     // A link to the database has the same lock.
     let database = fs::canonicalize(database).unwrap_or_else(|_| database.to_owned());
     let path = with_ending(&database, ".lock");
 
-    open_for_owner(&path).map_err(|cause| StoreError::Lock { path, cause })
+    let opened = Owner::find(&database, key_file).and_then(|owner| open_for_owner(&path, &owner));
+    opened.map_err(|cause| StoreError::Lock { path, cause })
 }
 
-/// Opens or creates a file for the owner of its directory: a command may run as root, and the service as another user.
-fn open_for_owner(path: &Path) -> io::Result<File> {
-    let file = telemetry_files::open_path(path, Access::Append)?;
-    let directory = fs::metadata(directory(path))?;
+/// Opens or creates the file, and gives it to the owner of the database.
+fn open_for_owner(path: &Path, owner: &Owner) -> io::Result<File> {
+    let file = owner.open(path, Access::Append)?;
 
-    telemetry_files::give_to_owner(&file, &directory);
-    telemetry_files::check_owner(&file, &directory)?;
+    // A lock is empty. Anything else is a file that somebody has renamed, and whose content stays with its owner.
+    if file.metadata()?.len() == 0 {
+        // Some file systems have no owners.
+        let _ = owner.give(&file);
+    }
     Ok(file)
 }

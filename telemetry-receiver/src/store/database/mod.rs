@@ -9,6 +9,7 @@
 //! | `driver.rs`, `statement.rs` | run statements on either kind |
 //! | `sqlite.rs`, `postgres/` | what only one kind needs |
 //! | `lock.rs` | lets one process at a time change what is stored |
+//! | `owner.rs` | finds the user to whom root gives the files that it creates |
 //! | `backup.rs`, `log.rs` | copy a file, and check that its log belongs to it |
 //! | `error.rs` | explains errors |
 
@@ -19,6 +20,7 @@ mod location;
 pub(crate) mod lock;
 pub(crate) mod log;
 mod migration;
+pub(crate) mod owner;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
 pub(crate) mod statement;

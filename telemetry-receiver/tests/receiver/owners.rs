@@ -1,0 +1,134 @@
+//! Root runs commands on the database of a receiver that runs as another user. These tests need root.
+
+use std::fs::{self, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
+
+use rustix::process::{Signal, geteuid};
+
+use crate::support::{Receiver, exported, report};
+
+const ROOT: u32 = 0;
+const SERVICE: u32 = 65_532;
+const STRANGER: u32 = 4711;
+
+const DATABASE: &str = "telemetry.sqlite";
+const KEY: &str = "telemetry.key";
+const LOCK: &str = "telemetry.sqlite.lock";
+
+/// A stopped receiver whose files belong to [`SERVICE`], in a directory of root that everybody can write.
+/// `None` if the test does not run as root.
+fn on_volume_of_root() -> Option<Receiver> {
+    if !geteuid().is_root() {
+        // The test harness would hide `eprintln!`.
+        let _ = writeln!(io::stderr(), "Skipped: only root can give files to another user");
+        return None;
+    }
+
+    let mut receiver = Receiver::start();
+    receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+    receiver.succeed(&["backup", "backup.sqlite"]);
+    receiver.signal(Signal::TERM);
+    assert!(receiver.wait());
+
+    fs::set_permissions(receiver.directory.path(), Permissions::from_mode(0o777)).unwrap();
+    for name in [DATABASE, KEY, LOCK] {
+        give(&receiver, name, SERVICE);
+    }
+    Some(receiver)
+}
+
+fn give(receiver: &Receiver, name: &str, user: u32) {
+    chown(receiver.path(name), Some(user), Some(user)).unwrap();
+}
+
+fn owner(receiver: &Receiver, name: &str) -> u32 {
+    fs::metadata(receiver.path(name)).unwrap().uid()
+}
+
+/// Removes the database with its log and its lock.
+fn remove_database(receiver: &Receiver) {
+    for ending in ["", "-wal", "-shm", ".lock"] {
+        let _ = fs::remove_file(receiver.path(&format!("{DATABASE}{ending}")));
+    }
+}
+
+#[test]
+fn the_lock_belongs_to_the_owner_of_the_database() {
+    let Some(receiver) = on_volume_of_root() else { return };
+    give(&receiver, KEY, ROOT);
+    receiver.verify(1);
+
+    fs::remove_file(receiver.path(LOCK)).unwrap();
+    receiver.verify(1);
+    assert_eq!(owner(&receiver, LOCK), SERVICE);
+
+    give(&receiver, LOCK, ROOT);
+    receiver.verify(1);
+    assert_eq!(owner(&receiver, LOCK), SERVICE);
+}
+
+#[test]
+fn a_restored_database_keeps_its_owner_and_a_backup_is_the_callers() {
+    let Some(receiver) = on_volume_of_root() else { return };
+    give(&receiver, KEY, ROOT);
+
+    receiver.succeed(&["backup", "new.sqlite"]);
+    receiver.succeed(&["restore", "new.sqlite"]);
+
+    assert_eq!(owner(&receiver, "new.sqlite"), ROOT);
+    assert_eq!(owner(&receiver, DATABASE), SERVICE);
+}
+
+#[test]
+fn a_missing_database_goes_to_the_owner_of_the_key_file() {
+    let Some(receiver) = on_volume_of_root() else { return };
+
+    for command in [["restore", "backup.sqlite"], ["import", "export"]] {
+        remove_database(&receiver);
+        receiver.succeed(&command);
+
+        assert_eq!(owner(&receiver, DATABASE), SERVICE, "{command:?}");
+        assert_eq!(owner(&receiver, LOCK), SERVICE, "{command:?}");
+    }
+}
+
+/// On a new machine, root copies the key file into the directory of the service.
+#[test]
+fn with_a_key_file_of_root_a_database_goes_to_the_owner_of_the_directory() {
+    let Some(receiver) = on_volume_of_root() else { return };
+    remove_database(&receiver);
+    give(&receiver, KEY, ROOT);
+    give(&receiver, ".", SERVICE);
+
+    receiver.succeed(&["restore", "backup.sqlite"]);
+
+    assert_eq!(owner(&receiver, DATABASE), SERVICE);
+    assert_eq!(owner(&receiver, LOCK), SERVICE);
+}
+
+#[test]
+fn no_other_file_is_given_away_as_the_lock() {
+    let Some(receiver) = on_volume_of_root() else { return };
+    let lock = receiver.path(LOCK);
+    give(&receiver, ".", SERVICE);
+    fs::write(receiver.path("other"), "").unwrap();
+
+    give(&receiver, LOCK, STRANGER);
+    assert!(receiver.fail(&["verify"]).contains("it belongs to another user"));
+    assert_eq!(owner(&receiver, LOCK), STRANGER);
+
+    fs::remove_file(&lock).unwrap();
+    symlink("other", &lock).unwrap();
+    assert!(receiver.fail(&["verify"]).contains("it is not a regular file"));
+    assert_eq!(owner(&receiver, "other"), ROOT);
+
+    fs::remove_file(&lock).unwrap();
+    fs::hard_link(receiver.path("other"), &lock).unwrap();
+    assert!(receiver.fail(&["verify"]).contains("it has a hard link"));
+    assert_eq!(owner(&receiver, "other"), ROOT);
+
+    fs::rename(receiver.path("backup.sqlite"), &lock).unwrap();
+    receiver.verify(1);
+    assert_eq!(owner(&receiver, LOCK), ROOT);
+}
