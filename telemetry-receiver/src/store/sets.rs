@@ -299,6 +299,14 @@ read_by_name!(SetRow { day, field, value, installations });
 /// A set as a column of a query.
 pub(crate) struct StoredSet(pub(crate) Bitmap);
 
+impl StoredSet {
+    /// `None` if the bytes are damaged.
+    pub(super) fn read(bytes: &[u8]) -> Option<Self> {
+        // This checks the whole structure. The C library trusts it afterwards, so no unchecked function may replace it.
+        Bitmap::try_deserialize::<Portable>(bytes).map(Self)
+    }
+}
+
 impl<D: Database> Type<D> for StoredSet
 where
     Vec<u8>: Type<D>,
@@ -318,8 +326,6 @@ where
 {
     fn decode(value: D::ValueRef<'r>) -> Result<Self, BoxDynError> {
         let bytes = <&'r [u8] as Decode<'r, D>>::decode(value)?;
-
-        // This checks the whole structure. The C library trusts it afterwards, so no unchecked function may replace it.
-        Ok(Self(Bitmap::try_deserialize::<Portable>(bytes).ok_or("a stored set of installations is damaged")?))
+        Ok(Self::read(bytes).ok_or("a stored set of installations is damaged: run `telemetry-receiver verify`")?)
     }
 }

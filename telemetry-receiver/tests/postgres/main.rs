@@ -6,6 +6,8 @@
 #[path = "../receiver/answers.rs"]
 mod answers;
 mod copying;
+#[path = "../receiver/damage.rs"]
+mod damage;
 #[path = "../receiver/dashboard.rs"]
 mod dashboard;
 mod database;

@@ -10,6 +10,7 @@ mod browser;
 mod clocks;
 mod counters;
 mod counting;
+mod damage;
 mod dashboard;
 mod database;
 mod details;

@@ -1,5 +1,7 @@
 //! `erase`: removes the reports of one installation, or chosen reports of some days.
 
+use std::collections::BTreeMap;
+
 use percent_encoding::percent_decode_str;
 
 use super::UNKNOWN_INSTALLATION;
@@ -74,12 +76,12 @@ async fn erase_days(
     let senders = if options.first_time { Senders::FirstTimers } else { Senders::All };
     let found = store.find_reports(days, selection, senders, today).await?;
     let calendar = store.snapshot().await?.calendar().await?;
-    let totals = if options.totals { calendar.only_counted(days) } else { Vec::new() };
+    let totals = if options.totals { find_totals(store, &calendar, days).await? } else { BTreeMap::new() };
 
     if options.dry_run {
         print_by_day(&totals, &found)?;
     } else {
-        for (day, _) in &totals {
+        for day in totals.keys() {
             store.forget_day(*day).await?;
         }
         store.erase_reports(&found, today).await?;
@@ -97,9 +99,19 @@ async fn erase_days(
     Ok(Outcome::Found(what))
 }
 
+/// The days that `--totals` erases, each with the number of reports that it had: those of which only totals are left, and
+/// those that `verify` can't repair.
+async fn find_totals(store: &LockedStore, calendar: &Calendar, days: Days) -> sqlx::Result<BTreeMap<Day, i64>> {
+    let mut totals = BTreeMap::from_iter(calendar.only_counted(days));
+    for day in store.days_beyond_repair(days).await? {
+        totals.insert(day, calendar.counted.get(&day).copied().unwrap_or_default());
+    }
+    Ok(totals)
+}
+
 /// Prints what would be erased of each day. `totals` has the days of which only totals are left, with the number of reports
 /// that each had.
-fn print_by_day(totals: &[(Day, i64)], found: &[Found]) -> Result<(), Failure> {
+fn print_by_day(totals: &BTreeMap<Day, i64>, found: &[Found]) -> Result<(), Failure> {
     for (day, reports) in totals {
         print(&format!("{day}: totals of {}", quantity(*reports, "report")))?;
     }

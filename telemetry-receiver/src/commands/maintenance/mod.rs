@@ -36,12 +36,19 @@ pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> 
 
     let verify = async |lock| {
         let (store, _) = commands::open_upgraded(&options.database, lock).await?;
+        let damage = store.remove_damaged_sets().await?;
+        if let Some((first, others)) = damage.beyond_repair.split_first() {
+            return Err(beyond_repair(*first, others).into());
+        }
+
         // The built-in catalogue alone must not replace what the receiver's catalogue has said about its fields.
         if has_catalogue {
             store.note_fields(&catalogue).await?;
         }
-        let verified = store.verify(Day::today()).await?;
+        let mut verified = store.verify(Day::today()).await?;
         store.close().await;
+
+        verified.differences.splice(..0, damage.repairable.iter().map(|day| format!("{day} damaged sets")));
         Ok(verified)
     };
     let verified = commands::run_alone(&location, &options.database.key_file()?, verify).await?;
@@ -57,6 +64,18 @@ pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> 
         print(difference)?;
     }
     Ok(ExitCode::from(1))
+}
+
+/// The message for damaged days that can't be counted again.
+fn beyond_repair(first: Day, others: &[Day]) -> String {
+    let problem = format!("{first} has damaged sets, and its reports are past their retention");
+    let fix = format!("Restore a backup, or give up the day with `telemetry-receiver erase --day {first} --totals`");
+    if others.is_empty() {
+        return format!("{problem}. {fix}");
+    }
+
+    let others: Vec<_> = others.iter().map(Day::to_string).collect();
+    format!("{problem}. {fix}. The same holds for {}", others.join(", "))
 }
 
 /// Adds everything from one database to another.

@@ -47,6 +47,7 @@ impl Problem {
                 _ => Self::Outage(cause.to_string()),
             },
             sqlx::Error::PoolTimedOut => Self::Outage("it does not answer, or has no free connection".to_owned()),
+            sqlx::Error::ColumnDecode { source, .. } => Self::Other(source.to_string()),
             sqlx::Error::Configuration(_) | sqlx::Error::Migrate(_) => Self::Settings(cause.to_string()),
             cause => Self::Other(cause.to_string()),
         }

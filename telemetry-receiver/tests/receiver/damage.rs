@@ -1,0 +1,141 @@
+//! A damaged set is repaired if that is possible. Otherwise, `verify` names its day and a way out that works.
+
+use serde_json::Value;
+
+use crate::support::{Receiver, exported, report, time, wait_until};
+
+/// The day that the tests damage: 2026-12-12, which is 10 days ago.
+const DAY: &str = "2026-12-12";
+
+/// Cuts off the sets of one field on [`DAY`].
+macro_rules! damage {
+    ($receiver:expr, $field:literal) => {
+        let damaged = $receiver.query(concat!(
+            "UPDATE telemetry_set SET installations = SUBSTR(installations, 1, 3) WHERE day = 20799 AND field = '",
+            $field,
+            "' RETURNING field"
+        ));
+        assert_eq!(damaged.first().map(String::as_str), Some($field));
+    };
+}
+
+/// The reports of three installations on one day.
+fn lines_of(days_ago: u64) -> [Value; 3] {
+    [1, 2, 3].map(|number| exported(&report(number, number, "26.1.0"), days_ago, u128::from(days_ago) * 10 + number))
+}
+
+/// A receiver with the reports of 20 days.
+fn with_reports() -> Receiver {
+    let receiver = Receiver::start();
+    receiver.import(&[], (1..=20).flat_map(lines_of));
+    receiver
+}
+
+/// The same, but only the last 5 days still have their reports. [`DAY`] still has its sets.
+fn with_deleted_reports() -> Receiver {
+    let mut receiver = with_reports();
+    receiver.import(&["--retention", "5d"], lines_of(1));
+    receiver.restart();
+    wait_until(|| receiver.export(&[]).len() == 15);
+    receiver
+}
+
+/// Runs `verify`, which has to find and repair damage on [`DAY`].
+#[track_caller]
+fn check_repair(receiver: &Receiver) {
+    let output = receiver.run(&["verify"]);
+    let message = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+
+    assert_eq!(output.status.code(), Some(1), "{message}");
+    assert!(message.contains(&format!("{DAY} damaged sets")), "{message}");
+}
+
+#[test]
+fn a_day_with_a_damaged_set_is_counted_again() {
+    let receiver = with_reports();
+    let filtered = || receiver.get("/api/v1/installations.csv?environment.os=Debian").body;
+    let before = filtered();
+    assert!(time(10).starts_with(DAY));
+
+    damage!(receiver, ".all");
+    check_repair(&receiver);
+    damage!(receiver, ".active");
+    check_repair(&receiver);
+    damage!(receiver, "environment.os");
+    check_repair(&receiver);
+    damage!(receiver, ".+");
+    check_repair(&receiver);
+
+    receiver.verify(60);
+    assert_eq!(filtered(), before);
+    assert_eq!(receiver.get("/").status, 200);
+}
+
+#[test]
+fn the_log_says_what_to_do_about_a_damaged_set() {
+    let receiver = with_reports();
+    damage!(receiver, ".all");
+
+    assert_eq!(receiver.get("/api/v1/installations.csv?environment.os=Debian").status, 503);
+    assert!(receiver.log().contains("`telemetry-receiver verify`"), "{}", receiver.log());
+}
+
+#[test]
+fn sets_that_follow_from_others_are_repaired_without_reports() {
+    let receiver = with_deleted_reports();
+    let before = receiver.table("installations");
+
+    damage!(receiver, ".+");
+    check_repair(&receiver);
+    damage!(receiver, ".active");
+    check_repair(&receiver);
+
+    receiver.verify(15);
+    assert_eq!(receiver.table("installations"), before);
+}
+
+#[test]
+fn a_damaged_day_without_reports_can_be_erased() {
+    let receiver = with_deleted_reports();
+    damage!(receiver, ".all");
+
+    let message = receiver.fail(&["verify"]);
+    assert!(message.contains("backup"), "{message}");
+    assert!(message.contains(&format!("`telemetry-receiver erase --day {DAY} --totals`")), "{message}");
+
+    let erase = ["erase", "--day", DAY, "--totals"];
+    let dry_run = receiver.succeed(&[&erase[..], &["--dry-run"]].concat());
+    assert_eq!(dry_run, format!("{DAY}: totals of 3 reports\nWould erase 0 reports, and the totals of 1 day\n"));
+    assert_eq!(receiver.succeed(&erase), "Erased 0 reports, and the totals of 1 day\n");
+
+    receiver.verify(15);
+    assert_eq!(receiver.days().len(), 19);
+}
+
+#[test]
+fn a_damaged_day_without_reports_can_be_imported_again() {
+    let receiver = with_deleted_reports();
+    damage!(receiver, "environment.os");
+    assert!(receiver.fail(&["verify"]).contains(DAY));
+
+    receiver.import(&["--replace"], lines_of(10));
+
+    receiver.verify(18);
+    assert_eq!(receiver.days().len(), 20);
+}
+
+/// Such a day has the sets of those who reported in the week before.
+#[test]
+fn a_damaged_day_on_which_nobody_reported_can_be_erased() {
+    let mut receiver = Receiver::start();
+    receiver.import(&[], (1..=20).filter(|days_ago| *days_ago != 10).flat_map(lines_of));
+    receiver.import(&["--retention", "5d"], lines_of(1));
+    receiver.restart();
+    wait_until(|| receiver.export(&[]).len() == 15);
+    damage!(receiver, "environment.os");
+    assert!(receiver.fail(&["verify"]).contains(DAY));
+
+    receiver.succeed(&["erase", "--day", DAY, "--totals"]);
+
+    receiver.verify(15);
+}
