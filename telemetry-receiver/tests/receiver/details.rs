@@ -13,7 +13,7 @@ use crate::recount::{Recount, Seen};
 use crate::support::{Receiver, exported, fleet, report, wait_until};
 
 /// The cells of each sheet of an Excel file, by row.
-fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
+pub(crate) fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
     let mut file = ZipArchive::new(Cursor::new(file)).unwrap();
     let mut part = |name: &str| Some(Html::parse_fragment(&io::read_to_string(file.by_name(name).ok()?).unwrap()));
     let selector = |name| Selector::parse(name).unwrap();

@@ -30,12 +30,24 @@ fn check_table(receiver: &Receiver, file: &str, address: &str) {
     let expected = fs::read_to_string(receiver.path("expected").join(file)).unwrap();
     let found = receiver.get(&format!("/api/v1/{address}")).body;
     let columns = expected.lines().next().unwrap().split(',').count();
+    let sum_column = expected.lines().next().unwrap().split(',').position(|name| name == "sum");
     let columns_after = found.lines().next().unwrap().split(',').count() - columns;
     let found = found.lines().map(|line| line.rsplitn(columns_after + 1, ',').last().unwrap());
     for (found, expected) in found.clone().zip(expected.lines()) {
-        assert_eq!(found, expected, "{address}");
+        assert_eq!(with_rounded_sum(found, sum_column), expected, "{address}");
     }
     assert_eq!(found.count(), expected.lines().count(), "{address}");
+}
+
+/// A row with its sum as the releases of the archives wrote it: rounded to a whole number.
+fn with_rounded_sum(row: &str, sum_column: Option<usize>) -> String {
+    let mut cells: Vec<_> = row.split(',').map(str::to_owned).collect();
+    if let Some(sum) = sum_column.and_then(|column| cells.get_mut(column))
+        && sum.contains('.')
+    {
+        *sum = sum.parse::<f64>().unwrap().round().to_string();
+    }
+    cells.join(",")
 }
 
 /// Commit 2fd11504 wrote it, with reports until 2026-12-26. Those of the first 30 days are deleted.
@@ -48,6 +60,12 @@ fn a_release_without_stored_changes_keeps_its_numbers() {
 #[test]
 fn a_release_without_built_in_fields_keeps_its_numbers() {
     check_archive("receiver-8857a919.tar.gz", "2026-12-26T12:00:00Z", 1920);
+}
+
+/// Commit 76f5fcfc wrote it, with reports until 2026-12-26.
+#[test]
+fn a_release_with_stored_sums_keeps_its_numbers() {
+    check_archive("receiver-76f5fcfc.tar.gz", "2026-12-27T12:00:00Z", 1920);
 }
 
 /// Opens an archive at the time at which its release answered, and compares all tables with these answers.

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::dashboard::{check_has, text};
+use crate::details::sheets;
 use crate::support::{Receiver, exported, time, uuid};
 
 /// A report of one node.
@@ -79,6 +80,31 @@ fn fractions_add_up() {
 
     assert_eq!(receiver.get("/api/v1/fields/x.load.json").json()[0]["sum"], 2);
     receiver.verify(5);
+}
+
+#[test]
+fn downloads_keep_the_fraction_of_a_sum() {
+    let fields = json!([{ "path": "cost", "type": "number", "accumulates": true }]).to_string();
+    let with_costs = |options| {
+        let receiver = Receiver::with_files(&[("--catalogue", &fields)], options);
+        let line = |number: u128| {
+            let report = json!({ "database": { "firstEpochId": uuid(number % 30 + 1) }, "cost": 0.01 });
+            exported(&report, 1 + (number / 30) as u64, number + 1)
+        };
+        receiver.import(&["--catalogue", "catalogue"], (0..30 * 16).map(line));
+        receiver
+    };
+
+    let receiver = with_costs(&[]);
+    assert_eq!(receiver.table("fields/cost")[0]["sum"], 0.3);
+    check_has(&receiver.get("/api/v1/fields/cost.csv").body, ",30,0.3,30,");
+
+    let sheets = sheets(&receiver.get("/api/v1/fields/cost.xlsx").bytes);
+    assert_eq!(sheets[0][1][3], "0.3");
+    let charted: f64 = sheets[1].last().unwrap()[1].parse().unwrap();
+    assert!((0.28..0.32).contains(&charted), "{charted}");
+
+    assert_eq!(with_costs(&["--public"]).table("fields/cost")[0]["sum"], "fewer than 10");
 }
 
 /// These labels look like a time span or a number, or differ only in case. No list says that they are the same.

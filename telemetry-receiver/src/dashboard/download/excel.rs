@@ -10,6 +10,7 @@ use super::table::{Cell, Table};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::{Share, Shown};
 use crate::dashboard::error::PageError;
+use crate::dashboard::format::TOTAL_DIGITS;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::field::details::{self, Details};
 use crate::dashboard::page::{Chart, Point};
@@ -101,7 +102,7 @@ fn days(chart: &Chart) -> Table {
     let rows = chart.days.iter().enumerate().map(|(index, day)| {
         let numbers = chart.series.iter().map(|series| match series.points[index] {
             Some(Point::Installations(shown)) => shown.into(),
-            Some(Point::Amount(amount)) => Cell::Number(amount.round() as i64),
+            Some(Point::Amount(amount)) => Cell::amount(amount, TOTAL_DIGITS),
             None => Cell::Unknown,
         });
         [Cell::Day(*day)].into_iter().chain(numbers).collect()
@@ -155,6 +156,7 @@ fn write_table(sheet: &mut Worksheet, first_row: u32, table: &Table) -> Result<(
                 )?,
                 Cell::Text(text) => sheet.write_string(row, column, text)?,
                 Cell::Number(number) => sheet.write_number(row, column, *number as f64)?,
+                Cell::Fraction(number) => sheet.write_number(row, column, number.as_f64().unwrap_or_default())?,
                 Cell::Hidden => sheet.write_string(row, column, Shown::FewerThanTen.to_string())?,
                 Cell::Unknown => continue,
             };

@@ -5,6 +5,9 @@ use serde_json::{Map, Value};
 use crate::dashboard::audience::{Audience, Shown};
 use crate::values::day::Day;
 
+/// The significant digits of a sum of fractions. Further ones are errors of the addition, as in 0.30000000000000004.
+const SUM_DIGITS: usize = 12;
+
 pub(super) struct Table {
     pub(super) columns: Vec<String>,
     pub(super) rows: Vec<Vec<Cell>>,
@@ -15,6 +18,8 @@ pub(super) enum Cell {
     Day(Day),
     Text(String),
     Number(i64),
+    /// A number that is not whole.
+    Fraction(serde_json::Number),
     /// Too few for a public dashboard.
     Hidden,
     Unknown,
@@ -45,11 +50,38 @@ impl Cell {
         }
     }
 
+    /// A sum as the audience may see it.
+    pub(super) fn sum(audience: Audience, sum: f64) -> Self {
+        match audience {
+            Audience::Private => Self::amount(sum, SUM_DIGITS),
+            // Rounded to 0, a small sum would say that there is none.
+            Audience::Public if sum != 0.0 && sum.abs() < 1.0 => Self::Hidden,
+            Audience::Public => Self::number(audience, Some(sum.round() as i64)),
+        }
+    }
+
+    /// A number whose fraction is rounded so that it has this many significant digits. Its whole part keeps all digits.
+    pub(super) fn amount(number: f64, digits: usize) -> Self {
+        let has_room_for_fraction = number.abs() < 10_f64.powi(digits as i32);
+        let rounded = if has_room_for_fraction {
+            format!("{number:.*e}", digits - 1).parse().unwrap_or(number)
+        } else {
+            number.round()
+        };
+
+        // JSON has `2` for a whole number, and not `2.0`, which programs with typed columns would refuse.
+        match serde_json::Number::from_f64(rounded) {
+            Some(fraction) if rounded.fract() != 0.0 => Self::Fraction(fraction),
+            _ => Self::Number(rounded as i64),
+        }
+    }
+
     fn csv(&self) -> String {
         match self {
             Self::Day(day) => day.to_string(),
             Self::Text(text) => csv_text(text),
             Self::Number(number) => number.to_string(),
+            Self::Fraction(number) => number.to_string(),
             Self::Hidden => Shown::FewerThanTen.to_string(),
             Self::Unknown => String::new(),
         }
@@ -60,6 +92,7 @@ impl Cell {
             Self::Day(day) => day.to_string().into(),
             Self::Text(text) => text.as_str().into(),
             Self::Number(number) => (*number).into(),
+            Self::Fraction(number) => number.clone().into(),
             Self::Hidden => Shown::FewerThanTen.to_string().into(),
             Self::Unknown => Value::Null,
         }
@@ -95,6 +128,22 @@ fn csv_text(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_sum_keeps_its_fraction_and_all_whole_digits() {
+        for (sum, expected) in [
+            (0.1 + 0.2, "0.3"),
+            (-0.004, "-0.004"),
+            (1.999_999_999_999_999_8, "2"),
+            (1_234_567.25, "1234567.25"),
+            (1_234_567_890_123_456.0, "1234567890123456"),
+            (0.0, "0"),
+        ] {
+            let cell = Cell::sum(Audience::Private, sum);
+            assert_eq!(cell.csv(), expected);
+            assert_eq!(cell.json().to_string(), expected);
+        }
+    }
 
     #[test]
     fn text_is_never_a_formula() {

@@ -189,9 +189,9 @@ fn row(audience: Audience, columns: &[Column], count: &Count, field: Option<&Fie
     let number = |number| Cell::number(audience, number);
     let reported = count.installations.or(count.nodes);
     // The five nodes of a rare installation are rare, too.
-    let of_reports = |known: Option<i64>| {
-        if known.is_some() && number(reported) == Cell::Hidden { Cell::Hidden } else { number(known) }
-    };
+    let is_rare = number(reported) == Cell::Hidden;
+    let of_reports = |known: Option<i64>| if known.is_some() && is_rare { Cell::Hidden } else { number(known) };
+    let sum = |sum: f64| if is_rare { Cell::Hidden } else { Cell::sum(audience, sum) };
 
     let cell = |column: &Column| match (column, field) {
         (Column::Day, _) => Cell::Day(count.day),
@@ -204,7 +204,7 @@ fn row(audience: Audience, columns: &[Column], count: &Count, field: Option<&Fie
         }
         (Column::Value, _) => Cell::Text(value_name(&count.value, field)),
         (Column::Nodes, _) => of_reports(count.nodes),
-        (Column::Sum, Some(field)) if has_numbers(field) => of_reports(count.sum.map(|sum| sum.round() as i64)),
+        (Column::Sum, Some(field)) if has_numbers(field) => count.sum.map_or(Cell::Unknown, sum),
         (Column::Sum, _) => Cell::Unknown,
         (Column::Installations, _) => of_reports(count.installations),
         (Column::Reports, _) => number(count.sum.map(|sum| sum as i64)),
