@@ -7,7 +7,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
 
-use crate::support::{Receiver, exported, report, time, uuid};
+use crate::support::{Receiver, exported, report, time, uuid, wait_until};
 
 /// A row of another collector's table, received this many days ago.
 fn row(days_ago: u64, body: &Value) -> Value {
@@ -356,4 +356,25 @@ fn analysts_get_a_row_per_node_and_day() {
         .query("SELECT day || ' ' || installation || ' ' || version || ' ' || fields FROM usage ORDER BY day DESC");
     let [day, installation, version] = ["day", "installation", "version"].map(|name| line[name].as_str().unwrap());
     assert_eq!(view[0], format!("{day} {installation} {version} {fields}"));
+}
+
+#[test]
+fn import_names_a_retention_that_keeps_all_days() {
+    let mut receiver = Receiver::start();
+    let rows = |ages: &[u64]| ages.iter().map(|days| row(*days, &of(1, "26.1.0"))).collect::<Vec<_>>();
+    assert_eq!(receiver.import(&TABLE, rows(&[90, 1])), "Imported 2 reports\n");
+
+    let imported = receiver.import(&TABLE, rows(&[420, 91]));
+    assert!(imported.contains("420 days old") && imported.contains("--retention 510d"), "{imported}");
+
+    let imported = receiver.import(&[&TABLE[..], &["--retention", "510d"]].concat(), rows(&[420]));
+    assert_eq!(imported, "Imported 0 reports; skipped 1 known already\n");
+
+    // On the first start, the receiver doubts its clock. On the second, it deletes what is too old.
+    for day in ["2027-03-21T12:00:00Z", "2027-03-22T12:00:00Z"] {
+        receiver.set_clock(day);
+        receiver.restart();
+        wait_until(|| receiver.query("SELECT value FROM setting").contains(&day[..10].to_owned()));
+    }
+    receiver.verify(4);
 }

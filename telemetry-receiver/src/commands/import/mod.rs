@@ -21,7 +21,7 @@ use tokio::task;
 use self::equal_reports::EqualReports;
 use self::reader::{FileContents, Reader};
 use self::reports_by_day::ReportsByDay;
-use self::summary::Summary;
+use self::summary::{ShortRetention, Summary};
 use super::report_files::{Files, Format};
 use crate::catalogue::Catalogue;
 use crate::cli::options::ImportOptions;
@@ -92,7 +92,12 @@ async fn import(
     }
     store_days(&store, &key, &reports, &days, &mut summary).await?;
 
-    let first_kept = store.first_kept(options.retention.days, Day::today()).await?;
+    let today = Day::today();
+    let first_kept = store.first_kept(options.retention.days, today).await?;
+    if let Some(&oldest) = days.iter().min().filter(|oldest| **oldest < first_kept) {
+        summary.short_retention = Some(ShortRetention { days: today - first_kept, oldest_age: today - oldest });
+    }
+
     commands::count(&store, first_kept).await?;
     store.close().await;
     print(&summary.to_string())?;

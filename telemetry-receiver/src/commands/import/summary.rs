@@ -29,6 +29,7 @@ pub(super) struct Summary {
     pub(super) completed: usize,
     /// A sentence about the lines of the files that could not be read.
     pub(super) unreadable_lines: Option<String>,
+    pub(super) short_retention: Option<ShortRetention>,
     /// How many reports were skipped for each reason.
     skipped: BTreeMap<&'static str, usize>,
     /// For each reason, the days whose reports were all skipped.
@@ -99,7 +100,37 @@ impl fmt::Display for Summary {
             write!(f, "\nTo count new fields and labels, add them to the catalogue, and import the files again. ")?;
             write!(f, "Days whose reports are deleted also need --replace")?;
         }
+
+        if let Some(retention) = &self.short_retention {
+            write!(f, "\n{retention}")?;
+        }
         Ok(())
+    }
+}
+
+/// A `--retention` that does not reach back to the oldest imported day.
+///
+/// It begins with the import only for the days beyond it. So the newer days are deleted first, which leaves a gap.
+#[derive(Debug)]
+pub(super) struct ShortRetention {
+    pub(super) days: i64,
+    /// How many days ago the oldest imported day was.
+    pub(super) oldest_age: i64,
+}
+
+impl fmt::Display for ShortRetention {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { days, oldest_age } = self;
+        let retention = quantity(days, "day");
+
+        write!(f, "The oldest reports are {oldest_age} days old, but the retention is {retention}. ")?;
+        writeln!(f, "Newer reports can be deleted before them, and the dashboard's filters end at that gap")?;
+        // With only their age, the oldest reports would be deleted tomorrow.
+        write!(
+            f,
+            "To keep all days for the next {retention}, give --retention {}d to import or serve",
+            oldest_age + days
+        )
     }
 }
 
