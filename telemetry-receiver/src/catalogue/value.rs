@@ -128,6 +128,10 @@ fn flag(value: &Value) -> Option<bool> {
 fn whole_number(value: &Value, min: i64) -> Result<i64, Reason> {
     const NOT_WHOLE: Reason = "not a whole number up to 2^53";
 
+    if value.as_str().is_some_and(may_have_thousands) {
+        return Err("ambiguous, because a point or comma can separate thousands");
+    }
+
     let number = match value.as_i64().or_else(|| value.as_str()?.trim().parse().ok()) {
         Some(number) => number,
         None => match fraction(value) {
@@ -145,6 +149,15 @@ fn whole_number(value: &Value, min: i64) -> Result<i64, Reason> {
     } else {
         Err(NOT_WHOLE)
     }
+}
+
+/// Whether a text is like `15.000`, which is 15,000 in many countries. Nobody writes thousands as `0.000` or `1500.000`.
+fn may_have_thousands(text: &str) -> bool {
+    let digits = without_percent(text.trim()).trim_start_matches(['-', '+']);
+    let Some((thousands, rest)) = digits.split_once('.') else { return false };
+
+    let has_three_digits = rest.len() == 3 && rest.bytes().all(|byte| byte.is_ascii_digit());
+    has_three_digits && matches!(thousands.parse::<u16>(), Ok(1..1000))
 }
 
 /// Reads any number that is not too large to store, also from a text such as `35.5%`.

@@ -378,3 +378,20 @@ fn import_names_a_retention_that_keeps_all_days() {
     }
     receiver.verify(4);
 }
+
+#[test]
+fn a_separator_of_thousands_never_makes_a_count_smaller() {
+    let receiver = Receiver::start();
+    let cells = ["15.000", "15,000", "15.500", "15", "15,0", "0,000", "1500.000"];
+    let rows = (1..).zip(cells).map(|(number, cell)| format!("{};{};{cell}\n", time(1), uuid(number)));
+    let table = format!("at;database.firstEpochId;environment.coreCount\n{}", rows.collect::<String>());
+    fs::write(receiver.path("table.csv"), table).unwrap();
+
+    let imported = receiver.succeed(&["import", "table.csv", "--time", "at"]);
+
+    assert!(imported.contains("environment.coreCount, such as \"15.000\" (3 reports)"), "{imported}");
+    let lines = receiver.export(&[]);
+    let mut stored: Vec<_> = lines.iter().filter_map(|line| line["fields"]["environment.coreCount"].as_u64()).collect();
+    stored.sort_unstable();
+    assert_eq!(stored, [0, 15, 15, 1500]);
+}
