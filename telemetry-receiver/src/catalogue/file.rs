@@ -115,6 +115,7 @@ impl Reader<'_> {
         }
 
         self.check_keys_fit_type(entry, &field);
+        self.check_names(entry, &field);
         normalize(&mut field);
         field.default = field.default.take().and_then(|default| self.stored_default(entry, &field, &default));
         Ok(Some(field))
@@ -162,11 +163,28 @@ impl Reader<'_> {
         }
     }
 
+    /// Warns of names that the dashboard does not show.
+    fn check_names(&mut self, entry: &RawValue, field: &Field) {
+        let problem = match field.kind {
+            Kind::Flag if !field.names.is_empty() => "don't apply to a flag",
+            Kind::Count | Kind::Integer | Kind::Number if names_single_numbers(field) => {
+                "apply to buckets such as \"3 to 4\", not to each number"
+            }
+            _ => return,
+        };
+        self.warn(entry, &format!("\"names\" of {} {problem}: give it the type label to name each value", field.path));
+    }
+
     /// The stored form of a default, as if a report had this value.
     fn stored_default(&mut self, entry: &RawValue, field: &Field, default: &Value) -> Option<Value> {
         let mut dropped = Dropped::default();
-        match value::read(field, default, &mut dropped) {
-            Some(stored) if dropped.fields.is_empty() => Some(value::join(field, None, stored)),
+        let stored = match default {
+            Value::Array(items) if field.is_repeated() => value::read_list(field, items, &mut dropped),
+            single => value::read(field, single, &mut dropped).map(|stored| value::join(field, None, stored)),
+        };
+
+        match stored {
+            Some(stored) if dropped.fields.is_empty() => Some(stored),
             _ => {
                 self.warn(entry, &format!("\"default\" must be a value of the field's type, not {default}"));
                 None
@@ -211,6 +229,15 @@ fn normalize(field: &mut Field) {
     }
 }
 
+/// Whether the names of a field are meant for single numbers. The dashboard shows medians, and rows for ranges.
+fn names_single_numbers(field: &Field) -> bool {
+    let numbers: Vec<f64> = field.names.keys().filter_map(|key| key.parse().ok()).collect();
+
+    // The ranges up to 2 have one number each. Among the names of other ranges, that is what these stand for.
+    let are_ranges = numbers.len() < field.names.len() && numbers.iter().all(|number| number.abs() <= 2.0);
+    !numbers.is_empty() && !are_ranges
+}
+
 /// Whether a path is well formed: names with dots between them, each of which may end with `[]`.
 fn is_path(path: &str) -> bool {
     let is_name = |part: &str| {
@@ -249,6 +276,11 @@ mod tests {
             ),
             (r#"{"path": "x", "type": "identifier", "installation": 0}"#, "true, or a rank"),
             (r#"{"path": "x", "type": "count", "default": false}"#, "a value of the field's type, not false"),
+            (r#"{"path": "x", "type": "label", "default": []}"#, "a value of the field's type, not []"),
+            (
+                r#"{"path": "x", "type": "labels", "labels": ["a"], "default": ["a", "b"]}"#,
+                "a value of the field's type",
+            ),
             (r#"{"path": "a.b", "type": "count"}"#, "line 2 describes a.b too"),
             (r#"{"path": "x", "type": "boolean"}"#, "type: unknown variant `boolean`, expected one of `flag`"),
             (r#"{"path": "x"}"#, "missing field `type`"),

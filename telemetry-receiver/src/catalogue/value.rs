@@ -80,6 +80,20 @@ pub(crate) fn read(field: &Field, value: &Value, dropped: &mut Dropped) -> Optio
     stored.inspect_err(|reason| dropped.add(&field.path, reason)).ok()
 }
 
+/// The stored form of a list of values, for a field of which a report can have several. `None` if one is invalid.
+pub(super) fn read_list(field: &Field, items: &[Value], dropped: &mut Dropped) -> Option<Value> {
+    // Flags and counters merge into one value, which an empty list lacks.
+    if items.is_empty() && (field.is_list() || field.kind == Kind::Labels) {
+        return Some(Value::Array(Vec::new()));
+    }
+
+    let mut joined = None;
+    for item in items {
+        joined = Some(join(field, joined, read(field, item, dropped)?));
+    }
+    joined
+}
+
 /// Joins a stored value with the earlier ones that the same report has for a field in a list or under `*`.
 pub(crate) fn join(field: &Field, earlier: Option<Value>, value: Value) -> Value {
     let value = if field.is_list() && !value.is_array() { [value].into() } else { value };

@@ -107,6 +107,38 @@ fn downloads_keep_the_fraction_of_a_sum() {
     assert_eq!(with_costs(&["--public"]).table("fields/cost")[0]["sum"], "fewer than 10");
 }
 
+#[test]
+fn a_list_can_have_a_default() {
+    let fields = json!([
+        { "path": "plugins", "type": "labels", "default": [] },
+        { "path": "regions", "type": "labels", "default": ["eu", "us"] },
+        { "path": "disks[].size", "type": "count", "default": [] },
+    ]);
+    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+
+    assert_eq!(receiver.post(&[], &json!({ "version": "1.0.0", "plugins": null })).status, 202);
+
+    let expected = json!({ "version": "1.0.0", "plugins": [], "regions": ["eu", "us"], "disks[].size": [] });
+    assert_eq!(receiver.export(&[])[0]["fields"], expected);
+    assert!(!receiver.log().contains("default"), "{}", receiver.log());
+}
+
+#[test]
+fn names_that_do_not_apply_are_named() {
+    let fields = json!([
+        { "path": "level", "type": "integer", "names": { "1": "Low", "2": "High" } },
+        { "path": "size", "type": "count", "names": { "3": "Three", "5 to 8": "Many" } },
+        { "path": "sso", "type": "flag", "names": { "true": "On" } },
+        { "path": "nodes", "type": "count", "names": { "1": "Single", "3 to 4": "Cluster" } },
+        { "path": "mode", "type": "label", "names": { "3": "Fast" } },
+    ]);
+    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+
+    let is_named = |path| receiver.log().contains(&format!("\"names\" of {path} "));
+    assert_eq!(["level", "size", "sso"].map(is_named), [true; 3]);
+    assert_eq!(["nodes", "mode"].map(is_named), [false; 2]);
+}
+
 /// These labels look like a time span or a number, or differ only in case. No list says that they are the same.
 #[test]
 fn labels_without_a_list_stay_as_they_are() {
