@@ -11,6 +11,15 @@ groups:
           severity: warning
         annotations:
           summary: No telemetry report has arrived for an hour
+      # The metric is the start of the last counted day, so this alert comes if yesterday is not counted by 05:00 UTC. Reports are still
+      # stored, but the dashboard stands still, and old reports are not deleted. The receiver's log says why.
+      - alert: TelemetryReceiverStoppedCounting
+        expr: time() - max by (job) (telemetry_receiver_last_counted_day_timestamp_seconds) > (48 + 5) * 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The telemetry receiver has not counted yesterday's reports
       # Installations count for a week after their last report, so this alert comes a week after the reports stopped. After a release,
       # check whether it changed the reports.
       - alert: TelemetryInstallationsDrop

@@ -47,3 +47,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: receiver }
             exp_annotations: { summary: 50% more installations report telemetry than a week before }
+  - name: counting stops after two days
+    interval: 5m
+    input_series:
+      # The series begins at midnight. A day is counted some minutes after its end, and the value is its start.
+      - series: telemetry_receiver_last_counted_day_timestamp_seconds{instance="a", job="receiver"}
+        values: -172800 -86400x287 0x863
+    alert_rule_test:
+      - { eval_time: 24h, alertname: TelemetryReceiverStoppedCounting }
+      - { eval_time: 50h, alertname: TelemetryReceiverStoppedCounting }
+      - eval_time: 55h
+        alertname: TelemetryReceiverStoppedCounting
+        exp_alerts:
+          - exp_labels: { severity: warning, job: receiver }
+            exp_annotations: { summary: The telemetry receiver has not counted yesterday's reports }

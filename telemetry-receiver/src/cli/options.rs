@@ -216,6 +216,9 @@ pub(crate) struct BackupOptions {
     pub(crate) file: PathBuf,
 
     #[command(flatten)]
+    pub(crate) catalogue: CatalogueOptions,
+
+    #[command(flatten)]
     pub(crate) database: DatabaseOptions,
 }
 
@@ -223,6 +226,9 @@ pub(crate) struct BackupOptions {
 pub(crate) struct RestoreOptions {
     /// The backup to restore, or - for standard input.
     pub(crate) file: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) catalogue: CatalogueOptions,
 
     #[command(flatten)]
     pub(crate) database: DatabaseOptions,
@@ -293,6 +299,11 @@ impl CatalogueOptions {
     pub(crate) fn paths(&self, location: &Location) -> Vec<PathBuf> {
         let beside = location.file().map(|database| database.with_extension("catalogue.json"));
         if self.files.is_empty() { beside.into_iter().collect() } else { self.files.clone() }
+    }
+
+    /// Whether any of the [files](Self::paths) exists.
+    pub(crate) fn has_files(&self, location: &Location) -> bool {
+        self.paths(location).iter().any(|path| path.exists())
     }
 
     /// The built-in fields, and those in the files.

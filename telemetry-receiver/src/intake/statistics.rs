@@ -7,6 +7,8 @@ use std::time::SystemTime;
 
 use axum::http::StatusCode;
 
+use crate::values::day::Day;
+
 /// Every status that a report can get. Their counters start at 0, because Prometheus' `increase()` misses the first
 /// event of a counter that did not exist before.
 const STATUSES: [u16; 10] = [200, 202, 400, 401, 408, 413, 415, 422, 429, 503];
@@ -21,6 +23,17 @@ pub(crate) struct Outcome {
     pub(crate) unknown: u64,
     /// Fields that were not stored.
     pub(crate) dropped: u64,
+}
+
+/// The metrics that come from the database, and so are the same for all of its receivers.
+#[derive(Debug)]
+pub(crate) struct Stored {
+    pub(crate) last_report: Option<SystemTime>,
+    pub(crate) last_counted_day: Day,
+    /// The installations that count.
+    pub(crate) installations: u64,
+    /// Those that first reported on the last complete day.
+    pub(crate) first_time: u64,
 }
 
 /// The counts since this process started, which all requests share.
@@ -87,10 +100,9 @@ impl Counts {
         Some(line)
     }
 
-    /// All metrics in the text format of Prometheus. The arguments come from the database: the time of the newest report, the
-    /// installations that count, and those that first reported on the last complete day.
-    pub(crate) fn metrics(&self, last_report: Option<SystemTime>, (installations, first_time): (u64, u64)) -> String {
-        let last_report = last_report.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
+    /// All metrics in the text format of Prometheus.
+    pub(crate) fn metrics(&self, stored: &Stored) -> String {
+        let last_report = stored.last_report.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
 
         [
             Metric::gauge("telemetry_receiver_build_info", "The version of the receiver.")
@@ -113,15 +125,20 @@ impl Counts {
             )
             .with_value(last_report.unwrap_or_default().as_secs()),
             Metric::gauge(
+                "telemetry_receiver_last_counted_day_timestamp_seconds",
+                "When the last counted day began. That day is yesterday in UTC, unless counting is behind.",
+            )
+            .with_value(stored.last_counted_day.start_in_seconds()),
+            Metric::gauge(
                 "telemetry_receiver_installations",
                 "Installations that reported within a week, except new ones.",
             )
-            .with_value(installations),
+            .with_value(stored.installations),
             Metric::gauge(
                 "telemetry_receiver_first_time",
                 "Installations that reported for the first time on the last complete day.",
             )
-            .with_value(first_time),
+            .with_value(stored.first_time),
         ]
         .concat()
     }

@@ -12,10 +12,11 @@ use axum::routing::get;
 use tokio::time;
 
 use crate::dashboard;
-use crate::intake::statistics::Statistics;
+use crate::intake::statistics::{Statistics, Stored};
 use crate::intake::writer::{Writer, with_deadline};
 use crate::store::database::Store;
 use crate::store::database::error::UNAVAILABLE;
+use crate::values::day::Day;
 
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -56,11 +57,18 @@ async fn readiness(State(writer): State<Writer>) -> Response {
 }
 
 async fn read_metrics(State((store, statistics)): State<(Store, Arc<Statistics>)>) -> Response {
-    match tokio::try_join!(store.newest_report(), dashboard::latest_count(&store)) {
-        Ok((newest, latest)) => {
-            let text = statistics.counts().metrics(newest, (latest.installations, latest.first_time));
+    match read_stored(&store).await {
+        Ok(stored) => {
+            let text = statistics.counts().metrics(&stored);
             ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
         }
         Err(_) => (StatusCode::SERVICE_UNAVAILABLE, format!("{UNAVAILABLE}\n")).into_response(),
     }
+}
+
+async fn read_stored(store: &Store) -> sqlx::Result<Stored> {
+    let (last_report, latest) = tokio::try_join!(store.newest_report(), dashboard::latest_count(store))?;
+    let last_counted_day = store.snapshot().await?.last_counted_day(Day::today()).await?;
+
+    Ok(Stored { last_report, last_counted_day, installations: latest.installations, first_time: latest.first_time })
 }

@@ -11,6 +11,7 @@ use crate::files::live::Live;
 use crate::store::database::Store;
 use crate::store::database::error::Problem;
 use crate::store::fields::NotedFields;
+use crate::store::health::LostFields;
 use crate::store::retention::Clock;
 use crate::values::day::Day;
 
@@ -22,7 +23,10 @@ const AFTER_MIDNIGHT: Duration = Duration::from_secs(60);
 
 pub(super) struct Upkeep {
     store: Store,
+    catalogue: Arc<Live<Catalogue>>,
     fields: NotedFields,
+    /// The fields that the catalogue lacked at the last look.
+    lost_fields: Option<LostFields>,
     /// `--retention`, if it was given.
     retention_days: Option<i64>,
     clock: Clock,
@@ -34,7 +38,9 @@ impl Upkeep {
     pub(super) fn new(store: Store, catalogue: Arc<Live<Catalogue>>, retention: &Retention) -> Self {
         Self {
             store,
-            fields: NotedFields::new(catalogue),
+            fields: NotedFields::new(Arc::clone(&catalogue)),
+            catalogue,
+            lost_fields: None,
             retention_days: retention.days,
             clock: Clock::default(),
             deleted_before: Day::EPOCH,
@@ -60,6 +66,7 @@ impl Upkeep {
     /// Finds out whether a day has to be counted or deleted, and does that.
     async fn catch_up(&mut self) -> sqlx::Result<()> {
         let today = Day::from(SystemTime::now() - AFTER_MIDNIGHT);
+        self.warn_of_lost_fields(today).await?;
         self.fields.note(&self.store).await?;
 
         // After a jump of the clock, nothing more is deleted until the next day.
@@ -74,6 +81,19 @@ impl Upkeep {
             self.store.delete_old_copy();
             self.deleted_before = first_kept;
         }
+        Ok(())
+    }
+
+    /// Warns once for each counted day if the catalogue lacks most of its fields.
+    async fn warn_of_lost_fields(&mut self, today: Day) -> sqlx::Result<()> {
+        let lost_fields = self.store.snapshot().await?.lost_fields(&self.catalogue.current(), today).await?;
+
+        if lost_fields != self.lost_fields
+            && let Some(lost_fields) = &lost_fields
+        {
+            tracing::warn!("{lost_fields}. {}", LostFields::REMEDY);
+        }
+        self.lost_fields = lost_fields;
         Ok(())
     }
 

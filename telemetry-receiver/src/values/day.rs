@@ -47,6 +47,11 @@ impl Day {
         EPOCH.saturating_add(self.0.days())
     }
 
+    /// When it begins, in seconds since 1970. That is 0 for earlier days.
+    pub(crate) fn start_in_seconds(self) -> u64 {
+        u64::try_from(self.0).unwrap_or_default() * SECONDS_PER_DAY
+    }
+
     pub(crate) fn first_of_month(self) -> Self {
         self + 1 - i64::from(self.date().day())
     }

@@ -25,6 +25,8 @@ fn every_option_is_known() {
     check(&format!("hash {}", uuid(1)));
     check("verify --catalogue a.json");
     check("backup copy.sqlite");
+    check("backup copy.sqlite --catalogue a.json");
+    check("restore copy.sqlite --catalogue a.json");
     check("restore copy.sqlite");
     check(&format!("erase --installation {}", uuid(1)));
     check("erase --day 2026-11-28");
@@ -75,6 +77,7 @@ fn every_metric_has_its_name() {
         "telemetry_receiver_dropped_fields_total 0\n",
         "telemetry_receiver_first_time 0\n",
         "telemetry_receiver_installations 0\n",
+        "telemetry_receiver_last_counted_day_timestamp_seconds 1797811200\n",
         "telemetry_receiver_last_report_timestamp_seconds 0\n",
         "telemetry_receiver_requests_total{status=\"503\"} 0\n",
         "telemetry_receiver_unknown_reports_total 0\n",

@@ -35,5 +35,6 @@ mod together;
 mod unknown;
 mod unknown_days;
 mod values;
+mod warnings;
 
 telemetry_core::link!(telemetry_providers);

@@ -346,7 +346,8 @@ fn a_backup_of_an_earlier_release_is_restored_without_another_copy() {
     write_database(&directory.path().join("backup"), DATABASE);
     fs::write(directory.path().join("telemetry.key"), KEY_FILE).unwrap();
 
-    assert_eq!(run(directory.path(), "restore backup"), "Restored telemetry.sqlite\n");
+    let restored = run(directory.path(), "restore backup");
+    assert!(restored.starts_with("Restored telemetry.sqlite\n") && !restored.contains("Updating"), "{restored}");
     assert_eq!(run(directory.path(), "verify"), "The totals of 3 reports of 1 day are right\n");
 }
 

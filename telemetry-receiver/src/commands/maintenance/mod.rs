@@ -32,7 +32,7 @@ const UNKNOWN_INSTALLATION: &str = "no stored report has this identifier. Give i
 pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> {
     let (location, _) = commands::find(&options.database)?;
     let catalogue = options.catalogue.read(&location)?;
-    let has_catalogue = options.catalogue.paths(&location).iter().any(|path| path.exists());
+    let has_catalogue = options.catalogue.has_files(&location);
 
     let verify = async |lock| {
         let (store, _) = commands::open_upgraded(&options.database, lock).await?;
@@ -85,7 +85,7 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), Failure> {
     let key_file = from.key_file(options.key_file.as_deref())?;
     let key = Key::read(&key_file)?;
     let catalogue = options.catalogue.read(&to)?;
-    let has_catalogue = options.catalogue.paths(&to).iter().any(|path| path.exists());
+    let has_catalogue = options.catalogue.has_files(&to);
 
     let copy = async |lock| {
         let source = Store::open(&from, &key).await?;

@@ -60,6 +60,7 @@ pub(super) fn first_steps(steps: &FirstSteps) -> Markup {
     let body = html! {
         header { h1 { (steps.title) } }
         main {
+            @for warning in &steps.warnings { p.warning role="alert" { (warning) } }
             article.prose {
                 h2 { "Send the first report" }
                 p { "Run this on the machine of the receiver:" }

@@ -5,7 +5,7 @@ use std::slice;
 use jiff::Timestamp;
 
 use super::context::Context;
-use super::{Link, Name};
+use super::{Link, Name, warnings};
 use crate::catalogue::filter::GONE;
 use crate::dashboard::audience::Audience;
 use crate::dashboard::format::{capitalized, long_day, plural, short_day};
@@ -72,7 +72,7 @@ impl Frame {
             baselines: baselines(context),
             periods: periods(context),
             downloads,
-            warnings: Vec::new(),
+            warnings: warnings::read(context.query.store, context.query.catalogue, context.audience()).await?,
             period_note: period_note(context),
             footer: footer(context, &intake),
         })

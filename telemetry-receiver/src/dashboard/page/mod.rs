@@ -16,6 +16,7 @@ pub(super) mod setup;
 mod stays;
 #[cfg(test)]
 mod tests;
+mod warnings;
 
 use super::audience::Shown;
 use super::format::{DASH, TOTAL_DIGITS, Unit};

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::frame;
+use super::{frame, warnings};
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::guess::Line;
@@ -18,6 +18,8 @@ use crate::store::database::PRODUCT;
 #[derive(Debug)]
 pub(crate) struct FirstSteps {
     pub(crate) title: String,
+    /// There can be reports that the receiver was never able to count.
+    pub(crate) warnings: Vec<String>,
     pub(crate) curl: String,
     /// `None` if the catalogue describes another product than KurrentDB.
     pub(crate) agent: Option<String>,
@@ -52,7 +54,9 @@ impl FirstSteps {
         let is_kurrentdb = catalogue.fields().iter().all(|field| field.is_built_in);
         let agent =
             is_kurrentdb.then(|| format!("telemetry-agent send --node http://127.0.0.1:2113 --endpoint {endpoint}"));
-        Ok(Self { title: frame::title(&product), curl, agent })
+
+        let warnings = warnings::read(&dashboard.store, catalogue, dashboard.audience).await?;
+        Ok(Self { title: frame::title(&product), warnings, curl, agent })
     }
 }
 

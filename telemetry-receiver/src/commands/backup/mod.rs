@@ -3,6 +3,8 @@
 //! `restore` checks a copy of the backup first, and only then puts it in the place of the database. Whenever it fails
 //! or is killed, the old database is complete under one of its names.
 
+mod catalogue;
+
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
@@ -10,6 +12,7 @@ use std::path::{Path, PathBuf};
 use telemetry_files::{Access, sync, sync_directory_of};
 use tempfile::NamedTempFile;
 
+use self::catalogue::{advice_after_restore, advice_for_backup};
 use super::terminal::{self, print};
 use super::unwritable;
 use crate::cli::options::{BackupOptions, RestoreOptions};
@@ -39,13 +42,17 @@ pub(crate) async fn backup(options: BackupOptions) -> Result<(), Failure> {
     }
 
     let (store, _) = commands::open(&options.database).await?;
-    if is_to_output {
-        return write_to_output(store).await;
-    }
-    write_to_file(store, &options.file).await?;
-
     let key_file = options.database.key_file()?;
-    print(&format!("Wrote {}. It can be used only with a copy of {}", options.file.display(), key_file.display()))?;
+    let catalogue = advice_for_backup(&options.catalogue, &options.database.location()?);
+    let other_files = format!("can be used only with a copy of {}\n{catalogue}", key_file.display());
+
+    if is_to_output {
+        write_to_output(store).await?;
+        terminal::note(&format!("The backup {other_files}"));
+    } else {
+        write_to_file(store, &options.file).await?;
+        print(&format!("Wrote {}. It {other_files}", options.file.display()))?;
+    }
     Ok(())
 }
 
@@ -77,6 +84,7 @@ pub(crate) async fn restore(options: RestoreOptions) -> Result<(), Failure> {
         }
     }
     print(&message)?;
+    print(&advice_after_restore(&options.catalogue, &location, &key).await)?;
     Ok(())
 }
 

@@ -1,0 +1,53 @@
+//! What `backup` and `restore` say about the catalogue, which is the third file beside the database and the key file.
+//!
+//! A receiver refuses to start without its key file. Without its catalogue it starts, and accepts reports, but keeps
+//! only their built-in fields.
+
+use crate::cli::options::CatalogueOptions;
+use crate::failure::Failure;
+use crate::store::database::{Location, Store};
+use crate::store::health::LostFields;
+use crate::values::day::Day;
+use crate::values::identifier::Key;
+
+const CONSEQUENCE: &str = "without it, new reports lose your own fields and identifiers";
+
+pub(super) fn advice_for_backup(options: &CatalogueOptions, location: &Location) -> String {
+    if options.has_files(location) {
+        format!("Also keep a copy of the catalogue {}: {CONSEQUENCE}", file_names(options, location))
+    } else {
+        format!("If the receiver runs with --catalogue, also keep a copy of that file: {CONSEQUENCE}")
+    }
+}
+
+/// A catalogue that can't be read is no error here, because the database is restored already.
+pub(super) async fn advice_after_restore(options: &CatalogueOptions, location: &Location, key: &Key) -> String {
+    let files = file_names(options, location);
+    let fix = format!("copy it to {files}, or name it with --catalogue");
+
+    match find_lost_fields(options, location, key).await {
+        Err(cause) => format!("Check the catalogue before you start the receiver: {cause}"),
+        Ok(Some(lost_fields)) => format!("{lost_fields}. The receiver needs the catalogue of the backup: {fix}"),
+        Ok(None) if options.has_files(location) => format!("Start the receiver with the catalogue {files}"),
+        // The counts don't show a catalogue that had only identifiers and versions.
+        Ok(None) => format!("If the receiver had a catalogue, {fix}: {CONSEQUENCE}"),
+    }
+}
+
+async fn find_lost_fields(
+    options: &CatalogueOptions,
+    location: &Location,
+    key: &Key,
+) -> Result<Option<LostFields>, Failure> {
+    let catalogue = options.read(location)?;
+
+    let store = Store::open(location, key).await?;
+    let lost_fields = store.snapshot().await?.lost_fields(&catalogue, Day::today()).await?;
+    store.close().await;
+    Ok(lost_fields)
+}
+
+fn file_names(options: &CatalogueOptions, location: &Location) -> String {
+    let names: Vec<_> = options.paths(location).iter().map(|path| path.display().to_string()).collect();
+    names.join(" and ")
+}

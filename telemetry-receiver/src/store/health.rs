@@ -1,0 +1,96 @@
+//! Finds two faults with which a receiver goes on accepting reports: it has lost its catalogue, or has stopped counting.
+//!
+//! Both follow from what the database has counted. So they also show after a restart, and if another process counts.
+
+use std::fmt;
+
+use super::calendar::WEEK;
+use super::database::driver::Transaction;
+use crate::catalogue::Catalogue;
+use crate::catalogue::field::derived_fields;
+use crate::intake::headers::COUNTRY;
+use crate::values::day::Day;
+
+/// The most paths that a warning names.
+const NAMED_FIELDS: usize = 3;
+
+/// The fields of the newest counts that a catalogue lacks. As text, it is a warning for the operator.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct LostFields {
+    day: Day,
+    paths: Vec<String>,
+}
+
+impl LostFields {
+    /// What the operator of a running receiver can do.
+    pub(crate) const REMEDY: &str = "Put the catalogue back beside the database, or name it with --catalogue";
+}
+
+impl fmt::Display for LostFields {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { day, paths } = self;
+        let names = paths[..paths.len().min(NAMED_FIELDS)].join(", ");
+
+        match paths.len() {
+            1 => write!(f, "The catalogue lacks a field that was counted on {day}: {names}")?,
+            count @ ..=NAMED_FIELDS => {
+                write!(f, "The catalogue lacks {count} fields that were counted on {day}: {names}")?;
+            }
+            count => write!(f, "The catalogue lacks {count} fields that were counted on {day}, such as {names}")?,
+        }
+        write!(f, ". New reports lose each field and identifier that it lacks, for good")
+    }
+}
+
+impl Transaction {
+    /// The counted fields that a catalogue lacks, if these are most of them.
+    ///
+    /// Built-in fields are left out, because they can't get lost, and would hide the loss of a smaller catalogue. A
+    /// field that the catalogue ignores is not lost.
+    pub(crate) async fn lost_fields(&mut self, catalogue: &Catalogue, today: Day) -> sqlx::Result<Option<LostFields>> {
+        let Some(day) = self.newest_counts_before(today + 1).await? else { return Ok(None) };
+        let query = "SELECT DISTINCT field FROM telemetry_count WHERE day = $1";
+        let mut paths: Vec<String> = self.fetch_column(query, [day.into()]).await?;
+
+        paths.retain(|path| !is_added_by_receiver(path));
+        paths.retain(|path| !catalogue.describes(path).is_some_and(|field| field.is_built_in));
+        let own_fields = paths.len();
+
+        paths.retain(|path| catalogue.describes(path).is_none());
+        paths.sort_unstable();
+        Ok((2 * paths.len() > own_fields).then_some(LostFields { day, paths }))
+    }
+
+    /// The day up to which all days are counted. It is yesterday unless one is waiting.
+    ///
+    /// A day with nothing to count is not waiting, so a receiver without reports is never behind. Neither is a day that
+    /// has its counts, and is only counted again.
+    pub(crate) async fn last_counted_day(&mut self, today: Day) -> sqlx::Result<Day> {
+        let with_counts = match self.newest_counts_before(today).await? {
+            Some(day) if self.is_partial(day).await? => Some(day - 1),
+            day => day,
+        };
+        // A day on which nobody reported or was active is counted, but has no counts.
+        let query = "SELECT MAX(day) FROM telemetry_day WHERE day < $1 AND counted >= 0";
+        let finished: Option<Day> = self.fetch_column(query, [today.into()]).await?.pop().flatten();
+        let counted = with_counts.max(finished).unwrap_or(Day::EPOCH);
+
+        // A report makes its own day and the week after it due.
+        let query = "SELECT MIN(day) FROM telemetry_report WHERE day > $1 AND day < $2";
+        let parameters = [(counted - WEEK).into(), today.into()];
+        let first_report: Option<Day> = self.fetch_column(query, parameters).await?.pop().flatten();
+
+        Ok(first_report.map_or(today - 1, |day| counted.max(day - 1)))
+    }
+
+    /// The newest day before `end` that has counts.
+    async fn newest_counts_before(&mut self, end: Day) -> sqlx::Result<Option<Day>> {
+        let query = "SELECT MAX(day) FROM telemetry_count WHERE day < $1";
+        Ok(self.fetch_column(query, [end.into()]).await?.pop().flatten())
+    }
+}
+
+/// Whether a field is counted although no catalogue has to list it.
+fn is_added_by_receiver(path: &str) -> bool {
+    path.starts_with('.') || path == COUNTRY || derived_fields().iter().any(|field| field.path == path)
+}

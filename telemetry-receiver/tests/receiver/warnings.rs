@@ -1,0 +1,210 @@
+//! A receiver says when it has lost its catalogue, and when it has stopped counting.
+
+use std::fs;
+
+use jiff::Timestamp;
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use crate::dashboard::{check_has, text};
+use crate::support::{Receiver, exported, report, time, wait_until};
+
+const CATALOGUE: &str = "telemetry.catalogue.json";
+
+fn fields() -> Value {
+    json!([
+        { "path": "id", "type": "identifier", "installation": true },
+        { "path": "backups", "type": "count" },
+        { "path": "sso", "type": "flag" },
+        { "path": "users", "type": "count" },
+    ])
+}
+
+/// A receiver that has counted the [`fields`] of its own product until yesterday.
+fn with_own_fields(options: &[&str]) -> Receiver {
+    let mut receiver = Receiver::with(options);
+    fs::write(receiver.path(CATALOGUE), fields().to_string()).unwrap();
+
+    let line = |number| json!({ "at": time(1), "id": number, "version": "1.0.0", "backups": 2, "sso": true, "users": 5, "country": "DE" });
+    receiver.import(&["--time", "at"], (1..=20).map(line));
+    receiver.restart();
+    receiver
+}
+
+fn lose_catalogue(receiver: &mut Receiver) {
+    fs::remove_file(receiver.path(CATALOGUE)).unwrap();
+    receiver.restart();
+}
+
+#[test]
+fn backup_names_the_catalogue() {
+    let receiver = with_own_fields(&[]);
+
+    check_has(&receiver.succeed(&["backup", "one.sqlite"]), "the catalogue telemetry.catalogue.json");
+    check_has(&String::from_utf8(receiver.run(&["backup", "-"]).stderr).unwrap(), CATALOGUE);
+
+    fs::rename(receiver.path(CATALOGUE), receiver.path("own.json")).unwrap();
+    check_has(&receiver.succeed(&["backup", "two.sqlite"]), "--catalogue");
+    check_has(&receiver.succeed(&["backup", "three.sqlite", "--catalogue", "own.json"]), "the catalogue own.json");
+}
+
+#[test]
+fn restore_says_whether_the_catalogue_fits_the_backup() {
+    let mut receiver = with_own_fields(&[]);
+    receiver.succeed(&["backup", "backup.sqlite"]);
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+
+    let restored = receiver.succeed(&["restore", "backup.sqlite"]);
+    check_has(&restored, "the catalogue telemetry.catalogue.json");
+    assert!(!restored.contains("lacks"), "{restored}");
+
+    fs::remove_file(receiver.path(CATALOGUE)).unwrap();
+    let restored = receiver.succeed(&["restore", "backup.sqlite"]);
+    check_has(&restored, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
+    check_has(&restored, CATALOGUE);
+
+    // The database can come first, and the catalogue afterwards.
+    let restored = receiver.succeed(&["restore", "backup.sqlite", "--catalogue", "own.json"]);
+    check_has(&restored, "own.json");
+}
+
+#[test]
+fn the_log_warns_of_a_lost_catalogue() {
+    let mut receiver = with_own_fields(&[]);
+
+    lose_catalogue(&mut receiver);
+
+    wait_until(|| receiver.log().contains("WARN The catalogue lacks 3 fields"));
+}
+
+/// The day in the metric of the last counted day.
+#[track_caller]
+fn last_counted_day(receiver: &Receiver) -> String {
+    let metrics = receiver.get("/metrics").body;
+    let seconds =
+        metrics.lines().find_map(|line| line.strip_prefix("telemetry_receiver_last_counted_day_timestamp_seconds "));
+    Timestamp::from_second(seconds.unwrap().parse().unwrap()).unwrap().to_string()
+}
+
+/// Puts a directory in the place of the lock file.
+fn break_lock(receiver: &Receiver) {
+    // The receiver creates the file again if it looks for work just now.
+    wait_until(|| {
+        let _ = fs::remove_file(receiver.path("telemetry.sqlite.lock"));
+        fs::create_dir(receiver.path("telemetry.sqlite.lock")).is_ok()
+    });
+}
+
+/// A receiver that has counted the days until 2026-12-21, and can't take its lock.
+fn stuck(options: &[&str]) -> Receiver {
+    let receiver = Receiver::with(options);
+    receiver.import(&[], [1, 2].map(|days| exported(&report(1, 1, "26.1.0"), days, days.into())));
+    break_lock(&receiver);
+    receiver
+}
+
+#[test]
+fn a_metric_has_the_last_counted_day() {
+    let mut receiver = stuck(&[]);
+    assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
+
+    receiver.set_clock("2026-12-26T12:00:00Z");
+    receiver.restart();
+    assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
+
+    // Another process counts.
+    fs::remove_dir(receiver.path("telemetry.sqlite.lock")).unwrap();
+    receiver.verify(2);
+    assert_eq!(last_counted_day(&receiver), "2026-12-25T00:00:00Z");
+}
+
+#[test]
+fn a_receiver_without_reports_is_not_behind() {
+    let receiver = Receiver::start();
+    assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
+
+    receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 30, 1)]);
+    assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
+}
+
+/// A first day that was counted only while it lasted is not complete.
+#[test]
+fn a_day_that_was_counted_in_part_is_not_counted() {
+    let receiver = Receiver::start();
+    assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
+    receiver.verify(1);
+    break_lock(&receiver);
+
+    receiver.set_clock("2026-12-26T12:00:00Z");
+
+    assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
+}
+
+#[test]
+fn every_private_page_warns_of_a_lost_catalogue() {
+    let mut receiver = with_own_fields(&[]);
+    assert!(!text(&receiver.get("/").body).contains("catalogue lacks 3"));
+
+    lose_catalogue(&mut receiver);
+
+    for page in ["/", "/fields/version"] {
+        let page = text(&receiver.get(page).body);
+        check_has(&page, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
+    }
+}
+
+#[test]
+fn the_public_learns_no_names_of_lost_fields() {
+    let mut receiver = with_own_fields(&["--public"]);
+
+    lose_catalogue(&mut receiver);
+
+    let page = text(&receiver.get("/").body);
+    check_has(&page, "21 December 20 ");
+    assert!(!page.contains("catalogue") && !page.contains("sso"), "{page}");
+}
+
+#[test]
+fn fields_that_were_removed_on_purpose_cause_no_warning() {
+    let mut receiver = with_own_fields(&[]);
+    let without_one = json!(fields().as_array().unwrap()[..3]);
+    let ignoring_all = json!(["backups", "sso", "users"].map(|path| json!({ "path": path, "type": "ignored" })));
+
+    for fields in [without_one, ignoring_all] {
+        fs::write(receiver.path(CATALOGUE), fields.to_string()).unwrap();
+        receiver.restart();
+
+        let page = text(&receiver.get("/").body);
+        check_has(&page, "21 December 20 ");
+        assert!(!page.contains("were counted on") && !page.contains("was counted on"), "{page}");
+    }
+}
+
+#[test]
+fn the_dashboard_says_when_counting_is_more_than_a_day_behind() {
+    for (options, names_the_log) in [(&[][..], true), (&["--public"], false)] {
+        let receiver = stuck(options);
+
+        receiver.set_clock("2026-12-23T23:00:00Z");
+        let page = text(&receiver.get("/").body);
+        assert!(!page.contains("behind"), "{page}");
+
+        receiver.set_clock("2026-12-24T01:00:00Z");
+        let page = text(&receiver.get("/").body);
+        check_has(&page, "Counting is 2 days behind: the last counted day is 21 December.");
+        assert_eq!(page.contains("log says why"), names_the_log, "{page}");
+    }
+}
+
+#[test]
+fn the_first_steps_say_when_reports_were_never_counted() {
+    let receiver = Receiver::start();
+    receiver.verify(0);
+    break_lock(&receiver);
+    assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
+
+    receiver.set_clock("2026-12-26T12:00:00Z");
+
+    check_has(&text(&receiver.get("/").body), "Counting is 4 days behind");
+}
