@@ -64,7 +64,7 @@ pub(crate) fn why_hidden() -> &'static str {
     if has_subscriber() {
         "no subscriber has the target `telemetry` enabled at that level: enable INFO for it"
     } else if logger::is_installed() {
-        "this program's logger hides the target `telemetry` at that level: enable INFO for it, such as with RUST_LOG=info"
+        "this program's logger hides the target `telemetry` at that level: enable INFO for it, such as by adding telemetry=info to RUST_LOG"
     } else {
         logger::HOW_TO_LOG
     }

@@ -97,8 +97,9 @@ fn it_says_that_the_endpoint_is_unusable() {
     let transcript = Transcript::to(elsewhere());
     let too_often = Schedule::new(HOUR, HOUR / 2).unwrap();
 
-    let notice = notices(&one_report(server(&transcript).schedule(too_often), &transcript)).remove(0);
-    assert!(notice.starts_with("Acme Server sends no usage reports: no sink can be used: "), "{notice}");
+    let written = one_report(server(&transcript).schedule(too_often), &transcript);
+    assert_eq!(notices(&written), ["Acme Server sends no usage reports: the endpoint can't be used."]);
+    assert!(warnings(&written)[0].ends_with("choose longer times"), "{written:#?}");
 }
 
 #[test]

@@ -23,6 +23,8 @@ impl Engine {
         let what_it_sends = match (consent, self.why_no_destination(), obstacle) {
             (Consent::OptedOut(how), _, _) => format!("no usage reports: you have opted out {how}."),
             (_, Some(NotSent::NoEndpoint), _) => "no usage reports: no endpoint is configured.".to_owned(),
+            // A warning with the details follows the notice.
+            (_, Some(NotSent::Unusable(_)), _) => "no usage reports: the endpoint can't be used.".to_owned(),
             (_, Some(why), _) => format!("no usage reports: {why}"),
             (_, None, Some(why)) => format!("no usage reports, because they can't be logged: {why}"),
             (Consent::Unknown(Doubt::Temporary(why)), None, None) => {
