@@ -5,13 +5,15 @@
 //!
 //! A node refuses a call with headers only. Otherwise it sends its messages, and then the status in trailers. Each message
 //! has a prefix of five bytes: one that says whether it is compressed, and four with its length.
+//!
+//! A node or a proxy that restarts can break a call off, so the call is retried once.
 
 mod messages;
 
 use std::future::pending;
 
-use h2::RecvStream;
 use h2::client::SendRequest;
+use h2::{Reason, RecvStream};
 use hyper::StatusCode;
 use hyper::body::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue, TE};
@@ -31,6 +33,9 @@ const STREAM: &str = "$epoch-information";
 /// The limit for the headers of a response, and for its body. The event has less than 400 bytes.
 const MAX_BYTES: u32 = 64 * 1024;
 
+/// The limit of concurrent streams until the server's first frame replaces it. No server sets this number.
+const BEFORE_SETTINGS: usize = usize::MAX - 1;
+
 const NOT_COMPRESSED: u8 = 0;
 
 /// What a node says with `grpc-status`.
@@ -40,13 +45,14 @@ const UNIMPLEMENTED: u8 = 12;
 const UNAVAILABLE: u8 = 14;
 const UNAUTHENTICATED: u8 = 16;
 
-const NO_EPOCH: CollectError = NotThere("the node has no epoch yet: wait until its cluster has elected a leader");
 const NO_GRPC: CollectError =
     NotThere("gRPC does not reach the node: let the proxy in front of it pass HTTP/2, or connect to the node directly");
 const WRONG_CREDENTIALS: CollectError =
     Unauthenticated("the node refused the user name or the password over gRPC: correct them, also in a proxy");
 const NOT_READY: CollectError = Unavailable("the node is not ready for gRPC: wait until it has started");
 const LATE: CollectError = Unavailable("gRPC gave no answer in time: look at the log of the node, and of any proxy");
+const BROKEN_OFF: CollectError =
+    Unavailable("the gRPC call was broken off twice: look at the log of the node, and of any proxy");
 const CUT_SHORT: CollectError =
     Unavailable("the answer over gRPC was cut short: look at the log of the node, and of any proxy");
 const TOO_LARGE: CollectError =
@@ -55,11 +61,16 @@ const UNEXPECTED: CollectError = Invalid("the answer over gRPC is not an epoch: 
 
 /// Returns the data of the event, which is the same JSON as AtomPub gives. The call has its own connection.
 pub(crate) async fn first_epoch(route: &Route, deadline: Instant) -> Result<Response, EndpointError> {
-    let body = timeout_at(deadline, connect_and_call(route, deadline)).await.map_err(|_| LATE)??;
+    let body = timeout_at(deadline, call_with_retry(route, deadline)).await.map_err(|_| LATE)??;
+
+    // This is the response for a stream whose events were all removed.
+    if body.is_empty() {
+        return Err(EndpointError::NoEpoch);
+    }
 
     let response = ReadResponse::decode(first_message(&body)?).map_err(|_| UNEXPECTED)?;
     if response.stream_not_found.is_some() {
-        return Err(NO_EPOCH.into());
+        return Err(EndpointError::NoEpoch);
     }
 
     let data = response.into_data().ok_or(UNEXPECTED)?;
@@ -68,48 +79,60 @@ pub(crate) async fn first_epoch(route: &Route, deadline: Instant) -> Result<Resp
 }
 
 /// Returns the body of a successful response.
-async fn connect_and_call(route: &Route, deadline: Instant) -> Result<Vec<u8>, EndpointError> {
-    let stream = match route.connect_for_http2(deadline).await {
-        Ok(stream) => stream,
+async fn call_with_retry(route: &Route, deadline: Instant) -> Result<Vec<u8>, EndpointError> {
+    let mut result = connect_and_call(route, deadline).await;
+    if result.as_ref().is_err_and(|failure| failure.is_transient) {
+        result = connect_and_call(route, deadline).await;
+    }
+    result.map_err(|failure| failure.error)
+}
+
+async fn connect_and_call(route: &Route, deadline: Instant) -> Result<Vec<u8>, Failure> {
+    let stream = route.connect_for_http2(deadline).await.map_err(|error| match error {
         // A server without HTTP/2 can end the TLS handshake if the client offers nothing else.
-        Err(ConnectError::HandshakeRefused(_)) => return Err(NO_GRPC.into()),
-        Err(error) => return Err(error.into()),
-    };
+        ConnectError::HandshakeRefused(_) => Failure::lasting(NO_GRPC),
+        ConnectError::BrokenOff => Failure::transient(error),
+        error => Failure::lasting(error),
+    })?;
 
     let mut builder = h2::client::Builder::new();
-    builder.enable_push(false).max_header_list_size(MAX_BYTES);
-    let (sender, connection) = builder.handshake(stream).await.map_err(|_| NO_GRPC)?;
+    builder.enable_push(false).max_header_list_size(MAX_BYTES).initial_max_send_streams(BEFORE_SETTINGS);
+    let (sender, mut connection) = builder.handshake(stream).await.map_err(|_| Failure::transient(BROKEN_OFF))?;
 
     // The connection is no task of its own, so that it closes with this future, whatever the other side does. If it ends
     // first, the call still gets what has arrived, and then the error.
     let transfer = async {
-        let _ = connection.await;
+        let _ = (&mut connection).await;
         pending().await
     };
-    tokio::select! {
+    let result = tokio::select! {
         result = call(route, sender) => result,
         never = transfer => never,
-    }
+    };
+
+    // A server that knows only HTTP/1.1 responds in that protocol, or closes the connection. It never sends settings.
+    let speaks_http2 = connection.max_concurrent_send_streams() != BEFORE_SETTINGS;
+    result.map_err(|failure| if speaks_http2 { failure } else { Failure { error: NO_GRPC.into(), ..failure } })
 }
 
-async fn call(route: &Route, sender: SendRequest<Bytes>) -> Result<Vec<u8>, EndpointError> {
-    let mut request = route.http2_post(FIRST_EPOCH_BY_GRPC.path).map_err(|_| NO_GRPC)?;
+async fn call(route: &Route, sender: SendRequest<Bytes>) -> Result<Vec<u8>, Failure> {
+    let mut request = route.http2_post(FIRST_EPOCH_BY_GRPC.path).map_err(|_| Failure::lasting(NO_GRPC))?;
     request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     request.headers_mut().insert(TE, HeaderValue::from_static("trailers"));
 
-    // A server that knows only HTTP/1.1 responds in that protocol, or closes the connection.
-    let response = send(sender, request).await.map_err(|_| NO_GRPC)?;
+    let response = send(sender, request).await.map_err(|error| Failure::before_response(&error))?;
     check_http_status(response.status())?;
     if let Some(status) = grpc_status(response.headers()) {
-        check_grpc_status(status)?;
+        check_grpc_status(status).map_err(Failure::lasting)?;
         return Ok(Vec::new());
     }
 
     let mut stream = response.into_body();
     let body = read_body(&mut stream).await?;
 
-    let trailers = stream.trailers().await.map_err(|_| CUT_SHORT)?;
-    check_grpc_status(trailers.as_ref().and_then(grpc_status).ok_or(CUT_SHORT)?)?;
+    let trailers = stream.trailers().await.map_err(|_| Failure::transient(CUT_SHORT))?;
+    let status = trailers.as_ref().and_then(grpc_status).ok_or(Failure::lasting(CUT_SHORT))?;
+    check_grpc_status(status).map_err(Failure::lasting)?;
     Ok(body)
 }
 
@@ -128,12 +151,21 @@ async fn send(
 }
 
 /// A node responds to each call with status 200, so any other is from a proxy.
-fn check_http_status(status: StatusCode) -> Result<(), EndpointError> {
+fn check_http_status(status: StatusCode) -> Result<(), Failure> {
+    let status = status.as_u16();
+    let of_proxy = || {
+        let fix = "look at the log of the proxy, and of the node";
+        Unavailable(intern(format!("a proxy answered the gRPC call with status {status}: {fix}")))
+    };
+
     match status {
-        StatusCode::OK => Ok(()),
-        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(EndpointError::Status(status.as_u16())),
-        StatusCode::SERVICE_UNAVAILABLE => Err(NOT_READY.into()),
-        _ => Err(NO_GRPC.into()),
+        200 => Ok(()),
+        401 | 403 => Err(Failure::lasting(EndpointError::Status(status))),
+        // The proxy has no route for the call, or speaks HTTP/1.1 to the node.
+        404 | 426 | 505 => Err(Failure::lasting(NO_GRPC)),
+        429 | 502 | 504 => Err(Failure::transient(of_proxy())),
+        503 => Err(Failure::lasting(NOT_READY)),
+        _ => Err(Failure::lasting(of_proxy())),
     }
 }
 
@@ -154,34 +186,58 @@ fn check_grpc_status(status: u8) -> Result<(), EndpointError> {
     Err(cause.into())
 }
 
-async fn read_body(stream: &mut RecvStream) -> Result<Vec<u8>, CollectError> {
+async fn read_body(stream: &mut RecvStream) -> Result<Vec<u8>, Failure> {
     let mut body = Vec::new();
 
     while let Some(data) = stream.data().await {
-        let data = data.map_err(|_| CUT_SHORT)?;
+        let data = data.map_err(|_| Failure::transient(CUT_SHORT))?;
         body.extend_from_slice(&data);
         if body.len() > MAX_BYTES as usize {
-            return Err(TOO_LARGE);
+            return Err(Failure::lasting(TOO_LARGE));
         }
 
         // Without this, a larger response would stall instead of reaching the limit.
-        stream.flow_control().release_capacity(data.len()).map_err(|_| CUT_SHORT)?;
+        stream.flow_control().release_capacity(data.len()).map_err(|_| Failure::transient(CUT_SHORT))?;
     }
     Ok(body)
 }
 
 /// Returns the first message of a body, without its prefix.
 fn first_message(body: &[u8]) -> Result<&[u8], CollectError> {
-    // This is the response for a stream whose events were all removed.
-    if body.is_empty() {
-        return Err(NO_EPOCH);
-    }
-
     let (&[compression, length @ ..], rest) = body.split_first_chunk::<5>().ok_or(CUT_SHORT)?;
     if compression != NOT_COMPRESSED {
         return Err(UNEXPECTED);
     }
     rest.get(..u32::from_be_bytes(length) as usize).ok_or(CUT_SHORT)
+}
+
+/// A call that failed.
+struct Failure {
+    error: EndpointError,
+    /// Whether a second call may succeed.
+    is_transient: bool,
+}
+
+impl Failure {
+    fn transient(error: impl Into<EndpointError>) -> Self {
+        Self { error: error.into(), is_transient: true }
+    }
+
+    fn lasting(error: impl Into<EndpointError>) -> Self {
+        Self { error: error.into(), is_transient: false }
+    }
+
+    fn before_response(error: &h2::Error) -> Self {
+        if error.reason() == Some(Reason::HTTP_1_1_REQUIRED) {
+            Self::lasting(NO_GRPC)
+        } else if error.is_library() {
+            // `h2` itself has ended the call, because the server broke the protocol or a limit.
+            Self::lasting(UNEXPECTED)
+        } else {
+            // The server sent `GOAWAY`, reset the stream, or closed the connection.
+            Self::transient(BROKEN_OFF)
+        }
+    }
 }
 
 impl From<CollectError> for EndpointError {

@@ -53,7 +53,7 @@ impl From<&EndpointError> for ReadError {
             EndpointError::Status(status) => Self::Status(*status),
             EndpointError::TooLarge | EndpointError::Unexpected => Self::Invalid,
             #[cfg(feature = "database")]
-            EndpointError::Grpc(_) => Self::Invalid,
+            EndpointError::Grpc(_) | EndpointError::NoEpoch => Self::Invalid,
         }
     }
 }

@@ -24,6 +24,11 @@ use crate::sections::SWITCHED_OFF;
 const INVALID_PATH: CollectError =
     CollectError::Invalid("the section asks for an invalid path: write it like /streams/%24all");
 
+/// Some releases never write this stream, so waiting for an election would not help.
+#[cfg(feature = "database")]
+const NO_EPOCH_STREAM: CollectError =
+    CollectError::NotThere("this node has no stream $epoch-information, so its database has no identifier");
+
 /// A response, or why the fields that need it are absent.
 type Fetched = Result<Arc<Response>, CollectError>;
 
@@ -155,6 +160,8 @@ impl Node {
             (EndpointError::Status(404), Some(switch)) if self.is_off(cx, switch).await => {
                 Err(CollectError::NotThere(switch.cause))
             }
+            #[cfg(feature = "database")]
+            (EndpointError::NoEpoch, _) if self.has_leader(cx).await => Err(NO_EPOCH_STREAM),
             _ => Err(endpoint.cause(&error)),
         }
     }
@@ -190,6 +197,13 @@ impl Node {
         if let Some(value) = value {
             self.notify_once(&NodeMessage::Unrecognized(value));
         }
+    }
+
+    /// Whether the node is the leader, or has caught up with one. It then has all epochs that were ever written.
+    #[cfg(feature = "database")]
+    async fn has_leader(&self, cx: &Context) -> bool {
+        let state = self.reader(cx).state().await;
+        matches!(state, Ok(NodeState::Leader | NodeState::Follower | NodeState::Clone | NodeState::ReadOnlyReplica))
     }
 
     /// Whether the node's options say that an endpoint is switched off.

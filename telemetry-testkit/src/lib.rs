@@ -38,7 +38,7 @@ pub use node::release::{ClusterState, Release};
 pub use node::users::{Rights, User};
 pub use node::{Node, NodeBuilder};
 pub use open_files::allow_many_open_files;
-pub use peers::answer::{Answer, wrong_answers};
+pub use peers::answer::{Answer, Interruption, wrong_answers};
 pub use peers::certificate::{Authority, Certificate, Flaw};
 pub use peers::collector::{Collector, HttpServer, Listener, ReservedPort};
 pub use peers::hostile;

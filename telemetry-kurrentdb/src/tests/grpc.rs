@@ -3,7 +3,7 @@
 use std::sync::mpsc;
 
 use telemetry_core::CollectError;
-use telemetry_testkit::{Authority, Flaw, GrpcCall, READ_STREAM, Rights, User};
+use telemetry_testkit::{Authority, Flaw, GrpcCall, Interruption, READ_STREAM, Rights, User};
 
 use super::*;
 
@@ -15,6 +15,8 @@ const OWN_ID: &str = "\"2be19932-4e99-4674-8b7e-a8694c54b46e\"";
 const REFUSED: &str = "absent: the node refused /event_store.client.streams.Streams/Read, which needs a user in $admins, \
                        or one who may read the stream $epoch-information";
 const NO_EPOCH: &str = "absent: the node has no epoch yet: wait until its cluster has elected a leader";
+const NO_STREAM: &str = "absent: this node has no stream $epoch-information, so its database has no identifier";
+const BROKEN_OFF: &str = "absent: the gRPC call was broken off twice: look at the log of the node, and of any proxy";
 const NO_GRPC: &str =
     "absent: gRPC does not reach the node: let the proxy in front of it pass HTTP/2, or connect to the node directly";
 const CUT_SHORT: &str = "absent: the answer over gRPC was cut short: look at the log of the node, and of any proxy";
@@ -93,7 +95,8 @@ fn each_recorded_response_gives_the_nodes_own_value_or_a_cause() {
             let expected = match situation.as_str() {
                 "secured-no-user" | "secured-ops" => REFUSED.to_owned(),
                 "secured-wrong-password" => wrong_password.to_owned(),
-                "never-had-a-leader" => NO_EPOCH.to_owned(),
+                // The simulated node says that it is the leader.
+                "never-had-a-leader" => NO_STREAM.to_owned(),
                 _ => format!("\"{}\"", call.first_epoch_id.unwrap()),
             };
             check_answer(call.answer, &expected);
@@ -167,6 +170,75 @@ fn a_proxy_without_http2_is_named() {
     }
 }
 
+/// The responses that mean that another call may succeed, each with the cause if it fails, too.
+fn transient_failures() -> Vec<(Answer, String)> {
+    let interruptions = [Interruption::GoAway, Interruption::RefusedStream, Interruption::Close];
+    let interrupted = interruptions.map(|interruption| (Answer::interrupted(interruption), BROKEN_OFF.to_owned()));
+    let of_proxy = [429, 502, 504].map(|status| (Answer::status(status), status_of_proxy(status)));
+    [interrupted, of_proxy].concat()
+}
+
+fn status_of_proxy(status: u16) -> String {
+    format!(
+        "absent: a proxy answered the gRPC call with status {status}: look at the log of the proxy, and of the node"
+    )
+}
+
+#[test]
+fn a_transient_failure_is_retried() {
+    for (failure, _) in transient_failures() {
+        let success = event(&format!(r#"{{"epochId": {OWN_ID}}}"#));
+        check_field(&report_of(default_node().answering(READ_STREAM, vec![failure, success])), OWN_ID);
+    }
+}
+
+#[test]
+fn a_second_transient_failure_is_the_cause() {
+    for (failure, expected) in transient_failures() {
+        let node = default_node().answering(READ_STREAM, failure).start().unwrap();
+
+        check_field(&report(at(&node.url())), &expected);
+        assert_eq!(requests_for(&node, READ_STREAM), 2, "{expected}");
+    }
+}
+
+#[test]
+fn other_failures_are_not_retried() {
+    for (failure, expected) in [
+        (Answer::status(404), NO_GRPC),
+        (failed("12"), NO_GRPC),
+        (Answer::status(403), REFUSED),
+        (Answer::status(500), &status_of_proxy(500)),
+    ] {
+        let node = default_node().answering(READ_STREAM, failure).start().unwrap();
+
+        check_field(&report(at(&node.url())), expected);
+        assert_eq!(requests_for(&node, READ_STREAM), 1, "{expected}");
+    }
+}
+
+#[test]
+fn only_a_node_without_a_leader_is_told_to_wait_for_one() {
+    let not_found = GrpcCall::recorded("never-had-a-leader").unwrap().answer;
+
+    for (state, expected) in [
+        ("leader", NO_STREAM),
+        ("follower", NO_STREAM),
+        ("readonlyreplica", NO_STREAM),
+        ("unknown", NO_EPOCH),
+        ("preleader", NO_EPOCH),
+        ("catchingup", NO_EPOCH),
+        ("readonlyleaderless", NO_EPOCH),
+    ] {
+        // The second response is that for a stream whose events were all removed.
+        for answer in [not_found.clone(), successful([])] {
+            let info = Answer::json(format!(r#"{{"esVersion": "21.6.0.0", "state": "{state}"}}"#));
+            let report = report_of(default_node().answering("/info", info).answering(READ_STREAM, answer));
+            assert_eq!(value(&report, FIELD), expected, "{state}");
+        }
+    }
+}
+
 #[test]
 fn a_call_without_a_response_ends_in_time() {
     let node = default_node().hanging(READ_STREAM).start().unwrap();
@@ -202,7 +274,6 @@ fn other_responses_have_a_cause_without_text_of_the_node() {
     check_answer(failed("2"), "absent: gRPC answered with status 2: look at the log of the node");
     check_answer(failed_at_its_end, "absent: gRPC answered with status 13: look at the log of the node");
     check_answer(Answer::status(403), REFUSED);
-    check_answer(successful([]), NO_EPOCH);
     check_answer(successful(compressed), UNEXPECTED);
     check_answer(successful([0, 0, 0, 0, 2, 0xff, 0xff]), UNEXPECTED);
     check_answer(event("text of the node"), UNEXPECTED);

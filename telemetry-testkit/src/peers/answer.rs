@@ -23,7 +23,20 @@ pub struct Answer {
     body: Bytes,
     /// Only HTTP/2 sends them.
     pub(super) trailers: Vec<(String, String)>,
+    /// Only HTTP/2 has it.
+    pub(super) interruption: Option<Interruption>,
     delay: Duration,
+}
+
+/// How a server with HTTP/2 can end a request without a response, for example while it restarts.
+#[derive(Debug, Clone, Copy)]
+pub enum Interruption {
+    /// It sends the frame `GOAWAY`.
+    GoAway,
+    /// It resets the stream with `REFUSED_STREAM`.
+    RefusedStream,
+    /// It closes the connection.
+    Close,
 }
 
 impl Answer {
@@ -34,6 +47,7 @@ impl Answer {
             headers: Vec::new(),
             body: Bytes::new(),
             trailers: Vec::new(),
+            interruption: None,
             delay: Duration::ZERO,
         }
     }
@@ -51,6 +65,11 @@ impl Answer {
     /// Takes the request and never responds.
     pub fn never() -> Self {
         Self { status: None, ..Self::status(200) }
+    }
+
+    /// Takes a request in HTTP/2, and interrupts it.
+    pub fn interrupted(interruption: Interruption) -> Self {
+        Self { interruption: Some(interruption), ..Self::never() }
     }
 
     /// Changes the status.

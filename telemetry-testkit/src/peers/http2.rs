@@ -3,14 +3,14 @@
 //! It uses `h2` directly. The feature `http2` of `hyper` would also reach the clients under test.
 
 use anyhow::Result;
-use h2::RecvStream;
 use h2::server::SendResponse;
+use h2::{Reason, RecvStream};
 use hyper::HeaderMap;
 use hyper::body::Bytes;
 use hyper::header::HeaderName;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::answer::Answer;
+use super::answer::{Answer, Interruption};
 use super::request::Request;
 
 /// Responds to one request, and then waits until the client closes the connection.
@@ -20,14 +20,25 @@ pub(super) async fn converse(
     answer: &impl Fn(Request) -> Answer,
 ) -> Result<()> {
     let mut server = h2::server::handshake(stream).await?;
-    let Some((request, sender)) = server.accept().await.transpose()? else { return Ok(()) };
+    let Some((request, mut sender)) = server.accept().await.transpose()? else { return Ok(()) };
+
+    // Bytes move only while the server waits for the next request.
+    let answer = tokio::select! {
+        request = read(request, connection) => answer(request?),
+        _ = server.accept() => return Ok(()),
+    };
+
+    match answer.interruption {
+        Some(Interruption::GoAway) => server.abrupt_shutdown(Reason::NO_ERROR),
+        Some(Interruption::RefusedStream) => sender.send_reset(Reason::REFUSED_STREAM),
+        Some(Interruption::Close) => return Ok(()),
+        None => {}
+    }
 
     let exchange = async {
-        let request = read(request, connection).await?;
-        respond(answer(request), sender).await?;
+        respond(answer, sender).await?;
         std::future::pending().await
     };
-    // Bytes move only while the server waits for the next request.
     tokio::select! {
         failed = exchange => failed,
         _ = server.accept() => Ok(()),
