@@ -95,6 +95,15 @@ impl RecordDirectory {
         self.writer()?.check()
     }
 
+    /// Checks whether this user can continue the files that the record has. Changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// [`RecordError::Write`] if a file can't be written, or is refused because it belongs to another user.
+    pub fn check_files(&self) -> Result<(), RecordError> {
+        self.writer()?.check_files()
+    }
+
     /// The writer, except if an earlier line still waits for the disk.
     fn writer(&self) -> Result<MutexGuard<'_, Writer>, RecordError> {
         match self.writer.try_lock() {

@@ -42,6 +42,17 @@ impl Writer {
         Directory::check_access(&self.path).map_err(|cause| self.failed(cause))
     }
 
+    /// Checks whether the files that the next line needs can be written, if they exist. Changes nothing.
+    pub(crate) fn check_files(&self) -> Result<(), RecordError> {
+        // `check_access` explains a directory that can't be opened.
+        let Ok(directory) = Directory::open(&self.path) else { return Ok(()) };
+        directory.check_append(LOCK).map_err(|cause| self.failed(cause))?;
+
+        let names = directory.names().map_err(|cause| self.failed(cause))?;
+        let Some(newest) = names.last() else { return Ok(()) };
+        directory.check_append(&newest.to_string()).map_err(|cause| self.failed(cause))
+    }
+
     /// Appends a line, syncs it to disk and returns its hash.
     pub(crate) fn append(&self, draft: &Draft, now: SystemTime) -> Result<Sha256, RecordError> {
         let directory = self.open()?;

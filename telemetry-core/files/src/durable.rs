@@ -55,8 +55,20 @@ pub fn sync_directory_of(file: &Path) -> io::Result<()> {
         return Ok(());
     }
 
-    let synced = File::open(directory_of(file)).and_then(|directory| sync(&directory));
-    synced.or_else(|error| match error.kind() {
+    match File::open(directory_of(file)) {
+        Ok(directory) => sync_directory(&directory),
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => Ok(()),
+        Err(error) => Err(error),
+    }
+}
+
+/// Syncs an open directory. Nothing happens on a file system that can't do that, such as a shared folder of a virtual machine.
+///
+/// # Errors
+///
+/// If the system can't write the directory.
+pub fn sync_directory(directory: &File) -> io::Result<()> {
+    sync(directory).or_else(|error| match error.kind() {
         ErrorKind::PermissionDenied | ErrorKind::InvalidInput | ErrorKind::Unsupported => Ok(()),
         _ => Err(error),
     })

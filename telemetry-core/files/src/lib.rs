@@ -12,7 +12,7 @@ use std::fs::{File, Metadata};
 use std::io;
 use std::path::Path;
 
-pub use self::durable::{replace, sync, sync_directory_of};
+pub use self::durable::{replace, sync, sync_directory, sync_directory_of};
 #[cfg(unix)]
 pub use self::system::open;
 

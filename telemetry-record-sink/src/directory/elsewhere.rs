@@ -51,6 +51,14 @@ impl Directory {
         Ok(file)
     }
 
+    /// Fails if this file exists, and [`append`](Self::append) would refuse it. Changes nothing.
+    pub(crate) fn check_append(&self, name: &str) -> io::Result<()> {
+        match OpenOptions::new().read(true).write(true).open(self.0.join(name)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        }
+    }
+
     pub(crate) fn remove(&self, name: &FileName) -> io::Result<()> {
         fs::remove_file(self.path(name))
     }

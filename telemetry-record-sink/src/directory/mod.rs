@@ -110,6 +110,8 @@ mod tests {
         assert_eq!(io::read_to_string(directory.read(&names[0]).unwrap()).unwrap(), "one\ntwo\n");
 
         directory.lock("lock").unwrap();
+        directory.check_append("lock").unwrap();
+        directory.check_append("missing").unwrap();
         Directory::check_access(&temp.path().join("record/lock")).unwrap_err();
         directory.sync().unwrap();
 

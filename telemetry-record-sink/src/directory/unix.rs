@@ -28,7 +28,7 @@ impl Directory {
         // Sync the parent, so that the new directory survives a power failure.
         if let Ok(parent) = File::open(path.join("..")) {
             give_to_owner(&directory.0, &parent.metadata()?);
-            telemetry_files::sync(&parent)?;
+            telemetry_files::sync_directory(&parent)?;
         }
         Ok(directory)
     }
@@ -79,9 +79,24 @@ impl Directory {
 
         give_to_owner(&file, &directory);
         if file.metadata()?.mode() & 0o777 != 0o600 {
-            file.set_permissions(PermissionsExt::from_mode(0o600))?;
+            // Only its owner can change the mode. A pod that restarts as another user writes the file through its group.
+            match file.set_permissions(PermissionsExt::from_mode(0o600)) {
+                Err(error) if error.kind() != io::ErrorKind::PermissionDenied => return Err(error),
+                _ => {}
+            }
         }
         Ok(file)
+    }
+
+    /// Fails if this file exists, and [`append`](Self::append) would refuse it. Changes nothing.
+    pub(crate) fn check_append(&self, name: &str) -> io::Result<()> {
+        let file = match telemetry_files::open(&self.0, Path::new(name), Access::Read) {
+            Err(cause) if cause.kind() == io::ErrorKind::NotFound => return Ok(()),
+            opened => opened.map_err(|cause| named(name, cause))?,
+        };
+
+        check_owner(&file, &self.0.metadata()?).map_err(|cause| named(name, cause))?;
+        Ok(rustix::fs::accessat(&self.0, name, rustix::fs::Access::WRITE_OK, AtFlags::empty())?)
     }
 
     pub(crate) fn remove(&self, name: &FileName) -> io::Result<()> {
@@ -103,7 +118,7 @@ impl Directory {
 
     /// Syncs the directory, so that new files survive a power failure.
     pub(crate) fn sync(&self) -> io::Result<()> {
-        telemetry_files::sync(&self.0)
+        telemetry_files::sync_directory(&self.0)
     }
 }
 

@@ -19,6 +19,7 @@ fn check(name: &str, put: impl Fn(&Path), expected: &str) {
     let message = fixture.report(0, 20).unwrap_err().to_string();
     let directory = fixture.directory();
     assert_eq!(message, format!("the record in {} can't be written: {name} there: {expected}", directory.display()));
+    assert_eq!(fixture.writer.check_files().unwrap_err().to_string(), message, "a check says the same");
     assert!(!directory.join("elsewhere").exists());
 }
 
