@@ -1,6 +1,6 @@
 //! What `check` can find: settings, problems with their fixes, and what the node responded.
 
-/// The fix if the node refuses the agent's user. `check` recognizes this problem of a running agent by it.
+/// The fix if the node refuses the agent's user.
 pub(crate) const WRONG_PASSWORD: &str = "correct --user or the password, and restart the agent";
 
 /// A row in the table of settings, with the reason if this setting prevents sending.

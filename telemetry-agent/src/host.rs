@@ -99,7 +99,7 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
         builder = builder.observe(move |event| state_dir.observe(event));
     }
 
-    let builder = node::add(builder, options, &sending, reports)?;
+    let builder = node::add(builder, options, &sending, reports, &status)?;
     check(options, &builder)?;
     Ok(Prepared { builder, log, sending, status })
 }
@@ -175,7 +175,7 @@ fn check(options: &Options, builder: &Builder) -> Result<(), Box<dyn Error>> {
     }
 }
 
-/// Checks whether `run` would start, and returns the builder with the record. Creates nothing.
+/// Checks whether `run` would start and could log, and returns the builder with the record. Creates nothing.
 pub(crate) fn dry_run(builder: Builder, options: &Options) -> Result<Builder, Box<dyn Error>> {
     // The node's folder can belong to another user than the directory that has it.
     let folder = state::folder(options)?.filter(|folder| folder.exists());
@@ -188,6 +188,14 @@ pub(crate) fn dry_run(builder: Builder, options: &Options) -> Result<Builder, Bo
 
     let builder = with_record(builder, options, folder.as_deref());
     check(options, &builder)?;
+
+    // `run` starts in spite of such a file, and sends again as soon as the operator has removed it.
+    #[cfg(feature = "record-sink")]
+    if let Some(folder) = &folder
+        && options.log.level.has_reports()
+    {
+        state::record::check_files(folder)?;
+    }
     Ok(builder)
 }
 

@@ -1,6 +1,7 @@
 //! Builds without nodes report on this machine only, like `--no-node`.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use telemetry_core::Builder;
 
@@ -8,6 +9,7 @@ use crate::findings::NodeSummary;
 use crate::options::node::NodeOptions;
 use crate::options::{Options, Reports};
 use crate::sending::Sending;
+use crate::status::StatusFiles;
 
 pub(crate) struct InspectedNode;
 
@@ -16,6 +18,7 @@ pub(crate) fn add(
     _options: &Options,
     _sending: &Sending,
     _reports: Reports,
+    _status: &Arc<StatusFiles>,
 ) -> Result<Builder, Infallible> {
     Ok(builder)
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use telemetry_core::{CollectError, Context};
+use telemetry_core::{CollectError, Context, Version};
 #[cfg(feature = "release")]
 use telemetry_core::{Reading, Tag};
 use telemetry_node_reader::NodeReader;
@@ -142,6 +142,12 @@ impl Node {
         // Newer releases also accept the older name.
         let is_renamed = self.findings.version().is_some_and(|version| version.is_at_least(&[25]));
         if is_renamed { "KURRENTDB_TELEMETRY_OPTOUT" } else { "EVENTSTORE_TELEMETRY_OPTOUT" }
+    }
+
+    /// Returns the node's release as the last report found it, or `None` if it is unknown.
+    #[must_use]
+    pub fn last_version(&self) -> Option<Version> {
+        self.findings.version()
     }
 
     /// Returns the node's state from `/info`, or else from its gossip.

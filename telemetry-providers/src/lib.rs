@@ -46,6 +46,14 @@ pub use telemetry_provider_release as release;
 #[cfg_attr(doctest, doc = include_str!("../uptime/README.md"))]
 pub use telemetry_provider_uptime as uptime;
 
+/// Whether the crate with this name is one of the sections here. A third party's crate can have a similar name.
+#[doc(hidden)]
+#[must_use]
+pub fn has_crate(name: &str) -> bool {
+    // Each section is a feature, so the manifest is the one list that no new section can miss.
+    include_str!("../Cargo.toml").contains(&format!("\"dep:{name}\""))
+}
+
 /// Compiles the examples of the README.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

@@ -151,19 +151,26 @@ pub(super) fn log_level(options: &Options) -> Setting {
 
 /// The sections and sinks that third parties have added to this program.
 pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
-    // A part is shown with its crate in parentheses.
-    let is_third_party = |part: &String| !part.contains("(telemetry-");
-
     let mut sections = BTreeSet::new();
     for field in builder.catalogue().fields() {
         let section = field.path.split('.').next().unwrap_or_default();
         sections.insert(format!("{section} ({})", field.origin));
     }
-    let sections = sections.into_iter().filter(is_third_party).map(|section| Setting::new("section", section));
+    let sections = sections.into_iter().filter(|section| !is_built_in(section));
+    let sinks = builder.channels().map(|sink| sink.to_string()).filter(|sink| !is_built_in(sink));
 
     // The name `channel` is in the released JSON.
-    let sinks = builder.channels().map(|sink| sink.to_string()).filter(is_third_party);
+    let sections = sections.map(|section| Setting::new("section", section));
     sections.chain(sinks.map(|sink| Setting::new("channel", sink))).collect()
+}
+
+/// Whether a part such as `uptime (telemetry-provider-uptime 0.1.0)` comes from a crate of this workspace.
+fn is_built_in(part: &str) -> bool {
+    const SINKS: [&str; 3] = ["telemetry-http-sink", "telemetry-log-sink", "telemetry-record-sink"];
+
+    let origin = part.rsplit('(').next().unwrap_or_default();
+    let crate_name = origin.split([' ', ')']).next().unwrap_or_default();
+    SINKS.contains(&crate_name) || telemetry_providers::has_crate(crate_name)
 }
 
 /// The optional sinks and sources of this build.
@@ -177,4 +184,19 @@ pub(super) fn features() -> Setting {
     ];
     let built: Vec<_> = features.iter().filter(|(_, is_built)| *is_built).map(|(name, _)| *name).collect();
     Setting::new("features of this build", built.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_like_ours_does_not_make_a_crate_built_in() {
+        assert!(is_built_in("uptime (telemetry-provider-uptime 0.1.0)"));
+        assert!(is_built_in("HttpSink (telemetry-http-sink 0.1.0)"));
+
+        assert!(!is_built_in("gpu (telemetry-provider-gpu 0.1.0)"));
+        assert!(!is_built_in("up (telemetry-provider-up 0.1.0)"));
+        assert!(!is_built_in("Kafka (telemetry-kafka-sink 0.1.0)"));
+    }
 }

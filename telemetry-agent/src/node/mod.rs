@@ -14,11 +14,12 @@ use telemetry_kurrentdb::{Authority, Node, NodeMessage, OptionsProbe, Unrecogniz
 
 pub(crate) use self::error::NodeError;
 use self::monitor::NodeMonitor;
-use self::problem::NodeProblem;
+pub(crate) use self::problem::NodeProblem;
 use self::summary::InspectedNode;
 use crate::options::node::{NodeOptions, NodeOptout, SameMachine};
 use crate::options::{Options, Reports};
 use crate::sending::Sending;
+use crate::status::StatusFiles;
 
 /// Adds the node to the host for `run` or `send`. `run` also warns about a node that prevents sending.
 pub(crate) fn add(
@@ -26,6 +27,7 @@ pub(crate) fn add(
     options: &Options,
     sending: &Sending,
     reports: Reports,
+    status: &Arc<StatusFiles>,
 ) -> Result<Builder, NodeError> {
     let node = configure(&options.node, log)?;
 
@@ -33,7 +35,12 @@ pub(crate) fn add(
         let monitor = Arc::new(NodeMonitor::new(node, options, sending));
         builder = builder.observe(move |event| monitor.observe(event));
     }
-    Ok(supply(builder, &options.node, node.as_ref(), reports))
+
+    let status = Arc::clone(status);
+    Ok(supply(builder, &options.node, node.as_ref(), move |problem| {
+        status.note_node(problem);
+        consent(problem, reports)
+    }))
 }
 
 /// Adds the node to the host of a read-only command, which can afterwards ask what the report found.
@@ -46,12 +53,17 @@ pub(crate) fn inspect(builder: Builder, options: &NodeOptions) -> Result<(Builde
         }
     })?;
 
-    let builder = supply(builder, options, node.as_ref(), Reports::One);
+    let builder = supply(builder, options, node.as_ref(), |problem| consent(problem, Reports::One));
     Ok((builder, InspectedNode { node, messages }))
 }
 
-/// Gives the node to the sections, and makes consent depend on it.
-fn supply(builder: Builder, options: &NodeOptions, node: Option<&Arc<Node>>, reports: Reports) -> Builder {
+/// Gives the node to the sections, and makes consent depend on it. `decide` gets each answer of the node: its problem, or `None`.
+fn supply(
+    builder: Builder,
+    options: &NodeOptions,
+    node: Option<&Arc<Node>>,
+    decide: impl Fn(Option<&NodeProblem>) -> Consent + Send + Sync + 'static,
+) -> Builder {
     let Some(node) = node else {
         return telemetry_kurrentdb::supply_absence(builder, CollectError::NotThere("--no-node is given"));
     };
@@ -59,21 +71,22 @@ fn supply(builder: Builder, options: &NodeOptions, node: Option<&Arc<Node>>, rep
 
     let node = Arc::clone(node);
     let has_user = options.has_user();
-    let consent_for = move |node: &Node, optout| match NodeProblem::new(node, optout, has_user) {
-        Some(problem) => problem.consent(reports),
-        None => Consent::Granted,
-    };
 
     match options.node_optout {
-        NodeOptout::Honour => {
-            builder.consent_from("the node", async move |cx: &Context| consent_for(&node, node.optout(cx).await))
-        }
+        NodeOptout::Honour => builder.consent_from("the node", async move |cx: &Context| {
+            let optout = node.optout(cx).await;
+            decide(NodeProblem::new(&node, optout, has_user).as_ref())
+        }),
         // The node must still be readable: a report without it would describe this machine only.
         NodeOptout::Ignore => builder.consent(async move |cx: &Context| match node.presence(cx).await {
-            Consent::Granted => Consent::Granted,
-            _ => consent_for(&node, OptionsProbe::Unavailable),
+            Consent::Granted => decide(None),
+            _ => decide(NodeProblem::new(&node, OptionsProbe::Unavailable, has_user).as_ref()),
         }),
     }
+}
+
+fn consent(problem: Option<&NodeProblem>, reports: Reports) -> Consent {
+    problem.map_or(Consent::Granted, |problem| problem.consent(reports))
 }
 
 /// Returns the node of these options, or `None` with `--no-node`.

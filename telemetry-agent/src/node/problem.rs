@@ -22,6 +22,8 @@ enum Kind {
     OptOut,
     /// Its opt-out is unknown, and only the operator can change that.
     Doubt,
+    /// Its opt-out is unknown, because it refuses the user name or the password.
+    WrongPassword,
     /// Its opt-out is unknown, but asking again may help. Wrong credentials don't count: that could lock the account.
     TemporaryDoubt,
 }
@@ -65,7 +67,7 @@ impl NodeProblem {
             // In the remaining cases, an error of the whole node is the better explanation.
             (_, Some(error)) => Some(Self::unread(node, &error)),
             (OptionsProbe::WrongCredentials, _) => {
-                problem(Kind::Doubt, "the node refused the user name or the password", WRONG_PASSWORD)
+                problem(Kind::WrongPassword, "the node refused the user name or the password", WRONG_PASSWORD)
             }
             (OptionsProbe::LoginNeeded, _) => {
                 problem(Kind::Doubt, "a proxy in front of the node wants a user and a password", PASSWORD)
@@ -95,8 +97,11 @@ impl NodeProblem {
         };
         let reason = format!("the node at {} can't be read: {cause}", node.address());
 
-        let is_login = matches!(error, ReadError::WrongCredentials | ReadError::Status(401));
-        let kind = if is_login { Kind::Doubt } else { Kind::TemporaryDoubt };
+        let kind = match error {
+            ReadError::WrongCredentials => Kind::WrongPassword,
+            ReadError::Status(401) => Kind::Doubt,
+            _ => Kind::TemporaryDoubt,
+        };
         Self { problem: Problem::new(reason, own_fix.unwrap_or(advice)), kind }
     }
 
@@ -111,7 +116,7 @@ impl NodeProblem {
             (Kind::OptOut, _) => Consent::opted_out(text),
             (_, Reports::One) => Consent::unknown(text),
             (Kind::TemporaryDoubt, Reports::Scheduled) => Consent::unknown_for_now(text),
-            (Kind::Doubt, Reports::Scheduled) => Consent::Unknown(Doubt::WarnedByHost(text)),
+            (Kind::Doubt | Kind::WrongPassword, Reports::Scheduled) => Consent::Unknown(Doubt::WarnedByHost(text)),
         }
     }
 
@@ -123,6 +128,11 @@ impl NodeProblem {
     /// Whether the node's opt-out is unknown.
     pub(crate) fn is_doubt(&self) -> bool {
         self.kind != Kind::OptOut
+    }
+
+    /// Whether the node refuses the user name or the password.
+    pub(crate) fn is_wrong_password(&self) -> bool {
+        self.kind == Kind::WrongPassword
     }
 
     /// Whether it makes sense to ask the node again soon.

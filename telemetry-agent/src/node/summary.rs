@@ -86,11 +86,7 @@ fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> 
     let mut notes = Vec::new();
 
     if node.last_optout() == Some(OptionsProbe::NotOptedOut) {
-        let variable = node.opt_out_variable();
-        notes.push(format!(
-            "The node also sends its own report to its vendor. To stop that, set {variable}=true for the node. Then the \
-             agent sends nothing either, except with --node-optout=ignore"
-        ));
+        notes.extend(own_report(node));
     }
     notes.extend_from_slice(messages);
 
@@ -101,6 +97,26 @@ fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> 
     }
 
     notes
+}
+
+/// Says that the node reports to its vendor, because its options show no opt-out. Releases before 23.10 have no such report.
+fn own_report(node: &Node) -> Option<String> {
+    let is_before = |release: &[u32]| node.last_version().is_some_and(|version| !version.is_at_least(release));
+    if is_before(&[23, 10]) {
+        return None;
+    }
+
+    let exception = if is_before(&[24]) {
+        ", unless it was started with EVENTSTORE_TELEMETRYOPTOUT=true: the agent can't see this spelling in release 23.10"
+    } else {
+        ""
+    };
+
+    let variable = node.opt_out_variable();
+    Some(format!(
+        "The node also sends its own report to its vendor{exception}. To stop that report, set {variable}=true for the node. \
+         Then the agent sends nothing either, except with --node-optout=ignore"
+    ))
 }
 
 fn endpoint(Finding { path, feeds, found }: Finding) -> EndpointSummary {

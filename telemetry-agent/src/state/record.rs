@@ -32,6 +32,11 @@ pub(crate) fn check(folder: &Path) -> Result<(), Box<dyn Error>> {
     Ok(RecordDirectory::new(folder.join(RECORD)).check()?)
 }
 
+/// Fails if this user can't continue the files of the record in that place.
+pub(crate) fn check_files(folder: &Path) -> Result<(), Box<dyn Error>> {
+    Ok(RecordDirectory::new(folder.join(RECORD)).check_files()?)
+}
+
 /// The record of a state directory, or of one node in it, or of a server with `usage-telemetry`. A node has several if its address
 /// has changed.
 fn open(state_dir: &Path) -> Result<Record, Box<dyn Error>> {

@@ -12,11 +12,11 @@ use std::time::SystemTime;
 use serde_json::Value;
 
 use super::progress::{GONE, STATUS};
-use super::{Status, result, text_or_unknown};
+use super::{Status, earlier, result, text_or_unknown};
 use crate::findings::{Effect, Problem, Setting, WRONG_PASSWORD};
 use crate::sending::Sending;
 use crate::state::folders::{LOCK, UnreadableError};
-use crate::{files, output, system};
+use crate::{files, output};
 
 const RESTART: &str = "restart it with the settings of this command, or give this command those of the agent";
 
@@ -49,9 +49,7 @@ impl KnownAgent {
         let last = if time(scheduled) > time(&status.last_send) { scheduled } else { &status.last_send };
 
         // Status 410 is no failure here: either it is the problem below, or a restart has ended it.
-        let outcome = last["outcome"].as_str().unwrap_or_default();
-        let has_missed = |destination| outcome.contains(&format!("not delivered to {destination}:"));
-        let is_undelivered = destinations.iter().any(has_missed) && last["fix"] != GONE;
+        let is_undelivered = destinations.iter().any(|destination| has_missed(last, destination));
 
         let is_own = status.is_running && own_last_report(status) == Some(last);
         let is_unsent =
@@ -150,31 +148,38 @@ fn own_problem(status: &Status) -> Option<(Effect, Problem)> {
     }
 
     // The status has no password to compare.
-    if latest_word(status).contains(WRONG_PASSWORD) {
+    if is_password_wrong(status) {
         let reason = "the node refused the user name or the password of the running agent";
         return Some((Effect::ConsentUnknown, Problem::new(reason, WRONG_PASSWORD)));
     }
+    None
+}
 
-    // Root can write every directory, so it can't find this out by trying.
-    let user = status.file["process"]["user"].as_str()?;
-    let owner = system::owner_who_excludes(&status.folder, user)?;
-    let folder = status.folder.display();
-    let reason = format!("the running agent can't write {folder}, which belongs to user {owner}");
-    Some((Effect::NotLogged, Problem::new(reason, format!("give that directory and its files to user {user}"))))
+/// Whether this destination did not take the report, although it wants reports.
+fn has_missed(report: &Value, destination: &str) -> bool {
+    match report["undelivered"].as_array() {
+        Some(undelivered) => undelivered.iter().any(|undelivered| undelivered == destination),
+        None => earlier::has_missed(report, destination),
+    }
+}
+
+fn is_password_wrong(status: &Status) -> bool {
+    let is_wrong = status.file["isPasswordWrong"].as_bool();
+    is_wrong.unwrap_or_else(|| earlier::is_password_wrong(&status.file, own_last_report(status)))
 }
 
 /// Whether the agent last said that it has no consent, and does not expect that to pass.
 fn is_refused(status: &Status) -> bool {
-    let is_postponed = own_last_report(status).is_some_and(|report| report["isPostponed"] == true);
-    let refusals = ["not sent: consent unknown", "not sent: opted out", "Telemetry reports would otherwise go"];
+    let report = own_last_report(status);
+    if report.is_some_and(|report| report["isPostponed"] == true) {
+        return false;
+    }
 
-    let latest = latest_word(status);
-    !is_postponed && refusals.iter().any(|refusal| latest.contains(refusal))
-}
-
-/// The outcome of the agent's last report. Before the first one, its notice tells what the node has answered.
-fn latest_word(status: &Status) -> String {
-    own_last_report(status).map_or(&status.file["notice"], |report| &report["outcome"]).to_string()
+    match (status.file["isRefusedByNode"].as_bool(), report) {
+        (None, _) => earlier::is_refused(&status.file, report),
+        (Some(_), Some(report)) => matches!(report["cause"].as_str(), Some("consent_unknown" | "opted_out")),
+        (Some(is_refused_by_node), None) => is_refused_by_node,
+    }
 }
 
 /// The last scheduled report, if the process of this status has made it. The file begins with that of the previous process.

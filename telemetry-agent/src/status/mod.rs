@@ -1,5 +1,6 @@
 //! The command `status`. It reads the file that a running agent keeps in the state directory, which `writer` writes.
 
+mod earlier;
 mod known;
 mod metrics;
 mod progress;

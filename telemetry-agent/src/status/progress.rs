@@ -48,6 +48,8 @@ impl Progress {
             "failuresInRow": previous["failuresInRow"].as_u64().unwrap_or(0),
             "gone": [],
             "isGone": false,
+            "isPasswordWrong": false,
+            "isRefusedByNode": false,
             "lastFailure": previous["lastFailure"],
             "lastReport": previous["lastReport"],
             "lastSuccess": last_success(previous),
@@ -67,7 +69,7 @@ impl Progress {
         Self { status, last: None, node_address: node.address() }
     }
 
-    /// Keeps the lines about opting out and about the receiver.
+    /// Keeps the lines about opting out and about the receiver. `status` only shows them, and nothing else depends on them.
     pub(super) fn notice(&mut self, notice: &Notice) {
         let starts = ["You ", "No telemetry is sent", "Telemetry reports go ", "Telemetry reports would "];
         let is_shown = |line: &&Line| starts.iter().any(|start| line.as_str().starts_with(start));
@@ -97,6 +99,7 @@ impl Progress {
 
         let has_failed = has_failed(outcome);
         let report = json!({
+            "cause": outcome.status().not_sent().map(NotSent::name),
             "fix": fix(outcome),
             "idempotencyKey": outcome.idempotency_key().map(|key| key.to_string()),
             "isBroken": has_failed,
@@ -104,6 +107,7 @@ impl Progress {
             "outcome": outcome.to_string(),
             "result": result,
             "time": output::format(now),
+            "undelivered": undelivered(outcome),
         });
 
         let status = &mut self.status;
@@ -161,6 +165,13 @@ fn has_failed(outcome: &Outcome) -> bool {
 fn is_gone(outcome: &Outcome) -> bool {
     matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::Gone))
         || matches!(error(outcome), Some(DeliverError::Gone(_)))
+}
+
+/// The destinations that did not take the report, except those that want no more reports.
+fn undelivered(outcome: &Outcome) -> Vec<String> {
+    let results = outcome.status().results().iter();
+    let failed = results.filter(|delivery| !matches!(delivery.result(), Ok(_) | Err(DeliverError::Gone(_))));
+    failed.map(|delivery| delivery.destination().to_string()).collect()
 }
 
 /// Why a receiver did not take the report.

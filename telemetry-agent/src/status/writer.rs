@@ -9,6 +9,8 @@ use telemetry_core::LogEvent;
 use super::metrics;
 use super::progress::{Progress, SEND_STATUS, STATUS, read};
 use crate::files::{self, BrokenFiles};
+#[cfg(feature = "kurrentdb")]
+use crate::node::NodeProblem;
 use crate::options::{Options, Reports};
 use crate::sending::Sending;
 
@@ -46,6 +48,14 @@ impl StatusFiles {
             LogEvent::Delay(delay) => self.write(|progress| progress.set_next_due(delay.next_due())),
             _ => {}
         }
+    }
+
+    /// Keeps the node's answer to the question of consent. The notice or the outcome that follows it writes the files.
+    #[cfg(feature = "kurrentdb")]
+    pub(crate) fn note_node(&self, problem: Option<&NodeProblem>) {
+        let status = &mut self.progress().status;
+        status["isPasswordWrong"] = problem.is_some_and(NodeProblem::is_wrong_password).into();
+        status["isRefusedByNode"] = problem.is_some_and(|problem| !problem.is_temporary()).into();
     }
 
     /// Corrects the time of the next report. It changes if the machine sleeps or its clock is set.

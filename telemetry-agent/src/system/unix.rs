@@ -85,16 +85,6 @@ pub(crate) fn other_owner(path: &Path) -> Option<u32> {
     (!user.is_root() && owner != user.as_raw()).then_some(owner)
 }
 
-/// The owner of a directory, if only that owner can write it, and `user` is neither the owner nor root.
-pub(crate) fn owner_who_excludes(directory: &Path, user: &str) -> Option<u32> {
-    const WRITABLE_BY_OTHERS: u32 = 0o022;
-
-    let directory = fs::metadata(directory).ok()?;
-    let user: u32 = user.parse().ok()?;
-    let can_write = user == 0 || user == directory.uid() || directory.mode() & WRITABLE_BY_OTHERS != 0;
-    (!can_write).then(|| directory.uid())
-}
-
 /// The signals of this process. Unlike `tokio::signal`, this needs no second runtime, and can't panic in a process that
 /// has no file descriptors left.
 pub(crate) struct Signals(SignalDelivery<UnixStream, SignalOnly>);

@@ -53,10 +53,6 @@ pub(crate) fn other_owner(_path: &Path) -> Option<u32> {
     None
 }
 
-pub(crate) fn owner_who_excludes(_directory: &Path, _user: &str) -> Option<u32> {
-    None
-}
-
 /// The events of the console, which a thread waits for.
 pub(crate) struct Signals {
     stop_requests: mpsc::Receiver<&'static str>,

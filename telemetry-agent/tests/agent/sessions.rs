@@ -233,7 +233,8 @@ fn released_command_line() {
 
 #[test]
 fn rights() {
-    let tools = "unshare --net --mount true && strace -o /dev/null true && setpriv --reuid=65532 --clear-groups true";
+    let tools =
+        "unshare --net --mount --user true && strace -o /dev/null true && setpriv --reuid=65532 --clear-groups true";
     if !Command::new("sh").args(["-c", tools]).output().unwrap().status.success() {
         let _ = writeln!(io::stderr(), "Skipped: be root, and install Debian's packages `strace` and `util-linux`");
         return;
@@ -241,7 +242,17 @@ fn rights() {
 
     let node = specified_node();
     let newer = Node::recorded("25.0/defaults").start().unwrap();
-    Session::new().set("NODE", node.url()).set("NEWER", newer.url()).set("SIDECAR", SIDECAR).check("rights");
+    let refusing =
+        Node::recorded("25.0/defaults").answering("/stats?group=false", Answer::status(401)).start().unwrap();
+    let receiver = Collector::start().unwrap();
+
+    Session::new()
+        .set("NODE", node.url())
+        .set("NEWER", newer.url())
+        .set("REFUSING", refusing.url())
+        .set("ENDPOINT", receiver.url())
+        .set("SIDECAR", SIDECAR)
+        .check("rights");
 }
 
 /// A node whose own opt-out has this value.
@@ -257,8 +268,9 @@ fn answering(answer: Answer) -> Collector {
 }
 
 /// Nodes in each state that `check` explains, with their variables.
-fn nodes_to_check(authority: &Authority) -> [(&'static str, Node); 9] {
+fn nodes_to_check(authority: &Authority) -> [(&'static str, Node); 12] {
     let users = [User::defaults(), vec![User::new("plain", "changeit", Rights::Plain)]].concat();
+    let old_info = Answer::json(r#"{"esVersion": "22.10.0.0", "state": "leader"}"#);
     let nodes = [
         ("NODE", with_optout("false").users(users)),
         ("OPTED_OUT", with_optout("true")),
@@ -267,6 +279,9 @@ fn nodes_to_check(authority: &Authority) -> [(&'static str, Node); 9] {
         ("FOLLOWER", Node::recorded("23.10/cluster-follower")),
         ("NO_QUORUM", Node::recorded("23.10/no-quorum-member")),
         ("WITHOUT_PROJECTIONS", Node::recorded("25.0/defaults")),
+        ("OLD", Node::recorded("25.0/defaults").option("TelemetryOptout", "False").answering("/info", old_info)),
+        ("OTHER_SPELLING", Node::recorded("23.10/optout-other-spelling")),
+        ("REPORTING", Node::recorded("25.0/defaults").option("TelemetryOptout", "False")),
         ("HIDING", with_optout("true").answering("/info/options", Answer::status(404))),
         ("EXPIRED", with_optout("false").encrypted(authority.certificate(Flaw::Expired).unwrap())),
     ];
