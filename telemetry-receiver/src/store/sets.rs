@@ -4,8 +4,8 @@
 //! intersect sets, so they work only while a day has them: until a week after its reports are deleted.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use croaring::{Bitmap, Portable};
@@ -235,6 +235,12 @@ impl Transaction {
             WHERE EXISTS (SELECT 1 FROM telemetry_set AS sets WHERE sets.day = days.day AND sets.field = $1)
             ORDER BY day";
         self.fetch_column(query, [field.into()]).await
+    }
+
+    /// The fields that have any set on this day.
+    pub(crate) async fn fields_on(&mut self, day: Day) -> sqlx::Result<BTreeSet<String>> {
+        let query = "SELECT DISTINCT field FROM telemetry_set WHERE day = $1";
+        Ok(self.fetch_column(query, [day.into()]).await?.into_iter().collect())
     }
 
     /// The installations that reported on each day. Of a day whose other sets are deleted, only those are left for

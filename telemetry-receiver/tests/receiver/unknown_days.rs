@@ -1,5 +1,6 @@
 //! What old databases don't know about some of their days is never shown as 0.
 
+use std::fs;
 use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
@@ -8,14 +9,14 @@ use crate::dashboard::{check_has, shop_line, with_lines};
 use crate::page::Page;
 use crate::support::{Receiver, exported, report};
 
+fn fields() -> Value {
+    json!([{ "path": "shop.tls", "type": "flag" }, { "path": "shop.sales", "type": "count", "accumulates": true }])
+}
+
 /// 20 installations report on these days ago.
 fn shops(days: RangeInclusive<u64>, shop: impl Fn(u128, u64) -> Value) -> Receiver {
-    let fields = json!([
-        { "path": "shop.tls", "type": "flag" },
-        { "path": "shop.sales", "type": "count", "accumulates": true },
-    ]);
     let lines = days.flat_map(|day| (1..=20).map(move |number| (number, day)));
-    with_lines(&fields, &[], lines.map(|(number, day)| shop_line(number, day, "1.0.0", shop(number, day))))
+    with_lines(&fields(), &[], lines.map(|(number, day)| shop_line(number, day, "1.0.0", shop(number, day))))
 }
 
 /// Leaves only the counts of these days ago, as `--retention` does.
@@ -103,4 +104,117 @@ fn a_property_of_an_installation_has_no_nodes_in_a_download() {
 
     let csv = receiver.get("/api/v1/fields/_nodes.csv").body;
     assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), ["2026-12-21,\"3 to 4\",,,1,0,1"]);
+}
+
+/// 40 installations report for ten weeks, and half of them only once a week. `shop` gets their number and the days ago.
+fn daily_and_weekly_shops(shop: impl Fn(u128, u64) -> Value) -> Receiver {
+    let mut lines = Vec::new();
+    for days_ago in 1..=70 {
+        for number in (0..40).filter(|number| *number < 20 || number % 7 == u128::from(days_ago % 7)) {
+            lines.push(shop_line(number + 1, days_ago, "1.0.0", shop(number, days_ago)));
+        }
+    }
+    with_lines(&fields(), &[], lines)
+}
+
+#[test]
+fn a_new_field_is_not_compared_with_its_first_week() {
+    let receiver = daily_and_weekly_shops(|_, day| if day <= 30 { json!({ "tls": true }) } else { json!({}) });
+
+    let page = Page::open(&receiver, "/?shop.tls=true");
+    assert_eq!(page.number("On 30 November"), "40");
+    assert_eq!(page.figure("Installations on"), "40 | 0% | since 30 Nov | 100% of all 40");
+    assert!(!page.text().contains("Changed to this"));
+}
+
+#[test]
+fn the_first_week_of_a_field_is_no_baseline_without_a_filter_either() {
+    let shop = |number, day| if day <= 29 { json!({ "tls": number < 20 }) } else { json!({}) };
+    let page = Page::open(&daily_and_weekly_shops(shop), "/?period=30d");
+
+    assert_eq!(page.rows("Largest changes"), [""; 0]);
+}
+
+#[test]
+fn installations_that_lacked_a_field_have_not_changed_to_its_value() {
+    let receiver = shops(1..=22, |number, day| match (number, day) {
+        (1..=5, _) | (6..=10, ..=3) => json!({ "tls": true }),
+        (11..=12, _) => json!({ "tls": day <= 3 }),
+        _ => json!({}),
+    });
+
+    let page = Page::open(&receiver, "/?shop.tls=true");
+    assert_eq!(page.number("Changed to this"), "+2");
+    assert_eq!(page.number("Began to report it"), "+5");
+}
+
+#[test]
+fn a_day_on_which_nobody_sent_a_counter_is_a_day_with_0() {
+    let receiver = shops(1..=22, |_, day| if matches!(day % 7, 1 | 4) { json!({ "sales": 7 }) } else { json!({}) });
+
+    let page = Page::open(&receiver, "/fields/shop.sales");
+    assert_eq!(page.figure("Total a day"), "40 | 0% since 7 Dec | average of the last 7 days");
+    assert_eq!(page.texts(".plot title")[..2], ["7 Dec Total a day: 140", "8 Dec Total a day: 0"]);
+}
+
+#[test]
+fn days_without_reports_do_not_shorten_the_period_of_a_filter() {
+    // Without identifiers, nobody keeps a value over such a day.
+    let days = (1..=50).filter(|day| *day != 12);
+    let lines = days.map(|day| exported(&json!({ "shop": { "tls": true } }), day, day.into()));
+    let receiver = with_lines(&fields(), &[], lines);
+
+    assert_eq!(Page::open(&receiver, "/?shop.tls=true").number("On 9 November"), "1");
+}
+
+#[test]
+fn a_sender_without_an_identifier_does_not_cut_the_week_of_a_young_filter() {
+    let mut lines = Vec::new();
+    for day in 1..=15 {
+        let mut shop = json!({ "sales": if day % 7 == 5 { 14 } else { 0 } });
+        if day <= 2 {
+            shop["tls"] = true.into();
+        }
+        lines.extend((1..=20).map(|number| shop_line(number, day, "1.0.0", shop.clone())));
+
+        shop["sales"] = 0.into();
+        lines.push(exported(&json!({ "shop": shop }), day, u128::from(day)));
+    }
+    let page = Page::open(&with_lines(&fields(), &[], lines), "/fields/shop.sales?shop.tls=true");
+
+    assert_eq!(page.number("Total a day"), "40");
+    assert_eq!(page.number("Installations with any"), "20");
+}
+
+#[test]
+fn a_counter_is_left_out_if_its_week_is_partly_deleted() {
+    let mut lines = Vec::new();
+    for day in 1..=36 {
+        let installations = if day > 15 { 1..=40 } else { 1..=20 };
+        let shop = json!({ "tls": true, "sales": if day % 7 == 5 { 70 } else { 0 } });
+        lines.extend(installations.map(|number| shop_line(number, day, "1.0.0", shop.clone())));
+    }
+    let receiver = with_lines(&fields(), &[], lines);
+    assert_eq!(Page::open(&receiver, "/fields/shop.sales?_gone=true").number("Total a day"), "200");
+
+    expire(&receiver, 31..=36);
+
+    assert_eq!(Page::open(&receiver, "/?_gone=true").rows("Shop"), ["TLS | 20 100%"]);
+    let page = Page::open(&receiver, "/fields/shop.sales?_gone=true");
+    assert_eq!(page.texts(".figure"), [""; 0]);
+    check_has(&page.text(), "some reports of the 7 days until 23 November are deleted");
+}
+
+#[test]
+fn changes_that_were_stored_under_another_catalogue_are_not_used() {
+    let shop = |number, day| json!({ "queues": if number <= 5 && (4..=9).contains(&day) { 3 } else { 0 } });
+    let lines = (1..=22).flat_map(|day| (1..=20).map(move |id| shop_line(id, day, "1.0.0", shop(id, day))));
+    let receiver = with_lines(&json!([{ "path": "shop.queues", "type": "count", "feature": true }]), &[], lines);
+
+    let other = json!([{ "path": "shop.queues", "type": "count", "accumulates": true }]);
+    fs::write(receiver.path("other"), other.to_string()).unwrap();
+    receiver.succeed(&["verify", "--catalogue", "other"]);
+
+    assert_eq!(Page::open(&receiver, "/?_left=shop.queues:1..").number("Installations on"), "5");
+    assert_eq!(Page::open(&receiver, "/fields/shop.queues").row("Who has it", "Any"), "0 | 0 | 5 | 5 of 5");
 }

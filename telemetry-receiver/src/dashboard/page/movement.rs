@@ -25,13 +25,16 @@ pub(super) fn figures(context: &Context<'_>, start: Day, movement: &Movement) ->
     let mut figures = vec![
         Figure::new("New", link(gained(movement.new), NEWCOMERS, movement.new))
             .with_line(format!("since {}, still here", short_day(start))),
-        Figure::new("Back", gained(movement.back)).with_line("after a pause"),
+        Figure::new("Back", gained(movement.returned)).with_line("after a pause"),
         Figure::new("Gone", link(lost(movement.gone), GONE, movement.gone)).with_line("silent for a week"),
     ];
 
     if movement.now_matching > 0 || movement.no_longer_matching > 0 {
         figures.push(Figure::new("Changed to this", gained(movement.now_matching)).with_line("from other values"));
         figures.push(Figure::new("Changed away", lost(movement.no_longer_matching)).with_line("to other values"));
+    }
+    if movement.now_reporting > 0 {
+        figures.push(Figure::new("Began to report it", gained(movement.now_reporting)).with_line("unknown before"));
     }
 
     let before = movement.unrecognised_at_start;

@@ -3,6 +3,7 @@
 use super::Query;
 use super::group::Group;
 use crate::dashboard::error::PageError;
+use crate::store::calendar::WEEK;
 use crate::store::sets::Sets;
 use crate::values::day::Day;
 
@@ -36,6 +37,7 @@ impl Comparison {
         let is_filtered = query.url.is_filtered();
         let baseline = match query.past() {
             Some(start) if !is_filtered || query.url.is_against_start => {
+                let fields = comparable_fields(query, start, &fields).await?;
                 query.group(start, &fields).await?.map_or(Baseline::Nothing, |group| Baseline::Start(start, group))
             }
             _ if is_filtered => Baseline::Everybody,
@@ -80,4 +82,17 @@ impl Comparison {
             Baseline::Everybody | Baseline::Nothing => vec![&self.everybody],
         }
     }
+}
+
+/// Those of these fields that are not in their [first week](super::known_days) at the start.
+async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]) -> sqlx::Result<Vec<&'f str>> {
+    let mut comparable = fields.to_vec();
+
+    let week_before = start - WEEK;
+    if query.days.get(week_before).is_some() && query.timeline.has_reports(week_before) {
+        let stored = query.snapshot.lock().await.fields_on(week_before).await?;
+        // Special and derived sets begin with a dot.
+        comparable.retain(|field| field.starts_with('.') || stored.contains(*field));
+    }
+    Ok(comparable)
 }

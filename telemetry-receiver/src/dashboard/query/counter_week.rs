@@ -49,9 +49,13 @@ impl Senders {
 
             let mut selected = &reported & &followed;
             if !unrecognised.is_empty() {
-                let group_of_day = query.group(day.day(), &[]).await?;
-                let Some(members_of_day) = group_of_day.as_ref().and_then(Group::members) else { continue };
-                selected |= &unrecognised & &members_of_day.installations;
+                match query.group(day.day(), &[]).await?.as_ref().and_then(Group::members) {
+                    Some(members_of_day) => selected |= &unrecognised & &members_of_day.installations,
+                    // The day lacks a field of the filter, so it can select only those with a persistent identifier. That
+                    // is better than no day, as long as they are the majority.
+                    None if group.unrecognised() > group.recognised() => continue,
+                    None => {}
+                }
             }
             let everybody = (&reported & &all_followed) | unrecognised;
             week.push(Self { day, reported, selected, everybody });

@@ -29,7 +29,7 @@ impl Counters {
     /// The counters are read one after the other, because a week of one can have many megabytes.
     pub(crate) async fn read(query: &Query<'_>, comparison: &mut Comparison, fields: &[&Field]) -> sqlx::Result<Self> {
         let fields: Vec<_> = fields.iter().filter(|field| field.is_counter()).collect();
-        if fields.is_empty() {
+        if fields.is_empty() || !query.has_last_week() {
             return Ok(Self::default());
         }
 

@@ -4,8 +4,11 @@
 //! queries read sets only through a [`KnownDay`], and only [`KnownDays`] hands these out. A day is *unknown*
 //!
 //! - for all fields, if installations counted on it but `--retention` has deleted its sets, and
-//! - for one field, if it lacks that field while a later day has it. The catalogue, or the release of the receiver that
+//! - for one field, if it *lacks* that field while a later day has it. The catalogue, or the release of the receiver that
 //!   counted the day, did not have the field yet.
+//!
+//! A counter is unknown only before its first day. Many products leave out a counter that is 0, so a later day without any
+//! value is a day with 0. A day without reports tells nothing about a field, and is as known as the day before it.
 //!
 //! Unknown days can be in the middle. Imported reports stay for the whole retention after their import, so they outlast
 //! newer ones. Whatever follows installations from day to day has to stay within the *latest run*, which is all days
@@ -16,12 +19,14 @@
 //! has sets     x  x  x        x  x  x  x     known: 1 to 3, 6 to 9     latest run: 6 to 9
 //! has "sso"                      x  x  x     known: 7 to 9             latest run: 7 to 9
 //! ```
+//!
+//! In a field's first week, the installations that report weekly have not all sent it yet. Such days are known, but
+//! nothing is compared with them.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use super::timeline::Timeline;
-use crate::catalogue::filter::counter_of_week;
 use crate::store::calendar::WEEK;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::ACTIVE;
@@ -34,6 +39,8 @@ use crate::values::day::Day;
 pub(super) struct KnownDays {
     known: BTreeSet<Day>,
     unknown: BTreeSet<Day>,
+    /// Those of the unknown days whose sets lack one of the fields.
+    lacking: BTreeSet<Day>,
     last: Day,
 }
 
@@ -47,29 +54,62 @@ impl KnownDays {
         let known = BTreeSet::from_iter(snapshot.days_with(ACTIVE).await?);
         let unknown = timeline.totals.keys().copied().filter(|day| !known.contains(day)).collect();
 
-        let mut days = Self { known, unknown, last: timeline.last };
+        let mut days = Self { known, unknown, lacking: BTreeSet::new(), last: timeline.last };
         days.end_with(timeline.last);
         Ok(days)
     }
 
-    /// Those of these days that are also known for a field.
-    pub(super) async fn of_field(&self, snapshot: &mut Transaction, field: &str) -> sqlx::Result<Self> {
-        let counter = counter_of_week(field);
-        let with_field = BTreeSet::from_iter(snapshot.days_with(counter.unwrap_or(field)).await?);
-        let days = self.without(|day| !with_field.contains(&day) && with_field.last().is_some_and(|last| day < *last));
+    /// Those of these days that are also known for a field that is no counter. `stored` has the days with its sets.
+    pub(super) fn of_field(&self, stored: &BTreeSet<Day>, timeline: &Timeline) -> Self {
+        let Some(&newest) = stored.last() else { return self.clone() };
 
-        if counter.is_none() {
-            return Ok(days);
+        let mut lacking = BTreeSet::new();
+        let mut is_lacking = true;
+        for &day in self.known.range(..newest) {
+            if stored.contains(&day) {
+                is_lacking = false;
+            } else if timeline.has_reports(day) {
+                is_lacking = true;
+            }
+
+            if is_lacking {
+                lacking.insert(day);
+            }
         }
+        self.without(&lacking)
+    }
 
-        // Fewer days have fewer users. That is the best answer for today, but it can't be compared with anything.
-        Ok(days.without(|day| day != self.last && !days.is_whole(week_until(day))))
+    /// Those of these days that are also known for a counter. `stored` has the days with its sets.
+    pub(super) fn of_counter(&self, stored: &BTreeSet<Day>) -> Self {
+        let first = stored.first().copied().unwrap_or(Day::EPOCH);
+        self.without(&self.known.range(..first).copied().collect())
+    }
+
+    /// Turns the days of a counter into those of its [week](super::week), each of which needs seven days.
+    pub(super) fn of_weeks(&self) -> Self {
+        let deleted = &self.unknown - &self.lacking;
+        let is_known = |day: Day| {
+            // Fewer days have fewer users. For a new counter, that is the best answer for the last day, but it can't be
+            // compared with anything.
+            (day == self.last && !has_any(&deleted, week_until(day))) || self.is_whole(week_until(day))
+        };
+
+        let (known, partial): (BTreeSet<_>, BTreeSet<_>) = self.known.iter().partition(|day| is_known(**day));
+        Self { known, unknown: &self.unknown | &partial, ..self.clone() }
+    }
+
+    /// Keeps only the days that the others have, too.
+    pub(super) fn intersect(&mut self, other: &Self) {
+        self.known = &self.known & &other.known;
+        self.unknown.extend(&other.unknown);
+        self.lacking.extend(&other.lacking);
     }
 
     /// Forgets the days after `last`.
     pub(super) fn end_with(&mut self, last: Day) {
-        self.known.retain(|day| *day <= last);
-        self.unknown.retain(|day| *day <= last);
+        for days in [&mut self.known, &mut self.unknown, &mut self.lacking] {
+            days.retain(|day| *day <= last);
+        }
         self.last = last;
     }
 
@@ -85,7 +125,7 @@ impl KnownDays {
 
     /// Whether none of these days is unknown.
     pub(super) fn is_whole(&self, days: RangeInclusive<Day>) -> bool {
-        !self.unknown.iter().any(|day| days.contains(day))
+        !has_any(&self.unknown, days)
     }
 
     /// The known days after the last unknown one, the oldest first.
@@ -98,11 +138,19 @@ impl KnownDays {
         self.known.contains(&day) && self.is_whole(day..=self.last)
     }
 
-    /// The same days, except that some more of them are unknown.
-    fn without(&self, is_unknown: impl Fn(Day) -> bool) -> Self {
-        let (mut unknown, known): (BTreeSet<_>, BTreeSet<_>) = self.known.iter().partition(|day| is_unknown(**day));
-        unknown.extend(&self.unknown);
-        Self { known, unknown, last: self.last }
+    /// Whether one of the fields had its first day less than a week before this day.
+    pub(super) fn is_in_first_week(&self, day: Day) -> bool {
+        has_any(&self.lacking, day - WEEK..=day)
+    }
+
+    /// The same days, except that some more of them lack a field.
+    fn without(&self, lacking: &BTreeSet<Day>) -> Self {
+        Self {
+            known: &self.known - lacking,
+            unknown: &self.unknown | lacking,
+            lacking: &self.lacking | lacking,
+            last: self.last,
+        }
     }
 }
 
@@ -115,4 +163,8 @@ impl KnownDay {
 /// The seven days that end with `last`.
 pub(super) fn week_until(last: Day) -> RangeInclusive<Day> {
     last - WEEK + 1..=last
+}
+
+fn has_any(days: &BTreeSet<Day>, range: RangeInclusive<Day>) -> bool {
+    days.iter().any(|day| range.contains(day))
 }

@@ -3,9 +3,12 @@
 //! Only these two days are compared, so an installation that came and went in between is in none of the figures. Each
 //! installation that is selected on just one of the days is in exactly one figure, so the figures add up to the growth.
 
+use croaring::Bitmap;
+
 use super::Query;
 use super::group::Group;
-use crate::store::sets::{ACTIVE, persistent};
+use crate::catalogue::filter::Condition;
+use crate::store::sets::{ACTIVE, Sets, persistent};
 use crate::values::day::Day;
 
 /// How the selected installations of the last day differ from those of the start.
@@ -14,11 +17,13 @@ pub(crate) struct Movement {
     /// They count on the last day, and first counted after the start.
     pub(crate) new: u64,
     /// They count on the last day, and had a pause at the start.
-    pub(crate) back: u64,
+    pub(crate) returned: u64,
     /// They counted at the start, and don't count on the last day.
     pub(crate) gone: u64,
-    /// They count on both days, and match the filter only on the last one.
+    /// They count on both days, and had other values than those of the filter at the start.
     pub(crate) now_matching: u64,
+    /// They count on both days, and did not report a field of the filter at the start. Their value may be the same.
+    pub(crate) now_reporting: u64,
     /// They count on both days, and matched the filter only at the start.
     pub(crate) no_longer_matching: u64,
     /// How many had no persistent identifier at the start. Nothing tells whether they are among those of the last day.
@@ -41,13 +46,25 @@ impl Movement {
         let gone = &left - &*now.sets.holders(ACTIVE);
         let new = arrived.and_cardinality(&query.newcomers_after(start).await?);
 
+        let continuing = &joined - &arrived;
+        let changed = with_all_fields(&before.sets, query.url.selection.conditions(), continuing.clone());
+
         Ok(Some(Self {
             new,
-            back: arrived.cardinality() - new,
+            returned: arrived.cardinality() - new,
             gone: gone.cardinality(),
-            now_matching: joined.cardinality() - arrived.cardinality(),
+            now_matching: changed.cardinality(),
+            now_reporting: continuing.cardinality() - changed.cardinality(),
             no_longer_matching: left.cardinality() - gone.cardinality(),
             unrecognised_at_start: at_start.unrecognised(),
         }))
     }
+}
+
+/// Those of these installations that have any value in each field of the conditions.
+fn with_all_fields(sets: &Sets, conditions: &[Condition], mut installations: Bitmap) -> Bitmap {
+    for field in conditions.iter().flat_map(Condition::fields) {
+        installations &= &*sets.holders(field);
+    }
+    installations
 }

@@ -75,6 +75,11 @@ impl Timeline {
         self.totals.contains_key(&day)
     }
 
+    /// Whether any report came on a day. Installations also count on days without one.
+    pub(super) fn has_reports(&self, day: Day) -> bool {
+        has_reports(self.totals_of(day))
+    }
+
     /// Whether a period begins on this day only because the data does not reach further back.
     pub(crate) fn is_first_usable_day(&self, day: Day, period: Period) -> bool {
         day > period.first_day(self.last) && self.start(period, |_| true) == Some(day)
@@ -117,7 +122,7 @@ impl Timeline {
             totals.entry(count.day).or_default().push(count);
         }
 
-        let with_reports = totals.iter().filter(|(_, counts)| counts.iter().any(|count| count.nodes > Some(0)));
+        let with_reports = totals.iter().filter(|(_, counts)| has_reports(counts));
         let with_reports: Vec<_> = with_reports.map(|(day, _)| *day).collect();
         let Some(&last) = with_reports.iter().rfind(|day| **day < today).or(with_reports.last()) else {
             return Ok(None);
@@ -129,4 +134,8 @@ impl Timeline {
         let noun = if is_identified { INSTALLATION } else { REPORT };
         Ok(Some((Self { totals, first, last, noun }, snapshot)))
     }
+}
+
+fn has_reports(totals: &[Count]) -> bool {
+    totals.iter().any(|count| count.nodes > Some(0))
 }

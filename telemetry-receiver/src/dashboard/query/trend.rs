@@ -25,7 +25,7 @@ pub(crate) struct TrendDay {
     pub(crate) reporting: Option<u64>,
     /// How many belong to each of its lines.
     pub(crate) counts: Vec<Option<u64>>,
-    /// Only in the chart of a counter's total. `None` on a day on which nobody reported the counter.
+    /// Only in the chart of a counter's total. `None` on a day without reports, or before the counter was stored.
     pub(crate) total: Option<DailyTotal>,
 }
 
@@ -66,10 +66,12 @@ impl Query<'_> {
 
     /// The total of a counter on each day. `total` is that of the last week, which names the extreme installations.
     pub(crate) async fn trend_of_total(&self, counter: &Field, total: &Total) -> sqlx::Result<Vec<TrendDay>> {
+        let known = self.days_of(&counter.path).await?;
+
         let mut trend = Vec::new();
         for day in self.chart_days() {
             let group = self.group(day, &[ALL, &counter.path]).await?;
-            let total = match self.days.get(day).zip(group.as_ref()) {
+            let total = match known.get(day).zip(group.as_ref()) {
                 Some((day, group)) => DailyTotal::read(self, day, group, counter, total).await?,
                 None => None,
             };
@@ -90,7 +92,7 @@ impl Query<'_> {
 }
 
 impl DailyTotal {
-    /// `None` if the day has no sets, or no report with the counter.
+    /// `None` if the day has no sets or no reports, or if the group is empty.
     async fn read(
         query: &Query<'_>,
         day: KnownDay,
@@ -103,8 +105,7 @@ impl DailyTotal {
 
         // Installations keep their values while they are silent, so an outage would show as a total of 0.
         let reported = sets.holders(ALL);
-        let is_reported = sets.values(&counter.path).any(|(_, holders)| holders.intersect(&reported));
-        if !is_reported || group.distribution(&counter.path).is_none() {
+        if reported.is_empty() || members.installations.is_empty() {
             return Ok(None);
         }
 

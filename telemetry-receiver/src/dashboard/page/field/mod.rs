@@ -60,6 +60,12 @@ impl FieldPage {
             stays: None,
             by_release: None,
         };
+        if field.is_counter() && !query.has_last_week() {
+            let last = long_day(query.timeline.last);
+            page.message =
+                Some(format!("This is unknown, because some reports of the 7 days until {last} are deleted."));
+            return Ok(page);
+        }
         let Some(details) = Details::read(&context, field).await? else {
             page.message = Some(format!("This is shown when at least 10 {}s report it.", query.timeline.noun));
             return Ok(page);

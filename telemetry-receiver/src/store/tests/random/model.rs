@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::senders::GOSSIP;
+use super::senders::{COUNTERS, GOSSIP};
 use crate::store::erase::Senders;
 use crate::store::report::{NewReport, read_fields};
 use crate::store::sets::{ALL, NODES, OLDEST, RELEASE, REPORTS};
@@ -208,14 +208,16 @@ fn installations(nodes: &ReportsByNode<'_>) -> BTreeMap<String, Installation> {
     installations
 }
 
-/// The last value of each field in the reports of a node, and the sum of `calls`.
+/// The last value of each field in the reports of a node, and the sum of each counter.
 fn node_fields(reports: &[&NamedReport]) -> Fields {
     let all: Vec<Fields> = reports.iter().map(|named| read_fields(&named.report.fields).unwrap()).collect();
     let mut fields: Fields = all.iter().flatten().map(|(path, value)| (path.clone(), value.clone())).collect();
 
-    if fields.contains_key("calls") {
-        let calls: i64 = all.iter().filter_map(|fields| fields.get("calls")?.as_i64()).sum();
-        fields.insert("calls".to_owned(), calls.into());
+    for counter in COUNTERS {
+        if fields.contains_key(counter) {
+            let sum: i64 = all.iter().filter_map(|fields| fields.get(counter)?.as_i64()).sum();
+            fields.insert(counter.to_owned(), sum.into());
+        }
     }
     fields.insert(REPORTS.to_owned(), reports.len().into());
     fields.insert(NODES.to_owned(), 1.into());
@@ -242,7 +244,7 @@ impl Installation {
             return self.nodes.push(node);
         }
 
-        for counter in ["calls", REPORTS] {
+        for counter in COUNTERS.into_iter().chain([REPORTS]) {
             let Some(earlier) = node.get(counter) else { continue };
             let total = self.nodes[0].entry(counter).or_insert(0.into());
             *total = (total.as_i64().unwrap() + earlier.as_i64().unwrap()).into();
@@ -280,7 +282,7 @@ impl Installation {
         if let Some(largest) = numbers("size").max() {
             add("size", &range(largest));
         }
-        for field in ["calls", REPORTS, NODES] {
+        for field in COUNTERS.into_iter().chain([REPORTS, NODES]) {
             if let Some(sum) = numbers(field).reduce(|sum, number| sum + number) {
                 add(field, &range(sum));
             }
@@ -342,10 +344,9 @@ impl Timeline {
         values
     }
 
-    /// The sum of a counter in a day's reports of these installations, and of all without a persistent identifier.
+    /// The sum of a counter in a day's reports of these installations.
     pub(super) fn sum(&self, field: &str, day: Day, names: &Names) -> i64 {
-        let selected =
-            self.installations.iter().filter(|(name, _)| name.starts_with(FOR_ONE_DAY) || names.contains(*name));
+        let selected = self.installations.iter().filter(|(name, _)| names.contains(*name));
         let values =
             selected.filter_map(|(_, days)| days.get(&day)).flat_map(|installation| installation.of_nodes(field));
         values.filter_map(Value::as_i64).sum()

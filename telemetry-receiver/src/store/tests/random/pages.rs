@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 
 use super::compare::Comparison;
 use super::model::{Names, persistent};
+use super::senders::COUNTERS;
 use super::visitor::Visitor;
 use crate::store::sets::ACTIVE;
 use crate::values::day::Day;
@@ -48,10 +49,12 @@ pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
     }
     pages.assert_followed_groups().await;
     pages.assert_download("ssl", "true").await;
-    // The filter selects everybody, but its period begins only after a hole.
-    for query in ["", "_nodes=1..&vs=start"] {
-        pages.assert_counter("calls", query).await;
+    // `_nodes=1..` selects everybody, but its period begins only after a hole.
+    for counter in COUNTERS {
+        pages.assert_counter(counter, "", None).await;
+        pages.assert_counter(counter, "_nodes=1..&vs=start", None).await;
     }
+    pages.assert_counter("crashes", "ssl=true", Some(("ssl", "true"))).await;
     pages.assert_equal_without_changes().await;
 }
 
@@ -68,6 +71,10 @@ impl Pages<'_> {
         }
         let start = self.day_in(&page.figure("On ").unwrap().text);
         assert!(self.is_whole(start..=self.last), "{url} follows installations since {start}");
+        if let Some((field, _)) = filter {
+            let lacking = self.days_lacking(field).await;
+            assert_eq!(lacking.range(start - 7..).next(), None, "{url} compares with the field's first week");
+        }
         if !self.is_like_model(start..=self.last) {
             return;
         }
@@ -78,12 +85,19 @@ impl Pages<'_> {
         let arrived = &joined - &self.selected(start, None);
         let gone = &left - &self.selected(self.last, None);
         let new = &arrived & &self.new_after(start);
+        let continuing = &joined - &arrived;
+        let mut began_to_report = continuing.clone();
+        if let Some((field, _)) = filter {
+            let timeline = &self.comparison.timeline;
+            began_to_report.retain(|name| timeline.values(name, start).iter().all(|(known, _)| known != field));
+        }
 
         for (name, expected) in [
             ("New", new.len()),
             ("Back", arrived.len() - new.len()),
             ("Gone", gone.len()),
-            ("Changed to this", joined.len() - arrived.len()),
+            ("Changed to this", continuing.len() - began_to_report.len()),
+            ("Began to report it", began_to_report.len()),
             ("Changed away", left.len() - gone.len()),
         ] {
             assert_eq!(page.figure(name).map_or(0.0, |figure| figure.number), expected as f64, "{url}: {name}");
@@ -126,10 +140,10 @@ impl Pages<'_> {
 
     /// A download with a filter has the right number on each day, or none at all.
     async fn assert_download(&self, field: &'static str, value: &'static str) {
-        let before_field = self.days_before(field).await;
+        let lacking = self.days_lacking(field).await;
 
         for (day, active) in self.visitor.active_by_day(&format!("{field}={value}")).await {
-            if !self.is_whole(day..=day) || before_field.contains(&day) {
+            if !self.is_whole(day..=day) || lacking.contains(&day) {
                 assert_eq!(active, None, "{field} on {day}");
             } else if self.with_sets.contains(&day) && self.is_like_model(day..=day) {
                 assert_eq!(active, Some(self.selected(day, Some((field, value))).len() as u64), "{field} on {day}");
@@ -137,33 +151,43 @@ impl Pages<'_> {
         }
     }
 
-    /// The total of a counter is the average of the days on which it was stored, and only whole weeks are compared.
-    async fn assert_counter(&self, field: &str, query: &str) {
-        if !self.days_with(field).await.contains(&self.last) {
-            return;
-        }
-        let page = self.visitor.page(&format!("/fields/{field}?{query}")).await;
+    /// The total of a counter is the average of the days since it was first stored, and only whole weeks are compared.
+    async fn assert_counter(&self, counter: &str, query: &str, filter: Filter) {
+        let Some(&first) = self.days_with(counter).await.first() else { return };
+        let page = self.visitor.page(&format!("/fields/{counter}?{query}")).await;
         let Some(total) = page.figure("Total a day") else { return };
-        let before_field = self.days_before(field).await;
-
-        if total.text.contains(" since ") {
-            let start = self.day_in(&self.visitor.page(&format!("/?{query}")).await.figure("On ").unwrap().text);
-            for week in [start - 6..=start, self.last - 6..=self.last] {
-                let has_field = !before_field.iter().any(|day| week.contains(day));
-                assert!(has_field && self.is_whole(week.clone()), "{total:?} compares a part of {week:?}");
-            }
-        }
 
         let week = self.last - 6..=self.last;
-        if self.is_like_model(week.clone()) {
-            let days: Vec<_> = self.with_sets.range(week).filter(|day| !before_field.contains(day)).collect();
-            let followed = self.selected(self.last, None);
-            let sum: i64 = days.iter().map(|day| self.comparison.timeline.sum(field, **day, &followed)).sum();
-
-            // The page has at least two digits, and the stored digits of a number are a little coarser than it.
-            let expected = sum as f64 / days.len() as f64;
-            assert!((total.number - expected).abs() <= 0.05 * expected, "{total:?} instead of {expected}");
+        assert!(self.is_whole(week.clone()), "{total:?} is of a part of a week");
+        if total.text.contains(" since ") {
+            let start = self.day_in(&self.visitor.page(&format!("/?{query}")).await.figure("On ").unwrap().text);
+            assert!(first <= start - 6 && self.is_whole(start - 6..=start), "{total:?} compares a part of a week");
         }
+        if !self.is_like_model(week.clone()) {
+            return;
+        }
+
+        let selected = self.selected(self.last, filter);
+        let followed = persistent(selected.clone());
+        let mut days: BTreeSet<_> = self.with_sets.range(week).copied().filter(|day| *day >= first).collect();
+        if let Some((field, _)) = filter
+            && 2 * followed.len() < selected.len()
+        {
+            let has_one_day_senders = |day| self.selected(day, None) != persistent(self.selected(day, None));
+            let lacking = self.days_lacking(field).await;
+            days.retain(|day| !lacking.contains(day) || !has_one_day_senders(*day));
+        }
+
+        let mut sum = 0;
+        for &day in &days {
+            let of_day = self.selected(day, filter);
+            let for_one_day = &of_day - &persistent(of_day.clone());
+            sum += self.comparison.timeline.sum(counter, day, &(&followed | &for_one_day));
+        }
+
+        // The page has at least two digits, and the stored digits of a number are a little coarser than it.
+        let expected = sum as f64 / days.len() as f64;
+        assert!((total.number - expected).abs() <= 0.05 * expected, "{counter}?{query}: {total:?}, not {expected}");
     }
 
     async fn assert_equal_without_changes(&self) {
@@ -208,11 +232,18 @@ impl Pages<'_> {
         days
     }
 
-    /// The days with sets that lack a field although a later day has it.
-    async fn days_before(&self, field: &str) -> BTreeSet<Day> {
+    /// The days with sets that lack a field although a later day has it. A day without reports lacks it only if the last
+    /// day with reports did.
+    async fn days_lacking(&self, field: &str) -> BTreeSet<Day> {
         let with_field = self.days_with(field).await;
         let newest = with_field.last().copied().unwrap_or(Day::EPOCH);
-        self.with_sets.range(..newest).copied().filter(|day| !with_field.contains(day)).collect()
+
+        let has_reports = |day: &Day| self.comparison.calendar.counted.get(day).is_some_and(|reports| *reports > 0);
+        let lacks_field = |day: &Day| {
+            let telling = self.with_sets.range(..=day).rfind(|day| has_reports(day) || with_field.contains(day));
+            telling.is_none_or(|day| !with_field.contains(day))
+        };
+        self.with_sets.range(..newest).copied().filter(lacks_field).collect()
     }
 
     /// The day in a text such as `On 3 October 2024`.

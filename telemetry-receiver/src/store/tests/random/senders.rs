@@ -38,6 +38,9 @@ pub(super) const GOSSIP: &str = "gossip.*";
 /// The fields that some histories add to their catalogue only after a while.
 pub(super) const LATE_FIELDS: [&str; 2] = ["ssl", "calls"];
 
+/// Senders leave out `crashes` when it is 0, which it is on most days.
+pub(super) const COUNTERS: [&str; 2] = ["calls", "crashes"];
+
 /// The catalogue's entries for the fields that senders report, besides `version`.
 pub(super) fn declared_fields() -> Vec<Value> {
     vec![
@@ -45,6 +48,7 @@ pub(super) fn declared_fields() -> Vec<Value> {
         json!({ "path": "ssl", "type": "flag" }),
         json!({ "path": "size", "type": "count" }),
         json!({ "path": "calls", "type": "count", "accumulates": true }),
+        json!({ "path": "crashes", "type": "count", "accumulates": true }),
         json!({ "path": GOSSIP, "type": "label" }),
     ]
 }
@@ -128,7 +132,7 @@ impl Sender {
                 let node_name = self.node_name(node);
                 let is_starting = self.identifier == Identifier::Late && repetition == 0 && random.percent(50);
                 let is_identified = node < identified_nodes && !is_starting;
-                let fields = self.fields_of_report(random);
+                let fields = self.fields_of_report(random, day);
                 let key = format!("{node_name}/{day}/{repetition}");
 
                 reports.push(NewReport {
@@ -171,13 +175,16 @@ impl Sender {
     }
 
     /// The nodes of an installation mostly agree.
-    fn fields_of_report(&self, random: &mut Random) -> Value {
+    fn fields_of_report(&self, random: &mut Random, day: Day) -> Value {
         let mut fields = self.fields.clone();
         if random.percent(20) && fields["size"].is_number() {
             fields["size"] = random.below(17).into();
         }
         if random.percent(15) {
             fields["version"] = random_version(random).into();
+        }
+        if day.0 % 4 == 0 && self.number % 3 == 0 {
+            fields["crashes"] = 3.into();
         }
         if self.has_gossip {
             fields[GOSSIP] = json!({ "Leader": 1, "Follower": self.nodes - 1 });
