@@ -45,7 +45,7 @@ impl Audience {
         self == Self::Private || installations >= PUBLIC_MINIMUM
     }
 
-    /// One installation can make up most of a total, so totals and extreme installations are never public.
+    /// One installation can make up most of a total, so totals and outliers are never public.
     pub(super) fn sees_totals(self) -> bool {
         self == Self::Private
     }

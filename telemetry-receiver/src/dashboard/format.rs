@@ -76,13 +76,16 @@ pub(super) fn change(before: f64, now: f64) -> Option<String> {
 
 /// A number that an installation reported for a field, with its unit.
 ///
-/// A whole number of large units is rounded down by its sender, so a database in its first chunk is not empty.
+/// A whole number of large units is rounded down by its sender, so a database in its first chunk is not empty. And
+/// time spans below a minute are known only by their range.
 pub(super) fn reported_amount(field: &Field, number: f64, digits: usize) -> String {
     let unit = Unit::of(field);
     let is_in_large_units = field.kind.scale() == Some(Scale::Whole) && matches!(unit, Unit::Bytes { exponent: 1.. });
 
     if is_in_large_units && number == 0.0 {
         format!("<{}", unit.amount(1.0, digits))
+    } else if unit == Unit::Seconds && number < 60.0 {
+        "under a minute".to_owned()
     } else {
         unit.amount(number, digits)
     }

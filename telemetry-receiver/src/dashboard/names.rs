@@ -52,7 +52,7 @@ impl FieldName {
     }
 }
 
-/// The name of some values of one field, such as `25.0 and older`, or `Debian 12` for a label and its version.
+/// The name of some values of one field, such as `25.0 or older`, or `Debian 12` for a label and its version.
 pub(super) fn of_values(catalogue: &Catalogue, conditions: &[Condition]) -> String {
     let of_condition = |condition: &Condition| {
         let mut names = Vec::new();
@@ -86,7 +86,7 @@ fn phrase(path: &str) -> String {
     if words.is_empty() { path.to_owned() } else { capitalized(&words.join(" ")) }
 }
 
-/// What a page calls some stored values of a field, such as `Yes`, `5 to 16` or `25.0 and older`.
+/// What a page calls some stored values of a field, such as `Yes`, `5 to 16` or `25.0 or older`.
 fn name(field: Option<&Field>, values: &Values) -> String {
     match (values, field) {
         (Values::Exactly(value), Some(field)) if field.kind == Kind::Flag => {
@@ -102,8 +102,8 @@ fn name(field: Option<&Field>, values: &Values) -> String {
         (Values::Range(range), None) => range.parameter(),
         (Values::Versions(Some(from), Some(to)), _) if from == to => from.clone(),
         (Values::Versions(Some(from), Some(to)), _) => format!("{from} to {to}"),
-        (Values::Versions(Some(from), None), _) => format!("{from} and newer"),
-        (Values::Versions(None, Some(to)), _) => format!("{to} and older"),
+        (Values::Versions(Some(from), None), _) => format!("{from} or newer"),
+        (Values::Versions(None, Some(to)), _) => format!("{to} or older"),
         (Values::Versions(None, None), _) => ANY_NUMBER.to_owned(),
     }
 }

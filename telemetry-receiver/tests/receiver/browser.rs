@@ -63,5 +63,5 @@ fn the_dashboard_is_whole_in_a_browser() {
     assert_eq!(follow(&mut browser, ": Release: 25.0"), "Release: 25.0 ✕");
     assert_eq!(follow(&mut browser, "4 weeks"), "Release: 25.0 ✕");
     assert_eq!(follow(&mut browser, "Release: 25.0 ✕"), "");
-    assert_eq!(follow(&mut browser, ": Login: LDAP"), "Login: LDAP ✕");
+    assert_eq!(follow(&mut browser, ": Authentication: LDAP"), "Authentication: LDAP ✕");
 }

@@ -94,11 +94,11 @@ fn a_counter_has_a_total_a_day_and_an_average_for_each_release() {
 
     assert_eq!(page.number("Total a day"), "7,190");
     assert_eq!(page.rows("By release"), ["2.0 | 14 | 10", "1.0 | 7 | 12"]);
-    assert!(!page.text().contains("Had it"));
+    assert!(!page.text().contains("Ever used"));
 
     let days = page.texts(".plot title");
     assert_eq!(days[0], "14 Dec", "a day without reports is a gap, and no 0");
-    assert_eq!(days[1], "15 Dec Total a day: 7,160 Without 1 extreme installation: 147");
+    assert_eq!(days[1], "15 Dec Total a day: 7,160 Without 1 outlier: 147");
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn shops(options: &[&str]) -> Receiver {
 fn the_figures_compare_two_days_and_add_up() {
     let page = Page::open(&shops(&[]), "/?period=30d");
 
-    let figures = ["On 23 November", "New", "Back", "Gone", "Installations on"].map(|name| page.number(name));
+    let figures = ["On 23 November", "New", "Returned", "Gone", "Installations on"].map(|name| page.number(name));
     assert_eq!(figures, ["32", "+5", "+2", "−12", "27"]);
     assert!(!page.text().contains("Changed"));
     assert!(!page.text().contains("cluster"), "the product has no clusters");

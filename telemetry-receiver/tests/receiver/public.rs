@@ -133,7 +133,7 @@ fn no_response_tells_the_settings_of_one_installation() {
 }
 
 #[test]
-fn pages_have_no_totals_and_no_extreme_installations() {
+fn pages_have_no_totals_and_no_outlier_count() {
     let receiver = shops("2.4.0", &json!({ "users": 9000, "sales": 70_000 }));
 
     // The 90th percentile of 45 installations would describe four of them.
@@ -143,7 +143,7 @@ fn pages_have_no_totals_and_no_extreme_installations() {
 
     for url in ["/", "/fields/shop.users", "/fields/shop.sales", "/fields/_reports"] {
         let main = Page::open(&receiver, url).texts("main").concat();
-        for private in ["Total", "of which", "extreme", "9,000", "10,000"] {
+        for private in ["Total", "of which", "outlier", "9,000", "10,000"] {
             assert!(!main.contains(private), "{url} has {private}: {main}");
         }
     }

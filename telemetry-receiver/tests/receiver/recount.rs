@@ -238,11 +238,11 @@ impl Recount {
 
     /// By the names of the figures.
     fn movement(&self, filter: Filter) -> BTreeMap<&'static str, usize> {
-        let mut counts = BTreeMap::from(["New", "Back", "Gone", CHANGED_TO, CHANGED_AWAY].map(|name| (name, 0)));
+        let mut counts = BTreeMap::from(["New", "Returned", "Gone", CHANGED_TO, CHANGED_AWAY].map(|name| (name, 0)));
         for id in self.reported.keys() {
             let name = match (self.active[&self.start].get(id).map(filter), self.today().get(id).map(filter)) {
                 (None, Some(true)) if self.new_on(id) > Some(self.start) => "New",
-                (None, Some(true)) => "Back",
+                (None, Some(true)) => "Returned",
                 (Some(true), None) => "Gone",
                 (Some(false), Some(true)) => CHANGED_TO,
                 (Some(true), Some(false)) => CHANGED_AWAY,

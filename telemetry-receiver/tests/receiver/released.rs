@@ -197,7 +197,7 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
     let page = || Page::open(&receiver, "/?period=all&version=25.0");
     wait_until(|| page().text().contains("On 14 December"));
     assert_eq!(
-        ["New", "Back", "Gone", "Changed to this", "Changed away"].map(|name| page().number(name)),
+        ["New", "Returned", "Gone", "Changed to this", "Changed away"].map(|name| page().number(name)),
         ["0", "+2", "−1", "0", "−2"]
     );
 }

@@ -39,7 +39,7 @@ fn installations_are_followed_only_after_a_hole() {
 
     check_has(&Page::open(&receiver, "/fields/shop.tls").text(), "Nobody gave up a value since 23 November");
     let chips = Page::open(&receiver, "/?_new=false&_left=shop.tls:true").texts(".chip");
-    assert_eq!(chips, ["Not new since 23 November ✕", "No longer: Shop › TLS since 23 November ✕"]);
+    assert_eq!(chips, ["Not new since 23 November ✕", "Stopped using: Shop › TLS since 23 November ✕"]);
 
     let page = Page::open(&receiver, "/");
     assert_eq!(page.number("On 9 November"), "20");

@@ -43,7 +43,7 @@ pub(super) fn table(context: &Context<'_>, counters: Vec<CounterRow<'_>>) -> Tab
         if let Some(total) = context.counters.total(field) {
             row.cells.push(amount_cell(field, total.amount));
             row.cells.push(Cell::Number(context.compared_total(total).unwrap_or_default().into()));
-            row.remark = context.extremes_remark(field, total);
+            row.remark = context.outliers_remark(field, total);
         }
         row.cells.resize(columns.len(), Cell::Number(Text::default()));
         rows.push(row);

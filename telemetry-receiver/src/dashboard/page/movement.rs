@@ -8,7 +8,7 @@ use crate::dashboard::format::{long_day, short_day, signed};
 use crate::dashboard::query::movement::Movement;
 use crate::values::day::Day;
 
-/// New, back and gone, and whatever else it takes for the figures to add up to the growth.
+/// New, returned and gone, and whatever else it takes for the figures to add up to the growth.
 pub(super) fn figures(context: &Context<'_>, start: Day, movement: &Movement) -> Vec<Figure> {
     let gained = |count| with_sign(context, count, 1);
     let lost = |count| with_sign(context, count, -1);
@@ -25,7 +25,7 @@ pub(super) fn figures(context: &Context<'_>, start: Day, movement: &Movement) ->
     let mut figures = vec![
         Figure::new("New", link(gained(movement.new), NEWCOMERS, movement.new))
             .with_line(format!("since {}, still here", short_day(start))),
-        Figure::new("Back", gained(movement.returned)).with_line("after a pause"),
+        Figure::new("Returned", gained(movement.returned)).with_line("after a pause"),
         Figure::new("Gone", link(lost(movement.gone), GONE, movement.gone)).with_line("silent for a week"),
     ];
 

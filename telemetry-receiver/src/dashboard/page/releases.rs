@@ -62,7 +62,7 @@ pub(super) fn card(context: &Context<'_>, bands: &Bands, trend: &[TrendDay]) -> 
         let name = Name { colour: Some(colour(index)), ..Name::new(context.value_name(&filter)) };
         rows.push(Row::new(
             name,
-            vec![context.share_cell(Some(share), Some(&filter)), this_and_older(context, release)],
+            vec![context.share_cell(Some(share), Some(&filter)), this_or_older(context, release)],
         ));
     }
 
@@ -74,11 +74,11 @@ pub(super) fn card(context: &Context<'_>, bands: &Bands, trend: &[TrendDay]) -> 
     }
 
     let note = if mixed.is_some() {
-        "A cluster counts by its newest node, and under “This and older” by its oldest"
+        "A cluster counts by its newest node, and under “This or older” by its oldest"
     } else {
         ""
     };
-    let columns = vec![Column::named(context.heading_of_counts()), Column::named("This and older")];
+    let columns = vec![Column::named(context.heading_of_counts()), Column::named("This or older")];
     let table = Table { total: mixed, ..Table::new(TableKind::Releases, columns, rows) };
 
     let catalogue = context.query.catalogue;
@@ -90,7 +90,7 @@ pub(super) fn card(context: &Context<'_>, bands: &Bands, trend: &[TrendDay]) -> 
 }
 
 /// Who is still affected by a fault of a release: a cluster is, as long as one of its nodes has it.
-fn this_and_older(context: &Context<'_>, release: &str) -> Cell {
+fn this_or_older(context: &Context<'_>, release: &str) -> Cell {
     if release.is_empty() {
         return Cell::Number(Text::default());
     }

@@ -220,7 +220,7 @@ async fn the_page_of_releases_tells_who_went_back() {
     let page = Product::new(json!([{ "path": "x", "type": "flag" }]), 20, nodes).await.field("version").await;
 
     let table = &page.values.unwrap().tables[0];
-    assert_eq!(table.columns[3..], ["Had it", "No longer", "Left for an older one"].map(Column::named));
+    assert_eq!(table.columns[3..], ["Ever used", "Stopped using", "Downgraded"].map(Column::named));
     assert_eq!(names(&table.rows), ["1.10", "1.9"]);
 
     let release = &table.rows[0];

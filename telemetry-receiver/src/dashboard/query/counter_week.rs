@@ -10,7 +10,7 @@ use super::Query;
 use super::counter_day::CounterDay;
 use super::group::Group;
 use super::known_days::{KnownDay, KnownDays, week_until};
-use super::totals::{ExtremePart, Extremes, Summands, Total};
+use super::totals::{OutlierPart, Outliers, Summands, Total};
 use super::week;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::FEW;
@@ -96,16 +96,16 @@ impl<'a> CounterWeek<'a> {
             summands.push(Summands { sets: day.ranges().await?, installations: &senders.selected });
         }
 
-        let mut extremes = Vec::new();
-        for members in Extremes::find(self.counter, &summands, distribution.reporting) {
+        let mut outliers = Vec::new();
+        for members in Outliers::find(self.counter, &summands, distribution.reporting) {
             let mut sum = 0.0;
             for (senders, day) in &mut self.days {
                 let of_day = members.on_day(self.counter, day.ranges().await?) & &senders.selected;
                 sum += day.sum(&of_day).await?;
             }
-            extremes.push(ExtremePart::new(self.counter, &distribution, members, sum / self.days.len() as f64));
+            outliers.push(OutlierPart::new(self.counter, &distribution, members, sum / self.days.len() as f64));
         }
-        Ok(Some(Total { amount, baseline, extremes }))
+        Ok(Some(Total { amount, baseline, outliers }))
     }
 
     /// The [average](Self::average) of a group. `None` if too few of it report the counter to compare with.

@@ -88,7 +88,7 @@ impl Counters {
         Some(of_row.fold(0.0, |sum, (_, total)| sum + total))
     }
 
-    /// What one installation counted on an average day on which it had each release. Extreme installations are left out,
+    /// What one installation counted on an average day on which it had each release. Outliers are left out,
     /// because they would be taken for a property of their release.
     pub(crate) async fn averages_by_release(
         &self,
@@ -108,7 +108,7 @@ impl Counters {
 
             // A silent day counts, too, because the next report has what happened on it.
             let with_field = (&followed | &senders.selected) & &*sets.holders(&field.path);
-            let ordinary = total.without_extremes(field, sets, with_field);
+            let ordinary = total.without_outliers(field, sets, with_field);
 
             for (release, holders) in sets.values(RELEASE) {
                 let of_release = holders & &ordinary;

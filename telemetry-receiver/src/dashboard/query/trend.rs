@@ -33,7 +33,7 @@ pub(crate) struct TrendDay {
 #[derive(Clone, Copy)]
 pub(crate) struct DailyTotal {
     pub(crate) all: f64,
-    pub(crate) without_extremes: f64,
+    pub(crate) without_outliers: f64,
 }
 
 impl TrendDay {
@@ -64,7 +64,7 @@ impl Query<'_> {
         Ok(trend)
     }
 
-    /// The total of a counter on each day. `total` is that of the last week, which names the extreme installations.
+    /// The total of a counter on each day. `total` is that of the last week, which names the outliers.
     pub(crate) async fn trend_of_total(&self, counter: &Field, total: &Total) -> sqlx::Result<Vec<TrendDay>> {
         let known = self.days_of(&counter.path).await?;
 
@@ -112,11 +112,11 @@ impl DailyTotal {
         let senders = &members.installations & &*reported;
         let mut numbers = CounterDay::new(query, counter, day, &reported, sets.clone());
         let all = numbers.sum(&senders).await?;
-        if week.extremes.is_empty() {
-            return Ok(Some(Self { all, without_extremes: all }));
+        if week.outliers.is_empty() {
+            return Ok(Some(Self { all, without_outliers: all }));
         }
 
-        let ordinary = week.without_extremes(counter, sets, senders);
-        Ok(Some(Self { all, without_extremes: numbers.sum(&ordinary).await? }))
+        let ordinary = week.without_outliers(counter, sets, senders);
+        Ok(Some(Self { all, without_outliers: numbers.sum(&ordinary).await? }))
     }
 }

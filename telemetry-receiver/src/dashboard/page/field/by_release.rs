@@ -64,8 +64,8 @@ fn averages(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_
     });
 
     let mut note = "Average of the last 7 days".to_owned();
-    if let Some(extremes @ 1..) = context.counters.total(field).map(Total::extreme_installations) {
-        note += &format!(", without {extremes} extreme {}", plural("installation", extremes));
+    if let Some(outliers @ 1..) = context.counters.total(field).map(Total::outlier_count) {
+        note += &format!(", without {outliers} {}", plural("outlier", outliers));
     }
     Card::with_table(TITLE, note, table(context, vec![Column::Bar, Column::named("Per installation and day")], rows))
 }

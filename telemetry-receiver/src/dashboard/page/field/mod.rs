@@ -154,8 +154,8 @@ fn total_figure(context: &Context<'_>, field: &Field) -> Option<Figure> {
             Baseline::Everybody | Baseline::Nothing => format!("{compared} of the overall total"),
         };
     }
-    if !total.extremes.is_empty() {
-        figure.below.push(context.extremes_remark(field, total));
+    if !total.outliers.is_empty() {
+        figure.below.push(context.outliers_remark(field, total));
     }
     Some(figure)
 }
@@ -200,17 +200,17 @@ fn values_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
         return Card::with_table("Who has it", format!("Nobody gave up a value since {since}"), table);
     }
 
-    let mut columns = vec![Column::named("Had it"), Column::named("No longer")];
+    let mut columns = vec![Column::named("Ever used"), Column::named("Stopped using")];
     if all_changes().any(|changes| changes.went_back.is_some()) {
-        columns.push(Column::named("Left for an older one"));
+        columns.push(Column::named("Downgraded"));
     }
     let mut table =
         values_table(context, details, columns, |value| change_cells(context, &value.filter, value.changes));
     table.kind = TableKind::History;
     table.footnote = followed_base(context);
 
-    let note = format!("“Had it” on any day since {since}. Installations that are gone are left out");
-    Card::with_table("Who has it, and who gave it up", note, table)
+    let note = format!("“Ever used” means on any day since {since}. Installations that are gone are left out");
+    Card::with_table("Who has it, and who stopped using it", note, table)
 }
 
 /// The rows of a counter in both groups, each in its own seven days.
@@ -225,9 +225,11 @@ fn week_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
         table.footnote = Some(counters::ABOUT_LABEL_TOTALS.to_owned());
     }
 
-    let what = if field.kind.has_labels() { "this label" } else { "this much in one day" };
-    let when = if context.comparison.has_persistent_identifiers() { "at least once in 7 days" } else { "on that date" };
-    let note = format!("Those that counted {what}, {when}");
+    let note = match context.comparison.has_persistent_identifiers() {
+        true if field.kind.has_labels() => "Installations that reported the label on any of the last 7 days",
+        true => "By each installation's busiest day of the last 7",
+        false => "By the reports of that date",
+    };
     Card::with_table("Who has it", note, table)
 }
 

@@ -94,7 +94,7 @@ impl Pages<'_> {
 
         for (name, expected) in [
             ("New", new.len()),
-            ("Back", arrived.len() - new.len()),
+            ("Returned", arrived.len() - new.len()),
             ("Gone", gone.len()),
             ("Changed to this", continuing.len() - began_to_report.len()),
             ("Began to report it", began_to_report.len()),
@@ -104,7 +104,7 @@ impl Pages<'_> {
         }
     }
 
-    /// `_gone`, `_new`, `_left`, and the columns "Had it" and "No longer".
+    /// `_gone`, `_new`, `_left`, and the columns "Ever used" and "Stopped using".
     async fn assert_followed_groups(&self) {
         let on_last_day = async |filter| *self.visitor.active_by_day(filter).await.last().unwrap();
 

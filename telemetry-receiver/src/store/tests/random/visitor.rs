@@ -74,7 +74,7 @@ impl Page {
         Some(Figure { number: leading_number(select(figure, "strong")[0]), text: words(figure) })
     }
 
-    /// "Had it" and "No longer" of a value, which are the last two columns of its row.
+    /// "Ever used" and "Stopped using" of a value, which are the last two columns of its row.
     pub(super) fn history_of(&self, value: &str) -> Option<[f64; 2]> {
         let html = Html::parse_document(&self.0);
         let mut rows = select(html.root_element(), "table.history tbody tr").into_iter();
