@@ -16,6 +16,9 @@ pub(super) const PERIODS: [Period; 4] = [
 ];
 const DEFAULT_PERIOD: Period = PERIODS[1];
 
+/// Social networks, newsletters and blogs add these parameters to a link. Unlike `utm_*`, a field can have their name.
+const TRACKING: [&str; 5] = ["fbclid", "gclid", "mc_cid", "mc_eid", "ref"];
+
 /// What the query string of a page or a download asks for.
 #[derive(Clone, Debug)]
 pub(super) struct UrlParameters {
@@ -56,6 +59,7 @@ impl UrlParameters {
                 AGAINST if value == "start" => is_against_start = true,
                 AGAINST => return Err("Unknown comparison: use vs=start, or leave it out.".to_owned()),
                 name if is_ignored(name) => {}
+                name if TRACKING.contains(&name) && catalogue.field(name).is_none() => {}
                 name => filters.push((name, value.as_str())),
             }
         }
@@ -91,14 +95,19 @@ impl UrlParameters {
 impl fmt::Display for UrlParameters {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
-        if self.period != DEFAULT_PERIOD {
-            parts.push(format!("{PERIOD}={}", self.period.parameter));
-        }
         if self.is_filtered() {
             if self.is_against_start {
                 parts.push(format!("{AGAINST}=start"));
             }
             parts.push(self.selection.to_string());
+        }
+
+        // Chat programs take the dots of `workers=1..` for the end of a sentence, and `workers=1` is another filter.
+        let period = format!("{PERIOD}={}", self.period.parameter);
+        if parts.last().is_some_and(|last| last.ends_with(|end: char| end.is_ascii_punctuation())) {
+            parts.push(period);
+        } else if self.period != DEFAULT_PERIOD {
+            parts.insert(0, period);
         }
 
         write!(f, "?{}", parts.join("&"))

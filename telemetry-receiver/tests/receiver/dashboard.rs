@@ -71,7 +71,7 @@ fn the_first_page_compares_two_days() {
     let page = Page::open(&receiver, "/");
 
     assert_eq!(page.figure("Installations on Monday"), "33 | +10% | since 30 Nov");
-    assert_eq!(["On 30 November", "New", "Back", "Gone"].map(|name| page.number(name)), ["30", "+6", "0", "−3"]);
+    assert_eq!(["On 30 November", "New", "Returned", "Gone"].map(|name| page.number(name)), ["30", "+6", "0", "−3"]);
     assert_eq!(
         page.rows("Largest changes since 30 November"),
         ["Shop › Storage: s3 | 0 | 12 36%", "Release: 2.0 | 0 | 10 30%"]
@@ -114,7 +114,7 @@ fn a_filter_tells_who_changed_to_it_and_away_from_it() {
     // These select installations, so the start shows the same ones before their change.
     let former = Page::open(&receiver, "/fields/shop.storage?_left=shop.storage:disk&vs=start");
     assert_eq!(former.counts("Who has it", "disk"), [12, 0, 12, 12]);
-    assert_eq!(former.texts(".chip"), ["No longer: Shop › Storage: disk since 30 November ✕"]);
+    assert_eq!(former.texts(".chip"), ["Stopped using: Shop › Storage: disk since 30 November ✕"]);
 
     for (filter, installations) in [("_new=true", "6"), ("_new=false", "27"), ("_largest=true", "4")] {
         assert_eq!(Page::open(&receiver, &format!("/?{filter}")).number("Installations on"), installations, "{filter}");
@@ -205,7 +205,7 @@ fn only_a_feature_tells_who_gave_up_a_number() {
     backups.check_links(&receiver, 4);
 
     let users = Page::open(&receiver, "/fields/shop.users").text();
-    assert!(!users.contains("Had it") && !users.contains("gave up"), "{users}");
+    assert!(!users.contains("Ever used") && !users.contains("gave up"), "{users}");
 }
 
 #[test]
@@ -475,4 +475,32 @@ fn what_was_reported_is_never_unused() {
 
     let selected = Page::open(&receiver, "/fields/shop.open?shop.listed=plugin209&vs=start");
     assert_eq!(selected.row("Who has it", "plugin209"), "1 of 1 | –");
+}
+
+#[test]
+fn the_fields_of_a_flat_report_get_several_cards() {
+    let fields = json!([
+        { "path": "sso", "type": "flag" },
+        { "path": "storage", "type": "label" },
+        { "path": "locale", "type": "label" },
+        { "path": "timeout", "type": "time span" },
+        { "path": "sales", "type": "count", "accumulates": true },
+    ]);
+    let report = json!({ "sso": true, "storage": "s3", "locale": "fr", "timeout": "00:00:30", "sales": 2 });
+    let page = Page::open(&with_lines(&fields, &[], [exported(&report, 1, 1)]), "/");
+
+    let mut titles = page.texts(".stacks h2");
+    titles.sort();
+    assert_eq!(titles, ["Counters", "Features", "Locale", "Numbers", "Storage"]);
+    assert_eq!(page.row("Numbers", "Timeout"), "under a minute | under a minute");
+}
+
+#[test]
+fn a_page_says_why_it_begins_after_the_first_report() {
+    let lines = (1..=40).map(|days_ago| exported(&report(1, 1, "1.0.0"), days_ago, days_ago.into()));
+    let receiver = Receiver::start();
+    receiver.import(&[], lines);
+
+    check_has(&Page::open(&receiver, "/?period=all").text(), "The first report is from 12 November.");
+    assert!(!Page::open(&receiver, "/?period=30d").text().contains("The first report"));
 }

@@ -29,6 +29,7 @@ mod recount;
 mod released;
 mod restoring;
 mod running;
+mod sharing;
 mod storing;
 mod support;
 mod together;

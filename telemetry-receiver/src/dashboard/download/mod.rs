@@ -3,11 +3,12 @@
 //! Programs read these files. So released columns keep their names, places and values, and new ones come last.
 
 mod excel;
+mod file_name;
 mod table;
 mod tables;
 
 use axum::http::StatusCode;
-use axum::http::header::CONTENT_TYPE;
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 
 use self::excel::ChartSheet;
@@ -37,9 +38,11 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
         _ => return Err(PageError::NO_PAGE),
     };
 
+    let disposition = file_name::content_disposition(path.unwrap_or(name), &query.url.selection, extension);
+    let headers = |content_type| [(CONTENT_TYPE, content_type), (CONTENT_DISPOSITION, disposition.as_str())];
     match extension {
-        "csv" => Ok(([(CONTENT_TYPE, "text/csv; charset=utf-8")], table.csv()).into_response()),
-        "json" => Ok(([(CONTENT_TYPE, "application/json")], table.json()).into_response()),
+        "csv" => Ok((headers("text/csv; charset=utf-8"), table.csv()).into_response()),
+        "json" => Ok((headers("application/json"), table.json()).into_response()),
         "xlsx" => {
             let chart = match charted_field {
                 Some(field) => ChartSheet::read(query, field).await?,
@@ -50,7 +53,7 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
             let file = excel::workbook(&table, chart.as_ref()).map_err(|cause| {
                 PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("Excel can't have this: {cause}"))
             })?;
-            Ok(([(CONTENT_TYPE, XLSX)], file).into_response())
+            Ok((headers(XLSX), file).into_response())
         }
         _ => Err(PageError::NO_PAGE),
     }

@@ -49,7 +49,7 @@ impl Render for Chart {
             }
             @if has_legend {
                 p.legend {
-                    @for series in &self.series { span { span class={ "key " (colour_class(series.colour)) } {} (series.name) } }
+                    @for series in &self.series { span { span class={ "key " (colour_class(series.colour)) } {} bdi { (series.name) } } }
                 }
             }
         }

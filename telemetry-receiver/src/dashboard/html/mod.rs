@@ -17,6 +17,9 @@ use super::page::{Card, Colour, Figure, Name, Text};
 /// The only style of all pages. Their content security policy names its hash.
 pub(super) const STYLE: &str = include_str!("style.css");
 
+/// The most characters that stay on one line, as in `2.11.0-beta.10`.
+const MAX_UNBROKEN: usize = 14;
+
 pub(super) fn home(page: &HomePage) -> Markup {
     let headline = &page.headline;
     let body = html! {
@@ -177,6 +180,11 @@ fn colour_class(colour: Colour) -> String {
     }
 }
 
+/// Whether a name is a version or a range, which is misread if a line breaks it, and short enough for a phone.
+fn is_short_number(name: &str) -> bool {
+    name.trim_start_matches('v').starts_with(|first: char| first.is_ascii_digit()) && name.len() <= MAX_UNBROKEN
+}
+
 impl Render for Card {
     fn render(&self) -> Markup {
         let tables = html! { @for table in &self.tables { (table) } };
@@ -212,7 +220,8 @@ impl Render for Name {
         html! {
             @if let Some(colour) = self.colour { span class={ "key " (colour_class(colour)) } {} }
             @if let Some(section) = &self.section { i { (section) " ›" } " " }
-            (self.title)
+            // Otherwise, a title that is written from right to left would pull the value to its other side.
+            bdi.whole[is_short_number(&self.title.words)] { (self.title) }
             @if let Some(value) = &self.value { ": " b { (value) } }
             @if let Some(note) = &self.note { " " small { (note) } }
         }

@@ -1,4 +1,6 @@
 //! One card for each section of the report, so that the page has the same shape as the providers.
+//!
+//! Many products send a flat report. Its fields are grouped by their shape instead, so that no card gets very tall.
 
 use std::cmp::Reverse;
 
@@ -14,37 +16,47 @@ use crate::dashboard::query::row_filter::RowFilter;
 use crate::dashboard::query::rows::{self, Shape};
 use crate::dashboard::query::unused;
 
-/// The card of the fields that belong to no section.
-const GENERAL: &str = "General";
-
 /// The number of columns of cards on a wide screen.
 const STACKS: usize = 3;
 
 /// A field that some of the selected installations report.
 struct Reported<'a> {
     field: &'a Field,
+    section: Option<String>,
     title: String,
     shape: Shape,
     values: Distribution<'a>,
 }
 
+impl Reported<'_> {
+    fn card_title(&self) -> &str {
+        match (&self.section, self.shape) {
+            (Some(section), _) => section,
+            (None, Shape::Feature) => "Features",
+            (None, Shape::Labels) => &self.title,
+            (None, Shape::Size) => "Numbers",
+            (None, Shape::Counter) => "Counters",
+        }
+    }
+}
+
 /// The cards of these fields. Those with the most features come first.
 pub(super) fn cards(context: &Context<'_>, fields: &[&Field]) -> Vec<Card> {
-    let mut sections = Vec::<(String, Vec<Reported<'_>>)>::new();
+    let mut by_card = Vec::<(String, Vec<Reported<'_>>)>::new();
     for field in fields {
         let Some(values) = context.comparison.selected.distribution_of(field) else { continue };
         let FieldName { section, title } = FieldName::new(field, context.query.catalogue);
-        let section = section.unwrap_or_else(|| GENERAL.to_owned());
-        let reported = Reported { field, title, shape: Shape::new(field, &context.comparison.everybody), values };
+        let shape = Shape::new(field, &context.comparison.everybody);
+        let reported = Reported { field, section, title, shape, values };
 
-        match sections.iter_mut().find(|(known, _)| *known == section) {
+        match by_card.iter_mut().find(|(title, _)| title == reported.card_title()) {
             Some((_, fields)) => fields.push(reported),
-            None => sections.push((section, vec![reported])),
+            None => by_card.push((reported.card_title().to_owned(), vec![reported])),
         }
     }
 
-    sections.sort_by_key(|(_, fields)| Reverse(with_shape(fields, Shape::Feature).count()));
-    sections.iter().filter_map(|(section, fields)| card(context, section, fields)).collect()
+    by_card.sort_by_key(|(_, fields)| Reverse(with_shape(fields, Shape::Feature).count()));
+    by_card.iter().filter_map(|(title, fields)| card(context, title, fields)).collect()
 }
 
 /// Divides cards into stacks of about equal height. Within a stack, they keep their order.
@@ -81,7 +93,7 @@ fn height(card: &Card) -> usize {
 }
 
 /// Features, labels, sizes and counters, in this order. `None` if the filter leaves nothing to say.
-fn card(context: &Context<'_>, section: &str, fields: &[Reported<'_>]) -> Option<Card> {
+fn card(context: &Context<'_>, title: &str, fields: &[Reported<'_>]) -> Option<Card> {
     let mut tables = vec![features(context, fields)];
     tables.extend(with_shape(fields, Shape::Labels).map(|reported| labels(context, reported)));
     tables.push(sizes(context, fields));
@@ -89,12 +101,13 @@ fn card(context: &Context<'_>, section: &str, fields: &[Reported<'_>]) -> Option
     tables.push(counters::table(context, counters.collect()));
     tables.retain(|table| !table.rows.is_empty());
 
-    let title = match tables.as_mut_slice() {
-        [] => return None,
-        [only] if section == GENERAL && only.kind != TableKind::Numbers => only.heading.take(),
+    // A card that is named after its only field needs no second heading.
+    let heading = match (tables.as_mut_slice(), fields) {
+        ([], _) => return None,
+        ([table], [Reported { section: None, shape: Shape::Labels, .. }]) => table.heading.take(),
         _ => None,
     };
-    Some(Card { title: title.unwrap_or_else(|| Name::new(section)), tables, ..Card::default() })
+    Some(Card { title: heading.unwrap_or_else(|| Name::new(title)), tables, ..Card::default() })
 }
 
 /// A row for each flag or count that says whether something is in use, the most used first.

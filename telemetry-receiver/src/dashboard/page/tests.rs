@@ -177,9 +177,9 @@ async fn a_card_has_features_labels_sizes_and_counters_in_this_order() {
     assert_eq!(names(&tables[1].rows), ["1", "2-10", "11+"]);
     assert_eq!(numbers(&tables[1].rows[1]), ["0"]);
     assert_eq!(numbers(&tables[2].rows[0]), ["10", "0%", "10"]);
-    assert_eq!(numbers(&tables[3].rows[0]), ["40 ?_week=shop.orders%3A1..", "80", "0%"]);
+    assert_eq!(numbers(&tables[3].rows[0]), ["40 ?_week=shop.orders%3A1..&period=90d", "80", "0%"]);
 
-    // The only field without a section names its card.
+    // A field of labels without a section has its own card.
     assert_eq!(names(&card(&page, "Theme").tables[0].rows), ["dark"]);
 }
 
@@ -204,7 +204,7 @@ async fn counters_and_time_spans_are_no_changes_over_time() {
 
     let differences = product.home(&[("version", "1.0")]).await.differences.unwrap();
     assert_eq!(names(&differences.tables[0].rows), ["Uptime: Over 6 hours", "Errors: Any within 7 days"]);
-    assert_eq!(numbers(&differences.tables[0].rows[0]), ["20", "20 ?version=1.0&uptime=21600.."]);
+    assert_eq!(numbers(&differences.tables[0].rows[0]), ["20", "20 ?version=1.0&uptime=21600..&period=90d"]);
 }
 
 #[tokio::test]
@@ -272,5 +272,5 @@ async fn a_filtered_page_says_that_the_upgrade_is_running() {
 
     // The counts are enough for all installations, but no number leads to a filter.
     let page = product.home(&[]).await;
-    assert_eq!(numbers(&card(&page, "General").tables[0].rows[0]), ["3"]);
+    assert_eq!(numbers(&card(&page, "Features").tables[0].rows[0]), ["3"]);
 }

@@ -1,0 +1,58 @@
+//! Links and files that leave the dashboard, through a chat, a newsletter or a download.
+
+use serde_json::{Value, json};
+
+use crate::dashboard::with_lines;
+use crate::page::Page;
+use crate::support::{Receiver, exported, report};
+
+/// Ten installations, whose reports have these further fields.
+fn receiver(fields: &Value, values: impl Fn(u128) -> Value) -> Receiver {
+    let lines = (1..=10).map(|number| {
+        let mut report = report(number, number, "1.0.0");
+        report.as_object_mut().unwrap().append(values(number).as_object_mut().unwrap());
+        exported(&report, 1, number)
+    });
+    with_lines(fields, &[], lines)
+}
+
+#[test]
+fn no_link_ends_with_a_character_that_chat_programs_drop() {
+    let fields = json!([{ "path": "workers", "type": "count" }, { "path": "vendor", "type": "label" }]);
+    let receiver = receiver(&fields, |number| json!({ "workers": number % 5, "vendor": "Inc." }));
+
+    for url in ["/", "/?period=30d", "/fields/vendor?workers=1.."] {
+        let page = Page::open(&receiver, url);
+        let with_dot: Vec<_> = page.links().into_iter().map(|link| link.url).filter(|url| url.ends_with('.')).collect();
+        assert_eq!(with_dot, [""; 0], "{url}");
+        page.check_links(&receiver, 1);
+    }
+    assert_eq!(Page::open(&receiver, "/?workers=1..").number("Installations on"), "8");
+}
+
+#[test]
+fn tracking_parameters_are_ignored_unless_a_field_has_their_name() {
+    let receiver =
+        receiver(&json!([{ "path": "ref", "type": "label" }]), |number| json!({ "ref": number.to_string() }));
+
+    assert_eq!(Page::open(&receiver, "/?fbclid=a&gclid=b&mc_cid=c&mc_eid=d").number("Installations on"), "10");
+    assert_eq!(Page::open(&receiver, "/?ref=7").number("Installations on"), "1");
+}
+
+#[test]
+fn a_download_has_its_filter_in_its_name() {
+    let receiver = receiver(&json!([{ "path": "site", "type": "label" }]), |_| json!({ "site": "a" }));
+    let name = |url: &str| {
+        let head = receiver.get(&format!("/api/v1/{url}")).head;
+        let header = head.lines().find_map(|line| line.strip_prefix("content-disposition: "));
+        header.unwrap_or_default().to_owned()
+    };
+
+    assert_eq!(name("installations.csv"), r#"inline; filename="installations.csv""#);
+    assert_eq!(name("fields/site.xlsx?version=1.0&site=a"), r#"inline; filename="site_version=1.0_site=a.xlsx""#);
+    assert_eq!(name("releases.json?site=%22a/b%0D%0A"), r#"inline; filename="releases_site=-a-b--.json""#);
+    assert_eq!(
+        name("flags.csv?site=K%C3%B6ln"),
+        r#"inline; filename="flags_site=K-ln.csv"; filename*=UTF-8''flags_site%3DK%C3%B6ln.csv"#
+    );
+}
