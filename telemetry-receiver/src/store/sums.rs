@@ -12,12 +12,16 @@
 //!
 //! That gives the sum of 1 and 2, and the sum of all three. For any other group, a page reads the whole day.
 //!
+//! An installation with an [implausible](super::implausible) number is stored like the third one, so that a page can
+//! leave it out.
+//!
 //! The sums are stored among the [changes](super::changes) of their day, and are valid whenever those are.
 
 use croaring::Bitmap;
 
 use super::database::driver::Transaction;
 use super::fields::FieldRules;
+use super::implausible::implausible;
 use super::numbers::Numbers;
 use super::sets::{ACTIVE, ALL, CHANGES, Sets, digits_of};
 use crate::values::day::Day;
@@ -29,19 +33,21 @@ pub(super) const SUMS: &str = ".sum.";
 /// The sum of one counter on one day.
 #[derive(Debug)]
 pub(crate) struct StoredSum {
-    /// What the installations that count on the day reported together.
+    /// The installations whose numbers are implausible.
+    pub(crate) implausible: Bitmap,
+    /// What the installations that count on the day reported together, as far as it is plausible.
     amount: f64,
-    /// The installations that reported on the day, but don't count on it.
-    uncounted: Bitmap,
+    /// All other installations that reported on the day.
+    others: Bitmap,
     /// Their numbers.
     sets: Sets,
 }
 
 impl StoredSum {
-    /// The sum of `senders`, which are some of those that `reported` on the day. `None` if they lack one that counts.
+    /// The sum of `senders`, which are some of those that `reported` on the day. `None` if they lack one of the amount.
     pub(crate) fn of(&self, path: &str, scale: Scale, senders: &Bitmap, reported: &Bitmap) -> Option<f64> {
-        let has_all_that_count = (reported - senders).is_subset(&self.uncounted);
-        has_all_that_count.then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
+        let has_whole_amount = (reported - senders).is_subset(&self.others);
+        has_whole_amount.then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
     }
 }
 
@@ -49,33 +55,40 @@ impl Transaction {
     /// The sum of a counter as it is stored, valid or not. `None` if there is none.
     pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
         let prefix = format!("{CHANGES}{SUMS}");
-        let fields = [&amount_of(path), path, &digits_of(path)].map(|field| format!("{prefix}{field}"));
+        let fields =
+            [&amount_of(path), &implausible_of(path), path, &digits_of(path)].map(|field| format!("{prefix}{field}"));
         let stored = self.sets(day, &fields.each_ref().map(String::as_str)).await?;
         let sets = stored.renamed(|field| field[prefix.len()..].to_owned());
 
-        let Some((amount, uncounted)) = sets.values(&amount_of(path)).next() else { return Ok(None) };
+        let Some((amount, others)) = sets.values(&amount_of(path)).next() else { return Ok(None) };
         let amount = amount.parse().map_err(|_| sqlx::Error::Decode("a stored sum is damaged".into()))?;
-        Ok(Some(StoredSum { amount, uncounted: uncounted.clone(), sets }))
+        let implausible = sets.holders(&implausible_of(path)).into_owned();
+        Ok(Some(StoredSum { implausible, amount, others: others.clone(), sets }))
     }
 
     /// Works out the sums of a day, as they are stored among its changes. `sets` has all its sets except the digits.
     pub(super) async fn work_out_sums(&mut self, day: Day, sets: &Sets, rules: &FieldRules) -> sqlx::Result<Sets> {
         let reported = sets.holders(ALL);
         let counted = &*reported & &*sets.holders(ACTIVE);
-        let uncounted = &*reported - &counted;
 
         let mut sums = Sets::default();
         for path in sets.fields() {
             let Some(scale) = rules.scale_of_counter(path) else { continue };
             let mut numbers = self.sets(day, &[path, &digits_of(path)]).await?;
-            let amount = Numbers::new(&numbers, path, scale).sum(&counted);
+            let implausible = implausible(&numbers, path, scale, &reported);
+            let in_amount = &counted - &implausible;
+            let others = &*reported - &in_amount;
+            let amount = Numbers::new(&numbers, path, scale).sum(&in_amount);
 
             numbers.retain(|_, holders| {
-                *holders &= &uncounted;
+                *holders &= &others;
                 !holders.is_empty()
             });
             sums.merge(numbers);
-            sums.add(&amount_of(path), &amount.to_string(), uncounted.clone());
+            sums.add(&amount_of(path), &amount.to_string(), others);
+            if !implausible.is_empty() {
+                sums.add(&implausible_of(path), "", implausible);
+            }
         }
         Ok(sums.renamed(|field| format!("{SUMS}{field}")))
     }
@@ -84,4 +97,9 @@ impl Transaction {
 /// The field of a set whose value is the amount of a counter, and which has the installations that the amount lacks.
 fn amount_of(path: &str) -> String {
     format!(".amount.{path}")
+}
+
+/// The field of the set with the installations whose number is implausible. Most days have none.
+fn implausible_of(path: &str) -> String {
+    format!(".implausible.{path}")
 }

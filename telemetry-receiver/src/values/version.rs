@@ -11,6 +11,12 @@ const PRERELEASES: [&str; 16] = [
     "preview", "rc", "snapshot",
 ];
 
+/// Those of the words that mark a build from a branch, of which there is a new one with each commit or each night.
+const DEVELOPMENT: [&str; 4] = ["canary", "dev", "nightly", "snapshot"];
+
+/// Git abbreviates a commit to at least this many digits, unless it is told otherwise.
+const COMMIT_DIGITS: usize = 7;
+
 /// The characters that can stand between the numbers of a version.
 const SEPARATORS: [char; 6] = ['.', '-', '_', ',', ':', '/'];
 
@@ -33,6 +39,23 @@ pub(crate) fn compare_versions(one: &str, other: &str) -> Ordering {
 
     // Different texts are never equal, so sorting gives the same order each time.
     SortKey::new(one).cmp(&SortKey::new(other)).then_with(|| one.cmp(other))
+}
+
+/// Compares like [`compare_versions`], except that versions are equal if they differ only in a commit or in their spelling.
+pub(crate) fn compare_ages(one: &str, other: &str) -> Ordering {
+    SortKey::new(without_commit(one)).cmp(&SortKey::new(without_commit(other)))
+}
+
+/// The numbers of a development build, such as `2.11.0` for `2.11.0-dev+g1a2b3c4`. `None` for all other versions, also for
+/// alphas, betas and release candidates.
+pub(crate) fn development_build_of(version: &str) -> Option<String> {
+    let plain = without_commit(version);
+    let parts = Parts::new(plain);
+
+    let is_marked = DEVELOPMENT.iter().any(|word| word.eq_ignore_ascii_case(parts.first_word()));
+    // `git describe` also counts the commits since a release candidate, as in `-rc.2-5-g1a2b3c4`.
+    let is_commit = plain != version && parts.prerelease() != Some(parts.suffix);
+    (!parts.numbers.is_empty() && (is_marked || is_commit)).then(|| parts.numbers.join("."))
 }
 
 /// The numbers and the mark of a prerelease, such as `15.18` or `2026.12.0b4`. `None` if the text is no version.
@@ -128,6 +151,29 @@ impl SortKey {
     }
 }
 
+/// What stands before the commit in a version, such as `2.11.0-dev` in `2.11.0-dev+g1a2b3c4`.
+fn without_commit(version: &str) -> &str {
+    let numbers_end = version.len() - Parts::new(version).suffix.len();
+
+    for (start, separator) in version.match_indices(|character: char| !character.is_alphanumeric()) {
+        let after = start + separator.len();
+        let word = version[after..].split(|character: char| !character.is_alphanumeric()).next().unwrap_or_default();
+
+        let is_among_numbers = after + word.len() <= numbers_end;
+        if is_commit(word) && !is_among_numbers {
+            return &version[..start];
+        }
+    }
+    version
+}
+
+/// One of 27 short commits has no letter. So digits alone are a commit, too, unless they can be a date such as 20261201.
+fn is_commit(word: &str) -> bool {
+    let digits = word.strip_prefix('g').unwrap_or(word);
+    let is_date = word.len() > COMMIT_DIGITS && word.chars().all(is_digit);
+    digits.len() >= COMMIT_DIGITS && digits.chars().all(|digit| digit.is_ascii_hexdigit()) && !is_date
+}
+
 /// The digits that a text begins with, and the rest.
 fn split_digits(text: &str) -> (&str, &str) {
     text.split_at(text.find(|character| !is_digit(character)).unwrap_or(text.len()))
@@ -182,6 +228,32 @@ mod tests {
             ("", None),
         ] {
             assert_eq!(without_remarks(version).as_deref(), expected, "{version}");
+        }
+    }
+
+    #[test]
+    fn a_commit_makes_a_version_neither_older_nor_newer() {
+        for (one, other, expected) in [
+            ("2.11.0-dev+g9a2b3c4", "2.11.0-dev+g1a2b3c4", Ordering::Equal),
+            ("2.11.0-dev.9234567", "2.11.0-dev.1a2b3c4", Ordering::Equal),
+            ("2.11.0-a234567", "2.11.0-f234567-dirty", Ordering::Equal),
+            ("2.11.0.9a2b3c4", "2.11.0.1a2b3c4", Ordering::Equal),
+            ("2.11.0-dev+g9a2b3c4", "2.11.0+g1a2b3c4", Ordering::Less),
+            ("2.11.0-5-g9a2b3c4", "2.11.0-12-g1a2b3c4", Ordering::Less),
+            ("3.5.0-nightly.20261130", "3.5.0-nightly.20261201", Ordering::Less),
+            ("10.0.1234567", "10.0.1234568", Ordering::Less),
+        ] {
+            assert_eq!(compare_ages(one, other), expected, "{one} {other}");
+        }
+    }
+
+    #[test]
+    fn development_builds_are_told_from_other_prereleases() {
+        for build in ["2.11.0-dev+g1a2b3c4", "2.11.0-nightly.20261201", "2.11.0+1a2b3c4", "v2.11.0-rc.2-5-g1a2b3c4"] {
+            assert_eq!(development_build_of(build).as_deref(), Some("2.11.0"), "{build}");
+        }
+        for other in ["2.11.0", "2.11.0-beta.1", "2.11.0-rc.2+1a2b3c4", "1.31.2+k3s1", "nightly", "other"] {
+            assert_eq!(development_build_of(other), None, "{other}");
         }
     }
 

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{shop_line, with_lines};
+use crate::dashboard::{check_has, shop_line, with_lines};
 use crate::page::Page;
-use crate::support::{Receiver, exported};
+use crate::support::{Receiver, exported, report};
 
 /// A receiver to which these installations reported the counter `shop.sales` on each of 15 days. `sales` gets the
 /// number of the installation and the days ago.
@@ -69,15 +69,15 @@ fn a_total_has_the_first_report_of_a_newcomer_but_not_that_of_a_test_system() {
 }
 
 #[test]
-fn an_extreme_installation_has_the_same_part_on_its_own_page() {
-    let wrapped = |number, days_ago| json!(if (number, days_ago) == (7, 4) { 4_294_967_277_u64 } else { 10 });
-    let receiver = shops("count", &[], 30, wrapped);
+fn an_outlier_has_the_same_part_on_its_own_page() {
+    let receiver =
+        shops("count", &[], 30, |number, days_ago| json!(if (number, days_ago) == (7, 4) { 640 } else { 10 }));
 
     let page = Page::open(&receiver, "/");
-    assert_eq!(page.rows("Shop")[1], "of which 611M from 1 installation");
+    assert_eq!(page.rows("Shop")[1], "of which 100 from 1 installation");
 
     let link = page.links().into_iter().find(|link| link.text == "1 installation").unwrap();
-    assert_eq!(Page::open(&receiver, &link.url).row("Shop", "Sales"), "1 of 1 | 611M | 100%");
+    assert_eq!(Page::open(&receiver, &link.url).row("Shop", "Sales"), "1 of 1 | 100 | 26%");
 }
 
 #[test]
@@ -123,4 +123,41 @@ fn a_counter_has_a_total_without_identifiers() {
     let page = Page::open(&receiver, "/?shop.online=true");
     assert_eq!(page.row("Shop", "Sales"), "5 of 5 | 20 | 25%");
     assert!(page.text().contains("With any on the last day"));
+}
+
+/// 30 installations sell 10 a day. On three days, the counter of one of them wraps around.
+fn wrapped_sales() -> Receiver {
+    let is_wrapped = |number, days_ago| [(7, 4), (8, 6), (9, 12)].contains(&(number, days_ago));
+    shops("count", &[], 30, |number, days_ago| json!(if is_wrapped(number, days_ago) { 4_294_967_277_u64 } else { 10 }))
+}
+
+#[test]
+fn implausible_values_are_left_out_of_totals_and_their_changes() {
+    let receiver = wrapped_sales();
+
+    let rows = Page::open(&receiver, "/").rows("Shop");
+    assert_eq!(rows, ["Sales | 30 100% | 297 | 0%", "without implausible values"]);
+
+    let page = Page::open(&receiver, "/fields/shop.sales");
+    assert_eq!(page.texts(".plot title")[4], "18 Dec Total a day: 290");
+    assert_eq!(page.rows("By version"), ["2.0.0 | 10 | 100% | 10", "1.0.0 | 10 | 100% | 20"]);
+    check_has(&page.text(), "Implausible values on 3 days are left out");
+}
+
+#[test]
+fn a_value_is_implausible_among_all_installations_and_stays_in_filters() {
+    let page = Page::open(&wrapped_sales(), "/?_week=shop.sales:1025..");
+
+    assert_eq!(page.number("Installations on"), "2");
+    assert_eq!(page.row("Shop", "Sales"), "2 of 2 | 17 | 6%");
+}
+
+#[test]
+fn thousands_of_reports_from_one_installation_are_plausible() {
+    let mut lines: Vec<_> = (1..=20).map(|number| exported(&report(number, number, "1.0.0"), 1, number)).collect();
+    lines.extend((100..1_123).map(|node| exported(&report(1, node, "1.0.0"), 1, node)));
+    let receiver = Receiver::start();
+    receiver.import(&[], lines);
+
+    assert_eq!(Page::open(&receiver, "/").number("Reports a day"), "1,040");
 }

@@ -57,7 +57,7 @@ fn weekly_shops() -> Receiver {
                 "storage": if days_ago <= 8 && number <= 12 { "s3" } else { "disk" },
                 "backups": if number <= 9 { 2 } else { 0 },
                 "users": number,
-                "sales": if number == 1 { 7000 } else { 7 },
+                "sales": if number == 1 { 700 } else { 7 },
             });
             lines.push(shop_line(number, days_ago, version, shop));
         }
@@ -85,9 +85,9 @@ fn the_first_page_compares_two_days() {
             "s3 | 12 36%",
             // 1 to 27 and 31 to 36, and 1 to 30 at the start.
             "Users | 17 | +13% | 33",
-            // 32 of them sell 7 a week, and one sells 7,000.
-            "Sales | 33 100% | 1,030 | 0%",
-            "of which 1,000 from 1 installation",
+            // 32 of them sell 7 a week, and one sells 700.
+            "Sales | 33 100% | 131 | +2%",
+            "of which 100 from 1 installation",
         ]
     );
     page.check_links(&receiver, 12);

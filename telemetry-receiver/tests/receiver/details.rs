@@ -75,14 +75,14 @@ fn a_filter_that_matches_nobody_gives_an_empty_workbook() {
     }
 }
 
-/// 21 installations sell 7 a day, and one sells 7,000. After an upgrade, ten of them sell 14. Nothing arrives on one day.
+/// 21 installations sell 7 a day, and one sells 700. After an upgrade, ten of them sell 14. Nothing arrives on one day.
 #[test]
-fn a_counter_has_a_total_a_day_and_an_average_for_each_release() {
+fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
     let mut lines = Vec::new();
     for days_ago in (1..=15).filter(|days_ago| *days_ago != 8) {
         for number in 1..=22 {
             let (version, sales) = match number {
-                22 => ("1.0.0", 7000),
+                22 => ("1.0.0", 700),
                 1..=10 if days_ago <= 3 => ("2.0.0", 14),
                 _ => ("1.0.0", 7),
             };
@@ -92,13 +92,13 @@ fn a_counter_has_a_total_a_day_and_an_average_for_each_release() {
     let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
     let page = Page::open(&receiver, "/fields/shop.sales");
 
-    assert_eq!(page.number("Total a day"), "7,190");
-    assert_eq!(page.rows("By release"), ["2.0 | 14 | 10", "1.0 | 7 | 12"]);
+    assert_eq!(page.number("Total a day"), "878");
+    assert_eq!(page.rows("By version"), ["2.0.0 | 14 | 100% | 10", "1.0.0 | 6.5 | 100% | 22"]);
     assert!(!page.text().contains("Ever used"));
 
     let days = page.texts(".plot title");
     assert_eq!(days[0], "14 Dec", "a day without reports is a gap, and no 0");
-    assert_eq!(days[1], "15 Dec Total a day: 7,160 Without 1 outlier: 147");
+    assert_eq!(days[1], "15 Dec Total a day: 848 Without 1 outlier: 147");
 }
 
 #[test]

@@ -36,6 +36,7 @@ mod together;
 mod unknown;
 mod unknown_days;
 mod values;
+mod versions;
 mod warnings;
 
 telemetry_core::link!(telemetry_providers);

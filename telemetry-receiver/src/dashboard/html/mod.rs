@@ -51,8 +51,10 @@ pub(super) fn field(page: &FieldPage) -> Markup {
                 div.group { @for figure in &page.figures { (figure) } }
             }
             @if let Some(chart) = &page.chart { (chart) }
+            @if let Some(footnote) = &page.footnote { p.footnote { (footnote) } }
             @if let Some(message) = &page.message { p.empty { (message) } }
         }
+        @if let Some(by_version) = &page.by_version { (by_version) }
         @if let Some(values) = &page.values { (values) }
         (side_by_side(page.stays.as_ref(), page.by_release.as_ref()))
     };

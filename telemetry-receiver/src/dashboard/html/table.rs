@@ -62,7 +62,7 @@ fn class(kind: TableKind) -> &'static str {
         TableKind::Numbers | TableKind::LabelTotals => "numbers",
         TableKind::Values => "compared values",
         TableKind::History => "compared history",
-        TableKind::ByRelease => "by",
+        TableKind::ByRelease | TableKind::ByVersion => "by",
         TableKind::Matrix => "matrix",
     }
 }

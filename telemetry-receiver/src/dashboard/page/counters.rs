@@ -44,6 +44,10 @@ pub(super) fn table(context: &Context<'_>, counters: Vec<CounterRow<'_>>) -> Tab
             row.cells.push(amount_cell(field, total.amount));
             row.cells.push(Cell::Number(context.compared_total(total).unwrap_or_default().into()));
             row.remark = context.outliers_remark(field, total);
+            if !total.implausible_days.is_empty() {
+                let separator = if row.remark.is_empty() { "" } else { ", " };
+                row.remark.push(format!("{separator}without implausible values").into());
+            }
         }
         row.cells.resize(columns.len(), Cell::Number(Text::default()));
         rows.push(row);

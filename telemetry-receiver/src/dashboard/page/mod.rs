@@ -110,6 +110,7 @@ pub(super) enum TableKind {
     /// The same, with who had them.
     History,
     ByRelease,
+    ByVersion,
     /// A column for each release.
     Matrix,
 }
@@ -250,6 +251,8 @@ impl Table {
         let limit = match self.kind {
             TableKind::Features | TableKind::Numbers => return &self.rows,
             TableKind::Differences => 6,
+            // The version that a reader looks for is often not among the newest.
+            TableKind::ByVersion => 24,
             _ => 8,
         };
 

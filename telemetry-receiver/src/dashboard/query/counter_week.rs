@@ -4,6 +4,8 @@
 //! Applying the filter to each day instead would be wrong: `crashes=1..` would select whoever crashed on that day, and
 //! so always have all crashes. Only an installation without a persistent identifier has to be selected by its own day.
 
+use std::collections::BTreeSet;
+
 use croaring::Bitmap;
 
 use super::Query;
@@ -19,7 +21,7 @@ use crate::values::day::Day;
 
 /// The installations of a page that reported on one day of a week.
 pub(super) struct Senders {
-    pub(super) day: KnownDay,
+    day: KnownDay,
     /// All that reported, also those that don't count.
     reported: Bitmap,
     /// Those that the filter selects.
@@ -66,14 +68,25 @@ impl Senders {
 
 impl<'a> CounterWeek<'a> {
     /// `known` has the days on which the counter was stored.
-    pub(super) fn new(query: &'a Query<'a>, counter: &'a Field, known: &KnownDays, week: &'a [Senders]) -> Self {
+    pub(super) async fn open(
+        query: &'a Query<'a>,
+        counter: &'a Field,
+        known: &KnownDays,
+        week: &'a [Senders],
+    ) -> sqlx::Result<Self> {
         let mut days = Vec::new();
         for senders in week {
             if let Some(day) = known.get(senders.day.day()) {
-                days.push((senders, CounterDay::new(query, counter, day, &senders.reported, Sets::default())));
+                days.push((senders, CounterDay::open(query, counter, day, &senders.reported, Sets::default()).await?));
             }
         }
-        Self { counter, days }
+        Ok(Self { counter, days })
+    }
+
+    /// The days on which a selected installation reported an implausible number.
+    pub(super) fn implausible_days(&self) -> BTreeSet<Day> {
+        let days = self.days.iter().filter(|(senders, day)| day.has_implausible(&senders.selected));
+        days.map(|(senders, _)| senders.day.day()).collect()
     }
 
     /// The sets of the derived field in which installations have all values of these days.
@@ -91,9 +104,10 @@ impl<'a> CounterWeek<'a> {
         let Some(distribution) = selected.distribution_of(self.counter) else { return Ok(None) };
         let Some(amount) = self.average(|senders| &senders.selected).await? else { return Ok(None) };
 
+        let plausible: Vec<_> = self.days.iter().map(|(senders, day)| day.plausible(&senders.selected)).collect();
         let mut summands = Vec::new();
-        for (senders, day) in &mut self.days {
-            summands.push(Summands { sets: day.ranges().await?, installations: &senders.selected });
+        for ((_, day), installations) in self.days.iter_mut().zip(&plausible) {
+            summands.push(Summands { sets: day.ranges().await?, installations });
         }
 
         let mut outliers = Vec::new();
@@ -105,7 +119,7 @@ impl<'a> CounterWeek<'a> {
             }
             outliers.push(OutlierPart::new(self.counter, &distribution, members, sum / self.days.len() as f64));
         }
-        Ok(Some(Total { amount, baseline, outliers }))
+        Ok(Some(Total { amount, baseline, outliers, implausible_days: self.implausible_days() }))
     }
 
     /// The [average](Self::average) of a group. `None` if too few of it report the counter to compare with.

@@ -1,17 +1,15 @@
 //! The figures of counters, all of which are about the same seven days.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Query;
 use super::comparison::{Baseline, Comparison};
 use super::counter_week::{CounterWeek, Senders};
-use super::group::Group;
 use super::known_days::{KnownDays, week_until};
 use super::row_filter::RowFilter;
-use super::totals::{Summands, Total, has_total};
+use super::totals::{Total, has_total};
 use crate::catalogue::field::{Field, Kind};
-use crate::catalogue::filter::{RELEASE, week_of};
-use crate::store::sets::{digits_of, persistent};
+use crate::catalogue::filter::week_of;
 
 /// The totals of the counters of a page, each as the average of a day.
 #[derive(Default)]
@@ -20,7 +18,6 @@ pub(crate) struct Counters {
     totals: BTreeMap<String, Total>,
     /// For counters with labels, by the path and then by the label.
     label_totals: BTreeMap<String, BTreeMap<String, f64>>,
-    last_week: Vec<Senders>,
 }
 
 impl Counters {
@@ -43,7 +40,7 @@ impl Counters {
         let mut counters = Self::default();
         for field in fields {
             let known = query.days_of(&field.path).await?;
-            let mut week = CounterWeek::new(query, field, &known, &last_week);
+            let mut week = CounterWeek::open(query, field, &known, &last_week).await?;
             comparison.add_to_last_day(week.values(last).await?);
 
             if !query.audience.sees_totals() {
@@ -56,19 +53,23 @@ impl Counters {
                 continue;
             }
 
+            let mut implausible_at_start = BTreeSet::new();
             let baseline = match &comparison.baseline {
                 // Weekdays differ, so a part of a week would show a change that never happened.
                 Baseline::Start(start, _) if [*start, last].iter().all(|day| known.is_whole(week_until(*day))) => {
-                    CounterWeek::new(query, field, &known, &first_week).baseline(|senders| &senders.selected).await?
+                    let mut week_at_start = CounterWeek::open(query, field, &known, &first_week).await?;
+                    implausible_at_start = week_at_start.implausible_days();
+                    week_at_start.baseline(|senders| &senders.selected).await?
                 }
                 Baseline::Everybody => week.baseline(|senders| &senders.everybody).await?,
                 Baseline::Start(..) | Baseline::Nothing => None,
             };
-            if let Some(total) = week.total(&comparison.selected, baseline).await? {
+            if let Some(mut total) = week.total(&comparison.selected, baseline).await? {
+                total.implausible_days.extend(implausible_at_start);
                 counters.totals.insert(field.path.clone(), total);
             }
         }
-        Ok(Self { last_week, ..counters })
+        Ok(counters)
     }
 
     /// `None` if the field has no total, or the audience may not see it.
@@ -86,43 +87,6 @@ impl Counters {
         let path = week_of(&field.path);
         let of_row = self.label_totals.get(&field.path)?.iter().filter(|(label, _)| row.accepts(&path, label));
         Some(of_row.fold(0.0, |sum, (_, total)| sum + total))
-    }
-
-    /// What one installation counted on an average day on which it had each release. Outliers are left out,
-    /// because they would be taken for a property of their release.
-    pub(crate) async fn averages_by_release(
-        &self,
-        query: &Query<'_>,
-        selected: &Group,
-        field: &Field,
-    ) -> sqlx::Result<BTreeMap<String, f64>> {
-        let Some((total, selected)) = self.total(field).zip(selected.members()) else { return Ok(BTreeMap::new()) };
-        let followed = persistent(&selected.installations);
-        let known = query.days_of(&field.path).await?;
-
-        let mut sums = BTreeMap::<String, f64>::new();
-        let mut installation_days = BTreeMap::<String, u64>::new();
-        for senders in &self.last_week {
-            let Some(day) = known.get(senders.day.day()) else { continue };
-            let sets = &query.stored_sets(day, &[RELEASE, &field.path, &digits_of(&field.path)]).await?;
-
-            // A silent day counts, too, because the next report has what happened on it.
-            let with_field = (&followed | &senders.selected) & &*sets.holders(&field.path);
-            let ordinary = total.without_outliers(field, sets, with_field);
-
-            for (release, holders) in sets.values(RELEASE) {
-                let of_release = holders & &ordinary;
-                let summands = Summands { sets, installations: &(&of_release & &senders.selected) };
-                *sums.entry(release.to_owned()).or_default() += summands.sum(field).unwrap_or_default();
-                *installation_days.entry(release.to_owned()).or_default() += of_release.cardinality();
-            }
-        }
-
-        sums.retain(|release, _| installation_days[release] > 0);
-        for (release, sum) in &mut sums {
-            *sum /= installation_days[release] as f64;
-        }
-        Ok(sums)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Which installations a row of a table has.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::slice;
 
 use croaring::Bitmap;
@@ -10,6 +11,7 @@ use crate::catalogue::filter::{Condition, RELEASE, Values, shown_path};
 use crate::store::sets::{NODES, Sets};
 use crate::values::fields::ANY;
 use crate::values::ranges::{Range, Scale};
+use crate::values::version::development_build_of;
 
 /// The stored values that one row of a field stands for, such as "Debian 12" or "5 to 16".
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -20,11 +22,13 @@ pub(crate) struct RowFilter {
     pub(crate) except: Option<Condition>,
     /// Whether senders made up the value, and not the catalogue. A rare one could tell who sent it.
     pub(crate) is_made_up: bool,
+    /// The version whose development builds the row stands for. Its numbers have no links, which would list each build.
+    pub(crate) builds_of: Option<String>,
 }
 
 impl RowFilter {
     pub(crate) fn new(condition: Condition) -> Self {
-        Self { conditions: vec![condition], except: None, is_made_up: false }
+        Self { conditions: vec![condition], except: None, is_made_up: false, builds_of: None }
     }
 
     /// The installations with a number in this range. For a counter, that is on any of seven days.
@@ -34,6 +38,24 @@ impl RowFilter {
 
     pub(crate) fn release(name: &str) -> Self {
         Self::new(Condition::exactly(RELEASE, name))
+    }
+
+    /// A row for each of these values of a field with versions, except that the development builds of a version share one.
+    pub(crate) fn versions<'v>(path: &str, versions: impl IntoIterator<Item = &'v str>) -> Vec<Self> {
+        let mut by_row = BTreeMap::<_, Vec<_>>::new();
+        for version in versions {
+            by_row.entry(VersionRow::of(version)).or_default().push(Values::Exactly(version.to_owned()));
+        }
+
+        let mut rows = Vec::new();
+        for (row, values) in by_row {
+            let builds_of = match row {
+                VersionRow::Builds(version) if values.len() > 1 => Some(version),
+                VersionRow::Builds(_) | VersionRow::Exactly(_) => None,
+            };
+            rows.push(Self { is_made_up: true, builds_of, ..Self::new(Condition::any_of(path, values)) });
+        }
+        rows
     }
 
     /// The installations with two nodes or more.
@@ -71,6 +93,21 @@ impl RowFilter {
             Some(except) => Cow::Owned(&*matching - &*sets.matching(slice::from_ref(except))),
             None => matching,
         }
+    }
+}
+
+/// The row in which a version stands. A row with a single build is shown like any version, because some products put
+/// the commit into the version of each release.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum VersionRow {
+    Exactly(String),
+    /// All development builds of this version.
+    Builds(String),
+}
+
+impl VersionRow {
+    pub(super) fn of(version: &str) -> Self {
+        development_build_of(version).map_or_else(|| Self::Exactly(version.to_owned()), Self::Builds)
     }
 }
 

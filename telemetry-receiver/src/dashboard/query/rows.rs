@@ -241,7 +241,7 @@ fn with_versions(systems: Vec<RowFilter>, field: &Field, version: &Field, compar
         for (_, version_index) in pairs.range((index, 0)..(index + 1, 0)) {
             let version = &versions[*version_index].conditions;
             let conditions = [system.conditions.as_slice(), version].concat();
-            rows.push(RowFilter { conditions, except: None, is_made_up: true });
+            rows.push(RowFilter { conditions, except: None, is_made_up: true, builds_of: None });
             own_versions
                 .extend(version.iter().flat_map(|condition| &condition.values).map(|(_, values)| values.clone()));
         }

@@ -34,6 +34,8 @@ pub(crate) struct TrendDay {
 pub(crate) struct DailyTotal {
     pub(crate) all: f64,
     pub(crate) without_outliers: f64,
+    /// Whether both leave out an [implausible](crate::store::implausible) number.
+    pub(crate) has_implausible: bool,
 }
 
 impl TrendDay {
@@ -110,13 +112,14 @@ impl DailyTotal {
         }
 
         let senders = &members.installations & &*reported;
-        let mut numbers = CounterDay::new(query, counter, day, &reported, sets.clone());
+        let mut numbers = CounterDay::open(query, counter, day, &reported, sets.clone()).await?;
+        let has_implausible = numbers.has_implausible(&senders);
         let all = numbers.sum(&senders).await?;
         if week.outliers.is_empty() {
-            return Ok(Some(Self { all, without_outliers: all }));
+            return Ok(Some(Self { all, without_outliers: all, has_implausible }));
         }
 
         let ordinary = week.without_outliers(counter, sets, senders);
-        Ok(Some(Self { all, without_outliers: numbers.sum(&ordinary).await? }))
+        Ok(Some(Self { all, without_outliers: numbers.sum(&ordinary).await?, has_implausible }))
     }
 }

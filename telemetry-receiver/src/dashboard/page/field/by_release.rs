@@ -2,20 +2,16 @@
 
 use super::details::Details;
 use crate::catalogue::filter::RELEASE;
-use crate::dashboard::audience::FEW;
-use crate::dashboard::format::{PERCENTILE_DIGITS, Unit, plural};
 use crate::dashboard::page::context::Context;
-use crate::dashboard::page::{COLOURS, Card, Cell, Column, Name, Row, Table, TableKind, Text};
+use crate::dashboard::page::{COLOURS, Card, Cell, Column, Name, Row, Table, TableKind};
 use crate::dashboard::query::group::Distribution;
 use crate::dashboard::query::row_filter::RowFilter;
 use crate::dashboard::query::rows::{self, Shape};
-use crate::dashboard::query::totals::Total;
 
 const TITLE: &str = "By release";
 
 /// The selected installations with one release.
 struct Release<'g> {
-    name: &'g str,
     filter: &'g RowFilter,
     installations: u64,
     values: Distribution<'g>,
@@ -27,14 +23,13 @@ pub(super) fn card(context: &Context<'_>, details: &Details<'_>) -> Option<Card>
         return None;
     }
 
-    let names = rows::releases(context.query);
-    let filters: Vec<_> = names.iter().map(|name| RowFilter::release(name)).collect();
+    let filters: Vec<_> = rows::releases(context.query).iter().map(|name| RowFilter::release(name)).collect();
     let groups: Vec<_> =
         filters.iter().map(|filter| context.comparison.selected.filtered(&filter.conditions)).collect();
 
-    let releases = names.iter().zip(&filters).zip(&groups).filter_map(|((name, filter), group)| {
+    let releases = filters.iter().zip(&groups).filter_map(|(filter, group)| {
         let group = group.as_ref()?;
-        Some(Release { name, filter, installations: group.size(), values: group.distribution(&details.path)? })
+        Some(Release { filter, installations: group.size(), values: group.distribution(&details.path)? })
     });
     let releases: Vec<_> = releases.take(COLOURS).collect();
     if releases.len() < 2 {
@@ -42,32 +37,10 @@ pub(super) fn card(context: &Context<'_>, details: &Details<'_>) -> Option<Card>
     }
 
     match details.shape {
-        Shape::Counter if !details.averages_by_release.is_empty() => averages(context, details, &releases),
         Shape::Feature | Shape::Counter => users(context, details, &releases),
         Shape::Size => percentiles(context, details, &releases),
         Shape::Labels => matrix(context, details, &releases),
     }
-}
-
-/// What one installation counts on an average day, which shows whether a release has more errors, for example.
-fn averages(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_>]) -> Option<Card> {
-    let field = details.field;
-    let averages: Vec<_> =
-        releases.iter().map(|release| details.averages_by_release.get(release.name).copied()).collect();
-    let highest = averages.iter().flatten().copied().fold(f64::MIN_POSITIVE, f64::max);
-
-    let rows = releases.iter().zip(averages).map(|(release, average)| {
-        let length = if release.installations >= FEW { average.map(|average| 100.0 * average / highest) } else { None };
-        let amount =
-            average.map_or_else(Text::dash, |average| Unit::of(field).amount(average, PERCENTILE_DIGITS).into());
-        row(context, release, vec![Cell::Bar { length, mark: None }, Cell::Number(amount)])
-    });
-
-    let mut note = "Average of the last 7 days".to_owned();
-    if let Some(outliers @ 1..) = context.counters.total(field).map(Total::outlier_count) {
-        note += &format!(", without {outliers} {}", plural("outlier", outliers));
-    }
-    Card::with_table(TITLE, note, table(context, vec![Column::Bar, Column::named("Per installation and day")], rows))
 }
 
 /// How many installations have a flag on, or a number above 0.

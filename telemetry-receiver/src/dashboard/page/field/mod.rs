@@ -1,7 +1,10 @@
-//! The page of a field: a large chart, who has and had each value, who stays with it, and the releases that have it.
+//! The page of a field: a large chart, who has and had each value, who stays with it, and how releases or versions differ.
 
 mod by_release;
+mod by_version;
 pub(crate) mod details;
+
+use std::collections::BTreeSet;
 
 use self::details::{Details, Value};
 use super::context::Context;
@@ -11,13 +14,14 @@ use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::filter::{Condition, encoded};
 use crate::dashboard::audience::Share;
 use crate::dashboard::error::PageError;
-use crate::dashboard::format::{TOTAL_DIGITS, Unit, long_day, short_day};
+use crate::dashboard::format::{TOTAL_DIGITS, Unit, long_day, plural, short_day};
 use crate::dashboard::query::Query;
+use crate::dashboard::query::by_version::ByVersion;
 use crate::dashboard::query::comparison::Baseline;
 use crate::dashboard::query::group::Distribution;
 use crate::dashboard::query::history::Changes;
 use crate::dashboard::query::row_filter::RowFilter;
-use crate::dashboard::query::totals::Total;
+use crate::dashboard::query::totals::{Total, has_total};
 use crate::store::sets::NODES;
 
 #[derive(Debug)]
@@ -28,8 +32,11 @@ pub(crate) struct FieldPage {
     pub(crate) description: String,
     pub(crate) figures: Vec<Figure>,
     pub(crate) chart: Option<Chart>,
+    /// What the figures and the chart leave out.
+    pub(crate) footnote: Option<String>,
     /// Why the page has no numbers.
     pub(crate) message: Option<String>,
+    pub(crate) by_version: Option<Card>,
     pub(crate) values: Option<Card>,
     pub(crate) stays: Option<Card>,
     pub(crate) by_release: Option<Card>,
@@ -55,7 +62,9 @@ impl FieldPage {
             name,
             figures: Vec::new(),
             chart: None,
+            footnote: None,
             message: None,
+            by_version: None,
             values: None,
             stays: None,
             by_release: None,
@@ -78,7 +87,14 @@ impl FieldPage {
         page.chart = Some(details.chart(&context));
         page.values = values_card(&context, &details);
         page.stays = stays_card(&context, &details);
-        page.by_release = by_release::card(&context, &details);
+
+        if field.is_counter() && has_total(field) && query.audience.sees_totals() {
+            let by_version = ByVersion::read(query, field).await?;
+            page.by_version = by_version.as_ref().and_then(|by_version| by_version::card(&context, field, by_version));
+            page.footnote = implausible_footnote(&context, &details, by_version.as_ref());
+        } else {
+            page.by_release = by_release::card(&context, &details);
+        }
         Ok(page)
     }
 }
@@ -158,6 +174,31 @@ fn total_figure(context: &Context<'_>, field: &Field) -> Option<Figure> {
         figure.below.push(context.outliers_remark(field, total));
     }
     Some(figure)
+}
+
+/// `None` if no figure of a counter's page leaves out an implausible value.
+fn implausible_footnote(
+    context: &Context<'_>,
+    details: &Details<'_>,
+    by_version: Option<&ByVersion>,
+) -> Option<String> {
+    let in_chart = details.trend.iter().filter(|day| day.total.is_some_and(|total| total.has_implausible));
+    let mut days: BTreeSet<_> = in_chart.map(|day| day.day).collect();
+    if let Some(total) = context.counters.total(details.field) {
+        days.extend(&total.implausible_days);
+    }
+    if let Some(by_version) = by_version {
+        days.extend(&by_version.implausible_days);
+    }
+
+    let count = days.len() as u64;
+    (count > 0).then(|| {
+        format!(
+            "Implausible values on {count} {} are left out of totals and averages. Each was about 1,000 times the next \
+             highest value or more, which suggests an integer overflow.",
+            plural("day", count)
+        )
+    })
 }
 
 fn has_clusters(context: &Context<'_>) -> bool {
