@@ -78,7 +78,7 @@ pub(crate) async fn restore(options: RestoreOptions) -> Result<(), Failure> {
 
     let mut message = format!("Restored {}", database.display());
     if let Some(Replaced { kept, renumbered }) = result? {
-        message += &format!(". The database of before is {}: delete it when you don't need it", kept.display());
+        message += &format!(". The previous database is {}: delete it when you don't need it", kept.display());
         if let Some(renumbered) = renumbered {
             message += &format!(". The one before that is now {}", renumbered.display());
         }

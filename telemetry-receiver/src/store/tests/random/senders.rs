@@ -183,7 +183,7 @@ impl Sender {
         if random.percent(15) {
             fields["version"] = random_version(random).into();
         }
-        if day.0 % 4 == 0 && self.number % 3 == 0 {
+        if day.0 % 4 == 0 && self.number.is_multiple_of(3) {
             fields["crashes"] = 3.into();
         }
         if self.has_gossip {
