@@ -136,6 +136,8 @@ pub enum Case {
     GitAgent,
     /// An own agent has a sink with its own reqwest client, which works beside the agent's.
     ReqwestAgent,
+    /// An own agent has another name and no log sink. It shows its notice, and `check` uses that name.
+    RenamedAgent,
     /// A server embeds telemetry with a section and a sink of other teams.
     ThirdParty,
     /// A program reads two sections of a node without the agent.

@@ -65,6 +65,7 @@ impl Findings {
         output::warn(&host::warnings_of_dry_run(options, &builder));
 
         // The preview uses up the builder, so its settings are read first.
+        let product = *builder.product();
         let variables = builder.opt_out_variables();
         let own_consent = builder.decided();
         let third_party_parts = settings::third_party_parts(&builder);
@@ -74,7 +75,7 @@ impl Findings {
 
         let folder = state::folder(options)?;
         let agent = folder.as_deref().map(KnownAgent::read).transpose()?.unwrap_or_default();
-        let mut receivers = Receiver::all(options, consent, &sending.destinations);
+        let mut receivers = Receiver::all(options, &product, consent, &sending.destinations);
         for receiver in receivers.iter_mut().filter(|receiver| receiver.problem.is_none()) {
             receiver.problem = agent.problem_with(&receiver.address);
         }

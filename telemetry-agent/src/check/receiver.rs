@@ -1,13 +1,11 @@
 //! Whether the endpoint can be reached, and would take a report.
 
-use telemetry_core::Consent;
+use telemetry_core::{Consent, Product};
 #[cfg(feature = "http-sink")]
 use telemetry_http_sink::{HttpEndpoint, ReachError, Reached, ReceiverAnswer};
 
 use crate::findings::Problem;
 use crate::options::Options;
-#[cfg(feature = "http-sink")]
-use crate::options::PRODUCT;
 
 /// The result for one destination.
 pub(super) struct Receiver {
@@ -25,8 +23,8 @@ pub(super) struct Receiver {
 
 impl Receiver {
     /// The results for all destinations, with the endpoint first.
-    pub(super) fn all(options: &Options, consent: Consent, destinations: &[String]) -> Vec<Self> {
-        let endpoint = Self::probe(options, consent);
+    pub(super) fn all(options: &Options, product: &Product, consent: Consent, destinations: &[String]) -> Vec<Self> {
+        let endpoint = Self::probe(options, product, consent);
         let is_other = |address: &&String| endpoint.as_ref().is_none_or(|endpoint| endpoint.address != **address);
         let others: Vec<_> = destinations.iter().filter(is_other).map(|address| Self::of_other_sink(address)).collect();
         endpoint.into_iter().chain(others).collect()
@@ -42,13 +40,13 @@ impl Receiver {
     }
 
     #[cfg(not(feature = "http-sink"))]
-    fn probe(_options: &Options, _consent: Consent) -> Option<Self> {
+    fn probe(_options: &Options, _product: &Product, _consent: Consent) -> Option<Self> {
         None
     }
 
     /// Asks the endpoint, if there is one. Without consent, it makes no connection at all.
     #[cfg(feature = "http-sink")]
-    fn probe(options: &Options, consent: Consent) -> Option<Self> {
+    fn probe(options: &Options, product: &Product, consent: Consent) -> Option<Self> {
         let endpoint = options.endpoint.configured()?;
         let address = endpoint.destination().to_string();
         let receiver = Self { is_endpoint: true, ..Self::left_alone(&address, None) };
@@ -57,7 +55,7 @@ impl Receiver {
             return Some(Self { description: Some(format!("No connection was made to {address}")), ..receiver });
         }
 
-        Some(match ask(&endpoint) {
+        Some(match ask(&endpoint, product) {
             Ok((result, headers)) => {
                 let description = Some(format!("{address} {result}"));
                 Self { state: "reached", description, headers: Some(headers), ..receiver }
@@ -73,9 +71,9 @@ impl Receiver {
 /// Returns the result and the names of the headers. The result, and the reason of a problem, continue a sentence that
 /// begins with the endpoint.
 #[cfg(feature = "http-sink")]
-fn ask(endpoint: &HttpEndpoint) -> Result<(&'static str, Vec<String>), Problem> {
+fn ask(endpoint: &HttpEndpoint, product: &Product) -> Result<(&'static str, Vec<String>), Problem> {
     let reached = endpoint.reach().map_err(|error| unreachable(&error))?;
-    let answer = endpoint.ask_as(PRODUCT.name).map_err(|error| unreachable(&error))?;
+    let answer = endpoint.ask_as(product.name).map_err(|error| unreachable(&error))?;
 
     let result = match (answer, reached) {
         (ReceiverAnswer::Ready, _) => "is a telemetry-receiver, and accepts reports",

@@ -29,7 +29,7 @@ use crate::{service, system, threads};
 #[cfg(feature = "log-sink")]
 telemetry_core::link!(telemetry_log_sink);
 
-/// Nothing is sent without the log sink. The braces keep Clippy from objecting to the `default()` that both builds call.
+/// Only the log sink reads the errors. The braces keep Clippy from objecting to the `default()` that both builds call.
 #[cfg(not(feature = "log-sink"))]
 #[derive(Clone, Debug, Default)]
 struct WriteErrors {}
@@ -59,10 +59,21 @@ impl Log {
     }
 
     /// Tells the log sink about write errors, so that an unlogged report is not sent.
+    #[cfg(feature = "log-sink")]
     pub(crate) fn configure(&self, builder: Builder) -> Builder {
-        #[cfg(feature = "log-sink")]
-        let builder = builder.setting(self.errors.clone());
-        builder
+        builder.setting(self.errors.clone())
+    }
+
+    /// Logs the notice, which would otherwise be only in the report history, where no operator looks for it.
+    #[cfg(not(feature = "log-sink"))]
+    pub(crate) fn configure(&self, builder: Builder) -> Builder {
+        builder.observe(|event| {
+            if let telemetry_core::LogEvent::Notice(notice) = event {
+                for line in notice.lines() {
+                    tracing::info!(target: "telemetry", kind = "notice", "{line}");
+                }
+            }
+        })
     }
 
     /// Installs the `tracing` subscriber.

@@ -2,7 +2,8 @@
 //! party.
 //!
 //! In each case, an agent reads a simulated node and sends one report to the real receiver. The case prints what the
-//! receiver has stored, and checks it. One more case has an agent with the sink of a third party.
+//! receiver has stored, and checks it. Two more cases have an agent with the sink of a third party, and one with
+//! another name.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -109,6 +110,29 @@ pub(super) fn a_sinks_own_reqwest_client_works() -> Result<()> {
     let log = String::from_utf8_lossy(&output.stderr);
     ensure!(endpoint.received().len() == 1, "the endpoint has no report:\n{log}");
     ensure!(webhook.received().len() == 1, "the sink's server has no report:\n{log}");
+    Ok(())
+}
+
+pub(super) fn a_renamed_agent_shows_its_notice_and_checks_under_its_name() -> Result<()> {
+    let agent = Package::sharing_dependencies("xtask/fixtures/renamed-agent")?.build("renamed-agent")?;
+    let directory = tempfile::tempdir()?;
+    let receiver_program = built_program("telemetry-receiver")?;
+    let receiver = Receiver::start(&receiver_program, directory.path(), &["--product", "Acme Agent"])?;
+    let [endpoint, _dashboard] = &receiver.urls;
+
+    let run = |command: &str| {
+        let options = ["--no-node", "--state-dir", "state", "--endpoint", endpoint];
+        isolated(&agent).arg(command).args(options).current_dir(directory.path()).output()
+    };
+    let send = run("send")?;
+    let check = run("check")?;
+
+    let log = String::from_utf8(send.stderr)?;
+    ensure!(send.status.success(), "the report was not sent:\n{log}");
+    ensure!(log.matches("Acme Agent collects usage data").count() == 1, "the notice is not shown once:\n{log}");
+
+    let check = String::from_utf8(check.stdout)?;
+    ensure!(check.contains("and accepts reports"), "`check` has asked for another product:\n{check}");
     Ok(())
 }
 

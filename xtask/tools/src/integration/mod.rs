@@ -13,12 +13,13 @@ use xtask::Case;
 use crate::checking::{Tally, begin};
 
 /// The cases that every change can break.
-const USUAL_CASES: [Case; 11] = [
+const USUAL_CASES: [Case; 12] = [
     Case::WholeAgent,
     Case::ChosenSections,
     Case::ThirdPartySection,
     Case::GitAgent,
     Case::ReqwestAgent,
+    Case::RenamedAgent,
     Case::ThirdParty,
     Case::ThirdPartyNode,
     Case::ServerPage,
@@ -68,6 +69,7 @@ fn run_case(case: Case) -> Result<()> {
         Case::ThirdPartySection => agents::third_party_section(),
         Case::GitAgent => git::an_agent_builds_quietly_and_sends_through_its_own_sink(),
         Case::ReqwestAgent => agents::a_sinks_own_reqwest_client_works(),
+        Case::RenamedAgent => agents::a_renamed_agent_shows_its_notice_and_checks_under_its_name(),
         Case::ThirdParty => hosts::a_server_has_the_section_and_the_sink_of_others(),
         Case::ThirdPartyNode => hosts::a_program_reads_two_sections_of_a_node(),
         Case::ServerPage => hosts::a_server_has_a_page_with_a_switch(),
