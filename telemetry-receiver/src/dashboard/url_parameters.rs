@@ -14,7 +14,7 @@ pub(super) const PERIODS: [Period; 4] = [
     Period { parameter: "1y", title: "52 weeks", days: 365 },
     Period { parameter: "all", title: "All", days: i32::MAX as i64 },
 ];
-const DEFAULT_PERIOD: Period = PERIODS[1];
+pub(super) const DEFAULT_PERIOD: Period = PERIODS[1];
 
 /// Social networks, newsletters and blogs add these parameters to a link. Unlike `utm_*`, a field can have their name.
 const TRACKING: [&str; 5] = ["fbclid", "gclid", "mc_cid", "mc_eid", "ref"];

@@ -2,9 +2,10 @@
 
 use std::{env, fs, path::Path};
 
+use serde_json::json;
 use telemetry_testkit::{Browser, Fleet};
 
-use crate::dashboard::with_fleet;
+use crate::dashboard::{shop_line, with_fleet, with_lines};
 use crate::support::report;
 
 /// The last day of the fleet in the picture.
@@ -64,4 +65,39 @@ fn the_dashboard_is_whole_in_a_browser() {
     assert_eq!(follow(&mut browser, "4 weeks"), "Release: 25.0 ✕");
     assert_eq!(follow(&mut browser, "Release: 25.0 ✕"), "");
     assert_eq!(follow(&mut browser, ": Authentication: LDAP"), "Authentication: LDAP ✕");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn untidy_names_stay_readable_in_a_browser() {
+    let fields = json!([{ "path": "shop.zone", "type": "label", "title": "אזור" }]);
+    let mut lines = Vec::new();
+    for days_ago in 1..=22 {
+        // Each day has a new installation, so that "Who stays" has a row for each label.
+        for number in 1..=40 - u128::from(days_ago) {
+            let zone = if number % 2 == 0 { "America/Argentina/ComodRivadavia" } else { "7" };
+            let version = if days_ago < 5 && number > 9 { "2026.12.10-rc.1" } else { "2026.11.10" };
+            lines.push(shop_line(number, days_ago, version, json!({ "zone": zone })));
+        }
+    }
+    let receiver = with_lines(&fields, &[], lines);
+
+    let mut browser = Browser::start().unwrap();
+    browser.set_screen(390, "light").unwrap();
+    let mut evaluate = |path: &str, script: &str| {
+        browser.open(&format!("http://{}/{path}", receiver.dashboard)).unwrap();
+        browser.check().unwrap();
+        browser.evaluate(&format!("String({script})")).unwrap()
+    };
+
+    let printed_key = "getComputedStyle(document.querySelector('.legend .key')).printColorAdjust";
+    assert_eq!(evaluate("fields/shop.zone", printed_key), "exact");
+
+    // One line for 2026.12.10, and one for rc.1.
+    let lines_of_version = "document.querySelector('.part th bdi').getClientRects().length";
+    assert_eq!(evaluate("fields/version", lines_of_version), "2");
+
+    let left_edge = |selector| format!("document.querySelector('{selector}').getBoundingClientRect().left");
+    let is_title_first = format!("{} < {}", left_edge(".chip bdi"), left_edge(".chip b"));
+    assert_eq!(evaluate("?shop.zone=7", &is_title_first), "true");
 }

@@ -502,5 +502,7 @@ fn a_page_says_why_it_begins_after_the_first_report() {
     receiver.import(&[], lines);
 
     check_has(&Page::open(&receiver, "/?period=all").text(), "The first report is from 12 November.");
-    assert!(!Page::open(&receiver, "/?period=30d").text().contains("The first report"));
+    for url in ["/", "/?period=30d"] {
+        assert!(!Page::open(&receiver, url).text().contains("The first report"), "{url}");
+    }
 }

@@ -17,8 +17,8 @@ use super::page::{Card, Colour, Figure, Name, Text};
 /// The only style of all pages. Their content security policy names its hash.
 pub(super) const STYLE: &str = include_str!("style.css");
 
-/// The most characters that stay on one line, as in `2.11.0-beta.10`.
-const MAX_UNBROKEN: usize = 14;
+/// The most characters that a narrow column keeps together, as in `2026.12.10`.
+const MAX_UNBROKEN: usize = 12;
 
 pub(super) fn home(page: &HomePage) -> Markup {
     let headline = &page.headline;
@@ -182,9 +182,11 @@ fn colour_class(colour: Colour) -> String {
     }
 }
 
-/// Whether a name is a version or a range, which is misread if a line breaks it, and short enough for a phone.
-fn is_short_number(name: &str) -> bool {
-    name.trim_start_matches('v').starts_with(|first: char| first.is_ascii_digit()) && name.len() <= MAX_UNBROKEN
+/// Whether a name may break only at its spaces and hyphens. A version is misread if a line ends among its digits, but a
+/// long word must not widen the page.
+fn has_whole_words(name: &str) -> bool {
+    let is_number = name.trim_start_matches('v').starts_with(|first: char| first.is_ascii_digit());
+    is_number && name.split([' ', '-']).all(|word| word.len() <= MAX_UNBROKEN)
 }
 
 impl Render for Card {
@@ -223,7 +225,7 @@ impl Render for Name {
             @if let Some(colour) = self.colour { span class={ "key " (colour_class(colour)) } {} }
             @if let Some(section) = &self.section { i { (section) " ›" } " " }
             // Otherwise, a title that is written from right to left would pull the value to its other side.
-            bdi.whole[is_short_number(&self.title.words)] { (self.title) }
+            bdi.whole[has_whole_words(&self.title.words)] { (self.title) }
             @if let Some(value) = &self.value { ": " b { (value) } }
             @if let Some(note) = &self.note { " " small { (note) } }
         }

@@ -10,7 +10,7 @@ use crate::catalogue::filter::GONE;
 use crate::dashboard::audience::Audience;
 use crate::dashboard::format::{capitalized, long_day, plural, short_day};
 use crate::dashboard::query::{Intake, Query};
-use crate::dashboard::url_parameters::{PERIODS, UrlParameters};
+use crate::dashboard::url_parameters::{DEFAULT_PERIOD, PERIODS, UrlParameters};
 
 const FORMATS: [(&str, &str); 3] = [("CSV", "csv"), ("Excel", "xlsx"), ("JSON", "json")];
 
@@ -137,11 +137,11 @@ fn periods(context: &Context<'_>) -> Vec<Tab> {
     tabs.into()
 }
 
-/// `None` if the data is old enough for the whole period.
+/// `None` if the data is old enough for the whole period, or if the reader has not chosen one.
 fn period_note(context: &Context<'_>) -> Option<String> {
     let Query { timeline, url, start, .. } = context.query;
     let start = (*start)?;
-    if !timeline.is_first_usable_day(start, url.period) {
+    if url.period == DEFAULT_PERIOD || !timeline.is_first_usable_day(start, url.period) {
         return None;
     }
 
