@@ -86,7 +86,7 @@ fn the_first_page_compares_two_days() {
             // 1 to 27 and 31 to 36, and 1 to 30 at the start.
             "Users | 17 | +13% | 33",
             // 32 of them sell 7 a week, and one sells 700.
-            "Sales | 33 100% | 131 | +2%",
+            "Sales | 33 100% | 132 | +2%",
             "of which 100 from 1 installation",
         ]
     );
