@@ -32,6 +32,7 @@
 //! [`deliver`] hands a sample report to a sink. To test a host, read a [`Transcript`], and skip the waits between
 //! attempts with [`without_waits`].
 
+mod fields_file;
 mod transcript;
 
 use std::panic::resume_unwind;
@@ -41,6 +42,7 @@ use std::time::{Duration, SystemTime};
 
 use tokio::runtime;
 
+pub use self::fields_file::assert_fields_file;
 pub use self::transcript::{LocalTranscript, RemoteTranscript, Transcript, Written};
 use crate::engine::retry;
 use crate::outcome::DueTime;

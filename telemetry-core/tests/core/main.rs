@@ -17,6 +17,7 @@ mod excluded;
 mod features;
 mod handle;
 mod host;
+mod light;
 mod notice;
 mod observers;
 mod one_line_notice;

@@ -3,6 +3,7 @@
 mod conflicts;
 mod log_function;
 mod providers;
+mod send_function;
 mod sinks;
 
 use std::fmt::Display;
@@ -10,6 +11,7 @@ use std::fmt::Display;
 use self::conflicts::conflicts;
 pub(super) use self::log_function::LogFunction;
 pub(super) use self::providers::RegisteredProvider;
+pub(super) use self::send_function::SendFunction;
 pub(super) use self::sinks::{RegisteredSink, SinkCheck, check_sinks};
 use super::config_error::ConfigError;
 use super::schedule::Schedule;

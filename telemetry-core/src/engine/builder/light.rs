@@ -1,0 +1,75 @@
+//! What a host needs in place of `usage-telemetry`: its version in the report, and a way to send with its own client.
+
+use std::error::Error;
+
+use super::Builder;
+use crate::engine::registry::SendFunction;
+use crate::{Destination, Identifier, Section, Version};
+
+/// # The light build
+///
+/// A server that has its own HTTP client can use these two methods instead of the `usage-telemetry` crate.
+impl Builder {
+    /// Adds the top-level field `version`, such as `env!("CARGO_PKG_VERSION")`.
+    ///
+    /// If `version` isn't a valid [`Version`], the field is omitted and the log explains why.
+    ///
+    /// ```
+    /// # use telemetry_core::{Telemetry, testing::PRODUCT};
+    /// let preview = Telemetry::builder(PRODUCT).version("4.2.0").preview()?;
+    /// assert_eq!(preview.report().text(), "{\n  \"version\": \"4.2.0\"\n}");
+    /// # Ok::<(), telemetry_core::host::PreviewError>(())
+    /// ```
+    pub fn version(self, version: &str) -> Self {
+        let version = version.parse::<Version>();
+        self.values(move || Ok(Release { version: version.clone()? }))
+    }
+
+    /// Adds a function as a remote sink. It receives a report's body and idempotency key, and makes one attempt to send them.
+    ///
+    /// `send` is called only with consent, and only after the report has been logged. It runs on its own thread, outside any
+    /// async runtime, so it may block. The startup notice shows `destination`, and intervals under an hour are allowed only
+    /// if that is a loopback address. A builder can have only one such function.
+    ///
+    /// If `send` returns an error, it is retried up to twice. To mark an error as permanent, return
+    /// [`DeliverError::Refused`](crate::DeliverError::Refused). A panic is caught, and is not retried.
+    ///
+    /// Telemetry can't cancel `send` or see what it does, so the function must:
+    ///
+    /// - send to `destination`, over HTTPS unless that is on this machine, and follow no redirects
+    /// - time out in under 10 seconds; after that, the report is abandoned, and nothing is sent until the call returns
+    /// - return `Ok` only if the receiver accepted the report, because that resets the counters
+    /// - keep secrets such as the URL out of its errors, because they are logged
+    ///
+    /// ```
+    /// use telemetry_core::{Builder, DeliverError, Destination};
+    /// # fn post(_body: &str, _key: &str) -> std::io::Result<u16> { Ok(202) }
+    ///
+    /// fn with_own_client(telemetry: Builder) -> Builder {
+    ///     let destination = Destination::new("https", "telemetry.example.com", 443);
+    ///
+    ///     // `post` stands for your HTTP client, and returns the response's status.
+    ///     telemetry.send_to(destination, |body, key| match post(body, &key.to_string())? {
+    ///         200..=299 => Ok(()),
+    ///         status @ (408 | 429 | 500..) => Err(format!("HTTP {status}").into()),
+    ///         status => Err(DeliverError::Refused(format!("HTTP {status}").into()).into()),
+    ///     })
+    /// }
+    /// ```
+    #[doc(alias = "post", alias = "endpoint", alias = "http client")]
+    pub fn send_to(
+        self,
+        destination: Destination,
+        send: impl Fn(&str, Identifier) -> Result<(), Box<dyn Error + Send + Sync>> + Send + Sync + 'static,
+    ) -> Self {
+        self.setting(SendFunction::new(destination, send)).sink::<SendFunction>()
+    }
+}
+
+/// The server's release.
+#[derive(Section)]
+#[section(crate = "crate", top_level, reason = "Shows which releases are in use")]
+struct Release {
+    /// The version.
+    version: Version,
+}

@@ -1,0 +1,83 @@
+//! Keeps a host's committed list of fields current.
+
+use std::path::Path;
+use std::{env, fs};
+
+use crate::text::joined;
+use crate::{Builder, Catalogue, PublishedCatalogue};
+
+/// Asserts that `file` lists exactly the fields that this host can send.
+///
+/// If the environment variable `UPDATE_FIELDS` is set, it writes the file instead. Commit it, and pass it to the receiver as
+/// its catalogue. Cargo runs tests in the package's directory, so a relative path starts there.
+///
+/// ```no_run
+/// # use telemetry_core::{Telemetry, testing::PRODUCT};
+/// let telemetry = Telemetry::builder(PRODUCT).version("4.2.0");
+/// telemetry_core::testing::assert_fields_file(&telemetry, "telemetry-fields.json");
+/// ```
+///
+/// # Panics
+///
+/// If the fields differ, or the file can't be read or written. The message lists each difference.
+#[track_caller]
+#[expect(clippy::panic, reason = "only a test calls it, which then fails")]
+pub fn assert_fields_file(host: &Builder, file: impl AsRef<Path>) {
+    let file = file.as_ref();
+    let catalogue = host.catalogue();
+
+    let result =
+        if env::var_os("UPDATE_FIELDS").is_some() { write(&catalogue, file) } else { compare(&catalogue, file) };
+    if let Err(message) = result {
+        panic!("{message}");
+    }
+}
+
+const FIX: &str = "Fix: run `UPDATE_FIELDS=1 cargo test` and commit the file";
+
+fn write(catalogue: &Catalogue, file: &Path) -> Result<(), String> {
+    fs::write(file, catalogue.json()).map_err(|error| format!("can't write {}: {error}", file.display()))
+}
+
+fn compare(catalogue: &Catalogue, file: &Path) -> Result<(), String> {
+    let name = file.display();
+    let text = fs::read_to_string(file).map_err(|error| format!("can't read {name}: {error}. {FIX}"))?;
+    let committed: PublishedCatalogue = text.parse().map_err(|_| format!("{name} is not a valid catalogue. {FIX}"))?;
+
+    let changes = catalogue.diff(&committed);
+    if changes.is_empty() { Ok(()) } else { Err(format!("{name} is out of date. {FIX}\n{}", joined(changes, "\n"))) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Telemetry;
+    use crate::testing::PRODUCT;
+
+    fn with_version() -> Catalogue {
+        Telemetry::builder(PRODUCT).version("4.2.0").catalogue()
+    }
+
+    #[test]
+    fn a_written_file_is_current_until_the_fields_change() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        write(&with_version(), file.path()).unwrap();
+        assert_eq!(compare(&with_version(), file.path()), Ok(()));
+
+        let message = compare(&Telemetry::builder(PRODUCT).catalogue(), file.path()).unwrap_err();
+        let (summary, changes) = message.split_once('\n').unwrap();
+        assert_eq!(summary, format!("{} is out of date. {FIX}", file.path().display()));
+        assert_eq!(changes, "removed: version");
+    }
+
+    #[test]
+    fn a_missing_or_invalid_file_fails_with_the_command_that_writes_it() {
+        let empty = tempfile::NamedTempFile::new().unwrap();
+        let missing = empty.path().with_extension("json");
+
+        for file in [empty.path(), &missing] {
+            let message = compare(&with_version(), file).unwrap_err();
+            assert!(message.ends_with(FIX), "{message}");
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! A host sets its version, and sends through a function of its own.
+
+use std::error::Error;
+use std::io;
+use std::sync::{Arc, Mutex, mpsc};
+
+use crate::common::*;
+
+type BoxError = Box<dyn Error + Send + Sync>;
+
+/// The body and the idempotency key of each call.
+type Calls = Arc<Mutex<Vec<(String, Identifier)>>>;
+
+/// A host without a log, whose function records its calls and then returns `result()`.
+fn sending_to(
+    destination: Destination,
+    result: impl Fn() -> Result<(), BoxError> + Send + Sync + 'static,
+) -> (Builder, Calls) {
+    let calls = Calls::default();
+    let recorded = Arc::clone(&calls);
+
+    let host = bare().provider(alpha()).send_to(destination, move |body, key| {
+        recorded.lock().unwrap().push((body.to_owned(), key));
+        result()
+    });
+    (without_waits(host), calls)
+}
+
+fn with_log(host: Builder) -> Builder {
+    host.log_to(|_| Ok(()))
+}
+
+/// Makes one report, and returns the number of attempts and the last error.
+fn failure(result: fn() -> Result<(), BoxError>) -> (u32, DeliverError) {
+    let (host, _) = sending_to(nearby(), result);
+    let outcome = start(with_log(host)).report();
+
+    let delivery = &outcome.status().results()[0];
+    (delivery.attempts(), delivery.result().unwrap_err().clone())
+}
+
+#[test]
+fn the_version_is_a_top_level_field() {
+    check_report(bare().version("4.2.0"), "{\n  \"version\": \"4.2.0\"\n}", "");
+}
+
+#[test]
+fn an_invalid_version_is_omitted() {
+    let report = bare().provider(alpha()).version("built by Ann").preview().unwrap().into_report();
+
+    assert_eq!(report.text(), ALPHA);
+    assert!(report.absences().to_string().contains("version"));
+}
+
+#[test]
+fn the_function_gets_the_logged_text_and_its_key() {
+    let (host, calls) = sending_to(nearby(), || Ok(()));
+    let outcome = start(with_log(host)).report();
+
+    assert!(outcome.is_delivered(), "{outcome}");
+    assert_eq!(*calls.lock().unwrap(), [(ALPHA.to_owned(), outcome.idempotency_key().unwrap())]);
+}
+
+#[test]
+fn the_notice_names_the_destination() {
+    let (host, _) = sending_to(elsewhere(), || Ok(()));
+    let (sender, log) = mpsc::channel();
+    let _telemetry = start(host.log_to(move |text| sender.send(text.to_owned()).map_err(io::Error::other)));
+
+    let notice = log.recv_timeout(TIMEOUT).unwrap();
+    assert!(notice.contains("https://telemetry.example.com:443"), "{notice}");
+}
+
+#[test]
+fn the_function_is_not_called_without_consent_or_without_a_log() {
+    let changes: [fn(Builder) -> Builder; 3] = [
+        |host| with_log(host).env_vars(EnvVars::from([("DO_NOT_TRACK", "1")])),
+        |host| host.log_to(|_| Err(io::Error::other("the disk is full"))),
+        |host| host,
+    ];
+
+    for change in changes {
+        let (host, calls) = sending_to(nearby(), || Ok(()));
+        start(change(host)).report();
+        assert_eq!(*calls.lock().unwrap(), []);
+    }
+}
+
+#[test]
+fn short_intervals_are_only_for_loopback() {
+    let errors = |destination| {
+        let (host, _) = sending_to(destination, || Ok(()));
+        let minute = Duration::from_secs(60);
+        with_log(host).schedule(Schedule::new(minute, minute).unwrap()).check().err()
+    };
+
+    assert_eq!(errors(nearby()), None);
+    let errors = errors(elsewhere()).unwrap();
+    assert!(matches!(errors.iter().next(), Some(ConfigError::TooFrequent { .. })), "{errors}");
+}
+
+#[test]
+fn any_error_is_retried_with_the_same_body_and_key() {
+    let (host, calls) = sending_to(nearby(), || Err("HTTP 503".into()));
+    let outcome = start(with_log(host)).report();
+
+    let call = (ALPHA.to_owned(), outcome.idempotency_key().unwrap());
+    assert_eq!(*calls.lock().unwrap(), vec![call; 3]);
+}
+
+#[test]
+fn a_permanent_error_is_not_retried() {
+    let refused = || Err(DeliverError::Refused("HTTP 400".into()).into());
+
+    assert_eq!(failure(refused), (1, DeliverError::Refused("HTTP 400".into())));
+}
+
+#[test]
+fn an_error_shows_its_root_cause_once() {
+    #[derive(Debug, thiserror::Error)]
+    #[error("{0}")]
+    struct ClientError(&'static str, #[source] io::Error);
+
+    let (_, vague) = failure(|| Err(ClientError("can't post", io::Error::other("no route")).into()));
+    let (_, complete) = failure(|| Err(ClientError("can't post: no route", io::Error::other("no route")).into()));
+
+    assert_eq!(vague.to_string(), "can't post (no route)");
+    assert_eq!(complete.to_string(), "can't post: no route");
+}
+
+#[test]
+fn a_panic_is_a_failed_delivery() {
+    let panicked = DeliverError::Refused(Line::new(AbsenceCause::Panicked));
+
+    assert_eq!(failure(|| panic!("a bug in the client")), (1, panicked));
+}
+
+#[test]
+fn the_function_can_wait_for_the_hosts_runtime() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let handle = runtime.handle().clone();
+    let (host, _) = sending_to(nearby(), move || Ok(handle.block_on(handle.spawn(async {}))?));
+
+    let outcome = start(with_log(host)).report();
+    assert!(outcome.is_delivered(), "{outcome}");
+}
+
+/// This waits 10 s.
+#[test]
+fn a_function_that_blocks_is_not_called_again_until_it_returns() {
+    let lock = Arc::new(Mutex::new(()));
+    let needed = Arc::clone(&lock);
+    let (host, calls) = sending_to(nearby(), move || {
+        drop(needed.lock());
+        Ok(())
+    });
+    let telemetry = start(with_log(host));
+
+    let held = lock.lock().unwrap();
+    assert!(!telemetry.report().is_delivered());
+    assert!(!telemetry.report().is_delivered());
+    assert_eq!(calls.lock().unwrap().len(), 1);
+
+    drop(held);
+    wait_until(|| telemetry.report().is_delivered());
+}
