@@ -45,7 +45,7 @@ fn a_remote_sink_without_a_destination_in_time_is_left_out() {
     let blocks = Fault::new(Act::Block, &[Call::Destination]);
     let written = reports(host(&transcript).setting(blocks).sink::<Faulty<Remote>>(), &transcript, 2);
 
-    let line = "Telemetry sink Faulty (core) can't be used: asked whether it can be used, it took longer than 10 s";
+    let line = "Telemetry sink Faulty (core) can't be used: its startup check failed (it took longer than 10 s)";
     assert_eq!(outcomes(&written), [SENT; 2]);
     assert_eq!(warnings(&written), [line]);
 }

@@ -79,7 +79,7 @@ impl RegisteredProvider {
         let Content::Fields(readings) = &mut values.0 else { return };
         for (reading, counter) in readings.iter_mut().zip(&self.counters) {
             if counter.is_withheld() {
-                *reading = Reading::Absent(CollectError::NotThere("its counts begin with this report"));
+                *reading = Reading::Absent(CollectError::NotThere("counting starts with this report"));
             }
         }
     }

@@ -131,7 +131,7 @@ pub(crate) async fn check_sinks(
     let mut checks = Vec::new();
     for call in calls {
         checks.push(match call {
-            Some(call) => call.await.map_err(|cause| Line::new(format_args!("asked whether it can be used, {cause}"))),
+            Some(call) => call.await.map_err(|cause| Line::new(format_args!("its startup check failed ({cause})"))),
             None => Ok(SinkCheck::default()),
         });
     }
