@@ -29,26 +29,26 @@ pub enum AbsenceCause {
     #[error("it panicked")]
     Panicked,
     /// The provider did not answer before its deadline.
-    #[error("it took longer than {} s", deadline.as_secs())]
+    #[error("timed out after {} s", deadline.as_secs())]
     Late {
         /// The deadline.
         deadline: Duration,
     },
     /// An earlier call of the provider still blocks its thread. The engine does not call it again until that call
     /// returns.
-    #[error("it has been stuck since an earlier call")]
+    #[error("still blocked in an earlier call")]
     Stuck,
     /// The process can't start another thread.
-    #[error("this process may start no more threads")]
+    #[error("can't start another thread")]
     NoThread,
     /// The provider returned an empty map.
-    #[error("its map has no entries")]
+    #[error("the map is empty")]
     Empty,
     /// The provider returned values that do not match the section's declaration.
     #[error("its values don't match its declaration")]
     Undeclared,
     /// The section or the whole report exceeds the size limit.
-    #[error("it is too large: {bytes} bytes")]
+    #[error("too large at {bytes} bytes")]
     TooLarge {
         /// The size of the section.
         bytes: usize,
@@ -58,25 +58,25 @@ pub enum AbsenceCause {
     Conflict(Line),
     /// The version has four numbers that are also an IP address of this machine.
     #[deprecated(note = "the engine no longer compares versions with addresses")]
-    #[error("it is the same as an address of this machine")]
+    #[error("it matches one of this machine's IP addresses")]
     OwnAddress,
     /// The operator excluded it.
     #[error("excluded by the operator")]
     RefusedByOperator,
     /// The operator excluded a required field of the section.
-    #[error("the operator excluded its required field {field}")]
+    #[error("the operator excluded the required field {field}")]
     RequiredFieldRefused {
         /// The field's name on the wire.
         field: &'static str,
     },
     /// It is new. The operator first gets time to read about it in the notice.
-    #[error("it is new, and held back for another {}", HumanDuration::until(*until))]
+    #[error("newly added, held back for another {}", HumanDuration::until(*until))]
     HeldBack {
         /// Until when.
         until: SystemTime,
     },
     /// A required field of the section is held back.
-    #[error("its required field {field} is new, and held back for another {}", HumanDuration::until(*until))]
+    #[error("the new required field {field} is held back for another {}", HumanDuration::until(*until))]
     RequiredFieldHeldBack {
         /// The field's name on the wire.
         field: &'static str,
@@ -115,7 +115,7 @@ impl From<CollectError> for AbsenceCause {
     }
 }
 
-/// The paths with the same cause, and that cause in brackets: `uptime, database (it took longer than 5 s)`.
+/// The paths with the same cause, and that cause in brackets: `uptime, database (timed out after 5 s)`.
 pub(crate) fn by_cause(absences: &[Absence]) -> impl Iterator<Item = String> {
     // The causes keep the order in which they first appear.
     let mut causes: Vec<&AbsenceCause> = Vec::new();
@@ -136,10 +136,10 @@ pub(crate) fn by_cause(absences: &[Absence]) -> impl Iterator<Item = String> {
 #[non_exhaustive]
 pub enum CollectError {
     /// The host does not supply it, and there is no other source.
-    #[error("the host supplies no values for it")]
+    #[error("not provided by the application")]
     NotSupplied,
     /// It does not apply here. The report omits it without a log entry.
-    #[error("it does not apply here")]
+    #[error("not applicable")]
     NotApplicable,
     /// The thing to describe does not exist or is switched off.
     #[error("{0}")]
@@ -199,10 +199,10 @@ impl ConstantText for io::Error {
         match self.kind() {
             ErrorKind::NotFound => CollectError::NotThere("not found"),
             ErrorKind::PermissionDenied => CollectError::Denied("permission denied"),
-            ErrorKind::InvalidData | ErrorKind::UnexpectedEof => CollectError::Invalid("its data is invalid"),
-            ErrorKind::ConnectionRefused => CollectError::Unavailable("the connection was refused"),
-            ErrorKind::TimedOut => CollectError::Unavailable("it did not answer in time"),
-            _ => CollectError::Unavailable("it can't be read"),
+            ErrorKind::InvalidData | ErrorKind::UnexpectedEof => CollectError::Invalid("invalid data"),
+            ErrorKind::ConnectionRefused => CollectError::Unavailable("connection refused"),
+            ErrorKind::TimedOut => CollectError::Unavailable("timed out"),
+            _ => CollectError::Unavailable("I/O error"),
         }
     }
 }
@@ -219,14 +219,14 @@ macro_rules! constant_texts {
 }
 
 constant_texts! {
-    ParseIntError: Invalid "not a valid number";
-    ParseBoolError: Invalid "neither true nor false";
-    TryFromIntError: Invalid "the number is too large or too small";
-    Utf8Error: Invalid "not valid UTF-8";
-    FromUtf8Error: Invalid "not valid UTF-8";
-    SystemTimeError: Invalid "the clock was set back";
+    ParseIntError: Invalid "invalid number";
+    ParseBoolError: Invalid "expected true or false";
+    TryFromIntError: Invalid "number out of range";
+    Utf8Error: Invalid "invalid UTF-8";
+    FromUtf8Error: Invalid "invalid UTF-8";
+    SystemTimeError: Invalid "the system clock went backwards";
     VarError: NotThere "the environment variable is not set";
-    ParseIdentifierError: Invalid "not a valid identifier";
-    ParseTagError: Invalid "not a valid release tag";
-    ParseVersionError: Invalid "not a valid version";
+    ParseIdentifierError: Invalid "invalid identifier";
+    ParseTagError: Invalid "invalid release tag";
+    ParseVersionError: Invalid "invalid version";
 }

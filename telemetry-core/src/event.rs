@@ -177,11 +177,11 @@ impl fmt::Display for Disposition {
         match self {
             Self::Sending(to) => write!(f, "Sending telemetry data to {}:", joined(to, ", ")),
             Self::NoEndpoint => f.write_str("Telemetry not sent; no endpoint configured:"),
-            Self::Gone => f.write_str("Telemetry not sent; the receiver is gone:"),
-            Self::Unusable => f.write_str("Telemetry not sent; no sink can be used:"),
+            Self::Gone => f.write_str("Telemetry not sent; the receiver no longer accepts reports:"),
+            Self::Unusable => f.write_str("Telemetry not sent; no usable sink:"),
             Self::OptedOut => f.write_str("Telemetry not sent; opted out:"),
             Self::ConsentUnknown => f.write_str("Telemetry not sent; consent unknown:"),
-            Self::NoIdempotencyKey => f.write_str("Telemetry not sent; no random numbers:"),
+            Self::NoIdempotencyKey => f.write_str("Telemetry not sent; random number generator unavailable:"),
         }
     }
 }
@@ -231,11 +231,10 @@ impl Attempt {
 impl fmt::Display for Attempt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { destination, number, error, wait, .. } = self;
-        write!(
-            f,
-            "Telemetry attempt {number} to {destination} failed: {error}; trying again in {:.1} s",
-            wait.as_secs_f64()
-        )
+        let seconds = wait.as_secs_f64();
+
+        // The error comes last, because it may end with a fix.
+        write!(f, "Telemetry delivery attempt {number} to {destination} failed, retrying in {seconds:.1} s: {error}")
     }
 }
 
@@ -263,7 +262,11 @@ impl Delay {
 impl fmt::Display for Delay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let until = self.next_due.as_ref().map_or("later", |due| &due.text);
-        write!(f, "Telemetry report waits until {until}: the server started {} ago", HumanDuration(self.uptime))
+        write!(
+            f,
+            "Telemetry report postponed until {until}: the server started only {} ago",
+            HumanDuration(self.uptime)
+        )
     }
 }
 
@@ -311,7 +314,7 @@ impl Report {
         joined(by_cause(&self.0.absent), ", ")
     }
 
-    /// The absent fields, one line for each cause: `uptime, database (it took longer than 5 s)`.
+    /// The absent fields, one line for each cause: `uptime, database (timed out after 5 s)`.
     pub fn absent_by_cause(&self) -> impl Iterator<Item = Line> {
         by_cause(&self.0.absent).map(Line::from)
     }

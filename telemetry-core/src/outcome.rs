@@ -231,11 +231,11 @@ impl Outcome {
     /// hash of the recorded report.
     pub fn details(&self) -> impl Iterator<Item = Line> {
         let mut lines: Vec<_> =
-            by_cause(&self.absent).map(|group| format!("Absent from the report: {group}")).collect();
+            by_cause(&self.absent).map(|group| format!("Omitted from the report: {group}")).collect();
 
         let references = [self.key_and_next_due(), self.record_hashes()].concat();
         if !references.is_empty() {
-            lines.push(format!("Telemetry report {}", references.join("; ")));
+            lines.push(format!("Telemetry report details: {}", references.join("; ")));
         }
         lines.into_iter().map(Line::from)
     }
@@ -251,7 +251,7 @@ impl Outcome {
     fn key_and_next_due(&self) -> Vec<String> {
         let mut parts = Vec::new();
         if let Some(key) = self.idempotency_key {
-            parts.push(format!("key {key}"));
+            parts.push(format!("idempotency key {key}"));
         }
         if let Some(next_due) = &self.next_due {
             let sooner = if self.is_postponed { "as soon as consent is known, or " } else { "" };
@@ -263,7 +263,7 @@ impl Outcome {
     /// The hash of each record that a local sink has written.
     fn record_hashes(&self) -> Vec<String> {
         let hashes = self.receipts.iter().filter_map(|local| local.receipt.sha256_hex());
-        hashes.map(|hash| format!("record {hash}")).collect()
+        hashes.map(|hash| format!("history hash {hash}")).collect()
     }
 }
 
@@ -271,7 +271,7 @@ impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = vec![self.delivery()];
         if !self.absent.is_empty() {
-            parts.push(format!("absent: {}", joined(by_cause(&self.absent), ", ")));
+            parts.push(format!("omitted: {}", joined(by_cause(&self.absent), ", ")));
         }
         if f.alternate() {
             parts.extend(self.key_and_next_due());
@@ -285,19 +285,19 @@ impl fmt::Display for Outcome {
 impl fmt::Display for DeliveryResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { destination, attempts, result, missed } = self;
+        let retries = if *attempts > 1 { format!(" ({attempts} attempts)") } else { String::new() };
+
         match result {
-            Ok(receipt) => write!(f, "Telemetry report sent to {destination}: {receipt}")?,
-            Err(error) => write!(f, "Telemetry report not delivered to {destination}: {error}")?,
-        }
-        if *attempts > 1 {
-            write!(f, " ({attempts} attempts)")?;
+            Ok(receipt) => write!(f, "Telemetry report sent to {destination}: {receipt}{retries}")?,
+            // An error may end with a fix, so the attempts come before it.
+            Err(error) => write!(f, "Telemetry report not delivered to {destination}{retries}: {error}")?,
         }
 
         match (result, missed) {
-            (Err(DeliverError::Gone(_)), _) => f.write_str("; it is not asked again before a restart"),
+            (Err(DeliverError::Gone(_)), _) => f.write_str("; no more reports will be sent there until a restart"),
             (Err(_), _) | (Ok(_), 0) => Ok(()),
-            (Ok(_), 1) => f.write_str("; 1 report before it was not delivered"),
-            (Ok(_), missed) => write!(f, "; {missed} reports before it were not delivered"),
+            (Ok(_), 1) => f.write_str("; the previous report was not delivered"),
+            (Ok(_), missed) => write!(f, "; the previous {missed} reports were not delivered"),
         }
     }
 }
@@ -365,30 +365,28 @@ impl NotSent {
     }
 }
 
-const NOT_LOGGED: &str = "no log took it, or the notice before it, and what is not logged is not sent";
+const NOT_LOGGED: &str = "the report and the startup notice must be logged first, but logging is unavailable";
 
 impl fmt::Display for NotSent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoEndpoint => f.write_str("no endpoint configured"),
-            Self::Unusable(why) => write!(f, "no sink can be used: {why}"),
-            Self::Gone => f.write_str("the receiver wants no more reports; a restart tries it again"),
-            Self::OptedOut(how) => write!(f, "opted out, {how}"),
+            Self::NoEndpoint => f.write_str("no endpoint is configured"),
+            Self::Unusable(why) => write!(f, "no usable sink: {why}"),
+            Self::Gone => f.write_str("the receiver no longer accepts reports (sending will resume after a restart)"),
+            Self::OptedOut(how) => write!(f, "opted out {how}"),
             Self::ConsentUnknown(why) => write!(f, "consent unknown, {why}"),
             Self::Empty => f.write_str("no section could be collected"),
-            Self::NotLogged(answers) => {
-                let separator = if answers.as_str().is_empty() { "" } else { "; " };
-                write!(f, "{NOT_LOGGED}{separator}{answers}")
-            }
-            Self::LogFailed(why) => write!(f, "a log could not write it, and what is not logged is not sent; {why}"),
+            Self::NotLogged(answers) if answers.as_str().is_empty() => f.write_str(NOT_LOGGED),
+            Self::NotLogged(answers) => write!(f, "{NOT_LOGGED}; {answers}"),
+            Self::LogFailed(why) => write!(f, "the report must be logged first, but logging failed; {why}"),
             Self::NoIdempotencyKey => {
-                f.write_str("the system provides no random numbers, which receivers need to recognize repeated reports")
+                f.write_str("can't generate an idempotency key (the system's random number generator is unavailable)")
             }
             Self::TooFrequent { allowed_at } => {
                 let minutes = allowed_at.saturating_duration_since(Instant::now()).as_secs().div_ceil(60);
-                write!(f, "a receiver that is not on this machine gets one an hour; ask again in {minutes} min")
+                write!(f, "reports to remote receivers are limited to one per hour. Fix: retry in {minutes} min")
             }
-            Self::NoThread => f.write_str("this process has no thread or no file descriptors left to make it with"),
+            Self::NoThread => f.write_str("the process has run out of threads or file descriptors"),
             Self::Stopped => f.write_str("telemetry was stopped"),
         }
     }

@@ -71,7 +71,7 @@ impl fmt::Display for Receipt {
             (Some(ReceiptComparison::Matches), _) => f.write_str(", receipt matches"),
             (Some(ReceiptComparison::Differs), Some(hash)) => write!(
                 f,
-                ", receipt differs (the receiver got a text with the SHA-256 {hash}: check for a proxy that changes reports)"
+                ", receipt differs (the receiver got a body with SHA-256 {hash}; a proxy may be modifying reports)"
             ),
             _ => Ok(()),
         }

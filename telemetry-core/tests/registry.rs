@@ -42,7 +42,7 @@ const BETA: &str = "{\n  \"beta\": {\n    \"count\": 1\n  }\n}";
 fn discover_finds_registered_parts_once() {
     let host = || bare().discover().discover();
     assert_eq!(config_errors(&host()), [""; 0]);
-    check_report(host(), BETA, "alpha (the host supplies no values for it)");
+    check_report(host(), BETA, "alpha (not provided by the application)");
 
     let both = ALPHA.replace("\n}", ",") + BETA.trim_start_matches('{');
     check_report(host().supply(async |_| Ok(Alpha { count: 7 })), &both, "");
@@ -58,7 +58,7 @@ fn a_host_gives_values_for_any_section() {
 
     for host in [values(bare().discover()), values(bare()).discover()] {
         assert_eq!(config_errors(&host), [""; 0]);
-        check_report(host, &all, "alpha (the host supplies no values for it)");
+        check_report(host, &all, "alpha (not provided by the application)");
     }
 }
 

@@ -76,7 +76,7 @@ fn the_notice_a_warning_and_a_report_have_their_fields() {
         json!({ "level": "INFO", "kind": "notice", "message": "Telemetry" }),
         json!({ "level": "INFO", "kind": "notice", "message": "---------" }),
         json!({ "level": "DEBUG", "kind": "notice", "message": "Telemetry sinks: LogSink" }),
-        json!({ "level": "WARN", "kind": "warning", "message": "something is to be mended" }),
+        json!({ "level": "WARN", "kind": "warning", "message": "Sample warning" }),
         json!({
             "level": "INFO",
             "kind": "report",
@@ -105,7 +105,8 @@ fn a_log_without_info_gets_the_notice_as_one_event() {
 
 #[test]
 fn an_attempt_an_outcome_a_delay_and_a_change_of_consent_have_their_fields() {
-    let attempt = "Telemetry attempt 1 to https://telemetry.example.com:443 failed: HTTP 503; trying again in 7.0 s";
+    let attempt =
+        "Telemetry delivery attempt 1 to https://telemetry.example.com:443 failed, retrying in 7.0 s: HTTP 503";
     let expected = [
         json!({
             "level": "DEBUG",
@@ -120,21 +121,21 @@ fn an_attempt_an_outcome_a_delay_and_a_change_of_consent_have_their_fields() {
         json!({
             "level": "INFO",
             "kind": "outcome",
-            "message": "Telemetry report not sent: no endpoint configured",
+            "message": "Telemetry report not sent: no endpoint is configured",
             "status": "no_endpoint",
-            "reason": "no endpoint configured",
+            "reason": "no endpoint is configured",
             "idempotency_key": KEY,
             "next_due": 1_767_225_600,
         }),
         json!({
             "level": "INFO",
             "kind": "detail",
-            "message": format!("Telemetry report key {KEY}; next report at 2026-01-01T00:00:00Z"),
+            "message": format!("Telemetry report details: idempotency key {KEY}; next report at 2026-01-01T00:00:00Z"),
         }),
         json!({
             "level": "INFO",
             "kind": "delay",
-            "message": "Telemetry report waits until 2026-01-01T00:00:00Z: the server started 12 min 5 s ago",
+            "message": "Telemetry report postponed until 2026-01-01T00:00:00Z: the server started only 12 min 5 s ago",
             "next_due": 1_767_225_600,
         }),
         json!({ "level": "INFO", "kind": "consent", "message": "Telemetry consent has changed: granted" }),

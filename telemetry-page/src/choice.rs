@@ -8,10 +8,10 @@ use std::{fmt, fs};
 use telemetry_core::Consent;
 
 // The page recognizes these three by comparing them, to know that its own switch can change them.
-pub(crate) const OFF: Consent = Consent::opted_out("on the page for usage reports");
-pub(crate) const UNDECIDED: Consent = Consent::unknown("since the page for usage reports has no decision yet");
+pub(crate) const OFF: Consent = Consent::opted_out("on the usage reports page");
+pub(crate) const UNDECIDED: Consent = Consent::unknown("since no choice has been made on the usage reports page yet");
 pub(crate) const UNREADABLE: Consent =
-    Consent::unknown("since the stored choice can't be read; decide again on the page for usage reports");
+    Consent::unknown("since the saved setting can't be read. Fix: choose again on the usage reports page");
 
 /// Where the users' choice is kept over restarts.
 #[derive(Clone, Debug)]

@@ -13,8 +13,8 @@ use crate::history::PastReport;
 use crate::texts::{Deletion, Texts};
 
 /// Why there are reports but none is sent. Like all reasons, it is in English.
-const ONLY_LOGGED: &str = "They are only written to this server's own log, since no usable endpoint is set.";
-const NOT_RUNNING: &str = "Telemetry does not run in this server, so there are no reports.";
+const ONLY_LOGGED: &str = "They are only written to this server's log because no valid endpoint is configured.";
+const NOT_RUNNING: &str = "Telemetry isn't running on this server, so no reports are collected.";
 
 /// The result of a report that arrived.
 const SENT: &str = "sent";
@@ -212,7 +212,7 @@ impl View<'_> {
 
         html! {
             @if let Some(first) = fields.first() {
-                p { "New, and not sent before " ((self.texts.time)(first.until)) ":" }
+                p { "These new fields won't be sent until " ((self.texts.time)(first.until)) ":" }
                 ul { @for field in &fields { li { code { (field.path) } } } }
             }
         }

@@ -74,14 +74,14 @@ pub const STYLE: &str = include_str!("style.css");
 pub enum ChooseError {
     /// Another site made the browser send the request.
     #[error(
-        "this request does not come from the page for usage reports, so nothing was changed: open the page again and use its switch"
+        "can't change the setting: the request didn't come from the usage reports page. Fix: reload the page and try again"
     )]
     CrossSite,
     /// The form has no choice.
-    #[error("the form has no `reports=on` or `reports=off`, so nothing was changed")]
+    #[error("can't change the setting: expected `reports=on` or `reports=off` in the form")]
     NoChoice,
     /// The file or the setting can't be written. A choice to switch reports off holds until the server stops.
-    #[error("the choice can't be stored: {0}")]
+    #[error("can't save the setting: {0}")]
     NotStored(#[from] io::Error),
 }
 

@@ -68,28 +68,28 @@ impl Texts {
             language: "en".into(),
             title: "Usage reports".into(),
             introduction: format!(
-                "Once a day {name} tells {company} how it is used, so that they know what to improve. \
-                 A report has no names, no content and no addresses."
+                "Once a day, {name} sends a usage report to {company} to help improve the product. \
+                 Reports contain no names, addresses or user content."
             )
             .into(),
             on: "Reports are on".into(),
-            last: "Last one".into(),
-            next: "Next one".into(),
+            last: "Last report:".into(),
+            next: "Next report:".into(),
             off: "Reports are off".into(),
-            off_details: "They are still written to this server's own log.".into(),
-            undecided: "Nothing is sent until you decide.".into(),
-            unreadable: "The stored choice can't be read. Decide again.".into(),
-            fixed: "This page can't change that.".into(),
-            switch_on: "Switch on".into(),
-            switch_off: "Switch off".into(),
-            report: "The next report".into(),
-            report_sent_to: "This is the exact text that would be sent now to".into(),
-            report_not_sent: "This is the exact text of a report. It is not sent.".into(),
-            fields: "What is in it, and why".into(),
-            one_of: "One of:".into(),
-            accumulates: "Since the last report.".into(),
+            off_details: "They are still written to this server's log.".into(),
+            undecided: "Nothing will be sent until you choose.".into(),
+            unreadable: "The saved setting can't be read. Please choose again.".into(),
+            fixed: "This can't be changed here.".into(),
+            switch_on: "Turn on".into(),
+            switch_off: "Turn off".into(),
+            report: "Report preview".into(),
+            report_sent_to: "If a report were due now, this exact text would be sent to".into(),
+            report_not_sent: "This is exactly what a report contains. It won't be sent.".into(),
+            fields: "What is collected and why".into(),
+            one_of: "Possible values:".into(),
+            accumulates: "Counted since the last report.".into(),
             history: "Recent reports".into(),
-            history_empty: "None since this server started.".into(),
+            history_empty: "No reports since this server started.".into(),
             time: in_utc,
         }
     }
@@ -108,17 +108,17 @@ impl Deletion {
     pub(crate) fn english(product: &Product) -> Self {
         let separator = if product.page.is_empty() { "" } else { ": " };
         let explanation = format!(
-            "The reports that were sent have this identifier. To have them deleted, give it to {}{separator}{}",
+            "Previously sent reports contain this identifier. To have them deleted, send it to {}{separator}{}",
             company(product).trim_end_matches('.'),
             product.page
         );
-        Self { explanation: explanation.into(), button: "Stop showing it".into() }
+        Self { explanation: explanation.into(), button: "Dismiss".into() }
     }
 }
 
 /// A product can have no company.
 fn company(product: &Product) -> &'static str {
-    if product.company.is_empty() { "its makers" } else { product.company }
+    if product.company.is_empty() { "its developers" } else { product.company }
 }
 
 /// Such as `today at 14:02 UTC`, or `17 December, 14:02 UTC`.

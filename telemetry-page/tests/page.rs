@@ -27,7 +27,7 @@ struct Sales {
 }
 
 const OWN_SITE: (&str, &str) = ("sec-fetch-site", "same-origin");
-const OFF: &str = "opted out, on the page for usage reports";
+const OFF: &str = "opted out on the usage reports page";
 
 fn host() -> Builder {
     base().setting(Transcript::new())
@@ -126,7 +126,7 @@ fn the_host_can_keep_the_choice_in_its_settings() {
     assert_switch(&restarted, "Reports are off", &["on"]);
 
     let undecided = Page::start(host(), StoredChoice::in_settings(|| Ok(None), |_| Ok(())).ask_first());
-    assert_switch(&undecided, "Nothing is sent until you decide.", &["on", "off"]);
+    assert_switch(&undecided, "Nothing will be sent until you choose.", &["on", "off"]);
 }
 
 #[test]
@@ -191,7 +191,7 @@ fn a_request_has_a_response_in_any_framework() {
 
     let refused = respond("POST", "cross-site", "reports=on");
     assert_eq!(refused.status, 403);
-    assert!(refused.body.contains("does not come from the page"), "{refused:?}");
+    assert!(refused.body.contains("didn't come from the usage reports page"), "{refused:?}");
 
     assert_eq!(respond("DELETE", "none", "").status, 405);
 }
@@ -201,7 +201,7 @@ fn nothing_is_sent_until_somebody_decides_if_the_host_asks_first() {
     let directory = tempfile::tempdir().unwrap();
     let page = Page::start(host(), StoredChoice::new(directory.path().join("choice")).ask_first());
     assert!(matches!(page.telemetry().status().consent(), Consent::Unknown(_)));
-    assert_switch(&page, "Nothing is sent until you decide.", &["on", "off"]);
+    assert_switch(&page, "Nothing will be sent until you choose.", &["on", "off"]);
     choose(&page, "reports=on", OWN_SITE).unwrap();
     assert_switch(&page, "Reports are on", &["off"]);
 }
@@ -210,12 +210,12 @@ fn nothing_is_sent_until_somebody_decides_if_the_host_asks_first() {
 fn the_page_has_no_switch_if_a_variable_opts_out() {
     let page = start(host().env_vars(EnvVars::from([("ACME_TELEMETRY_OPTOUT", "true")])));
     assert_switch(&page, "Reports are off", &[]);
-    assert!(html(&page).contains("Opted out, by setting the ACME_TELEMETRY_OPTOUT environment variable to true."));
+    assert!(html(&page).contains("Opted out by setting the ACME_TELEMETRY_OPTOUT environment variable to true."));
 }
 
 #[test]
 fn the_page_says_if_reports_have_nowhere_to_go() {
-    let only_logged = "only written to this server's own log";
+    let only_logged = "only written to this server's log";
     let page = start(host());
     assert_switch(&page, "Reports are on", &["off"]);
     assert!(html(&page).contains(only_logged), "{}", html(&page));
@@ -315,7 +315,7 @@ fn the_page_shows_the_sent_identifier_until_a_user_removes_it() {
 
     choose(&page, "reports=off", OWN_SITE).unwrap();
     assert_eq!(shown_identifiers(), [sent]);
-    assert!(html(&page).contains("give it to Acme Ltd: https://acme.example/telemetry"));
+    assert!(html(&page).contains("send it to Acme Ltd: https://acme.example/telemetry"));
 
     choose(&page, "identifiers=remove", OWN_SITE).unwrap();
     assert_eq!(shown_identifiers(), []);

@@ -133,7 +133,7 @@ impl Sink for RecordSink {
 
 impl LocalSink for RecordSink {
     fn obstacle(cx: &SinkContext) -> Option<Line> {
-        cx.setting::<RecordDirectory>().is_none().then(|| "no record is configured".into())
+        cx.setting::<RecordDirectory>().is_none().then(|| "no report history directory is configured".into())
     }
 
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
@@ -149,7 +149,9 @@ impl LocalSink for RecordSink {
 
         let now = SystemTime::now();
         let Some(draft) = drafts::draft(event, &self.attempts, now) else {
-            return Err(DeliverError::Refused("it keeps the notice, reports and outcomes".into()));
+            return Err(DeliverError::Refused(
+                "the report history stores only the startup notice, reports and outcomes".into(),
+            ));
         };
 
         let appended = self.directory.writer().and_then(|writer| writer.append(&draft, now));

@@ -121,7 +121,7 @@ pub struct Sha256([u8; 32]);
 
 /// The text is not a SHA-256.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a hash has 64 hexadecimal digits")]
+#[error("expected a SHA-256 hash (64 hexadecimal digits)")]
 pub struct Sha256Error;
 
 impl Sha256 {

@@ -157,7 +157,7 @@ impl<'a> RecordedEvent<'a> {
     #[must_use]
     pub fn summary(&self) -> &str {
         let text = match self.kind {
-            LineKind::Begin => return "start of the record",
+            LineKind::Begin => return "start of the history",
             LineKind::Continue => return "continued from the previous file",
             LineKind::Torn => return "removed an incomplete line",
             LineKind::Notice => self.text().and_then(|text| text.lines().next()),
@@ -200,7 +200,7 @@ fn export(event: &RecordedEvent<'_>) -> Value {
 #[non_exhaustive]
 pub enum RecordError {
     /// A line could not be written or synced.
-    #[error("the record in {} can't be written: {cause}", path.display())]
+    #[error("can't write to the report history in {}: {cause}", path.display())]
     Write {
         /// The directory.
         path: PathBuf,
@@ -208,13 +208,13 @@ pub enum RecordError {
         cause: io::Error,
     },
     /// An earlier write of this process still waits for the disk.
-    #[error("an earlier write to the record in {} still waits for the disk: check that disk", .0.display())]
+    #[error("can't write to the report history in {}: an earlier write is still blocked. Fix: check the disk", .0.display())]
     Stuck(PathBuf),
     /// There is no record in this directory.
-    #[error("there is no record in {}: nothing was recorded yet, or it is in another directory", .0.display())]
+    #[error("no report history found in {}: nothing has been recorded yet, or this is the wrong directory", .0.display())]
     Missing(PathBuf),
     /// Reading failed.
-    #[error("the record in {} can't be read: {cause}", path.display())]
+    #[error("can't read the report history in {}: {cause}", path.display())]
     Read {
         /// The directory.
         path: PathBuf,
@@ -222,7 +222,7 @@ pub enum RecordError {
         cause: io::Error,
     },
     /// A newer release wrote the record in a format that this release does not know.
-    #[error("the record {} has format {found}, but this release reads formats up to {known}: use a newer release", file.display())]
+    #[error("can't read the report history file {}: it uses format {found}, but this version only supports up to {known}. Fix: upgrade to a newer version", file.display())]
     NewerFormat {
         /// The file with the newer format.
         file: PathBuf,
@@ -301,7 +301,7 @@ pub(crate) fn read(mut file: &File) -> io::Result<Vec<u8>> {
     file.take(MAX_SIZE + 1).read_to_end(&mut bytes)?;
 
     if bytes.len() as u64 > MAX_SIZE {
-        return Err(io::Error::other("a file there is larger than any record: remove it"));
+        return Err(io::Error::other("one of its files is too large to be valid. Fix: remove that file"));
     }
     Ok(bytes)
 }

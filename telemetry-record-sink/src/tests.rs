@@ -105,7 +105,7 @@ fn nothing_is_written_while_an_earlier_write_waits() {
 
     let under_way = directory.writer.lock().unwrap();
     let message = record().unwrap_err().to_string();
-    assert!(message.ends_with(" still waits for the disk: check that disk"), "{message}");
+    assert!(message.ends_with(": an earlier write is still blocked. Fix: check the disk"), "{message}");
     assert!(!temp.path().join("record").exists());
 
     drop(under_way);

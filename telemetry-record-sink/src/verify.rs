@@ -37,7 +37,7 @@ pub enum HeadError {
     Damaged(Damage),
     /// No line has this hash.
     #[error(
-        "no line of the record has the hash {0}: lines were removed from the end, the record was rewritten, or the line was too old"
+        "hash {0} not found in the report history: the history was truncated or rewritten, or the entry has expired"
     )]
     NotFound(Sha256),
 }
@@ -135,10 +135,10 @@ impl Damage {
 impl fmt::Display for Damage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let wrong = match self.kind {
-            DamageKind::Changed => "changed after it was written",
+            DamageKind::Changed => "modified after it was written",
             DamageKind::Missing => "lines before it are missing",
-            DamageKind::Reordered => "moved from another place",
-            DamageKind::Torn => "incomplete; the next write removes it",
+            DamageKind::Reordered => "out of order",
+            DamageKind::Torn => "incomplete (will be removed on the next write)",
         };
         write!(f, "{} line {}: {wrong}", self.file, self.line)
     }

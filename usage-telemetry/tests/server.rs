@@ -91,7 +91,7 @@ fn a_mistyped_endpoint_is_an_error_of_the_configuration_and_not_of_the_server() 
     assert!(error.starts_with("Telemetry sink HttpSink (") && error.contains(mistake), "{error}");
     let running = telemetry(place.path(), Some("htps://telemetry.example.com")).start();
     let outcome = running.report_now().wait(Duration::from_secs(60)).unwrap().to_string();
-    let reason = "Telemetry report not sent: no sink can be used: ";
+    let reason = "Telemetry report not sent: no usable sink: ";
     assert!(outcome.starts_with(reason) && outcome.contains(mistake), "{outcome}");
     for endpoint in ["", " \n"] {
         assert_eq!(telemetry(place.path(), Some(endpoint)).check(), Ok(()));
@@ -102,7 +102,7 @@ fn a_mistyped_endpoint_is_an_error_of_the_configuration_and_not_of_the_server() 
 fn a_record_that_can_not_be_written_is_an_error() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let error = telemetry(file.path(), None).check().unwrap_err().to_string();
-    let record = format!("): the record in {}/telemetry-reports ", file.path().display());
+    let record = format!("): can't write to the report history in {}/telemetry-reports: ", file.path().display());
     assert!(error.starts_with("a telemetry log can't be used, and what is not logged is not sent: RecordSink ("));
     assert!(error.contains(&record), "{error}");
 }

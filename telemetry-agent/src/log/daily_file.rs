@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_directory_in_place_of_the_file_is_refused() {
-        check_refused(|path| fs::create_dir(path).unwrap(), "it is not a regular file: remove it");
+        check_refused(|path| fs::create_dir(path).unwrap(), "not a regular file. Fix: remove it");
     }
 
     #[test]
@@ -230,12 +230,12 @@ mod tests {
         use std::process::Command;
 
         let victim = tempfile::NamedTempFile::new().unwrap();
-        let refused = "it is not a regular file: remove it";
+        let refused = "not a regular file. Fix: remove it";
         check_refused(|path| symlink(victim.path(), path).unwrap(), refused);
         check_refused(|path| symlink("gone", path).unwrap(), refused);
         check_refused(|path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()), refused);
         let second = |path: &Path| fs::hard_link(victim.path(), path).unwrap();
-        check_refused(second, "it has a hard link: remove it");
+        check_refused(second, "the file has multiple hard links. Fix: remove it");
         assert_eq!(victim.as_file().metadata().unwrap().len(), 0);
     }
 

@@ -59,7 +59,7 @@ pub fn give_to_owner(created: &File, directory: &Metadata) {
     system::give_to_owner(created, directory);
 }
 
-const NOT_REGULAR: &str = "it is not a regular file: remove it";
+const NOT_REGULAR: &str = "not a regular file. Fix: remove it";
 
 #[cfg(test)]
 mod tests {

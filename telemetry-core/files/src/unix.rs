@@ -50,10 +50,10 @@ pub(crate) fn check_owner(file: &File, directory: &Metadata) -> io::Result<()> {
 
 fn check_trusted(file: &Metadata, trusted_users: &[u32]) -> io::Result<()> {
     if !trusted_users.contains(&file.uid()) {
-        return Err(io::Error::other("it belongs to another user: remove it"));
+        return Err(io::Error::other("the file is owned by another user. Fix: remove it"));
     }
     if file.nlink() > 1 {
-        return Err(io::Error::other("it has a hard link: remove it"));
+        return Err(io::Error::other("the file has multiple hard links. Fix: remove it"));
     }
     Ok(())
 }
@@ -124,7 +124,7 @@ mod tests {
             fs::hard_link(path, path.with_extension("second")).unwrap();
         };
 
-        check_opened(linked, Err("it has a hard link: remove it"));
+        check_opened(linked, Err("the file has multiple hard links. Fix: remove it"));
     }
 
     #[test]
@@ -133,7 +133,7 @@ mod tests {
         let owner = file.uid();
 
         let refused = check_trusted(&file, &[owner + 2, owner + 1]).unwrap_err();
-        assert_eq!(refused.to_string(), "it belongs to another user: remove it");
+        assert_eq!(refused.to_string(), "the file is owned by another user. Fix: remove it");
         assert!(check_trusted(&file, &[owner + 2, owner]).is_ok());
     }
 

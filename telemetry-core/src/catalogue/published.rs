@@ -17,7 +17,7 @@ use crate::text::joined;
 /// let older: PublishedCatalogue = r#"[{ "path": "sales.count", "type": "count" }]"#.parse()?;
 /// let newer: PublishedCatalogue = r#"[{ "path": "sales.count", "type": "integer" }]"#.parse()?;
 /// let changes: Vec<_> = newer.diff(&older).iter().map(ToString::to_string).collect();
-/// assert_eq!(changes, ["widened: sales.count: a count became an integer"]);
+/// assert_eq!(changes, ["widened: sales.count: type changed from count to integer"]);
 /// # Ok::<(), telemetry_core::catalogue::ParseCatalogueError>(())
 /// ```
 #[derive(Clone, Debug)]
@@ -77,9 +77,7 @@ impl FromStr for PublishedCatalogue {
 
 /// The text is not a catalogue in JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "not a catalogue in JSON: an array of objects, each with a path and a type, as `fields --format json` prints it"
-)]
+#[error("expected a JSON catalogue as printed by `fields --format json` (an array of objects with a path and a type)")]
 pub struct ParseCatalogueError;
 
 /// One difference between a catalogue and an older one. `Display` writes one line.
@@ -180,9 +178,9 @@ impl fmt::Display for CatalogueAspect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Self::Meaning => "meaning",
-            Self::SectionMeaning => "meaning of its section",
+            Self::SectionMeaning => "section meaning",
             Self::Unit => "unit",
-            Self::Sensitivity => "what it says",
+            Self::Sensitivity => "sensitivity",
             Self::Reason => "reason",
             Self::Deprecation => "replacement",
         })
@@ -193,29 +191,28 @@ impl fmt::Display for CatalogueChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Added { path } => write!(f, "added: {path}"),
-            Self::OtherKind { path, from, to } => write!(f, "widened: {path}: {} became {}", noun(from), noun(to)),
-            Self::MoreLabels { path, labels } => write!(f, "widened: {path}: more labels: {}", joined(labels, ", ")),
-            Self::BecameOptional { path } => write!(f, "widened: {path}: it may be absent"),
+            Self::OtherKind { path, from, to } => write!(f, "widened: {path}: type changed from {from} to {to}"),
+            Self::MoreLabels { path, labels } => write!(f, "widened: {path}: labels added: {}", joined(labels, ", ")),
+            Self::BecameOptional { path } => write!(f, "widened: {path}: now optional"),
             Self::FewerLabels { path, labels } => {
-                write!(f, "narrowed: {path}: fewer labels: {}", joined(labels, ", "))
+                write!(f, "narrowed: {path}: labels removed: {}", joined(labels, ", "))
             }
-            Self::BecameRequired { path } => write!(f, "narrowed: {path}: it is never absent alone"),
+            Self::BecameRequired { path } => write!(f, "narrowed: {path}: now required"),
             Self::Remeant { path, aspect, from, to } => {
-                write!(f, "re-meant: {path}: {aspect}: {} became {}", quoted(from.as_ref()), quoted(to.as_ref()))
+                write!(
+                    f,
+                    "redefined: {path}: {aspect} changed from {} to {}",
+                    quoted(from.as_ref()),
+                    quoted(to.as_ref())
+                )
             }
             Self::Removed { path } => write!(f, "removed: {path}"),
         }
     }
 }
 
-/// A type with its article.
-fn noun(kind: &str) -> String {
-    let article = if kind.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };
-    format!("{article} {kind}")
-}
-
 fn quoted(text: Option<&String>) -> String {
-    text.map_or_else(|| "nothing".to_owned(), |text| format!("{text:?}"))
+    text.map_or_else(|| "none".to_owned(), |text| format!("{text:?}"))
 }
 
 /// A field of a catalogue in JSON. Its type and labels are text, because a later release may have others than this one.

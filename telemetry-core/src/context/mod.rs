@@ -50,7 +50,7 @@ impl Context {
 
         let section = TypeId::of::<S>();
         if self.supplying.contains(&section) {
-            return Some(Err(CollectError::Invalid("the host's source of this section asks for it itself")));
+            return Some(Err(CollectError::Invalid("the application's source for this section depends on itself")));
         }
 
         let mut cx = self.clone();

@@ -160,7 +160,7 @@ pub fn events() -> Vec<LogEvent> {
             is_taken: true,
             next_due: None,
         }),
-        LogEvent::Warning(Line::from("something is to be mended")),
+        LogEvent::Warning(Line::from("Sample warning")),
         report_event(),
         LogEvent::Attempt(attempt),
         LogEvent::Outcome(Arc::new(outcome)),
@@ -189,7 +189,7 @@ fn deliver_to<C: Channel>(cx: &SinkContext, open: Open<C>, delivery: Delivery<C>
     on_a_thread(async || {
         let opened = open(cx).map_err(|error| DeliverError::Refused(error.line().clone()))?;
         let Some(mut sink) = opened else {
-            return Err(DeliverError::Refused(Line::from("it is not configured")));
+            return Err(DeliverError::Refused(Line::from("the sink is not configured")));
         };
         sink.deliver(delivery).await
     })

@@ -72,5 +72,5 @@ impl fmt::Display for Identifier {
 
 /// The text is not a UUID with 36 characters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a UUID such as 81e9ca2a-8acc-41ed-b9d0-65a652b36801")]
+#[error("expected a UUID, such as 81e9ca2a-8acc-41ed-b9d0-65a652b36801")]
 pub struct ParseIdentifierError;

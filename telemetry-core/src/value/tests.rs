@@ -154,7 +154,7 @@ fn tags_are_compared_by_text() {
 #[test]
 fn the_error_lists_the_prefixes() {
     let error = |prefixes| ParseTagError { prefixes }.to_string();
-    assert_eq!(error(&[]), "not a release tag such as v23.10.0 of at most 64 characters");
-    let listed = "not a release tag such as a-v23.10.0 of at most 64 characters; a prefix must be one of a, b";
+    assert_eq!(error(&[]), "expected a release tag, such as v23.10.0 (up to 64 characters)");
+    let listed = "expected a release tag, such as a-v23.10.0 (up to 64 characters; allowed prefixes: a, b)";
     assert_eq!(error(&["a", "b"]), listed);
 }

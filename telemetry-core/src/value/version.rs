@@ -82,7 +82,7 @@ impl fmt::Display for Version {
 
 /// The text is not a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a version such as 23.10.0.0 or 26.2.0-prerelease of at most 32 characters, with words from a fixed list")]
+#[error("expected a version, such as 23.10.0.0 or 26.2.0-prerelease (up to 32 characters, known suffixes only)")]
 pub struct ParseVersionError;
 
 /// The maximum length of a tag in characters.
@@ -185,7 +185,7 @@ impl<P> Hash for Tag<P> {
 
 /// The text is not a release tag, or has an unknown prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a release tag such as {} of at most {MAX_TAG_LENGTH} characters{}", example(.prefixes), list_of_prefixes(.prefixes))]
+#[error("expected a release tag, such as {} (up to {MAX_TAG_LENGTH} characters{})", example(.prefixes), list_of_prefixes(.prefixes))]
 pub struct ParseTagError {
     pub(crate) prefixes: &'static [&'static str],
 }
@@ -195,7 +195,7 @@ fn example(prefixes: &[&str]) -> String {
 }
 
 fn list_of_prefixes(prefixes: &[&str]) -> String {
-    if prefixes.is_empty() { String::new() } else { format!("; a prefix must be one of {}", prefixes.join(", ")) }
+    if prefixes.is_empty() { String::new() } else { format!("; allowed prefixes: {}", prefixes.join(", ")) }
 }
 
 /// The words that a version or tag can contain after its numbers.

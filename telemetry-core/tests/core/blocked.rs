@@ -13,7 +13,7 @@ const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 #[test]
 fn a_remote_sink_that_blocks_is_abandoned_after_10_s() {
     let late = "no answer within 10 s; it may have arrived";
-    let stuck = "it has been stuck since an earlier call";
+    let stuck = "still blocked in an earlier call";
     let rows =
         [(Act::Block, DELIVERIES, &[late, stuck]), (Act::Block, &[Call::Open], &["no answer within 10 s", stuck])];
     let begun = rows.map(|(act, at, results)| {
@@ -45,7 +45,7 @@ fn a_remote_sink_without_a_destination_in_time_is_left_out() {
     let blocks = Fault::new(Act::Block, &[Call::Destination]);
     let written = reports(host(&transcript).setting(blocks).sink::<Faulty<Remote>>(), &transcript, 2);
 
-    let line = "Telemetry sink Faulty (core) can't be used: its startup check failed (it took longer than 10 s)";
+    let line = "Telemetry sink Faulty (core) can't be used: its startup check failed (timed out after 10 s)";
     assert_eq!(outcomes(&written), [SENT; 2]);
     assert_eq!(warnings(&written), [line]);
 }
@@ -57,8 +57,8 @@ fn a_blocked_local_sink_prevents_sending_and_a_silent_one_is_one_warning() {
     let faulty = |(transcript, fault)| start(host(transcript).setting(fault).sink::<Faulty<Local>>());
     let running: Vec<_> = transcripts.iter().zip(faults).map(faulty).collect();
 
-    let stuck = "Telemetry report not sent: a log could not write it, and what is not logged is not sent; Faulty (core): \
-                 it has been stuck since an earlier call";
+    let stuck = "Telemetry report not sent: the report must be logged first, but logging failed; Faulty (core): \
+                 still blocked in an earlier call";
     assert_eq!([running[0].report().to_string(), running[1].report().to_string()], [stuck, SENT]);
 
     for transcript in transcripts {
@@ -184,10 +184,10 @@ fn a_late_provider_is_abandoned_and_not_restarted() {
     let host = host(&transcript).provider(blocks).provider(Supplied::<Gamma>::default()).supply::<Gamma>(waits_once);
     let telemetry = start(host);
 
-    let absent = |outcome: event::Outcome| outcome.to_string().split_once("absent: ").unwrap().1.to_owned();
-    assert_eq!(absent(telemetry.report()), "beta (it took longer than 5 s), gamma (it took longer than 10 s)");
+    let absent = |outcome: event::Outcome| outcome.to_string().split_once("omitted: ").unwrap().1.to_owned();
+    assert_eq!(absent(telemetry.report()), "beta (timed out after 5 s), gamma (timed out after 10 s)");
     assert_eq!(telemetry.status().stuck_providers(), 1);
-    assert_eq!(absent(telemetry.report()), "beta (it has been stuck since an earlier call), gamma (it is busy)");
+    assert_eq!(absent(telemetry.report()), "beta (still blocked in an earlier call), gamma (it is busy)");
     assert_eq!(logged(&transcript.written()), [ALPHA; 2]);
     assert_eq!(calls.load(Ordering::SeqCst), 1);
 

@@ -134,14 +134,14 @@ fn more_values_widen_a_field_and_fewer_narrow_it() {
     let count = json!({});
     let labels = |names: &[&str]| json!({ "type": "label", "labels": names });
 
-    check_diff(&count, &json!({ "type": "integer" }), &["widened: a: a count became an integer"]);
-    check_diff(&count, &json!({ "optional": true }), &["widened: a: it may be absent"]);
-    check_diff(&json!({ "optional": true }), &count, &["narrowed: a: it is never absent alone"]);
-    check_diff(&labels(&["A"]), &labels(&["B", "A", "C"]), &["widened: a: more labels: B, C"]);
+    check_diff(&count, &json!({ "type": "integer" }), &["widened: a: type changed from count to integer"]);
+    check_diff(&count, &json!({ "optional": true }), &["widened: a: now optional"]);
+    check_diff(&json!({ "optional": true }), &count, &["narrowed: a: now required"]);
+    check_diff(&labels(&["A"]), &labels(&["B", "A", "C"]), &["widened: a: labels added: B, C"]);
     check_diff(&labels(&["A", "B"]), &labels(&["B", "A"]), &[]);
-    check_diff(&labels(&["A"]), &count, &["widened: a: a label became a count"]);
+    check_diff(&labels(&["A"]), &count, &["widened: a: type changed from label to count"]);
 
-    let both = ["widened: a: more labels: B", "narrowed: a: fewer labels: A"];
+    let both = ["widened: a: labels added: B", "narrowed: a: labels removed: A"];
     check_diff(&labels(&["A"]), &labels(&["B"]), &both);
 }
 
@@ -149,13 +149,13 @@ fn more_values_widen_a_field_and_fewer_narrow_it() {
 fn a_changed_description_is_a_change_of_meaning() {
     let was = json!({ "reason": null, "says": "counts", "deprecated": null, "sectionMeaning": "Cards." });
     for (name, now, expected) in [
-        ("unit", json!("cores"), "re-meant: a: unit: \"bytes\" became \"cores\""),
-        ("unit", json!(null), "re-meant: a: unit: \"bytes\" became nothing"),
-        ("meaning", json!("How heavy."), "re-meant: a: meaning: \"How large.\" became \"How heavy.\""),
-        ("reason", json!("Sold"), "re-meant: a: reason: nothing became \"Sold\""),
-        ("says", json!("identifies"), "re-meant: a: what it says: \"counts\" became \"identifies\""),
-        ("deprecated", json!("see b"), "re-meant: a: replacement: nothing became \"see b\""),
-        ("sectionMeaning", json!("Disks."), "re-meant: a: meaning of its section: \"Cards.\" became \"Disks.\""),
+        ("unit", json!("cores"), "redefined: a: unit changed from \"bytes\" to \"cores\""),
+        ("unit", json!(null), "redefined: a: unit changed from \"bytes\" to none"),
+        ("meaning", json!("How heavy."), "redefined: a: meaning changed from \"How large.\" to \"How heavy.\""),
+        ("reason", json!("Sold"), "redefined: a: reason changed from none to \"Sold\""),
+        ("says", json!("identifies"), "redefined: a: sensitivity changed from \"counts\" to \"identifies\""),
+        ("deprecated", json!("see b"), "redefined: a: replacement changed from none to \"see b\""),
+        ("sectionMeaning", json!("Disks."), "redefined: a: section meaning changed from \"Cards.\" to \"Disks.\""),
     ] {
         let mut changed = was.clone();
         changed[name] = now;

@@ -61,8 +61,7 @@ fn an_unused_source_is_an_error() {
 fn reports_more_often_than_every_hour_are_for_this_machine_only() {
     let error = "a first report or an interval of less than an hour is for this machine only, not for \
                  https://telemetry.example.com:443: choose longer times";
-    let unusable =
-        format!("Telemetry report not sent: no sink can be used: RemoteTranscript (telemetry_core): {error}");
+    let unusable = format!("Telemetry report not sent: no usable sink: RemoteTranscript (telemetry_core): {error}");
     let second = Duration::from_secs(1);
 
     for (first, interval) in [(HOUR, HOUR - second), (HOUR - second, 24 * HOUR)] {
@@ -143,7 +142,7 @@ fn sections_and_fields_with_the_same_name_are_errors() {
                     out, or rename its field";
     let outcomes = check(nearby(), |host| host.provider(by_hand::<Gpu>()).provider(by_hand::<OtherGpu>()), &[sections]);
 
-    assert!(outcomes[0].ends_with(&format!("; absent: gpu ({sections})")), "{outcomes:?}");
+    assert!(outcomes[0].ends_with(&format!("; omitted: gpu ({sections})")), "{outcomes:?}");
     check(nearby(), |host| host.provider(by_hand::<OtherGpu>()).provider(by_hand::<Gpu>()), &[sections]);
 
     let map = "two crates declare the telemetry section `gpu`, acme-map 1.0.0 and acme-one 1.0.0: leave one of them out, or \

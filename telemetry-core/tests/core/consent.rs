@@ -20,7 +20,8 @@ fn check(change: impl FnOnce(Builder) -> Builder, status: &str, why: &str) -> Ve
     assert_eq!(steps_without(Warning, &written), [Notice, Report, Outcome]);
     let heading = format!("Telemetry not sent; {status}:");
     assert!(written.contains(&Written::Report { heading, text: ALPHA.to_owned() }), "{written:#?}");
-    assert_eq!(outcomes(&written), [format!("Telemetry report not sent: {status}, {why}")]);
+    let separator = if status == "opted out" { " " } else { ", " };
+    assert_eq!(outcomes(&written), [format!("Telemetry report not sent: {status}{separator}{why}")]);
 
     notice(&written).to_vec()
 }
@@ -118,7 +119,7 @@ fn consent_is_asked_before_each_attempt() {
     };
     let written = one_report(without_waits(host(&transcript)).consent(consent), &transcript);
     let outcome =
-        "Telemetry report not delivered to http://localhost:8080: HTTP 503; opted out, since the server is opted out";
+        "Telemetry report not delivered to http://localhost:8080: HTTP 503; opted out since the server is opted out";
     assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
     assert_eq!(outcomes(&written), [outcome]);
 }
@@ -151,7 +152,7 @@ fn a_missing_endpoint_is_reported_before_consent() {
         let written = one_report(source(host(&transcript)), &transcript);
         let heading = "Telemetry not sent; no endpoint configured:".to_owned();
         assert_eq!(written[written.len() - 2], Written::Report { heading, text: ALPHA.to_owned() });
-        assert_eq!(outcomes(&written).last(), Some(&"Telemetry report not sent: no endpoint configured"));
+        assert_eq!(outcomes(&written).last(), Some(&"Telemetry report not sent: no endpoint is configured"));
     }
 
     assert_eq!(notice(&transcript.written())[5], "Telemetry reports go nowhere: no endpoint is configured");
@@ -187,7 +188,7 @@ fn switching_reports_off_is_logged_at_once_or_in_the_outcome_of_a_running_report
     telemetry.previewed();
     telemetry.set_consent(OFF);
     let written = transcript.when(TIMEOUT, |written| written.len() == 2);
-    let line = "Telemetry consent has changed: opted out, on the settings page";
+    let line = "Telemetry consent has changed: opted out on the settings page";
     assert_eq!(written[1], Written::Consent(line.to_owned()));
 
     drop(telemetry);
@@ -195,7 +196,7 @@ fn switching_reports_off_is_logged_at_once_or_in_the_outcome_of_a_running_report
     let (telemetry, transcript) = waiting_after(busy(200), |host| host);
     telemetry.set_consent(OFF);
     let written = transcript.after_outcomes(1, TIMEOUT);
-    assert!(outcomes(&written)[0].ends_with("; opted out, on the settings page"), "{written:#?}");
+    assert!(outcomes(&written)[0].ends_with("; opted out on the settings page"), "{written:#?}");
 
     telemetry.set_consent(Consent::Granted);
     let written = transcript.when(TIMEOUT, |written| steps(written).contains(&ConsentChanged));
@@ -224,6 +225,6 @@ fn opting_out_during_collection_prevents_sending() {
     release.open();
     let outcome = report.wait(TIMEOUT).unwrap().to_string();
 
-    assert_eq!(outcome, "Telemetry report not sent: opted out, while this program was running");
+    assert_eq!(outcome, "Telemetry report not sent: opted out while this program was running");
     assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome]);
 }

@@ -121,7 +121,7 @@ fn nobody_learns_what_was_used_without_consent() {
     let [second, third, fourth, last] = [3, 4, 5, 7].map(beside_alpha);
     assert_eq!(logged(&written), [ALPHA, &second, &third, &fourth, ALPHA, &last]);
     assert_eq!(posted(&written), [ALPHA, &second, ALPHA, &last]);
-    assert!(outcomes(&written)[0].ends_with("; absent: imports (counting starts with this report)"), "{written:#?}");
+    assert!(outcomes(&written)[0].ends_with("; omitted: imports (counting starts with this report)"), "{written:#?}");
 }
 
 #[test]

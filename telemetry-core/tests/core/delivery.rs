@@ -5,7 +5,7 @@ use crate::common::*;
 
 const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 const NO_LOG: &str =
-    "Telemetry report not sent: no log took it, or the notice before it, and what is not logged is not sent";
+    "Telemetry report not sent: the report and the startup notice must be logged first, but logging is unavailable";
 
 #[test]
 fn a_report_is_logged_and_then_sent_unchanged() {
@@ -28,7 +28,7 @@ fn a_report_without_a_section_is_neither_logged_nor_sent() {
     let fails = by::<Alpha, _>(async |_| Err(CollectError::Unavailable("it is broken")));
     let written = one_report(with_sinks(&transcript).provider(fails), &transcript);
 
-    let line = "Telemetry report not sent: no section could be collected; absent: alpha (it is broken)";
+    let line = "Telemetry report not sent: no section could be collected; omitted: alpha (it is broken)";
     assert_eq!(steps(&written), [Notice, Outcome]);
     assert_eq!(outcomes(&written), [line]);
 }
@@ -60,8 +60,7 @@ fn check_local(act: Act, at: &'static [Call], why: &str, expected_steps: &[Step]
     let written = reports(faulty(host(&transcript)), &transcript, 2);
     assert_eq!(steps(&written), expected_steps);
 
-    let unsent =
-        format!("Telemetry report not sent: a log could not write it, and what is not logged is not sent{answer}");
+    let unsent = format!("Telemetry report not sent: the report must be logged first, but logging failed{answer}");
     assert_eq!(outcomes(&written), [if expected_steps.contains(&Posted) { SENT } else { &unsent }; 2]);
 
     let warning = format!("Telemetry sink Faulty (core) failed: {why}");
@@ -133,7 +132,7 @@ fn a_faulty_remote_sink_is_a_failed_delivery() {
 
 const FAULTY: &str = "Telemetry report not delivered to http://127.0.0.9:80";
 const NOT_DELIVERED: &str = "Telemetry report not delivered to http://localhost:8080";
-const OPTED_OUT: &str = "opted out, while this program was running";
+const OPTED_OUT: &str = "opted out while this program was running";
 
 /// Ends the wait after a failed attempt.
 #[track_caller]
@@ -144,7 +143,7 @@ fn check_cut_off(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &
 
     assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
     assert_eq!(outcomes(&written), [outcome]);
-    let attempt = "Telemetry attempt 1 to http://localhost:8080 failed: HTTP 503; trying again in 200.0 s";
+    let attempt = "Telemetry delivery attempt 1 to http://localhost:8080 failed, retrying in 200.0 s: HTTP 503";
     assert!(written.contains(&Written::Attempt(attempt.to_owned())), "{written:#?}");
 }
 
@@ -161,7 +160,7 @@ fn an_end_between_attempts_reports_the_last_result() {
         telemetry.set_consent(Consent::opted_out("for now"));
         telemetry.set_consent(Consent::Granted);
     };
-    check_cut_off(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out, for now"));
+    check_cut_off(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out for now"));
 }
 
 /// Opts out while a sink is sending that never returns. Returns the outcome.

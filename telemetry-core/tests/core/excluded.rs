@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use crate::common::*;
 
 const EXCLUDED: &str = "excluded by the operator";
-const HELD_BACK: &str = "it is new, and held back for another 23 h";
+const HELD_BACK: &str = "newly added, held back for another 23 h";
 
 /// In 23 hours. Half a minute less, because the text rounds up to whole minutes.
 fn later() -> SystemTime {
@@ -61,8 +61,8 @@ fn check_all(paths: &[(&str, Option<SystemTime>)], absent: &str) {
 
 #[test]
 fn a_section_without_a_required_field_is_absent() {
-    check_all(&[("gamma.count", None)], "gamma (the operator excluded its required field count)");
-    let held_back = "gamma (its required field count is new, and held back for another 23 h)";
+    check_all(&[("gamma.count", None)], "gamma (the operator excluded the required field count)");
+    let held_back = "gamma (the new required field count is held back for another 23 h)";
     check_all(&[("gamma.count", Some(later()))], held_back);
     check_all(&[("beta.flag", None), ("beta.count", None)], "beta (excluded by the operator)");
 }
@@ -81,13 +81,13 @@ fn a_held_back_section_returns_when_complete() {
     let last = Some(later() + HOUR);
 
     // A section without required fields returns with its first field.
-    check_all(&[("beta.count", last), ("beta.flag", first)], "beta (it is new, and held back for another 23 h)");
+    check_all(&[("beta.count", last), ("beta.flag", first)], "beta (newly added, held back for another 23 h)");
 
-    let required = "gamma (it is new, and held back for another 24 h)";
+    let required = "gamma (newly added, held back for another 24 h)";
     check_all(&[("gamma.count", last), ("gamma.flag", first)], required);
     check_all(&[("gamma.count", first), ("gamma.flag", last)], &format!("gamma ({HELD_BACK})"));
 
-    let members = "members (it is new, and held back for another 24 h)";
+    let members = "members (newly added, held back for another 24 h)";
     check_all(&[("members", last), ("members.*", first)], members);
     check_all(&[("members", first), ("members", last)], members);
 }

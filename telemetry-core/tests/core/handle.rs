@@ -48,7 +48,7 @@ fn remote_receivers_get_at_most_one_report_an_hour() {
         };
         assert!((begin + HOUR..=Instant::now() + HOUR).contains(allowed_at), "{allowed_at:?}");
         let line =
-            "Telemetry report not sent: a receiver that is not on this machine gets one an hour; ask again in 60 min";
+            "Telemetry report not sent: reports to remote receivers are limited to one per hour. Fix: retry in 60 min";
         assert_eq!(outcome.to_string(), line);
     }
 

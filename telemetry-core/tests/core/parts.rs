@@ -37,7 +37,7 @@ fn a_provider_that_fails_costs_only_its_own_fields() {
     let fails = || by::<MoreGamma, _>(async |_| Err(CollectError::NotSupplied));
     let first = WHOLE.replace(",\n    \"size\": 2", "");
 
-    let why = "the host supplies no values for it";
+    let why = "not provided by the application";
     check_report(bare().provider(gamma()).provider(fails()), &first, &format!("gamma.size ({why})"));
 
     let neither = bare().provider(by::<Gamma, _>(async |_| Err(CollectError::NotSupplied))).provider(fails());

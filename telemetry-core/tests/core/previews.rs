@@ -137,7 +137,7 @@ fn a_single_report_is_sent_at_once_but_an_hour_after_the_last() {
 
     let (steps, outcome) = once(elsewhere(), minutes(59), pending());
     let early =
-        "Telemetry report not sent: a receiver that is not on this machine gets one an hour; ask again in 1 min";
+        "Telemetry report not sent: reports to remote receivers are limited to one per hour. Fix: retry in 1 min";
     assert_eq!(steps, []);
     assert_eq!(outcome.to_string(), early);
 }

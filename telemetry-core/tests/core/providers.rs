@@ -23,7 +23,7 @@ where
 #[test]
 fn a_failed_section_is_absent_with_its_reason() {
     for (error, absent) in [
-        (CollectError::NotSupplied, "beta (the host supplies no values for it)"),
+        (CollectError::NotSupplied, "beta (not provided by the application)"),
         (CollectError::NotThere("it is switched off"), "beta (it is switched off)"),
         (DOWN, "beta (it is down)"),
         (CollectError::Denied("no right to read it"), "beta (no right to read it)"),
@@ -49,7 +49,7 @@ fn a_section_without_values_is_absent_with_their_causes() {
 #[test]
 fn a_field_without_a_value_is_absent_with_its_cause() {
     for (flag, absent) in [
-        (Reading::default(), "beta.flag (the host supplies no values for it)"),
+        (Reading::default(), "beta.flag (not provided by the application)"),
         (Reading::Absent(DOWN), "beta.flag (it is down)"),
         (Reading::NotApplicable, ""),
     ] {
@@ -93,7 +93,7 @@ fn a_report_after_a_panic_has_new_values() {
 
     let whole = |count| format!("{},\n  \"beta\": {{\n    \"count\": {count}\n  }}\n}}", ALPHA.trim_end_matches("\n}"));
     assert_eq!(logged(&written), [whole(0).as_str(), ALPHA, ALPHA, &whole(3)]);
-    assert!(outcomes(&written)[1].ends_with("; absent: beta (it panicked)"), "{written:#?}");
+    assert!(outcomes(&written)[1].ends_with("; omitted: beta (it panicked)"), "{written:#?}");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn supplied_values_replace_a_providers_own() {
     check_report(looks().supply::<Alpha>(async |_| panic!("in the host's source")), "{}", "alpha (it panicked)");
 
     let itself = async |cx: &Context| cx.supplied::<Alpha>().await.unwrap();
-    check_report(looks().supply(itself), "{}", "alpha (the host's source of this section asks for it itself)");
+    check_report(looks().supply(itself), "{}", "alpha (the application's source for this section depends on itself)");
 }
 
 #[test]

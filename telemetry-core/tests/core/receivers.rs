@@ -26,7 +26,11 @@ fn only_a_busy_or_unreachable_receiver_gets_up_to_three_attempts() {
     let not_delivered = |why| format!("Telemetry report not delivered to http://localhost:8080: {why}");
     let third = "Telemetry report sent to http://localhost:8080: taken (3 attempts)";
     check([busy(0), DeliverError::Unreachable("refused".into())], &three_attempts, third);
-    check([busy(0), busy(0), busy(0)], &three_attempts, &not_delivered("HTTP 503 (3 attempts)"));
+    check(
+        [busy(0), busy(0), busy(0)],
+        &three_attempts,
+        "Telemetry report not delivered to http://localhost:8080 (3 attempts): HTTP 503",
+    );
     check([busy(301)], &one_attempt, &not_delivered("HTTP 503"));
 
     let sizes = "HTTP 413; of its 85 bytes, beta has 32, alpha has 16";
@@ -91,8 +95,8 @@ fn a_failing_receiver_is_one_warning() {
 
     let failed = "Telemetry report not delivered to http://localhost:8080: HTTP 500";
     let warned = format!("! {failed}");
-    let three = format!("{SENT}; 3 reports before it were not delivered");
-    let one = format!("{SENT}; 1 report before it was not delivered");
+    let three = format!("{SENT}; the previous 3 reports were not delivered");
+    let one = format!("{SENT}; the previous report was not delivered");
     assert_eq!(outcomes_of(answers.map(Answer::clone)), [SENT, &warned, failed, failed, &three, SENT, &warned, &one]);
 }
 
@@ -105,7 +109,7 @@ fn a_wrong_receipt_is_one_warning() {
 
     let matches = format!("{SENT}, receipt matches");
     let differs = format!(
-        "{SENT}, receipt differs (the receiver got a text with the SHA-256 {}: check for a proxy that changes reports)",
+        "{SENT}, receipt differs (the receiver got a body with SHA-256 {}; a proxy may be modifying reports)",
         "3f".repeat(32)
     );
     let warned = format!("! {differs}");
@@ -120,12 +124,12 @@ fn a_receiver_with_status_gone_is_not_asked_again() {
     assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Report, Outcome]);
     assert_eq!(logged(&written), [ALPHA; 2]);
 
-    let heading = "Telemetry not sent; the receiver is gone:".to_owned();
+    let heading = "Telemetry not sent; the receiver no longer accepts reports:".to_owned();
     assert_eq!(written[5], Written::Report { heading, text: ALPHA.to_owned() });
 
-    let gone =
-        "Telemetry report not delivered to http://localhost:8080: HTTP 410; it is not asked again before a restart";
-    let later = "Telemetry report not sent: the receiver wants no more reports; a restart tries it again";
+    let gone = "Telemetry report not delivered to http://localhost:8080: HTTP 410; no more reports will be sent there until a restart";
+    let later =
+        "Telemetry report not sent: the receiver no longer accepts reports (sending will resume after a restart)";
     assert_eq!(outcomes(&written), [gone, later]);
 }
 
@@ -163,8 +167,8 @@ fn an_outcome_has_receipts_key_and_the_next_due_time() {
     assert!((HOUR - TIMEOUT..=HOUR).contains(&until), "{until:?}");
 
     let details: Vec<_> = outcome.details().map(|line| line.to_string()).collect();
-    let reference = details[0].strip_prefix("Telemetry report ").unwrap();
-    assert!(reference.starts_with(&format!("key {}; next report at 20", sent.unwrap())));
+    let reference = details[0].strip_prefix("Telemetry report details: ").unwrap();
+    assert!(reference.starts_with(&format!("idempotency key {}; next report at 20", sent.unwrap())));
     assert!(reference.ends_with('Z'));
     assert_eq!(format!("{outcome:#}"), format!("{outcome}; {reference}"));
 }
@@ -179,5 +183,5 @@ fn a_summary_has_the_whole_reason_and_details_name_each_cause() {
     assert_eq!(outcome.summary().as_str(), summary);
 
     let first = outcome.details().next().map(|line| line.to_string());
-    assert_eq!(first.as_deref(), Some("Absent from the report: beta (the host supplies no values for it)"));
+    assert_eq!(first.as_deref(), Some("Omitted from the report: beta (not provided by the application)"));
 }

@@ -211,8 +211,8 @@ fn few(count: u128) -> BTreeMap<Identifier, Word> {
 #[test]
 fn empty_maps_and_sections_over_64_kib_are_absent() {
     let members = |count| bare().provider(alpha()).provider(by(async move |_| Ok(Members(few(count)))));
-    check_report(members(0), ALPHA, "members (its map has no entries)");
-    check_report(members(2000), ALPHA, "members (it is too large: 102021 bytes)");
+    check_report(members(0), ALPHA, "members (the map is empty)");
+    check_report(members(2000), ALPHA, "members (too large at 102021 bytes)");
 
     let large = members(1200).preview().unwrap().into_report();
     assert!(large.text().len() > 60_000);

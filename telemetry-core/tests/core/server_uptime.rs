@@ -30,8 +30,8 @@ fn a_scheduled_report_waits_for_its_server() {
 
     let written = transcript.after_outcomes(1, TIMEOUT);
     let Written::Delay(delay) = &written[1] else { panic!("{written:#?}") };
-    assert!(delay.starts_with("Telemetry report waits until 20"));
-    assert!(delay.ends_with("Z: the server started 0 s ago"));
+    assert!(delay.starts_with("Telemetry report postponed until 20"));
+    assert!(delay.ends_with("Z: the server started only 0 s ago"));
     assert_eq!(steps(&written), [Notice, Delay, Report, Opened, Posted, Outcome]);
     assert!(kept.recv().unwrap().contains("\"lastReport\": null"), "a restart would skip a day");
 

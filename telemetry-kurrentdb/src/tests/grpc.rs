@@ -282,5 +282,5 @@ fn other_responses_have_a_cause_without_text_of_the_node() {
 #[test]
 fn a_later_epoch_is_not_the_first() {
     let later = event(r#"{"epochId": "b02f1ba6-98a3-473f-ade7-dcd1476b2149", "epochPosition": 4096}"#);
-    check_answer(later, "absent: the first epoch of this database is not recorded");
+    check_answer(later, "absent: the database's first epoch wasn't recorded");
 }

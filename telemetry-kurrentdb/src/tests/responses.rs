@@ -9,7 +9,7 @@ use super::*;
 
 #[test]
 fn each_response_has_its_own_cause() {
-    let no_drive = "absent: the node's statistics list no drive: it is in memory, or there is a blank in its data path";
+    let no_drive = "absent: the node's statistics list no drive because its database is in memory or its data path contains a space";
     let started = Answer::json(r#"{"proc-startTime": "2016-01-01T00:00:00.0000000Z"}"#);
 
     for (path, answer, field, expected) in [
@@ -26,7 +26,7 @@ fn each_response_has_its_own_cause() {
         (STATS, Answer::status(503), "environment.totalMemory", "absent: /stats?group=false is not ready"),
         (STATS, Answer::json("{}"), "uptime", "absent: the node does not say when it started"),
         (STATS, Answer::json("{}"), "environment.totalDiskSpace", no_drive),
-        (STATS, Answer::json("{}"), "environment.totalMemory", "absent: the node does not say it"),
+        (STATS, Answer::json("{}"), "environment.totalMemory", "absent: not reported by the node"),
         (STATS, Answer::json(r#"{"sys-totalMem": 15165537484}"#), "environment.totalMemory", "15165537484"),
         // The clock of this machine can differ from the node's.
         (STATS, started.with_header("date", "Fri, 01 Jan 2016 00:01:11 GMT"), "uptime", "\"00:01:11\""),
@@ -86,7 +86,7 @@ fn each_missing_value_has_its_own_cause() {
 
     let expected = [
         ("cluster.nodeState", "absent: /info is not ready"),
-        ("cluster.nodeId", "absent: gossip does not tell which member is this node"),
+        ("cluster.nodeId", "absent: can't identify this node in the gossip response"),
         ("configuration.insecure", "absent: the node returned an invalid value"),
     ];
     check(&report_of(node), &expected);

@@ -30,10 +30,10 @@ fn gossip_calls_an_initializing_node_unknown() {
 #[test]
 fn an_election_without_a_result_has_a_precise_cause() {
     for (state, field, cause) in [
-        (ClusterState::LeaderDied, "cluster.leaderId", "absent: the leader that gossip names is not alive"),
-        (ClusterState::PreLeader, "cluster.leaderId", "absent: there is only a PreLeader so far"),
-        (ClusterState::Unknown, "cluster.leaderId", "absent: there is no leader"),
-        (ClusterState::DiscoverLeader, "database.epochNumber", "absent: the node has not taken part in an election"),
+        (ClusterState::LeaderDied, "cluster.leaderId", "absent: gossip reports the leader as dead"),
+        (ClusterState::PreLeader, "cluster.leaderId", "absent: the elected leader is still in the PreLeader state"),
+        (ClusterState::Unknown, "cluster.leaderId", "absent: the cluster has no leader"),
+        (ClusterState::DiscoverLeader, "database.epochNumber", "absent: the node hasn't taken part in an election yet"),
     ] {
         check(&report_of(SimulatedNode::release(Release::V23_10, state)), &[(field, cause)]);
     }

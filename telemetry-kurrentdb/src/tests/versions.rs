@@ -66,7 +66,7 @@ fn missing_operator_values_have_the_cause_of_the_host() {
     let node = SimulatedNode::recorded("25.0/defaults").start().unwrap();
     let edition = |values| value(&report(at(&node.url()).operator_values(values)), "edition");
 
-    assert_eq!(edition(OperatorValues::default()), "absent: the host supplies no values for it");
+    assert_eq!(edition(OperatorValues::default()), "absent: not provided by the application");
 
     let left_out = OperatorValues::default().edition(Err(CollectError::NotThere("it was left out")));
     assert_eq!(edition(left_out), "absent: it was left out");

@@ -24,13 +24,13 @@ impl FromNode for Cluster {
     }
 }
 
-const NO_LEADER: CollectError = CollectError::NotThere("there is no leader");
-const DEAD_LEADER: CollectError = CollectError::NotThere("the leader that gossip names is not alive");
-const ONLY_PRE_LEADER: CollectError = CollectError::NotThere("there is only a PreLeader so far");
-const TWO_LEADERS: CollectError = CollectError::Invalid("two nodes say that they lead");
-const NO_LEADER_ID: CollectError = CollectError::Invalid("the leader has no identifier that is a random UUID");
-const NO_OWN_ENTRY: CollectError = CollectError::Invalid("gossip does not tell which member is this node");
-const NO_NODE_ID: CollectError = CollectError::Invalid("this node has no identifier that is a random UUID");
+const NO_LEADER: CollectError = CollectError::NotThere("the cluster has no leader");
+const DEAD_LEADER: CollectError = CollectError::NotThere("gossip reports the leader as dead");
+const ONLY_PRE_LEADER: CollectError = CollectError::NotThere("the elected leader is still in the PreLeader state");
+const TWO_LEADERS: CollectError = CollectError::Invalid("more than one node claims to be the leader");
+const NO_LEADER_ID: CollectError = CollectError::Invalid("the leader's identifier is not a random UUID");
+const NO_OWN_ENTRY: CollectError = CollectError::Invalid("can't identify this node in the gossip response");
+const NO_NODE_ID: CollectError = CollectError::Invalid("this node's identifier is not a random UUID");
 
 /// A cluster normally has one live leader. It has none during an election, and sometimes two right after it.
 fn leader_id(members: &Members) -> Result<Identifier, CollectError> {

@@ -13,7 +13,7 @@ pub fn read_flag(text: &str) -> Result<bool, CollectError> {
     text.trim().to_ascii_lowercase().parse().map_err(|_| NO_FLAG)
 }
 
-const NO_FLAG: CollectError = CollectError::Invalid("the server's option is neither true nor false");
+const NO_FLAG: CollectError = CollectError::Invalid("expected the server option to be true or false");
 
 /// Reads a number. Ignores spaces around it.
 ///
@@ -24,7 +24,7 @@ pub fn read_number(text: &str) -> Result<u32, CollectError> {
     text.trim().parse().map_err(|_| NO_NUMBER)
 }
 
-const NO_NUMBER: CollectError = CollectError::Invalid("the server's option is not a whole number");
+const NO_NUMBER: CollectError = CollectError::Invalid("expected the server option to be an integer");
 
 impl RunProjections {
     /// Reads the option: a name in any case, or its number.
@@ -42,7 +42,7 @@ impl RunProjections {
     }
 }
 
-const NO_PROJECTIONS: CollectError = CollectError::Invalid("the server's option is neither None, System nor All");
+const NO_PROJECTIONS: CollectError = CollectError::Invalid("expected the server option to be None, System or All");
 
 impl AuthorizationType {
     /// Reads the option. The name of a plug-in becomes `Other`.

@@ -8,11 +8,11 @@ use crate::{DEFAULT_CHUNK_SIZE, Database, active_chunk, epoch};
 /// Earlier releases list the option `ChunkSize`, but ignore it.
 const FIRST_WITH_SIZED_CHUNKS: [u32; 2] = [24, 6];
 
-const NO_ELECTION: CollectError = CollectError::NotThere("the node has not taken part in an election");
-const NO_FIRST_EPOCH: CollectError = CollectError::NotThere("the first epoch of this database is not recorded");
-const NO_CHECKPOINT: CollectError = CollectError::Invalid("the node does not say how much it has written");
-const NO_CHUNK_SIZE: CollectError = CollectError::Invalid("the node does not say how large its chunks are");
-const EMPTY_CHUNKS: CollectError = CollectError::Invalid("the node says that its chunks have no size");
+const NO_ELECTION: CollectError = CollectError::NotThere("the node hasn't taken part in an election yet");
+const NO_FIRST_EPOCH: CollectError = CollectError::NotThere("the database's first epoch wasn't recorded");
+const NO_CHECKPOINT: CollectError = CollectError::Invalid("the node doesn't report its writer checkpoint");
+const NO_CHUNK_SIZE: CollectError = CollectError::Invalid("the node doesn't report its chunk size");
+const EMPTY_CHUNKS: CollectError = CollectError::Invalid("the node reports a chunk size of zero");
 
 impl FromNode for Database {
     async fn read(node: NodeReader<'_>) -> Result<Self, CollectError> {

@@ -80,7 +80,7 @@ impl Cgroups {
     pub(crate) fn are_of_kubernetes(&self) -> Result<bool, CollectError> {
         match &self.listed {
             Some(listed) => Ok(listed.contains("kubepods")),
-            None if cfg!(target_os = "linux") => Err(CollectError::Unavailable("/proc/self/cgroup can't be read")),
+            None if cfg!(target_os = "linux") => Err(CollectError::Unavailable("can't read /proc/self/cgroup")),
             None => Ok(false),
         }
     }

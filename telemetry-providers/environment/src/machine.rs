@@ -13,13 +13,14 @@ use crate::os_release::OsRelease;
 use crate::process::{is_started_at, shares_root};
 use crate::{Architecture, file, resources};
 
-const NO_CORES: CollectError = CollectError::Unavailable("the system does not say how many cores there are");
-const UNSEEN: CollectError = CollectError::NotThere("the server's process can't be seen from here");
-const CONTAINED: CollectError = CollectError::NotThere("a container can't see how many cores the machine has");
+const NO_CORES: CollectError = CollectError::Unavailable("can't determine the number of CPU cores");
+const UNSEEN: CollectError = CollectError::NotThere("the server process isn't visible to this process");
+const CONTAINED: CollectError =
+    CollectError::NotThere("the machine's CPU core count isn't visible from inside a container");
 const UNMARKED: CollectError =
-    CollectError::NotThere("this process can't see all others, as in a container, but nothing marks it as one");
-const NO_MEMORY: CollectError = CollectError::Unavailable("the system does not say how much memory there is");
-const NO_ARCHITECTURE: CollectError = CollectError::NotThere("the processor architecture has no name in reports");
+    CollectError::NotThere("some processes are hidden, as in a container, but no container runtime was detected");
+const NO_MEMORY: CollectError = CollectError::Unavailable("can't determine the total memory");
+const NO_ARCHITECTURE: CollectError = CollectError::NotThere("unrecognized CPU architecture");
 
 /// The machine of this process. Create a new value for each report. A host can take single values from it,
 /// such as [`Machine::cores`], and supply the others.
@@ -66,7 +67,7 @@ impl Machine {
     pub fn operating_system(&self) -> Result<OperatingSystem, CollectError> {
         match OperatingSystem::of_target(env::consts::OS) {
             Some(OperatingSystem::Linux) => Ok(self.release().system),
-            other => other.ok_or(CollectError::NotThere("the operating system has no name in reports")),
+            other => other.ok_or(CollectError::NotThere("unrecognized operating system")),
         }
     }
 

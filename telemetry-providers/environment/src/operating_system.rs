@@ -124,10 +124,9 @@ fn windows_version(text: &str) -> Result<Version, CollectError> {
     }
 }
 
-const NO_SYSTEM_VERSION: CollectError = CollectError::Unavailable("the system does not say its version");
+const NO_SYSTEM_VERSION: CollectError = CollectError::Unavailable("can't determine the OS version");
 
-pub(crate) const NO_NUMBERS: CollectError =
-    CollectError::Invalid("the version of the system is not one to four numbers");
+pub(crate) const NO_NUMBERS: CollectError = CollectError::Invalid("expected an OS version of one to four numbers");
 
 /// Accepts only numbers, because the version of a custom build could contain a name.
 pub(crate) fn parse_version(text: &str) -> Result<Version, CollectError> {

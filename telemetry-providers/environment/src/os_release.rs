@@ -41,9 +41,9 @@ impl OsRelease {
     }
 }
 
-const UNREAD: CollectError = CollectError::Unavailable("the system's os-release file can't be read");
-const UNNAMED: CollectError = CollectError::NotThere("reports have no name for this distribution, and so no version");
-const NO_VERSION: CollectError = CollectError::NotThere("the system's os-release file has no version");
+const UNREAD: CollectError = CollectError::Unavailable("can't read the os-release file");
+const UNNAMED: CollectError = CollectError::NotThere("unrecognized Linux distribution");
+const NO_VERSION: CollectError = CollectError::NotThere("the os-release file contains no version");
 
 /// Returns the value of a variable as a shell reads it: the last assignment counts.
 fn value(text: &str, name: &str) -> Option<String> {

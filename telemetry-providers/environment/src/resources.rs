@@ -87,7 +87,7 @@ pub(crate) fn limited_memory(machine: u64, limits: impl IntoIterator<Item = u64>
 /// Bounds the wait for the file system, which can be on a network and not answer.
 const DATA_DIR_TIMEOUT: Duration = Duration::from_secs(1);
 
-const NO_RESPONSE: CollectError = CollectError::Unavailable("the data directory does not answer");
+const NO_RESPONSE: CollectError = CollectError::Unavailable("timed out accessing the data directory");
 
 /// Returns the size of the file system with `path`, in bytes.
 pub(crate) async fn disk_size(cx: &Context, path: &Path) -> Result<u64, CollectError> {
@@ -110,8 +110,8 @@ fn file_system_size(path: &Path) -> Result<u64, CollectError> {
     Some(bytes).filter(|bytes| *bytes > 0).ok_or(NO_SIZE)
 }
 
-const UNREAD: CollectError = CollectError::Unavailable("the data directory can't be read");
-const NO_SIZE: CollectError = CollectError::NotThere("the data directory's file system has no size");
+const UNREAD: CollectError = CollectError::Unavailable("can't read the data directory");
+const NO_SIZE: CollectError = CollectError::NotThere("the data directory's file system doesn't report a size");
 
 #[cfg(test)]
 mod tests {

@@ -9,7 +9,7 @@ use crate::Gossip;
 const MAX_MEMBERS: usize = 64;
 
 const TOO_MANY_MEMBERS: CollectError = CollectError::Invalid("the node listed more than 64 members");
-const NO_MEMBERS: CollectError = CollectError::Invalid("the node listed no member with a known state");
+const NO_MEMBERS: CollectError = CollectError::Invalid("the node listed no members in a known state");
 const INVALID_ID: CollectError = CollectError::Invalid("a member's identifier is neither a random UUID nor zero");
 
 impl FromNode for Gossip {

@@ -21,7 +21,7 @@ const LOADING_TIMEOUT: Duration = Duration::from_secs(4);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const STILL_LOADING: CollectError = CollectError::Unavailable("the node is still loading its projections");
-const NONE_YET: CollectError = CollectError::Unavailable("the node lists no projections yet");
+const NONE_YET: CollectError = CollectError::Unavailable("the node hasn't listed any projections yet");
 
 impl FromNode for Projections {
     async fn read(node: NodeReader<'_>) -> Result<Self, CollectError> {

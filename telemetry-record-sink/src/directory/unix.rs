@@ -36,7 +36,7 @@ impl Directory {
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
         let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         let opened = rustix::fs::open(path, flags, Mode::empty()).map_err(|cause| match cause {
-            Errno::LOOP | Errno::NOTDIR => io::Error::other("it is not a directory: remove it"),
+            Errno::LOOP | Errno::NOTDIR => io::Error::other("not a directory. Fix: remove it"),
             cause => cause.into(),
         })?;
         Ok(Self(opened.into()))
@@ -124,5 +124,5 @@ impl Directory {
 
 /// Adds the file's name, except to errors of the system.
 fn named(name: &str, cause: io::Error) -> io::Error {
-    if cause.raw_os_error().is_some() { cause } else { io::Error::other(format!("{name} there: {cause}")) }
+    if cause.raw_os_error().is_some() { cause } else { io::Error::other(format!("{name}: {cause}")) }
 }

@@ -29,7 +29,7 @@ fn missing_and_moved_lines_are_found() {
     check(|lines| drop(lines.drain(3..9)), &["2026-01.jsonl line 4: lines before it are missing"]);
     check(Vec::clear, &[]);
 
-    let moved = |number: u32| format!("2026-01.jsonl line {number}: moved from another place");
+    let moved = |number: u32| format!("2026-01.jsonl line {number}: out of order");
     check(|lines| lines.swap(5, 6), &[&moved(6), &moved(7), &moved(8)]);
     check(|lines| lines.insert(7, lines[6].clone()), &[&moved(8)]);
 }
@@ -155,7 +155,7 @@ fn a_truncated_line_is_reported_and_its_removal_recorded() {
     let mut fixture = Fixture::with_days(2, 20);
     let (path, whole) = fixture.files().remove(0);
     fs::write(&path, &whole[..whole.len() - 10]).unwrap();
-    assert_eq!(fixture.damages(), ["2026-01.jsonl line 3: incomplete; the next write removes it"]);
+    assert_eq!(fixture.damages(), ["2026-01.jsonl line 3: incomplete (will be removed on the next write)"]);
 
     fixture.report(3, 20).unwrap();
 

@@ -18,12 +18,12 @@ fn check(name: &str, put: impl Fn(&Path), expected: &str) {
     put(&fixture.directory().join(name));
     let message = fixture.report(0, 20).unwrap_err().to_string();
     let directory = fixture.directory();
-    assert_eq!(message, format!("the record in {} can't be written: {name} there: {expected}", directory.display()));
+    assert_eq!(message, format!("can't write to the report history in {}: {name}: {expected}", directory.display()));
     assert_eq!(fixture.writer.check_files().unwrap_err().to_string(), message, "a check says the same");
     assert!(!directory.join("elsewhere").exists());
 }
 
-const NOT_REGULAR: &str = "it is not a regular file: remove it";
+const NOT_REGULAR: &str = "not a regular file. Fix: remove it";
 
 #[test]
 fn only_regular_files_without_hard_links_are_written() {
@@ -37,7 +37,7 @@ fn only_regular_files_without_hard_links_are_written() {
             fs::write(path, "").unwrap();
             fs::hard_link(path, path.with_extension("second")).unwrap();
         };
-        check(name, twice, "it has a hard link: remove it");
+        check(name, twice, "the file has multiple hard links. Fix: remove it");
     }
 }
 
@@ -47,7 +47,7 @@ fn a_link_instead_of_the_directory_is_not_followed() {
     fs::create_dir(fixture.temp.path().join("elsewhere")).unwrap();
     symlink("elsewhere", fixture.directory()).unwrap();
     let message = fixture.report(0, 20).unwrap_err().to_string();
-    assert!(message.ends_with(" can't be written: it is not a directory: remove it"), "{message}");
+    assert!(message.ends_with(": not a directory. Fix: remove it"), "{message}");
     assert!(fs::read_dir(fixture.temp.path().join("elsewhere")).unwrap().next().is_none());
 }
 
@@ -59,7 +59,7 @@ fn a_check_finds_a_directory_that_can_not_be_written() {
 
     fs::write(fixture.directory(), "").unwrap();
     let message = fixture.writer.check_access().unwrap_err().to_string();
-    assert!(message.ends_with(" can't be written: it is not a directory: remove it"), "{message}");
+    assert!(message.ends_with(": not a directory. Fix: remove it"), "{message}");
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_deleted_record_starts_again() {
 fn a_missing_record_is_an_error() {
     let message = Record::open(&Fixture::new().directory()).unwrap_err().to_string();
     assert!(
-        message.starts_with("there is no record in ") && message.contains(": nothing was recorded yet"),
+        message.starts_with("no report history found in ") && message.contains(": nothing has been recorded yet"),
         "{message}"
     );
 }
@@ -102,9 +102,10 @@ fn a_file_that_is_too_large_is_not_read() {
     file.set_len(1 << 40).unwrap();
 
     let message = fixture.report(1, 20).unwrap_err().to_string();
-    assert!(message.ends_with("can't be written: a file there is larger than any record: remove it"), "{message}");
+    let too_large = ": one of its files is too large to be valid. Fix: remove that file";
+    assert!(message.starts_with("can't write to ") && message.ends_with(too_large), "{message}");
     let read = Record::open(&fixture.directory()).unwrap_err().to_string();
-    assert!(read.ends_with("can't be read: a file there is larger than any record: remove it"), "{read}");
+    assert!(read.starts_with("can't read ") && read.ends_with(too_large), "{read}");
 }
 
 #[test]
@@ -117,7 +118,7 @@ fn a_newer_format_is_neither_read_nor_changed() {
     fs::write(&path, &newer).unwrap();
 
     let expected = format!(
-        "the record {} has format 2, but this release reads formats up to 1: use a newer release",
+        "can't read the report history file {}: it uses format 2, but this version only supports up to 1. Fix: upgrade to a newer version",
         path.display()
     );
     let check = |error: RecordError| assert_eq!(error.to_string(), expected);

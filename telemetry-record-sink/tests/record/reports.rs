@@ -73,7 +73,10 @@ fn body_record_and_export_have_the_same_hash() {
 
     // The log has the hash of the report's line, with which the record can be verified later.
     let line = recorded.hash();
-    assert_eq!(outcome.to_string(), format!("Telemetry report sent to http://localhost:8080: taken; record {line}"));
+    assert_eq!(
+        outcome.to_string(),
+        format!("Telemetry report sent to http://localhost:8080: taken; history hash {line}")
+    );
     assert_eq!(record.verify_head(line), Ok(()));
 
     let export = record.export(SystemTime::UNIX_EPOCH);
@@ -102,10 +105,8 @@ fn an_outcome_has_all_attempts_with_their_results() {
     let failed = r#""results":[{"attempts":[{"error":"HTTP 400","number":1}],"destination":"http://localhost:8080","error":"HTTP 400"}]"#;
     check(granted(), &[Err(DeliverError::Refused("HTTP 400".into()))], &[(LineKind::Outcome, failed)]);
 
-    let differs = format!(
-        r#""answer":"HTTP 202, receipt differs (the receiver got a text with the SHA-256 {}: "#,
-        "3f".repeat(32)
-    );
+    let differs =
+        format!(r#""answer":"HTTP 202, receipt differs (the receiver got a body with SHA-256 {}; "#, "3f".repeat(32));
     check(granted(), &[Ok(Receipt::new("HTTP 202").with_sha256([0x3f; 32]))], &[(LineKind::Outcome, &differs)]);
 }
 
@@ -114,7 +115,7 @@ fn an_unsent_report_is_recorded_with_the_reason() {
     let parts = [
         (LineKind::Report, r#""heading":"Telemetry not sent; opted out:","destinations":[]"#),
         (LineKind::Report, r#""consent":false"#),
-        (LineKind::Outcome, r#""results":[],"notSent":"opted out, "#),
+        (LineKind::Outcome, r#""results":[],"notSent":"opted out "#),
     ];
     check(EnvVars::from([("DO_NOT_TRACK", "1")]), &[], &parts);
 }
@@ -126,7 +127,7 @@ fn a_report_that_can_not_be_recorded_is_not_sent() {
     let directory = file.path().join("record");
 
     let (outcome, sent) = report(&directory, granted(), &[]);
-    let expected = format!(": the record in {} can't be written: ", directory.display());
+    let expected = format!(": can't write to the report history in {}: ", directory.display());
     assert!(outcome.to_string().contains(&expected), "{outcome}");
     assert_eq!(sent, [""; 0]);
 }
@@ -134,5 +135,5 @@ fn a_report_that_can_not_be_recorded_is_not_sent() {
 #[test]
 fn without_a_directory_nothing_is_recorded() {
     let unset = deliver::<RecordSink>(Telemetry::builder(PRODUCT));
-    assert_eq!(unset, Err(DeliverError::Refused("it is not configured".into())));
+    assert_eq!(unset, Err(DeliverError::Refused("the sink is not configured".into())));
 }

@@ -11,7 +11,7 @@ const DOTNET: Variables = Variables { dotnet_running_in_container: true, ..NO_VA
 const KUBERNETES: Variables = Variables { kubernetes_service_host: true, ..NO_VARIABLES };
 const SERVICE_ACCOUNT: &str = "var/run/secrets/kubernetes.io/serviceaccount";
 #[cfg(target_os = "linux")]
-const UNREAD: CollectError = CollectError::Unavailable("/proc/self/cgroup can't be read");
+const UNREAD: CollectError = CollectError::Unavailable("can't read /proc/self/cgroup");
 
 /// Where a process seems to run.
 #[derive(Debug, PartialEq)]
