@@ -11,14 +11,14 @@ use std::{fmt, io};
 use crate::text::{HumanDuration, joined};
 use crate::{Line, ParseIdentifierError, ParseTagError, ParseVersionError};
 
-/// A section or field that is missing from a report.
+/// A section or field that was omitted from a report, and the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Absence {
     path: String,
     cause: AbsenceCause,
 }
 
-/// Why a section or field is missing. `Display` writes one line.
+/// The reason why a section or field was omitted. `Display` formats it as a single line.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum AbsenceCause {
@@ -28,71 +28,72 @@ pub enum AbsenceCause {
     /// The provider panicked.
     #[error("it panicked")]
     Panicked,
-    /// The provider did not answer before its deadline.
+    /// The provider didn't finish before its deadline.
     #[error("timed out after {} s", deadline.as_secs())]
     Late {
-        /// The deadline.
+        /// The time that the provider was allowed.
         deadline: Duration,
     },
-    /// An earlier call of the provider still blocks its thread. The engine does not call it again until that call
-    /// returns.
+    /// An earlier call to the provider is still blocking its thread. The engine won't call the provider again until
+    /// that call returns.
     #[error("still blocked in an earlier call")]
     Stuck,
-    /// The process can't start another thread.
+    /// The process couldn't start a thread for the provider.
     #[error("can't start another thread")]
     NoThread,
     /// The provider returned an empty map.
     #[error("the map is empty")]
     Empty,
-    /// The provider returned values that do not match the section's declaration.
+    /// The provider returned values that don't match the section's declaration.
     #[error("its values don't match its declaration")]
     Undeclared,
     /// The section or the whole report exceeds the size limit.
     #[error("too large at {bytes} bytes")]
     TooLarge {
-        /// The size of the section.
+        /// The size of the section, in bytes.
         bytes: usize,
     },
-    /// The section conflicts with another one. The line names it and the fix.
+    /// The section conflicts with another one. The message identifies the other section and suggests a fix.
     #[error("{0}")]
     Conflict(Line),
-    /// The version has four numbers that are also an IP address of this machine.
+    /// The version consists of four numbers that match one of this machine's IP addresses.
     #[deprecated(note = "the engine no longer compares versions with addresses")]
     #[error("it matches one of this machine's IP addresses")]
     OwnAddress,
-    /// The operator excluded it.
+    /// The operator excluded the section or field.
     #[error("excluded by the operator")]
     RefusedByOperator,
     /// The operator excluded a required field of the section.
     #[error("the operator excluded the required field {field}")]
     RequiredFieldRefused {
-        /// The field's name on the wire.
+        /// The field's name in the report.
         field: &'static str,
     },
-    /// It is new. The operator first gets time to read about it in the notice.
+    /// The section or field is new, and is held back so that the operator has time to read about it in the startup
+    /// notice.
     #[error("newly added, held back for another {}", HumanDuration::until(*until))]
     HeldBack {
-        /// Until when.
+        /// The time until which it is held back.
         until: SystemTime,
     },
-    /// A required field of the section is held back.
+    /// One of the section's required fields is new and is being held back.
     #[error("the new required field {field} is held back for another {}", HumanDuration::until(*until))]
     RequiredFieldHeldBack {
-        /// The field's name on the wire.
+        /// The field's name in the report.
         field: &'static str,
-        /// Until when.
+        /// The time until which the field is held back.
         until: SystemTime,
     },
 }
 
 impl Absence {
-    /// The path in the report: `version`, `cluster` or `cluster.nodeState`.
+    /// Returns the path in the report, such as `version`, `cluster` or `cluster.nodeState`.
     #[must_use]
     pub fn path(&self) -> &str {
         &self.path
     }
 
-    /// Why it is missing.
+    /// Returns the reason why the section or field was omitted.
     #[must_use]
     pub fn cause(&self) -> &AbsenceCause {
         &self.cause
@@ -131,26 +132,26 @@ pub(crate) fn by_cause(absences: &[Absence]) -> impl Iterator<Item = String> {
     })
 }
 
-/// Why a section or a field has no value. The reasons are constants, so that no collected value can leak into a log.
+/// The reason why a section or field has no value. Messages are constants, so collected values can't leak into a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 #[non_exhaustive]
 pub enum CollectError {
-    /// The host does not supply it, and there is no other source.
+    /// The host doesn't supply the value, and there is no other source for it.
     #[error("not provided by the application")]
     NotSupplied,
-    /// It does not apply here. The report omits it without a log entry.
+    /// The value doesn't apply to this installation. It is omitted from the report without a log entry.
     #[error("not applicable")]
     NotApplicable,
-    /// The thing to describe does not exist or is switched off.
+    /// The thing being described doesn't exist or is disabled.
     #[error("{0}")]
     NotThere(&'static str),
-    /// The source can't be reached or read at the moment.
+    /// The source is currently unreachable or unreadable.
     #[error("{0}")]
     Unavailable(&'static str),
-    /// Missing permission to read the source.
+    /// Permission to read the source was denied.
     #[error("{0}")]
     Denied(&'static str),
-    /// Authentication failed: a wrong password or certificate.
+    /// Authentication failed because of a wrong password or certificate.
     #[error("{0}")]
     Unauthenticated(&'static str),
     /// The source returned an invalid value.
@@ -158,15 +159,16 @@ pub enum CollectError {
     Invalid(&'static str),
 }
 
-/// Lets `?` return errors. A string literal becomes [`CollectError::Unavailable`]. Errors of the standard library become a
-/// constant text for their kind, because their own text could contain collected values.
+/// Converts common errors so that they can be returned with `?`. A string literal becomes
+/// [`CollectError::Unavailable`]. Standard library errors are replaced with a constant message for their kind, because
+/// their own messages could contain collected values.
 ///
 /// ```
 /// use telemetry_core::CollectError;
 ///
 /// fn device_count(file: &str) -> Result<u64, CollectError> {
 ///     let text = std::fs::read_to_string(file)?;
-///     let (_, count) = text.split_once("count: ").ok_or("the driver names no count")?;
+///     let (_, count) = text.split_once("count: ").ok_or("the driver doesn't report a count")?;
 ///     Ok(count.trim().parse()?)
 /// }
 ///
@@ -181,8 +183,8 @@ impl<T: ConstantText> From<T> for CollectError {
 /// Lets the compiler explain why other errors can't be converted.
 #[doc(hidden)]
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` can't be converted to a `CollectError`, because its text could contain collected values",
-    label = "write a constant text: `.map_err(|_| \"the driver can't be read\")?`"
+    message = "`{Self}` can't be converted to a `CollectError`, because its message could contain collected values",
+    label = "map it to a constant message: `.map_err(|_| \"can't read the driver\")?`"
 )]
 pub trait ConstantText {
     fn into_error(self) -> CollectError;

@@ -9,9 +9,10 @@ use crate::section::Values;
 use crate::value::{Form, Value, sealed};
 use crate::{Declaration, Disclosable, Kind, Label, Origin, Reading, Section};
 
-/// Counts how often something happened since the last report that arrived.
+/// A count of how often something has happened since the last delivered report.
 ///
-/// A section of counters is a static. Any thread can count, with one atomic operation. No provider is needed.
+/// A counter section lives in a `static` and needs no provider. Any thread can increment a counter, at the cost of one
+/// atomic operation.
 ///
 /// ```standalone_crate
 /// use telemetry_core::{Counter, CounterBy, Section, Telemetry, ranges, register_counters};
@@ -42,20 +43,21 @@ use crate::{Declaration, Disclosable, Kind, Label, Origin, Reading, Section};
 ///
 /// # Counts in reports
 ///
-/// - Each report contains the counts since the last one that a remote sink took. If no sink takes it, the next
-///   report contains them, too. If a response is lost, counts may arrive twice.
-/// - A preview changes nothing.
-/// - Without consent, each report in the log discards its counts, and the first report with consent has none. The same
-///   holds for fields that the operator excluded or that are [held back](crate::Builder::hold_back). Switching
-///   telemetry on never reveals earlier use.
-/// - Counts survive a restart if the host names a [state directory](crate::Builder::state_dir). Otherwise the process
-///   loses those that no report has delivered.
+/// - Each report contains the counts since the last delivered report. If a report isn't delivered, its counts carry
+///   over to the next one. If a response is lost, the same counts may be delivered twice.
+/// - A preview doesn't affect the counts.
+/// - Without consent, the counts are discarded each time a report is logged, and the first report after consent is
+///   granted contains none. The same applies to fields that the operator has excluded or that are
+///   [held back](crate::Builder::hold_back). Turning telemetry on never reveals earlier usage.
+/// - Counts survive a restart if the host sets a [state directory](crate::Builder::state_dir). Otherwise, undelivered
+///   counts are lost when the process exits.
 #[doc(alias = "metric", alias = "increment")]
 pub struct Counter(Counts<[AtomicU64; 1]>);
 
-/// Counts by label, as [`Counter`] does. The report has an object from label to number, without zeros.
+/// A [`Counter`] with a separate count for each label. It is reported as an object that maps labels to counts, omitting
+/// zeros.
 ///
-/// There can be 256 labels. To count by size or duration, declare [`ranges!`](crate::ranges).
+/// Up to 256 labels are supported. To count by size or duration, declare the labels with [`ranges!`](crate::ranges).
 pub struct CounterBy<L>(Counts<[AtomicU64; MAX_LABELS]>, PhantomData<fn(L)>);
 
 /// Unused labels cost nothing: a static of zeros is not in the binary, and its pages are not in memory.
@@ -72,13 +74,13 @@ pub struct Counts<T: ?Sized = [AtomicU64]> {
 }
 
 impl Counter {
-    /// A counter at 0. [`Section`] derives a `new` for the whole section.
+    /// Creates a counter that starts at 0. Deriving [`Section`] generates a `new` function for the whole section.
     #[must_use]
     pub const fn new() -> Self {
         Self(Counts::new())
     }
 
-    /// Adds to the count.
+    /// Increments the counter by `count`.
     pub fn add(&self, count: u64) {
         self.counts().add(0, count);
     }
@@ -90,14 +92,15 @@ impl Counter {
 }
 
 impl<L: Label> CounterBy<L> {
-    /// A counter with 0 for each label. [`Section`] derives a `new` for the whole section.
+    /// Creates a counter that starts at 0 for every label. Deriving [`Section`] generates a `new` function for the
+    /// whole section.
     #[must_use]
     pub const fn new() -> Self {
-        const { assert!(L::NAMES.len() <= MAX_LABELS, "a `CounterBy` has at most 256 labels") };
+        const { assert!(L::NAMES.len() <= MAX_LABELS, "`CounterBy` supports at most 256 labels") };
         Self(Counts::new(), PhantomData)
     }
 
-    /// Adds to the count of this label.
+    /// Increments the count for `label` by `count`.
     pub fn add(&self, label: L, count: u64) {
         self.counts().add(label.index(), count);
     }
@@ -192,10 +195,11 @@ impl sealed::Closed for Counter {}
 
 impl<L: Label> sealed::Closed for CounterBy<L> {}
 
-/// A section whose fields are all counters. [`Section`] derives it, with a `const fn new()`.
+/// A section whose fields are all counters. Deriving [`Section`] implements this trait and generates a
+/// `const fn new()`.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a section of counters",
-    label = "needs `#[derive(Section)]` and only fields of the types `Counter` and `CounterBy<…>`"
+    message = "`{Self}` is not a counter section",
+    label = "must derive `Section` and contain only `Counter` and `CounterBy<…>` fields"
 )]
 pub trait CounterSection: Section + Sync {
     /// In the order of the declaration.

@@ -1,11 +1,13 @@
-//! What telemetry tells [local sinks](crate::LocalSink) and [observers](crate::Builder::observe).
+//! The events that telemetry passes to [local sinks](crate::LocalSink) and [observers](crate::Builder::observe).
 //!
-//! Each event is a [`LogEvent`], whose `Display` writes the text for operators. They come in this order:
+//! Each event is a [`LogEvent`], whose `Display` implementation produces the message for operators. Events occur in
+//! this order:
 //!
-//! 1. The [`Notice`] says what is collected, who gets it, and how to opt out.
-//! 2. A [`ReportEvent`] has the [`Report`] before it is sent.
-//! 3. An [`Attempt`] follows for each failed attempt to send it that will be retried.
-//! 4. The [`Outcome`] says whether it arrived, or else [why not](NotSent), and which values were [absent](Absence).
+//! 1. The [`Notice`] explains what is collected, who receives it and how to opt out.
+//! 2. A [`ReportEvent`] carries the [`Report`] before it is sent.
+//! 3. An [`Attempt`] follows each failed delivery attempt that will be retried.
+//! 4. The [`Outcome`] says whether the report was delivered or [why it wasn't sent](NotSent), and which values were
+//!    [omitted](Absence).
 //!
 //! Steps 2 to 4 repeat for each report.
 
@@ -23,31 +25,33 @@ pub use crate::outcome::{DeliveryResult, DeliveryStatus, LocalReceipt, NotSent, 
 pub use crate::receipt::ReceiptComparison;
 pub use crate::text::Line;
 
-/// An event for local sinks and observers. Clones share their content.
+/// An event for local sinks and observers. Cloning is cheap, because clones share their contents.
 ///
-/// The [module](self) lists their order. The notice is repeated before each report until a local sink has taken it. A
-/// notice that said that nothing is sent can be followed by one that corrects it.
+/// The [module documentation](self) lists the order of events. The startup notice is repeated before each report until
+/// a local sink has logged it. If a notice said that nothing would be sent and that changes, a corrected notice may
+/// follow.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum LogEvent {
-    /// The notice at the start.
+    /// The startup notice.
     Notice(Notice),
-    /// A problem that the operator or the vendor should fix. Logged once.
+    /// A problem that the operator or the vendor should fix. Each warning is logged once.
     Warning(Line),
     /// A report, before it is sent.
     Report(ReportEvent),
-    /// A failed attempt that will be retried.
+    /// A failed delivery attempt that will be retried.
     Attempt(Attempt),
     /// The outcome of a report.
     Outcome(Arc<Outcome>),
-    /// A scheduled report waits, because its server has not been running long enough.
+    /// A scheduled report was postponed because the server hasn't been running long enough.
     Delay(Delay),
-    /// The host's users have switched reports on or off. If that stopped a report, its outcome says it instead.
+    /// The host's users turned reports on or off. If the change interrupted a report, it appears in that report's
+    /// outcome instead.
     Consent(Line),
 }
 
-/// The text for operators. Notices and reports can have several lines, the others one. `{:#}` adds the idempotency key
-/// and the next due time to an [`Outcome`].
+/// Formats the message for operators. Notices and reports may span several lines; all other events are a single line.
+/// For an [`Outcome`], `{:#}` adds the idempotency key and the time of the next report.
 impl fmt::Display for LogEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -61,7 +65,7 @@ impl fmt::Display for LogEvent {
     }
 }
 
-/// The notice, which tells operators what is collected, who gets it, and how to opt out.
+/// The startup notice, which explains to operators what is collected, who receives it and how to opt out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
     pub(crate) lines: Arc<[Line]>,
@@ -71,38 +75,38 @@ pub struct Notice {
 }
 
 impl Notice {
-    /// The text for operators: the notice, the destinations and the schedule.
+    /// Returns the lines to show to operators: the notice itself, the destinations and the schedule.
     pub fn lines(&self) -> impl Iterator<Item = &Line> {
         self.lines.iter()
     }
 
-    /// The sections and sinks of the program with their crates, for troubleshooting.
+    /// Returns lines that list the program's sections and sinks with their crates, for troubleshooting.
     pub fn parts(&self) -> impl Iterator<Item = &Line> {
         self.parts.iter()
     }
 
-    /// Whether a local sink has taken the notice. Only observers get the final value; local sinks run before it
-    /// is known.
+    /// Returns `true` if a local sink has logged the startup notice. Only observers see the final value, because local
+    /// sinks run before it is known.
     #[must_use]
     pub fn is_taken(&self) -> bool {
         self.is_taken
     }
 
-    /// When the next report is due by the wall clock; `None` for a single report.
+    /// Returns the wall-clock time of the next report, or `None` if only a single report is being sent.
     #[must_use]
     pub fn next_due(&self) -> Option<SystemTime> {
         self.next_due
     }
 }
 
-/// All lines, then the parts.
+/// Formats [`Notice::lines`] followed by [`Notice::parts`].
 impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&joined(self.lines().chain(self.parts()), "\n"))
     }
 }
 
-/// A report for a local sink. `Display` writes the heading, a line feed and the text.
+/// A report for a local sink to log. `Display` writes the heading, a newline and the report's text.
 #[derive(Clone, Debug)]
 pub struct ReportEvent {
     pub(crate) disposition: Arc<Disposition>,
@@ -111,19 +115,20 @@ pub struct ReportEvent {
 }
 
 impl ReportEvent {
-    /// What will happen to the report.
+    /// Returns what will happen to the report.
     #[must_use]
     pub fn disposition(&self) -> &Disposition {
         &self.disposition
     }
 
-    /// Whether consent was granted when the report was made. Without a remote sink, the disposition does not tell.
+    /// Returns `true` if consent was granted when the report was collected. The disposition doesn't show this if no
+    /// remote sink is configured.
     #[must_use]
     pub fn has_consent(&self) -> bool {
         self.has_consent
     }
 
-    /// The report. Remote sinks send its text byte for byte.
+    /// Returns the report. Remote sinks send its text byte for byte.
     #[must_use]
     pub fn report(&self) -> &Report {
         &self.report
@@ -136,28 +141,29 @@ impl fmt::Display for ReportEvent {
     }
 }
 
-/// What will happen to a report. `Display` writes the heading.
+/// What will happen to a report. `Display` writes the heading that precedes the report in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Disposition {
-    /// It will be sent to these destinations.
+    /// The report will be sent to these destinations.
     Sending(Vec<Destination>),
-    /// Not sent: no remote sink is configured.
+    /// The report won't be sent because no remote sink is configured.
     NoEndpoint,
-    /// Not sent: every receiver wants no more reports (HTTP 410).
+    /// The report won't be sent because every receiver has stopped accepting reports (HTTP 410).
     Gone,
-    /// Not sent: no configured remote sink is usable.
+    /// The report won't be sent because none of the configured remote sinks is usable.
     Unusable,
-    /// Not sent: opted out.
+    /// The report won't be sent because of an opt-out.
     OptedOut,
-    /// Not sent: consent is unknown.
+    /// The report won't be sent because consent is unknown.
     ConsentUnknown,
-    /// Not sent: the system provides no random numbers for the idempotency key.
+    /// The report won't be sent because the system's random number generator is unavailable, so it has no idempotency
+    /// key.
     NoIdempotencyKey,
 }
 
 impl Disposition {
-    /// One word for log fields.
+    /// Returns a short name for use in log fields, such as `opted_out`.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -186,7 +192,7 @@ impl fmt::Display for Disposition {
     }
 }
 
-/// A failed attempt that will be retried.
+/// A failed delivery attempt that will be retried.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {
     pub(crate) destination: Destination,
@@ -197,31 +203,31 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    /// The destination.
+    /// Returns the destination of the attempt.
     #[must_use]
     pub fn destination(&self) -> &Destination {
         &self.destination
     }
 
-    /// The number of the attempt, from 1.
+    /// Returns the attempt number, starting at 1.
     #[must_use]
     pub fn number(&self) -> u32 {
         self.number
     }
 
-    /// The error.
+    /// Returns the error that caused the attempt to fail.
     #[must_use]
     pub fn error(&self) -> &DeliverError {
         &self.error
     }
 
-    /// The time until the next attempt.
+    /// Returns the delay before the next attempt.
     #[must_use]
     pub fn wait(&self) -> Duration {
         self.wait
     }
 
-    /// The idempotency key of the report.
+    /// Returns the report's idempotency key.
     #[must_use]
     pub fn idempotency_key(&self) -> Identifier {
         self.idempotency_key
@@ -238,7 +244,7 @@ impl fmt::Display for Attempt {
     }
 }
 
-/// A scheduled report that waits until its server has been running long enough.
+/// A scheduled report that was postponed until the server has been running long enough.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delay {
     pub(crate) next_due: Option<DueTime>,
@@ -246,13 +252,13 @@ pub struct Delay {
 }
 
 impl Delay {
-    /// How long the server has been running.
+    /// Returns how long the server has been running.
     #[must_use]
     pub fn uptime(&self) -> Duration {
         self.uptime
     }
 
-    /// Until when the report waits, by the wall clock.
+    /// Returns the wall-clock time to which the report was postponed.
     #[must_use]
     pub fn next_due(&self) -> Option<SystemTime> {
         self.next_due.as_ref().map(|due| due.time)
@@ -285,7 +291,8 @@ impl Disposition {
     }
 }
 
-/// A report as it is logged and sent. Only the engine creates one, and nothing can change it. Clones share the text.
+/// A report, exactly as it is logged and sent. Reports are immutable and can only be created by the engine. Clones
+/// share the same text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report(Arc<Sealed>);
 
@@ -297,30 +304,30 @@ struct Sealed {
 }
 
 impl Report {
-    /// The text: JSON with an indent of two spaces, in printable ASCII, without a final line feed.
+    /// Returns the report as JSON in printable ASCII, indented by two spaces and without a trailing newline.
     #[must_use]
     pub fn text(&self) -> &str {
         &self.0.text
     }
 
-    /// The missing values and their causes.
+    /// Returns the omitted sections and fields, with their causes.
     #[must_use]
     pub fn absent(&self) -> &[Absence] {
         &self.0.absent
     }
 
-    /// The missing values as one line for people, grouped by cause.
+    /// Returns the omitted sections and fields as one human-readable line, grouped by cause.
     pub fn absences(&self) -> impl fmt::Display {
         joined(by_cause(&self.0.absent), ", ")
     }
 
-    /// The absent fields, one line for each cause: `uptime, database (timed out after 5 s)`.
+    /// Returns the omitted sections and fields, one line per cause, such as `uptime, database (timed out after 5 s)`.
     pub fn absent_by_cause(&self) -> impl Iterator<Item = Line> {
         by_cause(&self.0.absent).map(Line::from)
     }
 
-    /// The random key of this report, equal for all attempts to send it. `None` if the system provides no random
-    /// numbers; the report is not sent then.
+    /// Returns the report's random key, which is the same for every delivery attempt. Returns `None` if the system's
+    /// random number generator is unavailable, in which case the report isn't sent.
     #[must_use]
     pub fn idempotency_key(&self) -> Option<Identifier> {
         self.0.key

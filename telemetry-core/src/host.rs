@@ -1,11 +1,12 @@
-//! What the methods of [`Builder`](crate::Builder) and [`Telemetry`](crate::Telemetry) take and return.
+//! The argument and return types of the methods on [`Builder`](crate::Builder) and [`Telemetry`](crate::Telemetry).
 //!
-//! The *host* is the program that embeds telemetry. [Embed telemetry](crate#embed-telemetry) shows a complete one.
+//! The *host* is the program that embeds telemetry. See [Embed telemetry](crate#embed-telemetry) for a complete
+//! example.
 //!
-//! - Before the start, [`ConfigErrors`] lists what is wrong with the configuration.
-//! - While telemetry runs, the host can read its [`Status`], and ask for a [`Preview`] of the next report. Such a request
-//!   returns a [`Reply`], which works with and without `async`.
-//! - [`OptOut`] and [`Doubt`] say why [`Consent`](crate::Consent) is not granted.
+//! - Before startup, [`ConfigErrors`] lists any problems with the configuration.
+//! - While telemetry is running, the host can read its [`Status`] and request a [`Preview`] of the next report.
+//!   Requests return a [`Reply`], which works in both async and synchronous code.
+//! - [`OptOut`] and [`Doubt`] explain why [`Consent`](crate::Consent) isn't granted.
 
 pub use crate::engine::config_error::{ConfigError, ConfigErrors};
 pub use crate::engine::consent::variables::EnvVars;

@@ -1,36 +1,36 @@
 //! Usage telemetry that operators can trust.
 //!
-//! Once a day, a program composes one JSON report about itself, logs it, and sends it to its vendor. The report contains
-//! only declared values, never free text. Nothing is sent before it is logged, if the operator has opted out, or if it
-//! is unknown whether they have.
+//! Once a day, a program builds a JSON report about itself, logs it and sends it to its vendor. The report contains
+//! only declared values, never free text. Each report is logged before it is sent, and nothing is sent if the operator
+//! has opted out or consent is unknown.
 //!
-//! - A [`Section`](trait@Section) is a top-level object of the report. A [`Provider`] is the code that collects it.
-//! - A [`Sink`] is the code for one output: a log on this machine, or a receiver elsewhere.
-//! - The *host* is the program that embeds telemetry. It configures a [`Builder`], and starts [`Telemetry`].
+//! - A [`Section`](trait@Section) is a top-level object in the report. A [`Provider`] is the code that collects it.
+//! - A [`Sink`] is the code for one output, such as a local log or a remote receiver.
+//! - The *host* is the program that embeds telemetry. It configures a [`Builder`] and starts [`Telemetry`].
 //!
-//! Sections and sinks can live in crates of their own, which register them at compile time.
+//! Sections and sinks can live in separate crates, which register them at compile time.
 //!
-//! | You want to | Read |
+//! | To | See |
 //! |---|---|
-//! | report how something is set up, or how large it is | [Add a section](#add-a-section) |
+//! | report how something is configured, or how large it is | [Add a section](#add-a-section) |
 //! | report how often something is used | [Add a counter](#add-a-counter) |
 //! | write or send reports somewhere else | [Add a sink](#add-a-sink) |
 //! | run telemetry in your server | [Embed telemetry](#embed-telemetry) |
-//! | switch reports off | [Stop reports](#stop-reports) |
+//! | turn reports off | [Stop reports](#stop-reports) |
 //!
 //! # Add a section
 //!
-//! Declare a struct, and register a function that returns its values. Operators read the doc comments and the reason
-//! before they agree, so both are required.
+//! Declare a struct and register a function that returns it. The doc comments and the reason are required, because
+//! operators read them when deciding whether to allow telemetry.
 //!
 //! ```
 //! use telemetry_core::{CollectError, Section, register_values};
 //!
 //! /// Graphics processors.
 //! #[derive(Section)]
-//! #[section(reason = "Tells which drivers to test with")]
+//! #[section(reason = "Shows which drivers to test with")]
 //! pub struct AcmeGpu {
-//!     /// Processors that the driver lists.
+//!     /// The number of GPUs that the driver reports.
 //!     pub device_count: u64,
 //! }
 //!
@@ -42,29 +42,29 @@
 //! }
 //! ```
 //!
-//! Each report then has `"acmeGpu": { "deviceCount": 2 }`. If `read` fails, the section is absent, and the log says why.
-//! The module [`value`] lists the types that a field can have, and a [`Reading`] is a field that may be absent.
-//! [`testing::collect`] runs a provider in a test.
+//! Each report then includes `"acmeGpu": { "deviceCount": 2 }`. If `read` fails, the section is omitted and the reason
+//! is logged. The [`value`] module lists the supported field types; use [`Reading`] for a field that may be absent. To
+//! run a provider in a test, call [`testing::collect`].
 //!
 //! ## Choose a way to add it
 //!
-//! A crate of its own *registers* a section, and each host that [links](link!) the crate reports it. A host *adds* the
-//! sections of its own code to its builder. The first row fits most sections.
+//! A plugin crate *registers* a section, which is then reported by every host that [links](link!) the crate. A host
+//! *adds* its own sections directly to its builder. The first row covers most cases.
 //!
-//! | The values come from | In a crate of its own | In the host |
+//! | Source of the values | In a plugin crate | In the host |
 //! |---|---|---|
 //! | a function | [`register_values!`] | [`Builder::values`] |
 //! | [counters](#add-a-counter) | [`register_counters!`] | [`Builder::counters`] |
 //! | a [`Provider`], which can use `async` and the host's [settings](Setting) | [`register_provider!`] | [`Builder::provider`] |
-//! | the host, although another crate declares the section | [`register_provider!`] with [`Supplied`] | [`Builder::values`], or [`Builder::supply`] for `async` |
+//! | the host, for a section declared in another crate | [`register_provider!`] with [`Supplied`] | [`Builder::values`], or [`Builder::supply`] for `async` |
 //!
-//! A section that reads the HTTP API of a KurrentDB node implements `FromNode` of the crate `telemetry-node-reader`, and
-//! registers its `NodeProvider`.
+//! To read a section from a KurrentDB node's HTTP API, implement `FromNode` from the `telemetry-node-reader` crate and
+//! register its `NodeProvider`.
 //!
 //! # Add a counter
 //!
-//! A section whose fields are all [`Counter`]s lives in a static, and any thread can count. A [`CounterBy`] counts by
-//! [`Label`](trait@Label), which is one value from a fixed list.
+//! A section whose fields are all [`Counter`]s lives in a `static`, so any thread can increment it. A [`CounterBy`]
+//! keeps a separate count for each [`Label`](trait@Label), which is a value from a fixed list.
 //!
 //! ```
 //! use telemetry_core::{Counter, CounterBy, Label, Section, register_counters};
@@ -75,7 +75,7 @@
 //! struct Imports {
 //!     /// Files imported.
 //!     files: Counter,
-//!     /// Rows imported, by the format of their file.
+//!     /// Rows imported, by file format.
 //!     rows: CounterBy<Format>,
 //! }
 //!
@@ -93,17 +93,17 @@
 //! IMPORTS.rows.add(Format::Csv, 250);
 //! ```
 //!
-//! The next report has `"imports": { "files": 1, "rows": { "Csv": 250 } }`. The counts begin again when a receiver has
-//! taken it.
+//! The next report includes `"imports": { "files": 1, "rows": { "Csv": 250 } }`. The counters are reset once a receiver
+//! has accepted the report.
 //!
 //! # Add a sink
 //!
-//! A sink implements [`Sink`], which opens it, and one of two traits that deliver:
+//! A sink implements [`Sink`], which opens it, and one of two delivery traits:
 //!
-//! - A [`RemoteSink`] takes reports away from this machine. It gets a report only with consent, and only after the
-//!   report was logged.
-//! - A [`LocalSink`] is a log. It gets every [event](event::LogEvent), also without consent. If the log is just a
-//!   function of the host, [`Builder::log_to`] is shorter.
+//! - A [`RemoteSink`] sends reports off this machine. It receives a report only if consent is granted, and only after
+//!   the report has been logged.
+//! - A [`LocalSink`] is a log. It receives every [event](event::LogEvent), even without consent. To log through a plain
+//!   function, use [`Builder::log_to`] instead.
 //!
 //! ```
 //! use std::io::Write;
@@ -113,7 +113,7 @@
 //!     DeliverError, Delivery, Destination, OpenError, Receipt, Remote, RemoteSink, Sink, SinkContext, register_sink,
 //! };
 //!
-//! /// Hands reports to the relay of the company's network.
+//! /// Forwards reports to a relay on the company network.
 //! struct Relay;
 //!
 //! impl Sink for Relay {
@@ -139,13 +139,14 @@
 //! register_sink!(Relay);
 //! ```
 //!
-//! A sink runs on its own thread, and telemetry takes care of deadlines and retries. [`RemoteSink`] shows how to get the
-//! destination from a setting of the host, and [`testing::deliver`] hands a sample report to a sink in a test.
+//! Each sink runs on its own thread, and the engine handles deadlines and retries. [`RemoteSink`] shows how to read the
+//! destination from a host setting. To pass a sample report to a sink in a test, call [`testing::deliver`].
 //!
 //! # Embed telemetry
 //!
-//! Most servers depend on the crate `usage-telemetry`, which adds a log, a local record and HTTP to this one. Without it,
-//! a host names each crate with a section or a sink in [`link!`]. One of them must be a log, or nothing is sent.
+//! Most servers should depend on the `usage-telemetry` crate, which adds logging, a report history and HTTP delivery. A
+//! host that uses this crate directly must list each crate that provides a section or a sink in [`link!`]. At least one
+//! sink must be a log, or nothing is sent.
 //!
 //! ```
 //! use std::time::Duration;
@@ -159,7 +160,7 @@
 //!     eprintln!("{errors}");
 //! }
 //!
-//! // This never fails or blocks. The first report follows after an hour, and then one every 24 hours.
+//! // This never fails or blocks. The first report is due after an hour, then every 24 hours.
 //! let telemetry = builder.start();
 //!
 //! // … the server runs …
@@ -169,24 +170,25 @@
 //!
 //! # Stop reports
 //!
-//! A report is sent only if nothing in this table objects. Consent in one place never overrides an opt-out in another.
+//! A report is sent only if none of the following prevents it. Consent in one place never overrides an opt-out in
+//! another.
 //!
-//! | Case | Use | Decided | Can be taken back while running | Reports are still logged |
+//! | Case | Use | Takes effect | Reversible at run time | Reports are still logged |
 //! |---|---|---|---|---|
-//! | the operator opts out | the [product's variable](Product::opt_out), or `DO_NOT_TRACK` | at the start | no | yes |
-//! | the host's configuration opts out | [`Builder::opt_out`] | at the start | no | yes |
-//! | users have a switch, such as on a settings page | [`Builder::initial_consent`], then [`Telemetry::set_consent`] | at once | yes | yes |
-//! | the answer is elsewhere, such as in a licence or a database | [`Builder::consent`] | before each attempt to send | yes | yes |
-//! | the host opts out for good while it runs | [`Telemetry::opt_out`] | at once | no | yes |
-//! | a flag such as `--no-telemetry`, or tests | [`Builder::disable`] | at the start | no | no |
+//! | the operator opts out | the [product's environment variable](Product::opt_out), or `DO_NOT_TRACK` | at startup | no | yes |
+//! | the host's configuration opts out | [`Builder::opt_out`] | at startup | no | yes |
+//! | users have a switch, such as on a settings page | [`Builder::initial_consent`], then [`Telemetry::set_consent`] | immediately | yes | yes |
+//! | consent is stored elsewhere, such as in a licence or a database | [`Builder::consent`] | before each delivery attempt | yes | yes |
+//! | the host opts out permanently at run time | [`Telemetry::opt_out`] | immediately | no | yes |
+//! | a flag such as `--no-telemetry`, or tests | [`Builder::disable`] | at startup | no | no |
 //!
 //! # Features and versions
 //!
-//! Hosts need the feature `engine`, which is on by default. A crate that only contributes a section or a sink turns it
-//! off with `default-features = false`: what remains changes rarely and has few dependencies.
+//! Hosts need the `engine` feature, which is enabled by default. A crate that only contributes a section or a sink
+//! should disable it with `default-features = false`. The remaining API rarely changes and has few dependencies.
 //!
-//! The minimum Rust version is in the manifest. Raising it is a minor release. Types that may grow are
-//! `#[non_exhaustive]`.
+//! The minimum supported Rust version is listed in the manifest, and may be raised in a minor release. Types that may
+//! gain fields or variants are `#[non_exhaustive]`.
 
 #![cfg_attr(not(feature = "engine"), allow(dead_code, unused_imports, reason = "only the engine uses these parts"))]
 

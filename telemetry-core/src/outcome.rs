@@ -7,11 +7,11 @@ use crate::absence::by_cause;
 use crate::text::joined;
 use crate::{Absence, DeliverError, Destination, Identifier, Line, Receipt};
 
-/// The outcome of a report. `Display` writes one line that ends with the hash of its record, if a local sink
-/// returned one.
+/// The outcome of a report. `Display` formats it as a single line, which ends with the report's history hash if a local
+/// sink returned one.
 ///
-/// `{:#}` adds the idempotency key and the time of the next report. For logs, [`Outcome::summary`] and [`Outcome::details`] are
-/// easier to read.
+/// `{:#}` adds the idempotency key and the time of the next report. For logging, prefer [`Outcome::summary`] and
+/// [`Outcome::details`], which are easier to read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
     pub(crate) status: DeliveryStatus,
@@ -27,21 +27,23 @@ pub struct Outcome {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DeliveryStatus {
-    /// Handed to every remote sink. Each result can be a failure; see [`Outcome::is_delivered`].
+    /// The report was passed to every remote sink. Individual deliveries may still have failed; see
+    /// [`Outcome::is_delivered`].
     Sent(Vec<DeliveryResult>),
-    /// Interrupted by a stop or an opt-out while sending.
+    /// Sending was interrupted by a shutdown or an opt-out.
     CutOff {
-        /// The result of each sink. For an unfinished one, its progress.
+        /// The result for each sink, or its progress if it hadn't finished.
         results: Vec<DeliveryResult>,
-        /// Why it was interrupted.
+        /// The reason for the interruption.
         why: NotSent,
     },
-    /// Not sent, with the reason.
+    /// The report wasn't sent, for the given reason.
     NotSent(NotSent),
 }
 
 impl DeliveryStatus {
-    /// One word for log fields: `sent`, `partly_sent`, `not_delivered`, `cut_off`, or the name of a [`NotSent`].
+    /// Returns a short name for use in log fields: `sent`, `partly_sent`, `not_delivered`, `cut_off`, or the result of
+    /// [`NotSent::name`].
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -55,7 +57,7 @@ impl DeliveryStatus {
         }
     }
 
-    /// The result of each remote sink. Empty if the report was not sent.
+    /// Returns the result for each remote sink. The slice is empty if the report wasn't sent.
     #[must_use]
     pub fn results(&self) -> &[DeliveryResult] {
         match self {
@@ -64,7 +66,7 @@ impl DeliveryStatus {
         }
     }
 
-    /// Why the report was not sent, or why sending was interrupted.
+    /// Returns the reason why the report wasn't sent, or why sending was interrupted.
     #[must_use]
     pub fn not_sent(&self) -> Option<&NotSent> {
         match self {
@@ -74,7 +76,7 @@ impl DeliveryStatus {
     }
 }
 
-/// The result of one remote sink.
+/// The result of delivering a report through one remote sink.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeliveryResult {
     pub(crate) destination: Destination,
@@ -84,7 +86,7 @@ pub struct DeliveryResult {
     pub(crate) missed: u32,
 }
 
-/// The receipt of one local sink.
+/// The receipt returned by one local sink.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalReceipt {
     pub(crate) channel: Line,
@@ -92,57 +94,59 @@ pub struct LocalReceipt {
 }
 
 impl Outcome {
-    /// Whether it was sent.
+    /// Returns whether the report was sent.
     #[must_use]
     pub fn status(&self) -> &DeliveryStatus {
         &self.status
     }
 
-    /// The values that are missing from the report.
+    /// Returns the sections and fields that were omitted from the report.
     #[must_use]
     pub fn absent(&self) -> &[Absence] {
         &self.absent
     }
 
-    /// The receipts of the local sinks that took the report.
+    /// Returns the receipts from the local sinks that logged the report.
     #[must_use]
     pub fn receipts(&self) -> &[LocalReceipt] {
         &self.receipts
     }
 
-    /// The idempotency key. `None` if no report was composed, or if the system provided no random numbers.
+    /// Returns the idempotency key, or `None` if no report was collected or the system's random number generator was
+    /// unavailable.
     #[must_use]
     pub fn idempotency_key(&self) -> Option<Identifier> {
         self.idempotency_key
     }
 
-    /// Whether consent was temporarily unknown. Telemetry makes another report when a consent source knows, except in the
-    /// hour before the next due time.
+    /// Returns `true` if consent was temporarily unknown. Another report is collected as soon as consent is known,
+    /// unless the next one is due within an hour anyway.
     #[must_use]
     pub fn is_postponed(&self) -> bool {
         self.is_postponed
     }
 
-    /// Whether to log it as a warning: something broke just now or has been broken for another week, or a receiver's
-    /// receipt differs from the report.
+    /// Returns `true` if the outcome should be logged as a warning. This is the case for a new failure, once a week
+    /// while a failure persists, and when a receiver's receipt doesn't match the report.
     #[must_use]
     pub fn is_worth_a_warning(&self) -> bool {
         self.is_worth_a_warning
     }
 
-    /// When the next report is due by the wall clock; `None` if no schedule continues.
+    /// Returns the wall-clock time of the next report, or `None` if no further report is scheduled.
     #[must_use]
     pub fn next_due(&self) -> Option<SystemTime> {
         self.next_due.as_ref().map(|due| due.time)
     }
 
-    /// Whether every receiver took the report.
+    /// Returns `true` if every receiver accepted the report.
     #[must_use]
     pub fn is_delivered(&self) -> bool {
         matches!(&self.status, DeliveryStatus::Sent(results) if results.iter().all(|delivery| delivery.result.is_ok()))
     }
 
-    /// Whether something needs a fix: a receiver or every log failed to take the report, or no sink is usable.
+    /// Returns `true` if something needs fixing: a delivery failed, the report couldn't be logged, or no sink is
+    /// usable.
     #[must_use]
     pub fn is_broken(&self) -> bool {
         match &self.status {
@@ -169,36 +173,36 @@ impl Outcome {
 }
 
 impl DeliveryResult {
-    /// Where the sink sends.
+    /// Returns the sink's destination.
     #[must_use]
     pub fn destination(&self) -> &Destination {
         &self.destination
     }
 
-    /// The number of attempts; 0 if the sink failed to open.
+    /// Returns the number of attempts, or 0 if the sink failed to open.
     #[must_use]
     pub fn attempts(&self) -> u32 {
         self.attempts
     }
 
-    /// The result of the last attempt.
+    /// Returns the result of the last attempt.
     ///
     /// # Errors
     ///
-    /// The error of the last attempt, or why there was none.
+    /// Returns the last attempt's error, or the reason why no attempt was made.
     pub fn result(&self) -> Result<&Receipt, &DeliverError> {
         self.result.as_ref()
     }
 }
 
 impl LocalReceipt {
-    /// The sink's name with its crate.
+    /// Returns the names of the sink and its crate.
     #[must_use]
     pub fn channel(&self) -> &Line {
         &self.channel
     }
 
-    /// The receipt.
+    /// Returns the sink's receipt.
     #[must_use]
     pub fn receipt(&self) -> &Receipt {
         &self.receipt
@@ -221,14 +225,14 @@ pub(crate) fn rfc3339(time: SystemTime) -> Option<String> {
 }
 
 impl Outcome {
-    /// How the report went, without absent fields: one line for a log.
+    /// Returns a one-line summary for the log, without the omitted fields.
     #[must_use]
     pub fn summary(&self) -> Line {
         Line::new(self.delivery())
     }
 
-    /// Further lines for a log: one for each cause of absent fields, then the idempotency key, the time of the next report and the
-    /// hash of the recorded report.
+    /// Returns additional log lines. There is one for each cause of omitted fields, followed by one with the
+    /// idempotency key, the time of the next report and the history hash.
     pub fn details(&self) -> impl Iterator<Item = Line> {
         let mut lines: Vec<_> =
             by_cause(&self.absent).map(|group| format!("Omitted from the report: {group}")).collect();
@@ -302,42 +306,43 @@ impl fmt::Display for DeliveryResult {
     }
 }
 
-/// Why a report was not sent.
+/// The reason why a report wasn't sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NotSent {
     /// No remote sink is configured.
     NoEndpoint,
-    /// No configured remote sink is usable. The line has the reason for each.
+    /// None of the configured remote sinks is usable. The message gives the reason for each.
     Unusable(Line),
-    /// Every receiver wants no more reports (HTTP 410). The engine does not ask again before a restart.
+    /// Every receiver has stopped accepting reports (HTTP 410). The engine won't contact them again until a restart.
     Gone,
-    /// Opted out. The line says by what.
+    /// Telemetry is opted out. The message says how.
     OptedOut(Line),
-    /// Consent is unknown. The line has the reason and the fix.
+    /// Consent is unknown. The message gives the reason and the fix.
     ConsentUnknown(Line),
     /// No section could be collected.
     Empty,
-    /// No local sink took the report or the notice. The line has each sink's answer.
+    /// No local sink logged the report or the startup notice. The message contains each sink's response.
     NotLogged(Line),
-    /// A local sink failed to write the report. The line has the sink and the reason.
+    /// A local sink failed to write the report. The message identifies the sink and the cause.
     LogFailed(Line),
-    /// The system provides no random numbers, so a receiver could not recognize a repeated report.
+    /// The system's random number generator is unavailable. Without an idempotency key, a receiver couldn't detect
+    /// duplicates.
     NoIdempotencyKey,
-    /// Requested within an hour of the start or the last report, with a receiver on another machine. Nothing was
-    /// collected.
+    /// The report was requested within an hour of startup or of the previous report, and a receiver is on another
+    /// machine. Nothing was collected.
     TooFrequent {
-        /// The earliest time for the next request.
+        /// The earliest time at which another report can be requested.
         allowed_at: Instant,
     },
-    /// The process has no threads or file descriptors left.
+    /// The process has run out of threads or file descriptors.
     NoThread,
-    /// Telemetry stopped first.
+    /// Telemetry was stopped before the report could be sent.
     Stopped,
 }
 
 impl NotSent {
-    /// The reason as one word, for log fields and metric labels.
+    /// Returns a short name for use in log fields and metric labels, such as `opted_out`.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {

@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{Line, hex};
 
-/// A sink's confirmation of a delivery.
+/// A sink's confirmation that it delivered a report or an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
     text: Line,
@@ -21,49 +21,49 @@ pub struct Receipt {
 /// Whether the hash in a receiver's receipt matches the report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReceiptComparison {
-    /// The receiver took the text that was sent.
+    /// The receiver got exactly the text that was sent.
     Matches,
-    /// The receiver took another text or returned a wrong hash. The report still counts as sent.
+    /// The receiver got different text or returned the wrong hash. The report is still treated as sent.
     Differs,
 }
 
 impl Receipt {
-    /// Creates a receipt with a short text, such as `HTTP 202`.
+    /// Creates a receipt with a short description, such as `HTTP 202`.
     #[must_use]
     pub fn new(text: &str) -> Self {
         Self { text: Line::new(text), sha256: None, comparison: None }
     }
 
-    /// Adds a SHA-256 to the receipt.
+    /// Adds a SHA-256 hash to the receipt.
     ///
-    /// For a local sink it identifies what it wrote, and the outcome's text ends with it. For a remote sink it
-    /// is the hash that the receiver returned. The engine compares it with the report, and the outcome has the
-    /// result.
+    /// For a local sink, the hash identifies the entry that was written, and appears at the end of the outcome message.
+    /// For a remote sink, it is the hash returned by the receiver. The engine compares that with the report's hash and
+    /// includes the result in the outcome.
     #[must_use]
     pub fn with_sha256(self, sha256: [u8; 32]) -> Self {
         Self { sha256: Some(sha256), ..self }
     }
 
-    /// The SHA-256, if there is one.
+    /// Returns the SHA-256 hash, if there is one.
     #[must_use]
     pub fn sha256(&self) -> Option<[u8; 32]> {
         self.sha256
     }
 
-    /// Whether the hash matches the report; `None` without a hash, and for local sinks.
+    /// Returns whether the hash matches the report, or `None` if there is no hash or the sink is local.
     #[must_use]
     pub fn comparison(&self) -> Option<ReceiptComparison> {
         self.comparison
     }
 
-    /// The SHA-256 as hexadecimal digits.
+    /// Returns the SHA-256 hash in hexadecimal, if there is one.
     #[must_use]
     pub fn sha256_hex(&self) -> Option<String> {
         self.sha256.map(|hash| hex::encode(&hash))
     }
 }
 
-/// The text, and whether the hash matches the report.
+/// Formats the description, followed by whether the hash matches the report.
 impl fmt::Display for Receipt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.text.fmt(f)?;
@@ -90,19 +90,19 @@ impl Receipt {
     }
 }
 
-/// Why a sink can't be opened.
+/// The error returned when a sink can't be opened.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct OpenError(Line);
 
 impl OpenError {
-    /// Creates an error with a reason. The reason must not contain secrets.
+    /// Creates an error with the given reason. The reason is logged, so it must not contain secrets.
     #[must_use]
     pub fn new(why: impl fmt::Display) -> Self {
         Self(Line::new(why))
     }
 
-    /// The reason.
+    /// Returns the reason.
     #[must_use]
     pub fn line(&self) -> &Line {
         &self.0
@@ -115,45 +115,46 @@ impl From<io::Error> for OpenError {
     }
 }
 
-/// Why a delivery failed.
+/// The error returned when a delivery fails.
 ///
-/// Remote deliveries are retried up to twice, after the errors marked "Retried".
+/// A remote delivery is retried up to twice if its error is described as retryable.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DeliverError {
-    /// No connection, or it broke. For a local sink: writing failed. Retried.
+    /// The connection couldn't be established or was lost. For a local sink, the write failed. Retryable.
     #[error("{0}")]
     Unreachable(Line),
-    /// The receiver got the request, but gave no answer. So it may have taken the report. Retried.
+    /// The request was sent but there was no response, so the receiver may have accepted the report. Retryable.
     #[error("{0}")]
     Unanswered(Line),
-    /// The receiver can't take the report now, like HTTP 408, 429 and 5xx. Retried, except if it asks for more than 300 s.
+    /// The receiver is temporarily unable to accept the report, as with HTTP 408, 429 and 5xx. Retryable, unless it
+    /// asks for a delay of more than 300 s.
     #[error("{reason}")]
     Busy {
-        /// The receiver's answer.
+        /// The receiver's response.
         reason: Line,
-        /// How long to wait, at least a second.
+        /// How long to wait before retrying. The engine waits at least one second.
         retry_after: Option<Duration>,
     },
     /// The report is too large for the receiver.
     #[error("{0}")]
     TooLarge(Line),
-    /// The receiver never wants reports again, like HTTP 410.
+    /// The receiver has permanently stopped accepting reports, as with HTTP 410.
     #[error("{0}")]
     Gone(Line),
-    /// The receiver or the sink rejects this report, or a local sink does not write such events.
+    /// The receiver or the sink rejected this report, or a local sink doesn't log this kind of event.
     #[error("{0}")]
     Refused(Line),
 }
 
-/// Connecting or writing failed: [`DeliverError::Unreachable`].
+/// Converts an I/O error into [`DeliverError::Unreachable`].
 impl From<io::Error> for DeliverError {
     fn from(error: io::Error) -> Self {
         Self::Unreachable(Line::new(error))
     }
 }
 
-/// Where a remote sink sends.
+/// The place to which a remote sink sends reports.
 ///
 /// ```
 /// use telemetry_core::Destination;
@@ -179,19 +180,19 @@ enum Address {
 }
 
 impl Destination {
-    /// A destination with a host and a port. IPv6 addresses need brackets.
+    /// Creates a destination from a host and a port. IPv6 addresses must be enclosed in brackets.
     #[must_use]
     pub fn new(scheme: &'static str, host: &str, port: u16) -> Self {
         Self { scheme, address: Address::Network { host: Line::new(host), port } }
     }
 
-    /// A Unix socket on this machine.
+    /// Creates a destination for a Unix socket on this machine.
     #[must_use]
     pub fn socket(scheme: &'static str, path: &Path) -> Self {
         Self { scheme, address: Address::Socket(Line::new(path.display())) }
     }
 
-    /// The name or address of the host; `None` for a socket.
+    /// Returns the hostname or IP address, or `None` for a Unix socket.
     #[must_use]
     pub fn host(&self) -> Option<&str> {
         match &self.address {
@@ -200,7 +201,8 @@ impl Destination {
         }
     }
 
-    /// Whether it is on this machine for certain: a socket, `localhost`, 127.0.0.0/8 or `::1`.
+    /// Returns `true` if the destination is known to be on this machine: a Unix socket, `localhost`, 127.0.0.0/8 or
+    /// `::1`.
     #[must_use]
     pub fn is_loopback(&self) -> bool {
         match &self.address {

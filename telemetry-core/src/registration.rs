@@ -20,11 +20,11 @@ pub(crate) fn registered() -> impl Iterator<Item = &'static Registration> {
     inventory::iter::<Registration>.into_iter()
 }
 
-/// Registers a provider, so that [`Builder::discover`](crate::Builder::discover) finds it.
+/// Registers a provider so that [`Builder::discover`](crate::Builder::discover) finds it.
 ///
-/// The registration is a constant: no code of the provider runs before the host asks for it. The provider needs
-/// `Default`. For a section that only the host can supply, register [`Supplied<S>`](crate::Supplied). The host has to
-/// name the crate in [`link!`](crate::link).
+/// The registration is a constant, so none of the provider's code runs until the host calls it. The provider must
+/// implement `Default`, and the host must list your crate in [`link!`](crate::link). For a section that only the host
+/// can supply, register [`Supplied<S>`](crate::Supplied).
 #[macro_export]
 macro_rules! register_provider {
     ($provider:ty) => {
@@ -36,11 +36,13 @@ macro_rules! register_provider {
     };
 }
 
-/// Registers a section with the function that reads its values, so that [`Builder::discover`](crate::Builder::discover) finds it.
+/// Registers a section and the function that reads its values, so that [`Builder::discover`](crate::Builder::discover)
+/// finds it.
 ///
-/// The function runs for each report, on its own thread and with a deadline of 5 s. If the host
-/// [supplies](crate::Builder::values) the section, its values are used instead. For a section that needs settings, other sections
-/// or `async`, implement [`Provider`](crate::Provider). The [crate's documentation](crate#add-a-section) has an example.
+/// The function is called for each report, on its own thread and with a 5 s deadline. If the host
+/// [supplies](crate::Builder::values) the section, the host's values are used instead. If you need settings, other
+/// sections or `async`, implement [`Provider`](crate::Provider). See the [crate documentation](crate#add-a-section) for
+/// an example.
 #[macro_export]
 macro_rules! register_values {
     ($section:ty, $read:expr) => {
@@ -66,9 +68,9 @@ macro_rules! register_values {
     };
 }
 
-/// Registers a section of counters, so that [`Builder::discover`](crate::Builder::discover) finds it.
+/// Registers a counter section so that [`Builder::discover`](crate::Builder::discover) finds it.
 ///
-/// It takes the name of the static; see [`Counter`](crate::Counter) for an example.
+/// The argument is the name of the `static`. See [`Counter`](crate::Counter) for an example.
 #[macro_export]
 macro_rules! register_counters {
     ($counters:path) => {
@@ -80,10 +82,11 @@ macro_rules! register_counters {
     };
 }
 
-/// Declares a label for each range of numbers, to count sizes or durations.
+/// Declares a label type with one label per numeric range, for counting by size or duration.
 ///
-/// Each number begins a range. The first range begins at 0. `From<u64>` returns the label of a value. The type is
-/// private unless you write `pub` before its name, which a public field of a public section needs.
+/// Each number is the lower bound of a range, and an additional first range starts at 0. `From<u64>` converts a value
+/// to its label. The type is private by default; put `pub` before its name to use it in a public field of a public
+/// section.
 ///
 /// ```
 /// use telemetry_core::{CounterBy, Label};
@@ -98,15 +101,16 @@ macro_rules! register_counters {
 /// DURATIONS.add(42.into(), 1);
 /// ```
 ///
-/// For values that you measure when a report is made, see [`distribution`](crate::distribution).
+/// For values that are measured when the report is collected, see [`distribution`](crate::distribution).
 #[macro_export]
 macro_rules! ranges {
     ($($ranges:tt)*) => { $crate::__private::ranges! { $crate, $($ranges)* } };
 }
 
-/// Registers a sink, so that [`Builder::discover`](crate::Builder::discover) finds it.
+/// Registers a sink so that [`Builder::discover`](crate::Builder::discover) finds it.
 ///
-/// The host has to name the crate in [`link!`](crate::link). The crate's documentation has [an example](crate#add-a-sink).
+/// The host must list your crate in [`link!`](crate::link). See the [crate documentation](crate#add-a-sink) for an
+/// example.
 #[macro_export]
 macro_rules! register_sink {
     ($sink:ty) => {
@@ -118,17 +122,18 @@ macro_rules! register_sink {
     };
 }
 
-/// Links crates into the program, so that their registrations are found.
+/// Links crates into the program so that their registrations are found.
 ///
-/// Rust drops a dependency that no code mentions. This macro mentions it. Use it in the program's root, several times
-/// under `cfg` if needed. With `#![deny(unused_crate_dependencies)]` a forgotten crate is a compile error.
+/// Rust doesn't link a dependency that is never referenced, so this macro adds a reference. Call it in the crate root,
+/// more than once if you need different `cfg` conditions. With `#![deny(unused_crate_dependencies)]`, forgetting a
+/// crate is a compile error.
 ///
-/// For a static library in a C program, link with `-Wl,--whole-archive` or build with `lto = "fat"`. Otherwise the
-/// linker drops the registrations, and [`Builder::check`](crate::Builder::check) finds nothing. Shared libraries need
-/// nothing special.
+/// When linking a static library into a C program, pass `-Wl,--whole-archive` or build with `lto = "fat"`. Otherwise,
+/// the linker discards the registrations and [`Builder::check`](crate::Builder::check) finds nothing. Shared libraries
+/// don't need this.
 ///
-/// On macOS, use Rust 1.87 or later. With an older compiler, Apple's linker drops the registrations of a crate that no
-/// other code uses, without a warning (<https://github.com/rust-lang/rust/issues/133491>).
+/// On macOS, use Rust 1.87 or later. With older compilers, Apple's linker silently discards the registrations of a
+/// crate that is otherwise unused (<https://github.com/rust-lang/rust/issues/133491>).
 ///
 /// ```
 /// # extern crate telemetry_core as acme_gpu;

@@ -6,21 +6,23 @@ use std::fmt;
 use crate::value::{DisclosableMap, Kind, Value};
 use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 
-/// A top-level object of the report, or a part of one. Derive it.
+/// A top-level object in the report, or part of one. Implement it with `#[derive(Section)]`.
 ///
-/// A section is a struct with named fields, or with a single unnamed `BTreeMap<Identifier, impl Label>`. Type
-/// parameters and lifetimes are not allowed. The struct and every field need a doc comment: operators read it before
-/// they agree. The whole comment goes into the catalogue, so put examples and links elsewhere. Use [`Reading`](crate::Reading) for a
-/// field that may be absent. The module [`value`](crate::value) lists the types that a field can have.
+/// A section is a struct with named fields, or a newtype around `BTreeMap<Identifier, impl Label>`. Type parameters and
+/// lifetimes are not allowed. The [`value`](crate::value) module lists the supported field types; use
+/// [`Reading`](crate::Reading) for a field that may be absent.
+///
+/// The struct and each of its fields need a doc comment, which operators read when deciding whether to allow telemetry.
+/// The whole comment is copied into the catalogue, so put examples and links elsewhere.
 ///
 /// ```
 /// use telemetry_core::{Reading, Section};
 ///
 /// /// Graphics processors.
 /// #[derive(Section)]
-/// #[section(reason = "Tells which drivers to test with")]
+/// #[section(reason = "Shows which drivers to test with")]
 /// pub struct AcmeGpu {
-///     /// Processors that the driver lists.
+///     /// The number of GPUs that the driver reports.
 ///     pub device_count: u64,
 ///     /// Their total memory.
 ///     #[section(unit = "bytes", example = 17_179_869_184, since = "0.2.0")]
@@ -31,19 +33,20 @@ use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 /// }
 ///
 /// assert_eq!(AcmeGpu::DECLARATION.name(), "acmeGpu");
-/// assert_eq!(AcmeGpu::DECLARATION.reason(), Some("Tells which drivers to test with"));
+/// assert_eq!(AcmeGpu::DECLARATION.reason(), Some("Shows which drivers to test with"));
 /// ```
 ///
 /// # Add fields to a section
 ///
-/// Two structs with the same section name, also of different crates, add their fields to the same object of the report. Each has
-/// its own provider, and one that fails costs only its own fields. Two fields with the same name are an
-/// [error](crate::ConfigError). The struct with the most fields describes the section in the catalogue.
+/// Structs with the same section name contribute their fields to the same object in the report, even if they are in
+/// different crates. Each has its own provider, and if one fails, only its own fields are omitted. Duplicate field
+/// names are an [error](crate::ConfigError). The catalogue takes the section's description from the struct with the
+/// most fields.
 ///
 /// ```
-/// /// Memory of the graphics processors.
+/// /// GPU memory.
 /// #[derive(telemetry_core::Section)]
-/// #[section(name = "acmeGpu", reason = "Tells which models fit")]
+/// #[section(name = "acmeGpu", reason = "Shows which models fit in memory")]
 /// struct GpuMemory {
 ///     /// Their total free memory.
 ///     #[section(unit = "bytes")]
@@ -53,33 +56,33 @@ use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 ///
 /// # Attributes
 ///
-/// | on | attribute | meaning |
+/// | Applies to | Attribute | Meaning |
 /// |---|---|---|
-/// | struct | `reason = "…"` | why it is collected, in 10 to 120 printable ASCII characters; required |
-/// | struct | `top_level` | puts the fields at the top level of the report instead of into an object; not for maps |
-/// | struct | `crate = "…"` | the path of this crate, if the dependency is renamed |
-/// | struct | `names = "snake_case"` | the section and its fields have names in snake case instead of camel case |
-/// | both | `name = "…"` | the name in the report, at most 64 letters and digits |
-/// | both | `since = "0.2.0"` | the first version of the declaring crate that has it |
-/// | both | `deprecated = "…"` | what replaces it; it is still sent |
-/// | field | `reason = "…"` | why this field is collected, if the section's reason is not enough |
-/// | field | `unit = "bytes"` | the unit of a whole number |
-/// | field | `installation` | this identifier tells which reports come from one installation |
-/// | field | `installation = 2` | this identifier tells it if a report lacks the first one |
-/// | field | `example = 4096` | a value of the field's type |
+/// | struct | `reason = "…"` | why the section is collected, in 10 to 120 printable ASCII characters; required |
+/// | struct | `top_level` | puts the fields at the top level of the report instead of in an object; not allowed for maps |
+/// | struct | `crate = "…"` | the path to this crate, if the dependency is renamed |
+/// | struct | `names = "snake_case"` | uses snake case instead of camel case for the section and field names |
+/// | both | `name = "…"` | the name in the report; up to 64 letters and digits |
+/// | both | `since = "0.2.0"` | the version of the declaring crate that introduced it |
+/// | both | `deprecated = "…"` | what to use instead; deprecated values are still sent |
+/// | field | `reason = "…"` | why this field is collected, if the section's reason doesn't cover it |
+/// | field | `unit = "bytes"` | the unit of an integer |
+/// | field | `installation` | marks the identifier that groups reports by installation |
+/// | field | `installation = 2` | marks a fallback identifier, used if a report lacks the first one |
+/// | field | `example = 4096` | an example value of the field's type |
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a telemetry section",
-    label = "needs a working `#[derive(Section)]`"
+    label = "add `#[derive(Section)]`, or fix the errors that it reports"
 )]
 pub trait Section: 'static {
-    /// Everything that the section can contain.
+    /// The declaration of everything that the section can contain.
     const DECLARATION: Declaration;
 
     #[doc(hidden)]
     fn values(&self) -> Values;
 }
 
-/// The declaration of a section, as a constant.
+/// The compile-time description of a section: its name, documentation and fields.
 #[derive(Clone, Copy, Debug)]
 pub struct Declaration {
     name: &'static str,
@@ -93,49 +96,49 @@ pub struct Declaration {
 }
 
 impl Declaration {
-    /// The section's name in the report.
+    /// Returns the section's name in the report.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         self.name
     }
 
-    /// The section's doc comment.
+    /// Returns the section's doc comment.
     #[must_use]
     pub const fn meaning(&self) -> &'static str {
         self.meaning
     }
 
-    /// Where its fields are in the report.
+    /// Returns where the section's fields appear in the report.
     #[must_use]
     pub const fn placement(&self) -> Placement {
         self.placement
     }
 
-    /// Its fields, or the labels of its map.
+    /// Returns the section's fields, or its labels if it is a map.
     #[must_use]
     pub const fn shape(&self) -> Shape {
         self.shape
     }
 
-    /// The crate that declares it.
+    /// Returns the crate that declares the section.
     #[must_use]
     pub const fn origin(&self) -> Origin {
         self.origin
     }
 
-    /// Why it is collected. Only a hand-written declaration can omit it.
+    /// Returns the reason for collecting the section. Only a hand-written declaration can omit it.
     #[must_use]
     pub const fn reason(&self) -> Option<&'static str> {
         self.reason
     }
 
-    /// The first version of the declaring crate that has it.
+    /// Returns the version of the declaring crate that introduced the section.
     #[must_use]
     pub const fn since(&self) -> Option<&'static str> {
         self.since
     }
 
-    /// What replaces it, if it is deprecated.
+    /// Returns what to use instead, if the section is deprecated.
     #[must_use]
     pub const fn deprecated(&self) -> Option<&'static str> {
         self.deprecated
@@ -223,25 +226,25 @@ impl Declaration {
     }
 }
 
-/// Where the fields of a section are in the report.
+/// Where a section's fields appear in the report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Placement {
-    /// In an object with the section's name.
+    /// In an object named after the section.
     Object,
     /// At the top level, before all objects.
     TopLevel,
 }
 
-/// The content of a section.
+/// The structure of a section.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum Shape {
-    /// Named fields in this order.
+    /// Named fields, in report order.
     Fields(&'static [Field]),
     /// A map from identifiers to labels.
     Map {
-        /// What an entry means.
+        /// The description of an entry.
         meaning: &'static str,
         /// The possible labels.
         labels: &'static [&'static str],
@@ -274,7 +277,7 @@ impl Values {
     }
 }
 
-/// One field of a section.
+/// The declaration of one field in a section.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
     name: &'static str,
@@ -291,67 +294,69 @@ pub struct Field {
 }
 
 impl Field {
-    /// The field's name in the report.
+    /// Returns the field's name in the report.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         self.name
     }
 
-    /// The field's doc comment.
+    /// Returns the field's doc comment.
     #[must_use]
     pub const fn meaning(&self) -> &'static str {
         self.meaning
     }
 
-    /// The type of its value.
+    /// Returns the field's type.
     #[must_use]
     pub const fn kind(&self) -> Kind {
         self.kind
     }
 
-    /// Whether it may be absent.
+    /// Returns `true` if the field may be absent.
     #[must_use]
     pub const fn optional(&self) -> bool {
         self.optional
     }
 
-    /// Whether it counts since the last report: a receiver adds its values up instead of replacing them.
+    /// Returns `true` if the field counts events since the last report. Receivers sum such values instead of replacing
+    /// them.
     #[must_use]
     pub const fn accumulates(&self) -> bool {
         self.accumulates
     }
 
-    /// The rank of this field among the identifiers of an installation; the lowest rank that a report has counts.
+    /// Returns the field's rank as an installation identifier. Receivers use the identifier with the lowest rank that
+    /// is present in a report.
     #[must_use]
     pub const fn installation(&self) -> Option<u8> {
         self.installation
     }
 
-    /// The unit of a number.
+    /// Returns the unit, if the field is a number that has one.
     #[must_use]
     pub const fn unit(&self) -> Option<&'static str> {
         self.unit
     }
 
-    /// Why it is collected, if the section's reason is not enough.
+    /// Returns the reason for collecting the field, if it has its own in addition to the section's.
     #[must_use]
     pub const fn reason(&self) -> Option<&'static str> {
         self.reason
     }
 
-    /// The first version of the declaring crate that has it, if later than its section.
+    /// Returns the version of the declaring crate that introduced the field, if it was added later than its section.
     #[must_use]
     pub const fn since(&self) -> Option<&'static str> {
         self.since
     }
 
-    /// What replaces it, if it is deprecated.
+    /// Returns what to use instead, if the field is deprecated.
     #[must_use]
     pub const fn deprecated(&self) -> Option<&'static str> {
         self.deprecated
     }
 
-    /// An example as it appears in a report, without quotation marks.
+    /// Returns an example value as it would appear in a report, without quotation marks.
     #[must_use]
     pub const fn example(&self) -> &'static str {
         match self.example {
@@ -391,7 +396,7 @@ impl Field {
     /// At compile time, if the field is not an identifier.
     #[must_use]
     pub const fn with_installation(self, rank: u8) -> Self {
-        assert!(matches!(self.kind, Kind::Identifier), "only an `Identifier` can identify an installation");
+        assert!(matches!(self.kind, Kind::Identifier), "`installation` is only allowed on `Identifier` fields");
         Self { installation: Some(rank), ..self }
     }
 
@@ -402,7 +407,7 @@ impl Field {
     pub const fn with_unit(self, unit: &'static str) -> Self {
         assert!(
             matches!(self.kind, Kind::Count | Kind::Integer | Kind::Counts(_)),
-            "only a whole number has a `unit`: remove it"
+            "`unit` is only allowed on integer fields"
         );
         Self { unit: Some(unit), ..self }
     }
@@ -442,7 +447,7 @@ pub const fn typed_map<M: DisclosableMap>() -> (&'static [&'static str], fn(&M) 
     (M::LABELS, M::entries)
 }
 
-/// A crate and its version.
+/// The name and version of a crate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Origin {
     name: &'static str,
@@ -456,13 +461,13 @@ impl Origin {
         Self { name, version }
     }
 
-    /// The crate's name.
+    /// Returns the crate's name.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         self.name
     }
 
-    /// The crate's version.
+    /// Returns the crate's version.
     #[must_use]
     pub const fn version(&self) -> &'static str {
         self.version

@@ -7,46 +7,46 @@ use std::sync::Arc;
 
 use crate::{DeliverError, Destination, Identifier, Line, LogEvent, OpenError, Origin, Receipt, Report, SinkContext};
 
-/// The code for one output of reports, such as a log or an HTTP endpoint.
+/// An output for reports, such as a log or an HTTP endpoint.
 ///
-/// This trait opens it. A sink also implements [`LocalSink`] or [`RemoteSink`], which deliver. The crate's documentation
-/// has [an example](crate#add-a-sink).
+/// This trait opens the sink. To deliver reports, a sink must also implement [`LocalSink`] or [`RemoteSink`]. See the
+/// [crate documentation](crate#add-a-sink) for an example.
 ///
 /// # Behaviour
 ///
-/// The engine opens a sink for each report and drops it afterwards, on its own thread, local sinks first. Each
-/// call has 10 s. At the deadline the engine cancels an async wait. If a sink blocks its thread, the engine leaves
-/// it behind and does not open it again until it returns. A panic counts as a failed delivery. Other sinks are not
-/// affected.
+/// The engine opens each sink for every report, local sinks first, and drops it afterwards. Each sink runs on its own
+/// thread, and each call has a 10 s deadline, at which the engine cancels the future. If a sink is blocking its thread,
+/// the engine abandons the call and doesn't open the sink again until it returns. A panic is treated as a failed
+/// delivery. Other sinks are not affected.
 #[doc(alias = "channel", alias = "exporter", alias = "transport", alias = "output")]
 pub trait Sink: Sized + 'static {
     /// [`Local`] for a [`LocalSink`], or [`Remote`] for a [`RemoteSink`].
     type Channel: Channel;
 
-    /// Opens the sink for one report; `None` if the host has not configured it.
+    /// Opens the sink for one report. Returns `None` if the host hasn't configured it.
     ///
     /// # Errors
     ///
-    /// If it is configured but can't be opened. A local sink then prevents sending, and the other local sinks
-    /// log one warning. For a remote sink the outcome has the error.
+    /// Return an error if the sink is configured but can't be opened. For a local sink, this prevents the report from
+    /// being sent, and the other local sinks log a warning. For a remote sink, the error appears in the outcome.
     fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError>;
 }
 
-/// A sink that stays on this machine, where the operator can see it: a log.
+/// A sink that logs events on this machine, where the operator can read them.
 ///
-/// It gets every [`LogEvent`](crate::LogEvent), the notice first.
+/// It receives every [`LogEvent`](crate::LogEvent), beginning with the startup notice.
 ///
-/// **Return `Ok` only if an operator can read the event there.** The engine sends a report only if at least one local
-/// sink has taken the notice and the report. Return [`DeliverError::Refused`] for events that the sink does not
-/// write by design. Return [`DeliverError::Unreachable`] if writing failed: the report is not sent then, even if
-/// other sinks have taken it, and they log one warning.
+/// **Return `Ok` only if an operator can actually read the event.** The engine sends a report only after at least one
+/// local sink has logged the startup notice and the report. Return [`DeliverError::Refused`] for events that the sink
+/// deliberately skips. Return [`DeliverError::Unreachable`] if the write failed. In that case the report isn't sent
+/// even if other sinks have logged it, and those sinks log a warning.
 ///
 /// ```
 /// use telemetry_core::{
 ///     DeliverError, Delivery, Local, LocalSink, LogEvent, OpenError, Receipt, Sink, SinkContext, register_sink,
 /// };
 ///
-/// /// Keeps the last report in a file, beside a log that takes the notice; alone, it would keep every report from being sent.
+/// /// Saves the latest report to a file. It skips the startup notice, so the host also needs another log.
 /// #[derive(Debug)]
 /// struct LastReport;
 ///
@@ -61,7 +61,7 @@ pub trait Sink: Sized + 'static {
 /// impl LocalSink for LastReport {
 ///     async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
 ///         let LogEvent::Report(event) = delivery.event() else {
-///             return Err(DeliverError::Refused("it keeps reports only".into()));
+///             return Err(DeliverError::Refused("this sink only stores reports".into()));
 ///         };
 ///         std::fs::write("last-report.json", event.report().text())?;
 ///         Ok(Receipt::new("written"))
@@ -72,47 +72,51 @@ pub trait Sink: Sized + 'static {
 /// ```
 #[doc(alias = "log")]
 pub trait LocalSink: Sink<Channel = Local> {
-    /// Whether this sink writes to the log that the host's operators watch, and not to a place of its own. Default: no.
+    /// Whether this sink writes to the host's main log, which operators watch, rather than to a separate location.
+    /// Defaults to `false`.
     ///
-    /// The sink of `telemetry-log-sink` and [`Builder::log_to`](crate::Builder::log_to) are main logs. If a host has one,
-    /// but none takes the notice, the engine writes the notice to standard error before it sends the first report.
+    /// The `telemetry-log-sink` crate and [`Builder::log_to`](crate::Builder::log_to) both provide main logs. If the
+    /// host has a main log but none of them accepts the startup notice, the engine writes the notice to standard error
+    /// before sending the first report.
     const IS_MAIN_LOG: bool = false;
 
     /// Writes an event.
     ///
     /// # Errors
     ///
-    /// Why the event was not written.
+    /// Return an error if the event wasn't written.
     fn deliver(&mut self, delivery: Delivery<Local>) -> impl Future<Output = Result<Receipt, DeliverError>>;
 
-    /// Why the sink would [refuse](DeliverError::Refused) a report now, such as a filter that hides it.
+    /// Returns the reason why the sink would currently [refuse](DeliverError::Refused) a report, such as a log filter
+    /// that hides it.
     ///
-    /// Reports are still sent if another local sink takes them. If the sink is broken, say so in [`check`](Self::check)
-    /// instead. The notice and [`Builder::check`](crate::Builder::check) use the answer. By default, there is no obstacle.
+    /// Reports are still sent if another local sink logs them. If the sink is broken, return an error from
+    /// [`check`](Self::check) instead. The result is used by the startup notice and by
+    /// [`Builder::check`](crate::Builder::check). The default implementation returns `None`.
     #[must_use]
     fn obstacle(cx: &SinkContext) -> Option<Line> {
         let _ = cx;
         None
     }
 
-    /// Whether [`open`](Sink::open) and writing would succeed now. It must change nothing.
+    /// Checks whether the sink could currently be [opened](Sink::open) and written to. This must have no side effects.
     ///
-    /// [`Builder::check`](crate::Builder::check) calls it. By default, it finds no error.
+    /// It is called by [`Builder::check`](crate::Builder::check). The default implementation returns `Ok`.
     ///
     /// # Errors
     ///
-    /// Why the sink can't be used, although it is configured. No report would be sent then.
+    /// Return an error if the sink is configured but unusable, which would prevent reports from being sent.
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
         let _ = cx;
         Ok(())
     }
 }
 
-/// A sink that leaves this machine, or may leave it.
+/// A sink that sends, or may send, reports off this machine.
 ///
-/// The engine opens it only with consent, and after the local sinks have taken the notice and the report.
-/// `deliver` makes one attempt. The engine retries at most twice, also after it cancelled an attempt at the deadline.
-/// Don't retry or follow redirects in a sink.
+/// The engine opens it only if consent is granted, and only after the local sinks have logged the startup notice and
+/// the report. `deliver` makes a single attempt. The engine retries up to twice, including after an attempt times out,
+/// so a sink must not retry or follow redirects itself.
 ///
 /// ```
 /// use telemetry_core::{
@@ -122,14 +126,14 @@ pub trait LocalSink: Sink<Channel = Local> {
 /// use tokio::io::AsyncWriteExt;
 /// use tokio::net::TcpStream;
 ///
-/// /// The host name of a relay. A server passes it to `Builder::setting`.
+/// /// The relay's hostname. A server passes it to `Builder::setting`.
 /// pub struct RelayHost(pub String);
 ///
 /// impl Setting for RelayHost {
 ///     type Reader = Sinks;
 /// }
 ///
-/// /// Hands reports to the relay, if the server names one.
+/// /// Forwards reports to the relay, if one is configured.
 /// struct Relay {
 ///     host: String,
 /// }
@@ -159,27 +163,30 @@ pub trait LocalSink: Sink<Channel = Local> {
 /// register_sink!(Relay);
 /// ```
 pub trait RemoteSink: Sink<Channel = Remote> {
-    /// Where it would send, without opening it. `None` if the host has not configured it; it is never opened then.
+    /// Returns the destination without opening the sink. Return `None` if the host hasn't configured the sink, in which
+    /// case it is never opened.
     fn destination(cx: &SinkContext) -> Option<Destination>;
 
-    /// Whether the sink can be used with these settings. By default, it can.
+    /// Checks whether the sink can be used with these settings. The default implementation returns `Ok`.
     ///
-    /// If not, it is never opened, and the log, each outcome and [`Builder::check`](crate::Builder::check) say why. This is
-    /// called before `destination`, and also without consent, so it must not connect to anything.
+    /// If the check fails, the sink is never opened, and the reason appears in the log, in each outcome and in
+    /// [`Builder::check`](crate::Builder::check). This method is called before `destination`, even without consent, so
+    /// it must not open any connections.
     ///
     /// # Errors
     ///
-    /// Why the sink can't be used, although it is configured, and how to fix that.
+    /// Return an error if the sink is configured but unusable. The message should explain how to fix it.
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
         let _ = cx;
         Ok(())
     }
 
-    /// Why sending would fail now, and how to fix that, such as missing certificates. By default, there is no obstacle.
+    /// Returns the reason why sending would currently fail, such as missing certificates, and how to fix it. The
+    /// default implementation returns `None`.
     ///
-    /// The engine asks once at the start, if reports may be sent, and logs the answer as a warning. Unlike an error of
-    /// [`check`](Self::check), it leaves the sink in use, because the operator can remove the obstacle before the first report.
-    /// It must not connect to anything.
+    /// If reports may be sent, the engine calls this once at startup and logs the result as a warning. Unlike an error
+    /// from [`check`](Self::check), this doesn't disable the sink, because the operator may fix the problem before the
+    /// first report. It must not open any connections.
     #[must_use]
     fn obstacle(cx: &SinkContext) -> Option<Line> {
         let _ = cx;
@@ -190,14 +197,14 @@ pub trait RemoteSink: Sink<Channel = Remote> {
     ///
     /// # Errors
     ///
-    /// Why it failed. The variant decides whether the engine retries.
+    /// Return an error if the attempt failed. The variant determines whether the engine retries.
     fn deliver(&mut self, delivery: Delivery<Remote>) -> impl Future<Output = Result<Receipt, DeliverError>>;
 }
 
-/// Whether a sink is [`Local`] or [`Remote`].
+/// The kind of a sink: [`Local`] or [`Remote`].
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a kind of telemetry sink",
-    label = "use `Local` or `Remote`",
+    label = "expected `Local` or `Remote`",
     note = "`Local` is for a log on this machine, and `Remote` for a sink that sends reports elsewhere"
 )]
 pub trait Channel: sealed::Sealed {
@@ -205,11 +212,11 @@ pub trait Channel: sealed::Sealed {
     type Payload: fmt::Debug + Send;
 }
 
-/// Marks a [`LocalSink`], which stays on this machine.
+/// The marker type for a [`LocalSink`], which logs events on this machine.
 #[derive(Debug)]
 pub enum Local {}
 
-/// Marks a [`RemoteSink`], which sends the logged text elsewhere.
+/// The marker type for a [`RemoteSink`], which sends the logged text elsewhere.
 #[derive(Debug)]
 pub enum Remote {}
 
@@ -224,7 +231,7 @@ impl Channel for Remote {
 mod sealed {
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not a kind of telemetry sink",
-        label = "use `Local` or `Remote`",
+        label = "expected `Local` or `Remote`",
         note = "`Local` is for a log on this machine, and `Remote` for a sink that sends reports elsewhere"
     )]
     pub trait Sealed {}
@@ -244,15 +251,15 @@ pub struct RemoteReport {
     pub(crate) schema_id: Arc<str>,
 }
 
-/// What a sink delivers: an event for a local one, or a report for a remote one. Only the engine creates one, so no code
-/// can send a report that was not logged.
+/// The payload passed to a sink: an event for a local sink, or a report for a remote sink. Only the engine can create
+/// one, so it is impossible to send a report that wasn't logged.
 #[derive(Debug)]
 pub struct Delivery<C: Channel> {
     payload: C::Payload,
 }
 
 impl Delivery<Local> {
-    /// The event to write.
+    /// Returns the event to write.
     #[must_use]
     pub fn event(&self) -> &LogEvent {
         &self.payload
@@ -260,25 +267,25 @@ impl Delivery<Local> {
 }
 
 impl Delivery<Remote> {
-    /// The logged text of the report. Send it byte for byte.
+    /// Returns the report exactly as it was logged. Send it byte for byte.
     #[must_use]
     pub fn body(&self) -> &str {
         self.payload.report.text()
     }
 
-    /// The random key of this report, equal for all attempts, so that a receiver can recognize a repeated one.
+    /// Returns the report's random key. It is the same for every attempt, so that receivers can detect duplicates.
     #[must_use]
     pub fn idempotency_key(&self) -> Identifier {
         self.payload.key
     }
 
-    /// The product's name from [`Product`](crate::Product). It can contain any text.
+    /// Returns the name of the [`Product`](crate::Product), which may contain arbitrary text.
     #[must_use]
     pub fn product(&self) -> &'static str {
         self.payload.product
     }
 
-    /// The `$id` of the JSON Schema for this host's reports, such as `urn:telemetry-schema:sha256:…`.
+    /// Returns the `$id` of the JSON Schema for this host's reports, such as `urn:telemetry-schema:sha256:…`.
     #[must_use]
     pub fn schema_id(&self) -> &str {
         &self.payload.schema_id
@@ -348,9 +355,8 @@ pub(crate) type Opened<C> = Result<Option<Box<dyn DynSink<C>>>, OpenError>;
 /// A [`LocalSink`] or a [`RemoteSink`].
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a telemetry sink",
-    label = "needs `Sink`, and `LocalSink` or `RemoteSink`",
-    note = "a sink with `type Channel = Local` implements `LocalSink`; one with `type Channel = Remote` implements `RemoteSink`, \
-            whose `destination` tells where it sends"
+    label = "must implement `Sink` and either `LocalSink` or `RemoteSink`",
+    note = "implement `LocalSink` if `type Channel = Local`, or `RemoteSink` if `type Channel = Remote`"
 )]
 pub trait Deliver<C>: Sink {
     #[doc(hidden)]

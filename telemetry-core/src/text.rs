@@ -3,9 +3,9 @@
 use std::fmt;
 use std::time::{Duration, SystemTime};
 
-/// One line of printable ASCII, at most 1 KiB. Used in logs, never in reports.
+/// A single line of printable ASCII, limited to 1 KiB. It is used in logs, never in reports.
 ///
-/// Everything else is escaped, so that an answer from a node or receiver can't forge a log line.
+/// All other characters are escaped, so that a response from a node or receiver can't forge a log entry.
 ///
 /// ```
 /// use telemetry_core::event::Line;
@@ -17,10 +17,10 @@ use std::time::{Duration, SystemTime};
 pub struct Line(String);
 
 impl Line {
-    /// The longest line, in bytes.
+    /// The maximum length of a line, in bytes.
     pub const MAX_LENGTH: usize = 1024;
 
-    /// Escapes `text` and truncates it at the limit.
+    /// Creates a line by escaping `text` and truncating it to [`Line::MAX_LENGTH`].
     #[must_use]
     pub fn new(text: impl fmt::Display) -> Self {
         // `to_string` would panic if a third party's `Display` returns an error.
@@ -40,7 +40,7 @@ impl Line {
         Self(line)
     }
 
-    /// The text.
+    /// Returns the line as a string slice.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0

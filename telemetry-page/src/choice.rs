@@ -13,7 +13,7 @@ pub(crate) const UNDECIDED: Consent = Consent::unknown("since no choice has been
 pub(crate) const UNREADABLE: Consent =
     Consent::unknown("since the saved setting can't be read. Fix: choose again on the usage reports page");
 
-/// Where the users' choice is kept over restarts.
+/// The storage that persists the users' choice across restarts.
 #[derive(Clone, Debug)]
 pub struct StoredChoice {
     place: Place,
@@ -40,14 +40,16 @@ impl fmt::Debug for Place {
 }
 
 impl StoredChoice {
-    /// Keeps the choice in this file. Its directory is created if it is missing. Reports are on until a user switches them off.
+    /// Stores the choice in this file, creating its directory if necessary. Reports are on until a user turns them off.
     pub fn new(file: impl Into<PathBuf>) -> Self {
         Self { place: Place::File(file.into()), initial: Consent::Granted }
     }
 
-    /// Keeps the choice in the settings of your server: whether reports are on, or `None` before the first choice.
+    /// Stores the choice in your server's own settings. The value is `true` if reports are on, or `None` if no choice
+    /// has been made yet.
     ///
-    /// `read` is called at the start, and `write` for each choice. If `read` fails, nothing is sent until a user decides again.
+    /// `read` is called at startup, and `write` whenever a user makes a choice. If `read` fails, nothing is sent until
+    /// a user chooses again.
     ///
     /// ```
     /// # use std::sync::{Arc, Mutex};
@@ -77,7 +79,7 @@ impl StoredChoice {
         Self { place: Place::Host { read: Arc::new(read), write: Arc::new(write) }, initial: Consent::Granted }
     }
 
-    /// Sends nothing until a user switches reports on.
+    /// Makes reports opt-in, so that nothing is sent until a user turns them on.
     #[must_use]
     pub fn ask_first(self) -> Self {
         Self { initial: UNDECIDED, ..self }

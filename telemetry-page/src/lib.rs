@@ -1,9 +1,10 @@
-//! A web page on which the users of a server see its usage reports, and switch them on or off.
+//! A settings page where a server's users can view its usage reports and turn them on or off.
 //!
-//! The page has a switch, the exact report that would be sent now, the list of all fields with reasons, and the outcomes of
-//! recent reports. It is plain HTML without scripts, and works by keyboard.
+//! The page shows a switch, the exact report that would be sent now, every field with the reason for collecting it, and
+//! the outcomes of recent reports. It is plain, keyboard-accessible HTML with no scripts.
 //!
-//! [`Page::respond`] answers all requests for the page's path, with any web framework. With `axum`:
+//! [`Page::respond`] handles all requests for the page's path, and works with any web framework. For example, with
+//! `axum`:
 //!
 //! ```
 //! use std::sync::Arc;
@@ -26,7 +27,7 @@
 //! }
 //! ```
 //!
-//! Put the path behind the login of your administrators: all who can open it can use the switch.
+//! Put the path behind your administrator login, because anyone who can open the page can change the setting.
 
 mod choice;
 mod form;
@@ -50,7 +51,7 @@ use html::View;
 use telemetry_core::{Builder, Catalogue, Consent, Preview, PreviewError, Telemetry};
 use texts::Deletion;
 
-/// Running telemetry with a page for the users of the server.
+/// A running telemetry instance together with its settings page.
 #[derive(Debug)]
 pub struct Page {
     telemetry: Telemetry,
@@ -65,28 +66,28 @@ pub struct Page {
     switching: Mutex<()>,
 }
 
-/// The style of the page, for a host that adds to it with [`Page::style`].
+/// The page's default CSS. To extend it, pass it to [`Page::style`] along with your own rules.
 pub const STYLE: &str = include_str!("style.css");
 
-/// Why a choice was not stored.
+/// The error returned when a choice isn't saved.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChooseError {
-    /// Another site made the browser send the request.
+    /// The request was a cross-site request.
     #[error(
         "can't change the setting: the request didn't come from the usage reports page. Fix: reload the page and try again"
     )]
     CrossSite,
-    /// The form has no choice.
+    /// The form contains no choice.
     #[error("can't change the setting: expected `reports=on` or `reports=off` in the form")]
     NoChoice,
-    /// The file or the setting can't be written. A choice to switch reports off holds until the server stops.
+    /// The file or setting couldn't be written. If the user turned reports off, they stay off until the server stops.
     #[error("can't save the setting: {0}")]
     NotStored(#[from] io::Error),
 }
 
 impl ChooseError {
-    /// The status of the HTTP response.
+    /// Returns the HTTP status code for this error.
     #[must_use]
     pub fn status(&self) -> u16 {
         match self {
@@ -122,34 +123,36 @@ impl Page {
         }
     }
 
-    /// Replaces texts.
+    /// Replaces the page's text, for example to translate it.
     #[must_use]
     pub fn texts(self, texts: Texts) -> Self {
         Self { texts, ..self }
     }
 
-    /// Replaces the text that tells users how to have earlier reports deleted, and the text on the button below it.
+    /// Replaces the text that explains how to have earlier reports deleted, and the label of the button below it.
     ///
-    /// After reports were switched off, the page shows the identifier in the sent ones until a user presses that button.
+    /// After reports are turned off, the page shows the identifier used in past reports until a user presses that
+    /// button.
     #[must_use]
     pub fn deletion(self, explanation: impl Into<Cow<'static, str>>, button: impl Into<Cow<'static, str>>) -> Self {
         Self { deletion: Deletion { explanation: explanation.into(), button: button.into() }, ..self }
     }
 
-    /// Replaces the style, which is CSS. [`STYLE`] is the default.
+    /// Replaces the page's CSS. The default is [`STYLE`].
     #[must_use]
     pub fn style(self, style: impl Into<Cow<'static, str>>) -> Self {
         Self { style: style.into(), ..self }
     }
 
-    /// The running telemetry, such as to stop it.
+    /// Returns the running telemetry instance, for example so that you can stop it.
     pub fn telemetry(&self) -> &Telemetry {
         &self.telemetry
     }
 
-    /// Answers a request for the page, with any web framework: pass on all requests for its path.
+    /// Handles a request for the page. Route all requests for the page's path here, from any web framework.
     ///
-    /// `header` returns a header of the request by its name in lower case. The [module](crate) has an example.
+    /// `header` must return the value of a request header, given its lower-case name. See the
+    /// [crate documentation](crate) for an example.
     pub async fn respond<'a>(
         &self,
         method: &str,
@@ -163,7 +166,8 @@ impl Page {
         }
     }
 
-    /// [`respond`](Self::respond) for a server without `async`. The thread waits for the values of the next report.
+    /// Like [`respond`](Self::respond), but for synchronous servers. It blocks while the next report's values are
+    /// collected.
     pub fn respond_blocking<'a>(
         &self,
         method: &str,
@@ -181,21 +185,23 @@ impl Page {
         }
     }
 
-    /// The page, for `GET`. Send it with [`HEADERS`].
+    /// Renders the page for a `GET` request. Send it with [`HEADERS`].
     ///
-    /// It collects the values of the next report, which can take up to 10 s if a source is slow.
+    /// This collects the next report's values, which can take up to 10 s if a source is slow.
     pub async fn html(&self) -> String {
         self.html_with(self.telemetry.preview().await)
     }
 
-    /// Stores the choice in a form, for `POST`. Then redirect to the page with status 303 and a relative URL.
+    /// Saves the choice submitted in a `POST` request. Afterwards, redirect to the page with status 303 and a relative
+    /// URL.
     ///
-    /// `header` returns a header of the request by its name in lower case. It shows whether another site sent the form.
-    /// The choice holds at once, and after a restart. A report that is being sent is cut off.
+    /// `header` must return the value of a request header, given its lower-case name; it is used to detect cross-site
+    /// requests. The choice takes effect immediately and persists across restarts. Turning reports off interrupts any
+    /// report that is being sent.
     ///
     /// # Errors
     ///
-    /// If the request comes from another site or has no choice, or the file can't be written.
+    /// Returns an error if the request is cross-site or contains no choice, or if the choice can't be saved.
     pub fn choose<'a>(&self, form: &str, header: impl Fn(&str) -> Option<&'a str>) -> Result<(), ChooseError> {
         if self.token.is_cross_site(form, header) {
             return Err(ChooseError::CrossSite);

@@ -4,15 +4,17 @@
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Response {
-    /// The HTTP status.
+    /// The HTTP status code.
     pub status: u16,
-    /// The names and values of headers. Your framework may set some by itself, such as `content-type`: replace them.
+    /// The header names and values. If your framework sets any of these itself, such as `content-type`, override its
+    /// values.
     pub headers: [(&'static str, &'static str); 4],
-    /// The page, or an error as text.
+    /// The page's HTML, or a plain-text error message.
     pub body: String,
 }
 
-/// The headers of a response with the page: its type, and what browsers may do with it. No other site can put the page into a frame.
+/// The response headers for the page: its content type, cache policy and content security policy. They prevent other
+/// sites from framing the page.
 pub const HEADERS: [(&str, &str); 3] = [
     ("content-type", "text/html; charset=utf-8"),
     ("cache-control", "no-store"),

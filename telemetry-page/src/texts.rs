@@ -9,7 +9,7 @@ use telemetry_core::Product;
 
 type Text = Cow<'static, str>;
 
-/// The texts of the page. Replace some, and take the others from [`Texts::english`]:
+/// The text shown on the page. Override the fields you need, and fill in the rest from [`Texts::english`]:
 ///
 /// ```
 /// use telemetry_core::Product;
@@ -20,45 +20,45 @@ type Text = Cow<'static, str>;
 /// }
 /// ```
 ///
-/// The descriptions of fields and the reasons why a report was not sent are in English.
+/// Field descriptions and the reasons why a report wasn't sent are always in English.
 #[derive(Clone, Debug)]
 #[expect(missing_docs, reason = "the English texts say what each one is for")]
 pub struct Texts {
-    /// The language of the texts, such as `en`.
+    /// The language code, such as `en`.
     pub language: Text,
     pub title: Text,
     pub introduction: Text,
     pub on: Text,
-    /// Before the time of the last report.
+    /// The text before the time of the last report.
     pub last: Text,
-    /// Before the time of the next report.
+    /// The text before the time of the next report.
     pub next: Text,
     pub off: Text,
     pub off_details: Text,
     pub undecided: Text,
-    /// If the stored choice is damaged.
+    /// The text shown if the saved choice can't be read.
     pub unreadable: Text,
-    /// After the reason for which reports are off, if the page can't switch them on.
+    /// The text after the reason why reports are off, if the page can't turn them on.
     pub fixed: Text,
     pub switch_on: Text,
     pub switch_off: Text,
     pub report: Text,
-    /// Before the URL of the receiver.
+    /// The text before the receiver's URL.
     pub report_sent_to: Text,
     pub report_not_sent: Text,
     pub fields: Text,
-    /// Before the labels that a field can have.
+    /// The text before a field's possible labels.
     pub one_of: Text,
-    /// For a field that counts what happened since the last report.
+    /// The note on a field that counts events since the last report.
     pub accumulates: Text,
     pub history: Text,
     pub history_empty: Text,
-    /// Writes the time of a report, in the time zone and form that your users expect.
+    /// The function that formats a report's time in your users' time zone and preferred format.
     pub time: fn(SystemTime) -> String,
 }
 
 impl Texts {
-    /// The default texts, with times in UTC.
+    /// Returns the default English text, with times in UTC.
     #[must_use]
     pub fn english(product: &Product) -> Self {
         let name = product.name;

@@ -1,40 +1,42 @@
-//! The local sink that records every report: lines of JSON, each with the hash of the line before it.
+//! A local sink that keeps a history of every report as JSON Lines, where each line includes the hash of the previous
+//! one.
 //!
-//! A host adds the setting [`RecordDirectory`]. [`Record`] reads a record.
+//! To enable it, add the [`RecordDirectory`] setting. Use [`Record`] to read the report history.
 //!
 //! # Format
 //!
-//! There is one file per month, such as `2026-11.jsonl`, with mode 0600. After 1 MiB a month continues in
-//! `2026-11.2.jsonl`. The record keeps the latest 13 months with reports, and at most 4 MiB. Each line is a JSON object:
+//! There is one file per month, such as `2026-11.jsonl`, with mode 0600. When it reaches 1 MiB, the month continues in
+//! `2026-11.2.jsonl`. The history covers the last 13 months in which there were reports, up to 4 MiB. Each line is a
+//! JSON object:
 //!
-//! | key | lines | value |
+//! | Key | Line kinds | Value |
 //! |---|---|---|
-//! | `time` | all | when it was recorded, in UTC |
-//! | `kind` | all | `begin` or `continue` as the first line of a file: a new chain, or the chain of the previous file; `notice`, `report`, `outcome`; `torn` |
-//! | `format` | begin, continue | the version of this format, now 1; older files have none. A release refuses a newer version |
-//! | `text` | notice, report | the notice, or the exact text of the report |
-//! | `sha256` | report | the SHA-256 of the text, which is also the sent body |
-//! | `heading` | report | what will happen to it |
-//! | `consent` | report | whether there was consent to send it |
-//! | `destinations` | report | scheme, host and port of each destination; can be empty |
+//! | `time` | all | when the line was written, in UTC |
+//! | `kind` | all | `notice`, `report`, `outcome` or `torn`; a file's first line is `begin` for a new chain, or `continue` if it extends the previous file's chain |
+//! | `format` | begin, continue | the format version, currently 1, and missing in older files; versions newer than the reader's are rejected |
+//! | `text` | notice, report | the startup notice, or the exact text of the report |
+//! | `sha256` | report | the SHA-256 hash of the text, which is also the request body |
+//! | `heading` | report | what will happen to the report |
+//! | `consent` | report | whether consent was granted |
+//! | `destinations` | report | the scheme, host and port of each destination; may be empty |
 //! | `idempotencyKey` | report, outcome | the key that is sent with the report |
-//! | `outcome` | outcome | the outcome in one line |
-//! | `results` | outcome | for each destination, each attempt with its number and `answer` or `error` |
-//! | `notSent` | outcome | why nothing was sent, or why sending was interrupted; null otherwise |
-//! | `bytes`, `sha256` | torn | size and hash of a truncated line that was removed |
-//! | `previous` | all | the SHA-256 of the previous line, without its line feed; zeros at the start of a chain |
-//! | `seal` | all | the SHA-256 of everything before `,"seal"` in this line |
+//! | `outcome` | outcome | a one-line description of the outcome |
+//! | `results` | outcome | the attempts for each destination, each with its number and an `answer` or `error` |
+//! | `notSent` | outcome | why nothing was sent or sending was interrupted; otherwise null |
+//! | `bytes`, `sha256` | torn | the size and hash of a truncated line that was removed |
+//! | `previous` | all | the SHA-256 hash of the previous line without its newline; all zeros at the start of a chain |
+//! | `seal` | all | the SHA-256 hash of everything before `,"seal"` in this line |
 //!
 //! # Guarantees
 //!
-//! - A line counts as recorded after it is synced to disk. If that takes over 10 s, the report is not sent, and
-//!   nothing else is written until the call returns.
-//! - A line that a crash truncated is removed. The next line records that.
-//! - Verification finds changed, removed and moved lines. To detect lines removed from the end, or a rewritten end,
-//!   compare with a hash that you noted elsewhere: each outcome in the log ends with the hash of its report.
-//! - The operator can delete the record at any time. The next line starts a new chain.
+//! - A line is considered recorded once it has been synced to disk. If that takes more than 10 s, the report isn't
+//!   sent, and nothing else is written until the call returns.
+//! - A line that was truncated by a crash is removed, and the next line records the removal.
+//! - Verification detects modified, removed and reordered lines. To detect that the end of the history was truncated or
+//!   rewritten, compare it with a hash stored elsewhere. Each outcome in the log ends with its report's hash.
+//! - The operator can delete the history at any time. The next line then starts a new chain.
 //!
-//! On systems other than Unix, the record relies on the access rights of its parent directory.
+//! On non-Unix systems, the history inherits the permissions of its parent directory.
 
 mod directory;
 mod drafts;
@@ -59,9 +61,9 @@ use telemetry_core::{
 };
 use writer::Writer;
 
-/// The directory of the record. Pass it to `Builder::setting`; without it there is no record.
+/// The directory that stores the report history. Pass it to `Builder::setting`; otherwise, no history is kept.
 ///
-/// The directory is created if it is missing. Several processes can write there at the same time.
+/// The directory is created if it doesn't exist. Several processes can write to it concurrently.
 #[derive(Clone, Debug)]
 pub struct RecordDirectory {
     /// Locked during a write. Clones share it, so that a write that hangs is noticed by the next report.
@@ -69,7 +71,7 @@ pub struct RecordDirectory {
     path: PathBuf,
 }
 
-/// The sink that writes to the record.
+/// The sink that writes the report history.
 #[derive(Debug)]
 pub struct RecordSink {
     directory: RecordDirectory,
@@ -78,7 +80,7 @@ pub struct RecordSink {
 }
 
 impl RecordDirectory {
-    /// Uses a directory that contains nothing else.
+    /// Creates the setting for the directory at `path`, which should contain nothing else.
     #[must_use]
     pub fn new(path: impl Into<PathBuf>) -> Self {
         // Remove a trailing slash, because it would follow a link.
@@ -86,20 +88,20 @@ impl RecordDirectory {
         Self { writer: Arc::new(Mutex::new(Writer::at(path.clone()))), path }
     }
 
-    /// Checks whether this release can continue the record. Changes nothing.
+    /// Checks whether this version can append to the existing history, without modifying anything.
     ///
     /// # Errors
     ///
-    /// [`RecordError::NewerFormat`] if a newer release wrote it.
+    /// Returns [`RecordError::NewerFormat`] if the history uses a newer format.
     pub fn check(&self) -> Result<(), RecordError> {
         self.writer()?.check()
     }
 
-    /// Checks whether this user can continue the files that the record has. Changes nothing.
+    /// Checks whether the current user can append to the existing history files, without modifying anything.
     ///
     /// # Errors
     ///
-    /// [`RecordError::Write`] if a file can't be written, or is refused because it belongs to another user.
+    /// Returns [`RecordError::Write`] if a file isn't writable or is owned by another user.
     pub fn check_files(&self) -> Result<(), RecordError> {
         self.writer()?.check_files()
     }

@@ -16,17 +16,17 @@ use serde_json::Value;
 use sha2::Digest;
 use telemetry_core::hex;
 
-/// The kind of a line.
+/// The kind of a line in the report history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LineKind {
     /// The start of a new chain.
     Begin,
-    /// The start of a file that continues the chain of the previous one.
+    /// The start of a file that continues the previous file's chain.
     Continue,
-    /// A truncated line was removed: a crash interrupted its writing.
+    /// A note that a line truncated by a crash was removed.
     Torn,
-    /// The notice at the start.
+    /// The startup notice.
     Notice,
     /// A report, before it is sent.
     Report,
@@ -73,7 +73,7 @@ impl Draft {
 impl LineKind {
     const ALL: [Self; 6] = [Self::Begin, Self::Continue, Self::Torn, Self::Notice, Self::Report, Self::Outcome];
 
-    /// The `kind` in the line.
+    /// Returns the value of the line's `kind` key.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -115,23 +115,23 @@ fn split_hash(text: &[u8]) -> Option<(&[u8], &str)> {
     Some((before, std::str::from_utf8(digits).ok()?))
 }
 
-/// A SHA-256.
+/// A SHA-256 hash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Sha256([u8; 32]);
 
-/// The text is not a SHA-256.
+/// The error returned when a string isn't a valid SHA-256 hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a SHA-256 hash (64 hexadecimal digits)")]
 pub struct Sha256Error;
 
 impl Sha256 {
-    /// The hash of some bytes.
+    /// Computes the hash of `bytes`.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         Self(sha2::Sha256::digest(bytes).into())
     }
 
-    /// The hash as bytes.
+    /// Returns the hash as bytes.
     #[must_use]
     pub fn bytes(self) -> [u8; 32] {
         self.0

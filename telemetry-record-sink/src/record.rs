@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use crate::directory::{Directory, FileName};
 use crate::line::{LineKind, Sha256, date_time};
 
-/// The content of a record when it was opened. Reading locks and changes nothing.
+/// A snapshot of the report history, taken when it was opened. Reading doesn't lock or modify any files.
 #[derive(Clone, Debug)]
 pub struct Record {
     pub(crate) lines: Vec<RecordedLine>,
@@ -31,20 +31,20 @@ pub(crate) struct RecordedLine {
 }
 
 impl Record {
-    /// Reads the record in a directory.
+    /// Reads the report history in a directory.
     ///
     /// # Errors
     ///
-    /// If there is no record, or if it can't be read.
+    /// Returns an error if the history doesn't exist or can't be read.
     pub fn open(directory: &Path) -> Result<Self, RecordError> {
         Ok(Self { lines: read_record(directory)? })
     }
 
-    /// Reads several records as one, with all events by time. Each keeps its own chain of hashes.
+    /// Reads several histories and merges their events by time. Each keeps its own hash chain.
     ///
     /// # Errors
     ///
-    /// If one of them is missing or can't be read.
+    /// Returns an error if any of the histories doesn't exist or can't be read.
     pub fn open_all(directories: &[PathBuf]) -> Result<Self, RecordError> {
         let mut timed_lines = Vec::new();
 
@@ -65,19 +65,20 @@ impl Record {
         Ok(Self { lines: timed_lines.into_iter().map(|(_, line)| line).collect() })
     }
 
-    /// All events, oldest first. Skips damaged lines; [`Record::verify`] lists them.
+    /// Returns all events, oldest first. Damaged lines are skipped; use [`Record::verify`] to list them.
     pub fn events(&self) -> impl Iterator<Item = RecordedEvent<'_>> {
         self.lines.iter().filter_map(RecordedEvent::new)
     }
 
-    /// All events since a moment.
+    /// Returns all events recorded at or after `moment`.
     pub fn events_since(&self, moment: SystemTime) -> impl Iterator<Item = RecordedEvent<'_>> {
         let moment = date_time(moment);
         self.events().filter(move |event| event.time() >= moment.as_str())
     }
 
-    /// All reports since a moment, one JSON object per line: the exact text, its SHA-256, the idempotency key, whether
-    /// there was consent to send it, and the hash of the report's line. The last line has the hash of the record's last line.
+    /// Exports the reports recorded at or after `since`, one JSON object per line. Each object contains the exact text,
+    /// its SHA-256 hash, the idempotency key, whether consent was granted, and the hash of the report's line in the
+    /// history. The final line contains the hash of the history's last line.
     #[must_use]
     pub fn export(&self, since: SystemTime) -> String {
         let reports = self.events_since(since).filter(|event| event.kind() == LineKind::Report);
@@ -85,14 +86,14 @@ impl Record {
         reports.map(|event| export(&event)).chain([head]).map(|line| format!("{line}\n")).collect()
     }
 
-    /// The hash of the last line; `None` if there are no lines.
+    /// Returns the hash of the last line, or `None` if the history is empty.
     #[must_use]
     pub fn head(&self) -> Option<Sha256> {
         self.lines.last().map(|line| line.hash)
     }
 }
 
-/// The content of one line.
+/// An event parsed from one line of the report history.
 #[derive(Clone, Debug)]
 pub struct RecordedEvent<'a> {
     line: &'a RecordedLine,
@@ -101,31 +102,31 @@ pub struct RecordedEvent<'a> {
 }
 
 impl<'a> RecordedEvent<'a> {
-    /// The kind of the line.
+    /// Returns the kind of line.
     #[must_use]
     pub fn kind(&self) -> LineKind {
         self.kind
     }
 
-    /// When it was recorded, such as `2026-11-28T12:00:00Z`.
+    /// Returns the time at which the event was recorded, such as `2026-11-28T12:00:00Z`.
     #[must_use]
     pub fn time(&self) -> &str {
         self.field("time").unwrap_or_default()
     }
 
-    /// The hash of the line, which is also the receipt of a report.
+    /// Returns the line's hash. For a report, this is also the hash in the sink's receipt.
     #[must_use]
     pub fn hash(&self) -> Sha256 {
         self.line.hash
     }
 
-    /// The exact text of a report, or the notice.
+    /// Returns the exact text of a report or startup notice.
     #[must_use]
     pub fn text(&self) -> Option<&str> {
         self.field("text")
     }
 
-    /// The recorded SHA-256 of a report's text.
+    /// Returns the recorded SHA-256 hash of a report's text.
     #[must_use]
     pub fn text_sha256(&self) -> Option<Sha256> {
         // A `torn` line has this field, too, for the bytes that were removed.
@@ -135,13 +136,13 @@ impl<'a> RecordedEvent<'a> {
         self.field("sha256")?.parse().ok()
     }
 
-    /// The idempotency key of a report or outcome.
+    /// Returns the idempotency key of a report or outcome.
     #[must_use]
     pub fn idempotency_key(&self) -> Option<&str> {
         self.field("idempotencyKey")
     }
 
-    /// Whether there was consent to send a report. `None` if an older version recorded the line and sent no report.
+    /// Returns whether consent was granted for a report, or `None` for an unsent report recorded by an older version.
     #[must_use]
     pub fn has_consent(&self) -> Option<bool> {
         if let Some(consent) = self.fields.get("consent").and_then(Value::as_bool) {
@@ -153,7 +154,7 @@ impl<'a> RecordedEvent<'a> {
         if destinations.is_empty() { None } else { Some(true) }
     }
 
-    /// One line about what happened: what will happen to a report, or its outcome.
+    /// Returns a one-line summary, such as a report's heading or its outcome.
     #[must_use]
     pub fn summary(&self) -> &str {
         let text = match self.kind {
@@ -167,7 +168,7 @@ impl<'a> RecordedEvent<'a> {
         text.unwrap_or_default()
     }
 
-    /// The line itself, a JSON object.
+    /// Returns the raw line, which is a JSON object.
     #[must_use]
     pub fn json(&self) -> &str {
         std::str::from_utf8(&self.line.bytes).unwrap_or_default()
@@ -195,40 +196,40 @@ fn export(event: &RecordedEvent<'_>) -> Value {
     })
 }
 
-/// Why a record can't be written or read.
+/// An error that occurred while reading or writing the report history.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// A line could not be written or synced.
+    /// A line couldn't be written or synced.
     #[error("can't write to the report history in {}: {cause}", path.display())]
     Write {
-        /// The directory.
+        /// The history directory.
         path: PathBuf,
-        /// The system's error, or what to remove.
+        /// The underlying I/O error, which may say what to remove.
         cause: io::Error,
     },
-    /// An earlier write of this process still waits for the disk.
+    /// An earlier write by this process is still blocked on the disk.
     #[error("can't write to the report history in {}: an earlier write is still blocked. Fix: check the disk", .0.display())]
     Stuck(PathBuf),
-    /// There is no record in this directory.
+    /// The directory contains no report history.
     #[error("no report history found in {}: nothing has been recorded yet, or this is the wrong directory", .0.display())]
     Missing(PathBuf),
-    /// Reading failed.
+    /// The history couldn't be read.
     #[error("can't read the report history in {}: {cause}", path.display())]
     Read {
-        /// The directory.
+        /// The history directory.
         path: PathBuf,
-        /// The system's error.
+        /// The underlying I/O error.
         cause: io::Error,
     },
-    /// A newer release wrote the record in a format that this release does not know.
+    /// The history was written by a newer version, in a format that this version doesn't support.
     #[error("can't read the report history file {}: it uses format {found}, but this version only supports up to {known}. Fix: upgrade to a newer version", file.display())]
     NewerFormat {
-        /// The file with the newer format.
+        /// The file that uses the newer format.
         file: PathBuf,
-        /// The format of the file.
+        /// The file's format version.
         found: u64,
-        /// The newest format that this release reads.
+        /// The newest format version that is supported.
         known: u64,
     },
 }

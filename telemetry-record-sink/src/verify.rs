@@ -6,7 +6,7 @@ use std::fmt;
 use crate::line::{self, LineKind, Sha256};
 use crate::record::{Record, RecordedEvent, RecordedLine};
 
-/// A damaged line.
+/// A damaged line in the report history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     file: String,
@@ -14,21 +14,22 @@ pub struct Damage {
     kind: DamageKind,
 }
 
-/// The kind of damage.
+/// The way in which a line is damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DamageKind {
-    /// The line was changed.
+    /// The line was modified.
     Changed,
-    /// Lines before it are missing.
+    /// One or more preceding lines are missing.
     Missing,
-    /// The line was moved.
+    /// The line is out of order.
     Reordered,
-    /// The line is incomplete: its writer was interrupted, or is writing it now. The next write removes it.
+    /// The line is incomplete, because it is still being written or its writer was interrupted. The next write removes
+    /// it.
     Torn,
 }
 
-/// Why a record does not match a noted hash.
+/// The reason why the report history failed verification against a known hash.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum HeadError {
@@ -43,8 +44,8 @@ pub enum HeadError {
 }
 
 impl Record {
-    /// All damaged lines. The oldest file can start anywhere in the chain. To detect lines removed from the end, use
-    /// [`Record::verify_head`] with a hash that you noted elsewhere.
+    /// Returns all damaged lines. The oldest file may start anywhere in the chain. To detect lines removed from the
+    /// end, call [`Record::verify_head`] with a hash that you stored elsewhere.
     #[must_use]
     pub fn verify(&self) -> Vec<Damage> {
         let hashes: HashSet<_> = self.lines.iter().map(|line| line.hash).collect();
@@ -62,11 +63,11 @@ impl Record {
         damages
     }
 
-    /// Verifies the record and checks that it has a line with this hash, which a log or an export has noted.
+    /// Verifies the history and checks that it contains a line with this hash, taken from a log or an export.
     ///
     /// # Errors
     ///
-    /// If the record is damaged or has no such line.
+    /// Returns an error if the history is damaged or contains no such line.
     pub fn verify_head(&self, hash: Sha256) -> Result<(), HeadError> {
         if let Some(damage) = self.verify().into_iter().next() {
             return Err(HeadError::Damaged(damage));
@@ -113,19 +114,19 @@ fn begins_file(line: &RecordedLine) -> bool {
 }
 
 impl Damage {
-    /// The name of the file in the record's directory. If several records were read, the path.
+    /// Returns the file name within the history directory, or the full path if several histories were read.
     #[must_use]
     pub fn file(&self) -> &str {
         &self.file
     }
 
-    /// The line number, from 1.
+    /// Returns the line number, starting at 1.
     #[must_use]
     pub fn line(&self) -> usize {
         self.line
     }
 
-    /// The kind of damage.
+    /// Returns the kind of damage.
     #[must_use]
     pub fn kind(&self) -> DamageKind {
         self.kind

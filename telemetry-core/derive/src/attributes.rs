@@ -63,7 +63,7 @@ const FIELD: Vocabulary = Vocabulary {
     ranks: &["installation"],
 };
 const LABEL: Vocabulary =
-    Vocabulary { attribute: "label", item: "an enum of labels", flags: &[], pairs: &["crate"], ranks: &[] };
+    Vocabulary { attribute: "label", item: "a label enum", flags: &[], pairs: &["crate"], ranks: &[] };
 
 impl Attributes {
     pub(crate) fn from_section(attributes: &[Attribute]) -> Result<Self> {
@@ -90,7 +90,7 @@ impl Attributes {
     pub(crate) fn text(&self, name: &str) -> Result<Option<&LitStr>> {
         match self.literal(name) {
             Some(Lit::Str(text)) => Ok(Some(text)),
-            Some(other) => Err(Error::new_spanned(other, format!("write a string: `{name} = \"…\"`"))),
+            Some(other) => Err(Error::new_spanned(other, format!("expected a string: `{name} = \"…\"`"))),
             None => Ok(None),
         }
     }
@@ -105,7 +105,7 @@ impl Attributes {
 
         let (shortest, longest) = length.into_inner();
         let message =
-            format!("write {shortest} to {longest} printable ASCII characters, because some logs change others");
+            format!("expected {shortest} to {longest} printable ASCII characters (some logs alter other characters)");
         Err(Error::new(text.span(), message))
     }
 
@@ -116,8 +116,7 @@ impl Attributes {
             None => Ok(Some(LitInt::new("1", name.span()))),
             Some(Lit::Int(rank)) if rank.base10_parse::<u8>().is_ok_and(|rank| rank > 0) => Ok(Some(rank.clone())),
             Some(value) => {
-                let message =
-                    format!("write `{name}`, or `{name} = 2` for a field that counts if the first one is absent");
+                let message = format!("expected `{name}`, or `{name} = 2` for a fallback identifier");
                 Err(Error::new_spanned(value, message))
             }
         }
@@ -126,7 +125,8 @@ impl Attributes {
     /// The path of the library with the traits, which a renamed dependency changes.
     pub(crate) fn core_path(&self, library: Library) -> Result<TokenStream> {
         let Some(text) = self.text("crate")? else { return Ok(library.path()) };
-        let message = "write the name of the dependency `telemetry-core` in this crate: `crate = \"telemetry\"`";
+        let message =
+            "expected the name under which this crate imports `telemetry-core`, such as `crate = \"telemetry\"`";
         let path = text.parse_with(Path::parse_mod_style);
         path.map(Path::into_token_stream).map_err(|_| Error::new(text.span(), message))
     }
@@ -148,7 +148,7 @@ impl Vocabulary {
             attribute.parse_nested_meta(|meta| {
                 let argument = self.read_argument(&meta)?;
                 if arguments.iter().any(|earlier| earlier.name == argument.name) {
-                    return Err(meta.error("this is set twice: remove one of them"));
+                    return Err(meta.error("duplicate argument. Fix: remove one of them"));
                 }
                 arguments.push(argument);
                 Ok(())
@@ -173,7 +173,8 @@ impl Vocabulary {
         let flags = self.flags.iter().chain(self.ranks).map(|name| format!("`{name}`"));
         let pairs = self.pairs.iter().map(|name| format!("`{name} = \"…\"`"));
         let all: Vec<_> = flags.chain(pairs).collect();
-        format!("{} can have {}", self.item, all.join(", "))
+        let one_of = if all.len() > 1 { "one of " } else { "" };
+        format!("invalid argument for {}: expected {one_of}{}", self.item, all.join(", "))
     }
 }
 
@@ -182,8 +183,7 @@ pub(crate) fn meaning(attributes: &[Attribute], at: impl ToTokens, what: &str) -
     let lines: Vec<_> = attributes.iter().filter_map(doc_line).collect();
     let text = lines.join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
     if text.is_empty() {
-        let message =
-            format!("{what} has no doc comment: write what it means in `/// …`. Operators read it before they agree");
+        let message = format!("{what} has no doc comment. Fix: add a `/// …` comment that explains it to operators");
         return Err(Error::new_spanned(at, message));
     }
     Ok(text)
@@ -225,8 +225,8 @@ fn reason(attributes: &Attributes) -> Result<Option<&LitStr>> {
 
     let (shortest, longest) = REASON_LENGTH.into_inner();
     let message = format!(
-        "this reason has {length} characters, but needs {shortest} to {longest}: write what you learn from the values. \
-         Operators read it before they agree"
+        "expected a reason of {shortest} to {longest} characters, found {length}. \
+         Fix: briefly explain to operators what you learn from these values"
     );
     Err(Error::new(text.span(), message))
 }
@@ -236,8 +236,8 @@ pub(crate) fn require_reason(attributes: &Attributes, section: impl ToTokens) ->
         return Ok(());
     }
 
-    let message = "this section has no reason: write what you learn from it in `#[section(reason = \"…\")]`, with 10 to 120 characters. \
-                   Operators read it before they agree";
+    let message = "this section has no reason. Fix: add `#[section(reason = \"…\")]` and explain to operators, \
+                   in 10 to 120 characters, what you learn from it";
     Err(Error::new_spanned(section, message))
 }
 

@@ -40,8 +40,6 @@ pub(crate) fn refuse_generics(input: &DeriveInput, what: &str) -> Result<()> {
         return Ok(());
     }
 
-    let message = format!(
-        "{what} can't have type parameters or lifetimes: write concrete types, and values instead of references"
-    );
+    let message = format!("{what} can't have type parameters or lifetimes. Fix: use concrete, owned types");
     Err(Error::new_spanned(&input.generics, message))
 }

@@ -18,7 +18,7 @@ pub(crate) fn expand(input: &DeriveInput, library: Library) -> Result<TokenStrea
     let core = Attributes::from_label(&input.attrs)?.core_path(library)?;
 
     let mut errors = Errors::default();
-    errors.check(refuse_generics(input, "an enum of labels"));
+    errors.check(refuse_generics(input, "a label enum"));
     let labels = errors.finish_with(labels(input))?;
 
     let ident = &input.ident;
@@ -40,11 +40,11 @@ pub(crate) fn expand(input: &DeriveInput, library: Library) -> Result<TokenStrea
 
 fn labels(input: &DeriveInput) -> Result<Vec<Label<'_>>> {
     let Data::Enum(data) = &input.data else {
-        let message = "`Label` needs an enum: write a variant for each word that a report can contain";
+        let message = "`Label` can only be derived for enums. Fix: use an enum with one variant per label";
         return Err(Error::new_spanned(&input.ident, message));
     };
     if data.variants.is_empty() {
-        let message = "an enum of labels needs a variant for each word that a report can contain";
+        let message = "a label enum must have at least one variant";
         return Err(Error::new_spanned(&input.ident, message));
     }
 
@@ -62,7 +62,7 @@ fn labels(input: &DeriveInput) -> Result<Vec<Label<'_>>> {
 /// The name in `#[label("…")]`, or else that of the variant.
 fn name(variant: &Variant) -> Result<LitStr> {
     if !matches!(variant.fields, Fields::Unit) {
-        let message = "a label can't hold data, because that could be free text: remove the data";
+        let message = "a label variant can't have fields, because they could hold free text. Fix: remove the fields";
         return Err(Error::new_spanned(variant, message));
     }
 
@@ -70,7 +70,7 @@ fn name(variant: &Variant) -> Result<LitStr> {
     match attributes[..] {
         [] => Ok(LitStr::new(&variant.ident.unraw().to_string(), variant.ident.span())),
         [only] => only.parse_args(),
-        [_, second, ..] => Err(Error::new_spanned(second, "this label has two names: remove one of them")),
+        [_, second, ..] => Err(Error::new_spanned(second, "duplicate `#[label]` attribute. Fix: remove one of them")),
     }
 }
 
@@ -79,14 +79,14 @@ fn validated(name: LitStr, earlier: &[Label<'_>]) -> Result<LitStr> {
     let error = |message| Err(Error::new(name.span(), message));
 
     if text.is_empty() {
-        return error("this label is empty: write the word for the report");
+        return error("a label name can't be empty");
     }
     if !is_printable(&text) {
-        return error("write printable ASCII, because some logs change other characters");
+        return error("expected printable ASCII (some logs alter other characters)");
     }
     // `Label::parse` ignores case, so it could not tell such names apart.
     if earlier.iter().any(|label| label.name.value().eq_ignore_ascii_case(&text)) {
-        return error("another label of this enum has the same name: rename one of them");
+        return error("duplicate label name (names are case-insensitive). Fix: rename one of them");
     }
     Ok(name)
 }

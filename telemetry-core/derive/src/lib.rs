@@ -1,7 +1,7 @@
-//! The derive macros of `telemetry-core`. Use them from there, where they are documented.
+//! The derive macros for `telemetry-core`. Use them through that crate, which re-exports and documents them.
 //!
-//! Each derive exists twice, because generated code has to name the crate that its user depends on: `telemetry-core` or
-//! `usage-telemetry`.
+//! Each derive comes in two versions, because the generated code must refer to the crate that the user depends on:
+//! `telemetry-core` or `usage-telemetry`.
 
 mod attributes;
 mod errors;
@@ -15,7 +15,7 @@ use syn::{DeriveInput, parse_macro_input};
 
 use crate::attributes::Library;
 
-/// Declares a section of the report. The trait `Section` has an example, and lists the attributes.
+/// Declares a report section. See the `Section` trait for an example and the list of attributes.
 #[proc_macro_derive(Section, attributes(section))]
 pub fn derive_section(input: TokenStream) -> TokenStream {
     derive(input, section::expand, Library::Core)
@@ -28,7 +28,7 @@ pub fn derive_facade_section(input: TokenStream) -> TokenStream {
     derive(input, section::expand, Library::Facade)
 }
 
-/// Declares an enum as a fixed list of labels. The trait `Label` has an example.
+/// Declares an enum as a fixed list of labels. See the `Label` trait for an example.
 #[proc_macro_derive(Label, attributes(label))]
 pub fn derive_label(input: TokenStream) -> TokenStream {
     derive(input, label::expand, Library::Core)
@@ -41,7 +41,7 @@ pub fn derive_facade_label(input: TokenStream) -> TokenStream {
     derive(input, label::expand, Library::Facade)
 }
 
-/// Declares a label for each range of numbers; see `telemetry_core::ranges`.
+/// Declares a label type with one label per numeric range. See `telemetry_core::ranges`.
 #[proc_macro]
 pub fn ranges(input: TokenStream) -> TokenStream {
     parse_macro_input!(input as ranges::Ranges).expand().into()

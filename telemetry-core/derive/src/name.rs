@@ -30,7 +30,7 @@ impl Style {
         match text.value().as_str() {
             "camelCase" => Ok(Self::Camel),
             "snake_case" => Ok(Self::Snake),
-            _ => Err(Error::new(text.span(), "write `names = \"snake_case\"`, or leave it out for camel case")),
+            _ => Err(Error::new(text.span(), "expected `\"snake_case\"` or `\"camelCase\"` (the default)")),
         }
     }
 
@@ -58,7 +58,7 @@ pub(crate) fn in_report(ident: &Ident, attributes: &Attributes, style: Style) ->
         Some(given) if style.is_valid(&given.value()) => Ok(Name { text: given.value(), span: given.span() }),
         Some(given) => Err(Error::new(
             given.span(),
-            "write at most 64 ASCII letters and digits, such as `deviceCount`, or `device_count` in a section with `names = \"snake_case\"`",
+            "expected a name of up to 64 ASCII letters and digits, such as `deviceCount`, or `device_count` with `names = \"snake_case\"`",
         )),
         None => derived(ident, style),
     }
@@ -70,7 +70,7 @@ pub(crate) fn refuse_repeats(names: &[&Name]) -> Result<()> {
     for (index, name) in names.iter().enumerate() {
         if names[..index].iter().any(|earlier| earlier.text == name.text) {
             let message = format!(
-                "another field of this section is also called `{}` in a report: rename one of them, or write `#[section(name = \"…\")]`",
+                "two fields would both be named `{}` in the report. Fix: rename one of them or add `#[section(name = \"…\")]`",
                 name.text
             );
             errors.add(Error::new(name.span, message));
@@ -86,8 +86,8 @@ fn derived(ident: &Ident, style: Style) -> Result<Name> {
 
     if !style.is_valid(&text) {
         let message = format!(
-            "its name in a report would be `{text}`, which is longer than 64 characters, does not begin with a letter, or is not ASCII: \
-             rename it, or write `#[section(name = \"…\")]`"
+            "`{text}` is not a valid name in a report: names must be ASCII, start with a letter and be at most 64 characters long. \
+             Fix: rename it or add `#[section(name = \"…\")]`"
         );
         return Err(Error::new(ident.span(), message));
     }

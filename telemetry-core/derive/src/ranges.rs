@@ -30,12 +30,15 @@ impl Parse for Ranges {
         for literal in Punctuated::<LitInt, Token![,]>::parse_terminated(input)? {
             let bound = literal.base10_parse()?;
             if bound <= bounds.last().copied().unwrap_or(0) {
-                return Err(Error::new(literal.span(), "write the numbers in ascending order, without 0"));
+                return Err(Error::new(literal.span(), "expected positive numbers in ascending order"));
             }
             bounds.push(bound);
         }
         if bounds.is_empty() {
-            return Err(Error::new_spanned(ident, "write the first number of each range: `Seconds: 1, 10, 60`"));
+            return Err(Error::new_spanned(
+                ident,
+                "expected the lower bound of each range, such as `Seconds: 1, 10, 60`",
+            ));
         }
 
         Ok(Self { core, attributes, visibility, ident, bounds })

@@ -91,7 +91,7 @@ struct Body {
 
 fn body(input: &DeriveInput, attributes: &Attributes, core: &TokenStream, style: Style) -> Result<Body> {
     let wrong_shape =
-        || Error::new_spanned(&input.ident, "a section is a struct with named fields, or one map in parentheses");
+        || Error::new_spanned(&input.ident, "expected a struct with named fields, or a newtype around a map");
     let Data::Struct(data) = &input.data else { return Err(wrong_shape()) };
 
     match &data.fields {
@@ -123,11 +123,14 @@ fn body_of_fields(fields: &FieldsNamed, core: &TokenStream, style: Style) -> Res
 
 fn body_of_map(field: &Field, of_section: &Attributes, core: &TokenStream) -> Result<Body> {
     if let Some(top_level) = of_section.name("top_level") {
-        let message = "a map can't be at the top level, because its keys are not names of fields: remove `top_level`";
+        let message = "a map can't be at the top level, because its keys aren't field names. Fix: remove `top_level`";
         return Err(Error::new_spanned(top_level, message));
     }
     if let Some(attribute) = field.attrs.iter().find(|attribute| attribute.path().is_ident("section")) {
-        return Err(Error::new_spanned(attribute, "write these attributes on the struct"));
+        return Err(Error::new_spanned(
+            attribute,
+            "`#[section]` isn't allowed on a map field. Fix: move it to the struct",
+        ));
     }
 
     let ty = &field.ty;
@@ -202,7 +205,7 @@ fn example(attributes: &Attributes) -> Result<TokenStream> {
         Some(Lit::Str(text)) => text.value(),
         Some(Lit::Int(number)) => number.base10_digits().to_owned(),
         Some(Lit::Bool(flag)) => flag.value.to_string(),
-        Some(other) => return Err(Error::new_spanned(other, "write a string, a whole number, `true` or `false`")),
+        Some(other) => return Err(Error::new_spanned(other, "expected a string, an integer, `true` or `false`")),
     };
     Ok(quote! { .with_example(#text) })
 }
@@ -215,7 +218,7 @@ fn expand_counters(input: &DeriveInput, core: &TokenStream) -> Result<TokenStrea
         return Ok(TokenStream::new());
     }
     if let Some(other) = others.first() {
-        let message = "a section with counters can have no other fields: move this field to another section";
+        let message = "counters can't be mixed with other fields. Fix: move this field to another section";
         return Err(Error::new_spanned(&other.ty, message));
     }
 
@@ -225,7 +228,7 @@ fn expand_counters(input: &DeriveInput, core: &TokenStream) -> Result<TokenStrea
     Ok(quote! {
         #[automatically_derived]
         impl #ident {
-            /// All counts are 0.
+            /// Creates the section with all counters at 0.
             #[must_use]
             #visibility const fn new() -> Self {
                 Self { #(#fields: <#types>::new()),* }

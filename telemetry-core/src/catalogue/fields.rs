@@ -4,7 +4,7 @@ use crate::engine::exclusions::Exclusions;
 use crate::engine::registry::Registry;
 use crate::{Declaration, Field, Kind, Origin, Sensitivity, Shape};
 
-/// Every field that can be sent, from the declarations alone. No provider runs.
+/// A list of every field that can be sent. It is built from the declarations alone, without running any providers.
 ///
 /// ```standalone_crate
 /// use telemetry_core::catalogue::Catalogue;
@@ -12,9 +12,9 @@ use crate::{Declaration, Field, Kind, Origin, Sensitivity, Shape};
 ///
 /// /// Sales.
 /// #[derive(Section)]
-/// #[section(reason = "Tells which editions to keep on sale")]
+/// #[section(reason = "Shows which editions to keep selling")]
 /// pub struct Sales {
-///     /// Memory that the licence server holds.
+///     /// Memory used by the licence server.
 ///     #[section(unit = "bytes", example = 4096)]
 ///     pub memory: Reading<u64>,
 /// }
@@ -24,7 +24,7 @@ use crate::{Declaration, Field, Kind, Origin, Sensitivity, Shape};
 /// let catalogue = Catalogue::of_linked();
 /// let paths: Vec<_> = catalogue.fields().map(|field| field.path).collect();
 /// assert_eq!(paths, ["sales.memory"]);
-/// assert!(catalogue.markdown().contains("Memory that the licence server holds."));
+/// assert!(catalogue.markdown().contains("Memory used by the licence server."));
 /// ```
 #[doc(alias = "catalog", alias = "schema")]
 #[derive(Clone, Debug)]
@@ -40,43 +40,44 @@ pub(super) struct ListedSection {
     pub(super) fields: Vec<CatalogueField>,
 }
 
-/// One field that can be sent.
+/// A field in a [`Catalogue`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CatalogueField {
-    /// The path in the report: `version`, `cluster.nodeState`, or `gossip.*` for each entry of a map.
+    /// The path in the report, such as `version`, `cluster.nodeState`, or `gossip.*` for the entries of a map.
     pub path: String,
-    /// The type of its value.
+    /// The field's type.
     pub kind: Kind,
     /// The kind of information that the value can reveal.
     pub sensitivity: Sensitivity,
-    /// Whether it counts since the last report: a receiver adds its values up instead of replacing them.
+    /// Whether the field counts events since the last report. Receivers sum such values instead of replacing them.
     pub accumulates: bool,
-    /// Its rank among the fields that identify the installation; the lowest rank that a report has counts.
+    /// The field's rank as an installation identifier. Receivers use the identifier with the lowest rank that is
+    /// present in a report.
     pub installation: Option<u8>,
-    /// The unit of a number.
+    /// The unit, if the field is a number that has one.
     pub unit: Option<&'static str>,
     /// The field's description.
     pub meaning: &'static str,
-    /// Why it is collected: the field's reason, or that of its section.
+    /// The reason for collecting the field. Defaults to the section's reason.
     pub reason: Option<&'static str>,
-    /// The first version of the declaring crate that has it.
+    /// The version of the declaring crate that introduced the field.
     pub since: Option<&'static str>,
-    /// What replaces it, if the field or its section is deprecated.
+    /// What to use instead, if the field or its section is deprecated.
     pub deprecated: Option<&'static str>,
-    /// An example as it appears in a report, without quotation marks.
+    /// An example value as it would appear in a report, without quotation marks.
     pub example: &'static str,
-    /// Whether it may be absent although its section is there.
+    /// Whether the field may be absent even when its section is present.
     pub optional: bool,
     /// The section's description.
     pub section_meaning: &'static str,
-    /// The crate that declares it.
+    /// The crate that declares the field.
     pub origin: Origin,
 }
 
 impl Catalogue {
-    /// The catalogue of all crates that are linked into this program, without conflicting sections.
-    /// [`Builder::catalogue`] also considers what a host adds or excludes.
+    /// Creates the catalogue for all crates linked into this program, leaving out conflicting sections. Use
+    /// [`Builder::catalogue`] to also account for what a host adds or excludes.
     ///
     /// [`Builder::catalogue`]: crate::Builder::catalogue
     #[must_use]
@@ -86,7 +87,7 @@ impl Catalogue {
         Self::new(&registry, &Exclusions::default())
     }
 
-    /// All fields in the order of the report.
+    /// Returns all fields in report order.
     pub fn fields(&self) -> impl Iterator<Item = CatalogueField> {
         self.sections.iter().flat_map(|section| section.fields.iter().cloned())
     }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Catalogue, CatalogueField};
 
 impl Catalogue {
-    /// The catalogue as a JSON array with one object per field.
+    /// Returns the catalogue as a JSON array with one object per field.
     #[must_use]
     pub fn json(&self) -> String {
         let fields = self.fields().map(|field| json_field(&field)).collect();

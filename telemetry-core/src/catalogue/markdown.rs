@@ -7,7 +7,7 @@ use crate::{Declaration, Kind};
 const TABLE_HEAD: &str = "| field | type | unit | says | meaning | example |\n|---|---|---|---|---|---|\n";
 
 impl Catalogue {
-    /// The catalogue as a Markdown document with one table per section.
+    /// Returns the catalogue as a Markdown document with one table per section.
     #[must_use]
     pub fn markdown(&self) -> String {
         joined(self.sections.iter().map(section_text), "\n")

@@ -1,9 +1,10 @@
-//! The catalogue: every field that a program can send, with its type, its meaning and the reason to collect it.
+//! The catalogue lists every field that a program can send, with its type, its meaning and the reason for collecting
+//! it.
 //!
-//! - `#[derive(Section)]` writes the [`Declaration`] of a section from its struct and its doc comments.
-//! - A [`Catalogue`] lists the declarations of a program as a table, as Markdown, as JSON or as a JSON Schema. Operators
-//!   read it before they agree, and receivers check reports with it.
-//! - A [`PublishedCatalogue`] is the JSON of another release. Comparing the two shows what an upgrade changes.
+//! - `#[derive(Section)]` generates a section's [`Declaration`] from its struct and doc comments.
+//! - A [`Catalogue`] renders a program's declarations as a table, Markdown, JSON or a JSON Schema. Operators read it
+//!   when deciding whether to allow telemetry, and receivers use it to validate reports.
+//! - A [`PublishedCatalogue`] is parsed from another version's JSON. Comparing the two shows what an upgrade changes.
 
 #[cfg(feature = "engine")]
 mod fields;

@@ -9,7 +9,7 @@ use super::Catalogue;
 use super::json::json_field;
 use crate::text::joined;
 
-/// A catalogue that this or an older version wrote with [`Catalogue::json`].
+/// A catalogue parsed from the output of [`Catalogue::json`], from this or an earlier version.
 ///
 /// ```
 /// use telemetry_core::catalogue::PublishedCatalogue;
@@ -27,7 +27,7 @@ pub struct PublishedCatalogue {
 }
 
 impl PublishedCatalogue {
-    /// The changes since `older`: in the order of the report, then the removed fields.
+    /// Returns the changes since `older` in report order, followed by the removed fields.
     #[must_use]
     pub fn diff(&self, older: &Self) -> Vec<CatalogueChange> {
         let mut changes = Vec::new();
@@ -52,7 +52,7 @@ impl PublishedCatalogue {
 }
 
 impl Catalogue {
-    /// The changes since an older catalogue.
+    /// Returns the changes since an older catalogue.
     #[must_use]
     pub fn diff(&self, older: &PublishedCatalogue) -> Vec<CatalogueChange> {
         PublishedCatalogue::from(self).diff(older)
@@ -75,72 +75,72 @@ impl FromStr for PublishedCatalogue {
     }
 }
 
-/// The text is not a catalogue in JSON.
+/// The error returned when a string isn't a valid JSON catalogue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a JSON catalogue as printed by `fields --format json` (an array of objects with a path and a type)")]
 pub struct ParseCatalogueError;
 
-/// One difference between a catalogue and an older one. `Display` writes one line.
+/// A difference between a catalogue and an older one. `Display` formats it as a single line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CatalogueChange {
-    /// The older catalogue does not have this field.
+    /// The field was added.
     Added {
-        /// The field.
+        /// The field's path.
         path: String,
     },
-    /// Widened: the type of the field changed.
+    /// The field's type changed, which is treated as widening it.
     OtherKind {
-        /// The field.
+        /// The field's path.
         path: String,
         /// The old type.
         from: String,
         /// The new type.
         to: String,
     },
-    /// Widened: the field has more labels.
+    /// The field was widened by adding labels.
     MoreLabels {
-        /// The field.
+        /// The field's path.
         path: String,
-        /// The new labels.
+        /// The added labels.
         labels: Vec<String>,
     },
-    /// Widened: the field was required and is optional now.
+    /// The field was widened from required to optional.
     BecameOptional {
-        /// The field.
+        /// The field's path.
         path: String,
     },
-    /// Narrowed: the field has fewer labels.
+    /// The field was narrowed by removing labels.
     FewerLabels {
-        /// The field.
+        /// The field's path.
         path: String,
         /// The removed labels.
         labels: Vec<String>,
     },
-    /// Narrowed: the field was optional and is required now.
+    /// The field was narrowed from optional to required.
     BecameRequired {
-        /// The field.
+        /// The field's path.
         path: String,
     },
-    /// Same values, different description.
+    /// The field's description changed, but its possible values didn't.
     Remeant {
-        /// The field.
+        /// The field's path.
         path: String,
-        /// What changed in the description.
+        /// The part of the description that changed.
         aspect: CatalogueAspect,
         /// The old text.
         from: Option<String>,
         /// The new text.
         to: Option<String>,
     },
-    /// Only the older catalogue has this field.
+    /// The field was removed.
     Removed {
-        /// The field.
+        /// The field's path.
         path: String,
     },
 }
 
-/// The parts of a field's description.
+/// A part of a field's description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CatalogueAspect {
@@ -152,9 +152,9 @@ pub enum CatalogueAspect {
     Unit,
     /// The kind of information that the value can reveal.
     Sensitivity,
-    /// Why the field is collected.
+    /// The reason for collecting the field.
     Reason,
-    /// What replaces the field.
+    /// The deprecation note, which says what to use instead.
     Deprecation,
 }
 

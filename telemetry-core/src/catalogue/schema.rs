@@ -11,7 +11,7 @@ const IDENTIFIER_PATTERN: &str = "^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{
 const TIME_SPAN_PATTERN: &str = r"^([1-9][0-9]*\.)?([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]{7})?$";
 
 impl Catalogue {
-    /// A JSON Schema that accepts every report with these sections and rejects unknown fields. Its `$id` is
+    /// Returns a JSON Schema that accepts every report with these sections and rejects unknown fields. Its `$id` is
     /// [`Catalogue::schema_id`].
     #[must_use]
     pub fn json_schema(&self) -> String {
@@ -20,8 +20,8 @@ impl Catalogue {
         text(schema)
     }
 
-    /// The `$id` of the schema: `urn:telemetry-schema:sha256:` and the hash of its text without the `$id` line.
-    /// Programs with the same declarations have the same one.
+    /// Returns the schema's `$id`: `urn:telemetry-schema:sha256:` followed by the hash of the schema's text without the
+    /// `$id` line. Programs with identical declarations have the same ID. To verify the hash, run:
     ///
     /// ```sh
     /// grep --invert-match '"$id"' schema.json | sha256sum

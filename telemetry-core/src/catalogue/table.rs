@@ -5,7 +5,7 @@ use super::{Catalogue, CatalogueField};
 const HEADINGS: [&str; 6] = ["FIELD", "TYPE", "UNIT", "SAYS", "EXAMPLE", "MEANING"];
 
 impl Catalogue {
-    /// The catalogue as a table for a terminal.
+    /// Returns the catalogue as a plain-text table for display in a terminal.
     #[must_use]
     pub fn table(&self) -> String {
         let mut rows = vec![HEADINGS.map(str::to_owned)];

@@ -18,9 +18,9 @@ pub use self::settings::{Providers, ReadableBy, Reader, Setting, Sinks};
 use crate::panic_safe::PanicSafe;
 use crate::{CollectError, Declaration, Identifier, Section};
 
-/// What a provider gets from its host: settings, the values that the host supplies, and reads that sections share.
+/// A provider's access to the host's settings, the values that the host supplies, and reads shared between sections.
 ///
-/// Each report has a new context. The functions that a host passes to its builder get it, too.
+/// A new context is created for each report. It is also passed to the functions that the host adds to its builder.
 #[derive(Clone)]
 pub struct Context {
     settings: Settings,
@@ -33,18 +33,19 @@ pub struct Context {
 }
 
 impl Context {
-    /// The host's setting of this type, if there is one.
+    /// Returns the host's setting of type `T`, if there is one.
     #[must_use]
     pub fn setting<T: Setting<Reader: ReadableBy<Providers>>>(&self) -> Option<&T> {
         self.settings.get()
     }
 
-    /// The values that the host [supplies](crate::Builder::supply) for a section, or `None` if it has no source for it.
+    /// Returns the values that the host [supplies](crate::Builder::supply) for a section, or `None` if the host doesn't
+    /// supply it.
     ///
     /// # Errors
     ///
-    /// The source's errors. [`CollectError::Invalid`] if a source asks for its own section, directly or through
-    /// another one.
+    /// Returns the source's error, or [`CollectError::Invalid`] if a source requests its own section, directly or
+    /// indirectly.
     pub async fn supplied<S: Section>(&self) -> Option<Result<S, CollectError>> {
         let source = self.sources.get::<S>()?;
 
@@ -58,32 +59,32 @@ impl Context {
         Some(source.supply(&cx).await)
     }
 
-    /// Reads a value once per report and shares it between all sections that ask for a `T`.
+    /// Reads a value once per report and shares it among all sections that request a `T`.
     ///
-    /// The type is the key, so use a separate type for each value. If `T` is a `Result`, an error is shared, too.
-    /// Later callers wait for the first one. If that one is cancelled, the next caller reads.
+    /// Values are cached by type, so use a distinct type for each one. If `T` is a `Result`, errors are shared too.
+    /// Later callers wait for the first; if the first is cancelled, the next caller performs the read.
     pub async fn once<T: Send + Sync + 'static>(&self, read: impl AsyncFnOnce() -> T) -> Arc<T> {
         self.memo.once(read).await
     }
 
-    /// Makes a call that may block forever, such as one to a dead file system, on its own thread. Waits at most
-    /// `limit`.
+    /// Runs a call that may block indefinitely, such as accessing an unresponsive file system, on its own thread, and
+    /// waits up to `limit` for the result.
     ///
-    /// Concurrent calls of one type take turns, so each call site counts separately. If a call has not returned within its
-    /// limit, later ones get `late` at once until it does.
+    /// Concurrent calls from the same call site run one at a time; different call sites are independent. Once a call
+    /// has exceeded its limit, later calls from that site fail immediately with `late` until it returns.
     ///
     /// ```
     /// # use std::time::Duration;
     /// # use telemetry_core::{CollectError, Context};
     /// async fn is_mounted(cx: &Context) -> Result<bool, CollectError> {
     ///     let look = || std::path::Path::new("/data").is_dir();
-    ///     cx.blocking(Duration::from_secs(1), look, CollectError::Unavailable("/data does not answer")).await
+    ///     cx.blocking(Duration::from_secs(1), look, CollectError::Unavailable("timed out accessing /data")).await
     /// }
     /// ```
     ///
     /// # Errors
     ///
-    /// `late` if the call takes too long, panicked, is still blocked, or could not start.
+    /// Returns `late` if the call times out, panics or can't be started, or if an earlier call is still blocked.
     pub async fn blocking<T: Send + 'static>(
         &self,
         limit: Duration,
@@ -93,13 +94,12 @@ impl Context {
         self.blocking.make(limit, call).await.ok_or(late)
     }
 
-    /// A random identifier of this installation. It is the same after a restart, and another one after an opt-out.
+    /// Returns this installation's random identifier. It persists across restarts, but changes after an opt-out.
     ///
     /// # Errors
     ///
-    /// [`CollectError::NotThere`] if the host names no state directory, if telemetry has never run there, or while reports are
-    /// off.
-    /// [`CollectError::Unavailable`] if the directory can't be used.
+    /// Returns [`CollectError::NotThere`] if the host has no state directory, if telemetry has never run in that
+    /// directory, or while reports are turned off. Returns [`CollectError::Unavailable`] if the directory is unusable.
     pub fn installation_id(&self) -> Result<Identifier, CollectError> {
         (self.installation)()
     }
@@ -137,14 +137,14 @@ impl Context {
     }
 }
 
-/// What a sink gets from its host when it is opened: the settings.
+/// A sink's access to the host's settings.
 #[derive(Clone, Default)]
 pub struct SinkContext {
     settings: Settings,
 }
 
 impl SinkContext {
-    /// The host's setting of this type, if there is one.
+    /// Returns the host's setting of type `T`, if there is one.
     #[must_use]
     pub fn setting<T: Setting<Reader: ReadableBy<Sinks>>>(&self) -> Option<&T> {
         self.settings.get()

@@ -9,8 +9,8 @@ use crate::panic_safe::PanicSafe;
 
 /// A value that configures a provider or a sink. The host passes it to [`Builder::setting`](crate::Builder::setting).
 ///
-/// `Reader` says which side can read it. Providers can't read the secrets of sinks: asking for a setting of [`Sinks`]
-/// in a provider does not compile.
+/// `Reader` determines whether providers or sinks can read it. This keeps a sink's secrets away from providers: a
+/// provider that requests a setting meant for [`Sinks`] doesn't compile.
 ///
 /// ```
 /// use telemetry_core::{Providers, Setting};
@@ -23,26 +23,26 @@ use crate::panic_safe::PanicSafe;
 /// }
 /// ```
 pub trait Setting: Send + Sync + 'static {
-    /// [`Providers`] or [`Sinks`].
+    /// Who can read the setting: [`Providers`] or [`Sinks`].
     type Reader: Reader;
 }
 
 /// The side that reads a setting: [`Providers`] or [`Sinks`].
 pub trait Reader: sealed::Sealed {}
 
-/// Readable by providers and sources, through [`Context::setting`](crate::Context::setting).
+/// Marks a setting that providers and sources can read through [`Context::setting`](crate::Context::setting).
 #[derive(Debug)]
 pub enum Providers {}
 
-/// Readable by sinks, through [`SinkContext::setting`](crate::SinkContext::setting).
+/// Marks a setting that sinks can read through [`SinkContext::setting`](crate::SinkContext::setting).
 #[derive(Debug)]
 pub enum Sinks {}
 
 /// Implemented for the same side only, to give a helpful compile error.
 #[diagnostic::on_unimplemented(
-    message = "`{Side}` can't read a telemetry setting of `{Self}`",
+    message = "`{Side}` can't read a telemetry setting that is meant for `{Self}`",
     label = "only `{Self}` can read it",
-    note = "`type Reader` of the setting decides who can read it, so that providers never see the secrets of sinks"
+    note = "a setting's `Reader` type determines who can read it, so that providers never see a sink's secrets"
 )]
 pub trait ReadableBy<Side>: sealed::Sealed {}
 

@@ -1,18 +1,19 @@
-//! Helpers for tests of providers, sinks and hosts.
+//! Helpers for testing providers, sinks and hosts.
 //!
-//! They need the feature `engine`, which is on by default. A crate that only contributes a section or a sink lists
-//! `telemetry-core` with `default-features = false` in `[dependencies]`, and with its default features in `[dev-dependencies]`.
+//! They require the `engine` feature, which is enabled by default. A crate that only contributes a section or a sink
+//! should list `telemetry-core` with `default-features = false` in `[dependencies]`, and with its default features in
+//! `[dev-dependencies]`.
 //!
-//! [`collect`] runs a provider without a report:
+//! [`collect`] runs a provider without building a report:
 //!
 //! ```
 //! use telemetry_core::{CollectError, Context, Provider, Section, testing};
 //!
 //! /// Graphics processors.
 //! #[derive(Debug, PartialEq, Section)]
-//! #[section(reason = "Tells which drivers to test with")]
+//! #[section(reason = "Shows which drivers to test with")]
 //! struct AcmeGpu {
-//!     /// Processors that the driver lists.
+//!     /// The number of GPUs that the driver reports.
 //!     device_count: u64,
 //! }
 //!
@@ -29,8 +30,8 @@
 //! assert_eq!(testing::collect(&TwoCards), Ok(AcmeGpu { device_count: 2 }));
 //! ```
 //!
-//! [`deliver`] hands a sample report to a sink. To test a host, read a [`Transcript`], and skip the waits between
-//! attempts with [`without_waits`].
+//! [`deliver`] passes a sample report to a sink. To test a host, inspect a [`Transcript`], and skip the retry delays
+//! with [`without_waits`].
 
 mod fields_file;
 mod transcript;
@@ -53,20 +54,22 @@ use crate::{
     ReportEvent, Sink, SinkContext, Telemetry,
 };
 
-/// The same host without waits between attempts. Log lines still name the waits.
+/// Disables the delays between delivery attempts. Log lines still show the usual delays.
 pub fn without_waits(host: Builder) -> Builder {
     host.without_waits()
 }
 
-/// How long telemetry waits after a failed attempt before it tries again; `None` if it gives up. Attempts count from 1.
+/// Returns how long the engine waits before retrying a failed attempt, or `None` if it gives up. Attempts are numbered
+/// from 1.
 ///
-/// For simulations of many senders. [`Schedule::due_after`](crate::Schedule::due_after) has the times of their reports.
+/// This is useful for simulating many senders, together with [`Schedule::due_after`](crate::Schedule::due_after) for
+/// their report times.
 #[must_use]
 pub fn retry_wait(error: &DeliverError, attempt: u32, idempotency_key: Identifier) -> Option<Duration> {
     retry::retry_wait(error, attempt, idempotency_key)
 }
 
-/// A product for tests.
+/// A sample product for use in tests.
 pub const PRODUCT: Product = Product {
     name: "Acme Server",
     company: "Acme Ltd",
@@ -75,43 +78,43 @@ pub const PRODUCT: Product = Product {
     older_opt_outs: &["OLD_ACME_TELEMETRY_OPTOUT"],
 };
 
-/// Runs the provider in a host without settings and sources.
+/// Runs the provider in a host that has no settings or sources.
 ///
 /// # Errors
 ///
-/// The provider's errors.
+/// Returns the provider's error.
 ///
 /// # Panics
 ///
-/// If the provider panics.
+/// Panics if the provider panics.
 pub fn collect<P: Provider<Section: Send>>(provider: &P) -> Result<P::Section, CollectError> {
     collect_in(Telemetry::builder(PRODUCT), provider)
 }
 
-/// Runs the provider with the settings and sources of this host, without a deadline.
+/// Runs the provider with the given host's settings and sources, and without a deadline.
 ///
 /// # Errors
 ///
-/// The provider's errors.
+/// Returns the provider's error.
 ///
 /// # Panics
 ///
-/// If the provider panics.
+/// Panics if the provider panics.
 pub fn collect_in<P: Provider<Section: Send>>(host: Builder, provider: &P) -> Result<P::Section, CollectError> {
     let cx = host.into_context();
     on_a_thread(async || provider.collect(&cx).await)
 }
 
-/// Hands a sample report to the sink, with the settings of this host. Ignores consent, because it delivers no data of
-/// the host.
+/// Passes a sample report to the sink, using the given host's settings. Consent is ignored, because the sample contains
+/// none of the host's data.
 ///
 /// # Errors
 ///
-/// The sink's errors. [`DeliverError::Refused`] if it can't be opened or is not configured.
+/// Returns the sink's error, or [`DeliverError::Refused`] if the sink can't be opened or isn't configured.
 ///
 /// # Panics
 ///
-/// If the sink panics.
+/// Panics if the sink panics.
 pub fn deliver<S: Deliver<<S as Sink>::Channel>>(host: Builder) -> Result<Receipt, DeliverError> {
     let cx = host.into_sink_context();
     match S::OPENER {
@@ -123,21 +126,21 @@ pub fn deliver<S: Deliver<<S as Sink>::Channel>>(host: Builder) -> Result<Receip
     }
 }
 
-/// Hands one event to a local sink, with the settings of this host.
+/// Passes one event to a local sink, using the given host's settings.
 ///
 /// # Errors
 ///
-/// The sink's errors. [`DeliverError::Refused`] if it can't be opened or is not configured.
+/// Returns the sink's error, or [`DeliverError::Refused`] if the sink can't be opened or isn't configured.
 ///
 /// # Panics
 ///
-/// If the sink panics.
+/// Panics if the sink panics.
 pub fn deliver_event<S: LocalSink>(host: Builder, event: LogEvent) -> Result<Receipt, DeliverError> {
     let open: Open<Local> = |cx| Ok(S::open(cx)?.map(|sink| Box::new(sink) as Box<dyn DynSink<Local>>));
     deliver_to(&host.into_sink_context(), open, Delivery::from_event(event))
 }
 
-/// One sample of each event, in their usual order.
+/// Returns one sample of each kind of event, in their usual order.
 #[must_use]
 pub fn events() -> Vec<LogEvent> {
     let attempt = Attempt {

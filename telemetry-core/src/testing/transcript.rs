@@ -9,10 +9,10 @@ use crate::{
     RemoteSink, Setting, Sink, SinkContext, Sinks,
 };
 
-/// Everything that the sinks of a host received, in order. Clones share it.
+/// An ordered list of everything that a host's sinks received. Clones share the same list.
 ///
-/// Add it as a setting: [`LocalTranscript`] and [`RemoteTranscript`] write into it. It uses no network. Beside a sink
-/// under test, it shows the events around that sink's attempts.
+/// Add it as a setting, and [`LocalTranscript`] and [`RemoteTranscript`] will write to it. It never uses the network.
+/// When used alongside a sink under test, it shows the events surrounding that sink's attempts.
 ///
 /// ```
 /// use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::{
 ///
 /// /// Sales.
 /// #[derive(Section)]
-/// #[section(reason = "Tells which editions to keep on sale")]
+/// #[section(reason = "Shows which editions to keep selling")]
 /// struct Sales {
 ///     /// Licences in use.
 ///     licence_count: u64,
@@ -68,34 +68,34 @@ struct Content {
     events_to_reject: usize,
 }
 
-/// One entry of a transcript.
+/// An entry in a [`Transcript`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Written {
-    /// The notice at the start: its lines, then the program's parts.
+    /// The startup notice: its lines, followed by the list of sections and sinks.
     Notice(Vec<String>),
     /// A warning.
     Warning(String),
-    /// A report in the log.
+    /// A logged report.
     Report {
-        /// What will happen to it.
+        /// The heading, which says what will happen to the report.
         heading: String,
-        /// Its text.
+        /// The report's text.
         text: String,
     },
     /// A failed attempt that will be retried.
     Attempt(String),
     /// The outcome of a report.
     Outcome(String),
-    /// A scheduled report waits.
+    /// A scheduled report was postponed.
     Delay(String),
-    /// Reports were switched on or off.
+    /// Reports were turned on or off.
     Consent(String),
     /// The remote sink was opened.
     Opened,
     /// One attempt to send a report.
     Delivery {
-        /// The sent text.
+        /// The text that was sent.
         body: String,
         /// The idempotency key.
         key: Identifier,
@@ -104,48 +104,48 @@ pub enum Written {
     },
 }
 
-/// A local sink that writes into the host's [`Transcript`].
+/// A local sink that writes to the host's [`Transcript`].
 #[derive(Debug)]
 pub struct LocalTranscript(Transcript);
 
-/// A remote sink that writes into the host's [`Transcript`] and answers as configured there.
+/// A remote sink that writes to the host's [`Transcript`] and returns the results set with [`Transcript::answering`].
 #[derive(Debug)]
 pub struct RemoteTranscript(Transcript);
 
 impl Transcript {
-    /// A transcript without a receiver.
+    /// Creates a transcript with no remote destination.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A transcript with a remote sink that sends to `destination`.
+    /// Creates a transcript whose remote sink pretends to send to `destination`.
     #[must_use]
     pub fn to(destination: Destination) -> Self {
         Self { destination: Some(destination), shared: Arc::default() }
     }
 
-    /// Sets the answers to the next attempts. After those, every attempt succeeds.
+    /// Sets the results of the next delivery attempts. Once they are used up, every attempt succeeds.
     #[must_use]
     pub fn answering(self, answers: impl IntoIterator<Item = Result<Receipt, DeliverError>>) -> Self {
         self.content().answers.extend(answers);
         self
     }
 
-    /// Makes the local sink reject the first entries. The transcript still records them.
+    /// Makes the local sink reject the first `entries` events. They still appear in the transcript.
     #[must_use]
     pub fn rejecting_first(self, entries: usize) -> Self {
         self.content().events_to_reject = entries;
         self
     }
 
-    /// All entries so far.
+    /// Returns all entries so far.
     #[must_use]
     pub fn written(&self) -> Vec<Written> {
         self.content().written.clone()
     }
 
-    /// Waits until `condition` holds, at most `limit`, and returns all entries.
+    /// Waits up to `limit` for `condition` to hold, then returns all entries.
     #[must_use]
     pub fn when(&self, limit: Duration, condition: impl Fn(&[Written]) -> bool) -> Vec<Written> {
         let waited =
@@ -154,7 +154,7 @@ impl Transcript {
         content.written.clone()
     }
 
-    /// Waits until `count` reports have an outcome, at most `limit`, and returns all entries.
+    /// Waits up to `limit` for `count` reports to have an outcome, then returns all entries.
     #[must_use]
     pub fn after_outcomes(&self, count: usize, limit: Duration) -> Vec<Written> {
         self.when(limit, |written| written.iter().filter(|entry| matches!(entry, Written::Outcome(_))).count() >= count)

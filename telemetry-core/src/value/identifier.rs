@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use uuid::Uuid;
 
-/// A UUID, written as 36 lower-case characters.
+/// A UUID, formatted as 36 lower-case characters.
 ///
 /// ```
 /// use telemetry_core::value::Identifier;
@@ -20,10 +20,10 @@ use uuid::Uuid;
 pub struct Identifier(Uuid);
 
 impl Identifier {
-    /// The zero identifier. Servers use it for "none".
+    /// The nil UUID, which servers use to mean "none".
     pub const ZERO: Self = Self(Uuid::nil());
 
-    /// `None` if it is [`Identifier::ZERO`].
+    /// Returns the identifier, or `None` if it is [`Identifier::ZERO`].
     #[must_use]
     pub fn known(self) -> Option<Self> {
         (self != Self::ZERO).then_some(self)
@@ -70,7 +70,7 @@ impl fmt::Display for Identifier {
     }
 }
 
-/// The text is not a UUID with 36 characters.
+/// The error returned when a string isn't a 36-character hyphenated UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a UUID, such as 81e9ca2a-8acc-41ed-b9d0-65a652b36801")]
 pub struct ParseIdentifierError;

@@ -8,23 +8,23 @@ use std::fmt;
 pub enum Kind {
     /// `true` or `false`.
     Flag,
-    /// A whole number from 0 to 2⁶⁴ − 1.
+    /// An integer from 0 to 2⁶⁴ − 1.
     Count,
-    /// A whole number from −2⁶³ to 2⁶³ − 1.
+    /// An integer from −2⁶³ to 2⁶³ − 1.
     Integer,
     /// A UUID as 36 lower-case characters.
     Identifier,
-    /// A version of at most 32 characters.
+    /// A version of up to 32 characters.
     Version,
-    /// A release tag of at most 64 characters, with one of these prefixes or without.
+    /// A release tag of up to 64 characters, optionally with one of these prefixes.
     Tag(&'static [&'static str]),
-    /// A duration as `[d.]hh:mm:ss[.fffffff]`.
+    /// A duration in the format `[d.]hh:mm:ss[.fffffff]`.
     TimeSpan,
     /// One of these labels.
     Label(&'static [&'static str]),
-    /// Some of these labels, each once.
+    /// A subset of these labels, without duplicates.
     Labels(&'static [&'static str]),
-    /// A whole number from 0 to 2⁶⁴ − 1 for each of these labels; a label that is missing has 0.
+    /// An integer from 0 to 2⁶⁴ − 1 for each of these labels. A missing label means 0.
     Counts(&'static [&'static str]),
 }
 
@@ -32,16 +32,16 @@ pub enum Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Sensitivity {
-    /// Connects several reports of one installation.
+    /// The value can link several reports to the same installation.
     Identifies,
-    /// A quantity.
+    /// The value is a quantity.
     Counts,
-    /// One of several kinds.
+    /// The value is one of several categories.
     Classifies,
 }
 
 impl Kind {
-    /// The kind of information that this type can reveal.
+    /// Returns the kind of information that this type can reveal.
     #[must_use]
     pub const fn sensitivity(self) -> Sensitivity {
         match self {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-/// One value from a fixed list. Derive it on an enum without data.
+/// One value from a fixed list. Derive it for an enum whose variants have no fields.
 ///
-/// The names are constants, so that runtime text can't become a label. The derive uses the variant's name, or the one
-/// in `#[label("…")]`. Names must be unique printable ASCII. If `telemetry-core` is renamed in `Cargo.toml`, add
-/// `#[label(crate = "that_name")]` to the enum.
+/// Label names are constants, so text produced at run time can never become a label. Each label is named after its
+/// variant, unless you override that with `#[label("…")]`. Names must be unique and in printable ASCII. If you rename
+/// `telemetry-core` in `Cargo.toml`, add `#[label(crate = "that_name")]` to the enum.
 ///
 /// ```
 /// use telemetry_core::Label;
@@ -25,24 +25,24 @@ use std::collections::BTreeMap;
 /// ```
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a telemetry label",
-    label = "needs a working `#[derive(Label)]`"
+    label = "add `#[derive(Label)]`, or fix the errors that it reports"
 )]
 pub trait Label: Copy + 'static {
-    /// Every label in the order of the enum.
+    /// All labels, in declaration order.
     const ALL: &'static [Self];
-    /// The names of [`Label::ALL`].
+    /// The names of the labels in [`Label::ALL`], in the same order.
     const NAMES: &'static [&'static str];
 
     /// The position in [`Label::ALL`].
     #[doc(hidden)]
     fn index(self) -> usize;
 
-    /// The name in the report.
+    /// Returns the label's name in the report.
     fn name(self) -> &'static str {
         Self::NAMES[self.index()]
     }
 
-    /// The label with this name, ignoring case.
+    /// Returns the label with this name, matched case-insensitively.
     #[must_use]
     fn parse(name: &str) -> Option<Self> {
         let index = Self::NAMES.iter().position(|known| known.eq_ignore_ascii_case(name))?;
@@ -50,7 +50,7 @@ pub trait Label: Copy + 'static {
     }
 }
 
-/// Counts how many of the values are in each range. [`ranges!`](crate::ranges) declares the ranges.
+/// Counts how many values fall into each range. Declare the ranges with [`ranges!`](crate::ranges).
 ///
 /// ```
 /// use std::collections::BTreeMap;

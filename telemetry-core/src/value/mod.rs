@@ -1,22 +1,22 @@
-//! The types that the fields of a section can have.
+//! The types that a section's fields can have.
 //!
-//! None of them can hold free text, so no name, path or address gets into a report by accident. A field of any other type,
-//! such as `String` or `f64`, does not compile.
+//! None of them can hold free text, so names, paths and addresses can't end up in a report by accident. A field of any
+//! other type, such as `String` or `f64`, is a compile error.
 //!
 //! | For | Use | In the report |
 //! |---|---|---|
 //! | yes or no | `bool` | `true` |
-//! | a whole number | `u8` to `u64`, `i8` to `i64`, `usize` or `isize` | `4096` |
-//! | a duration of less than an hour | a whole number with a unit, such as `#[section(unit = "ms")]` | `250` |
+//! | an integer | `u8` to `u64`, `i8` to `i64`, `usize` or `isize` | `4096` |
+//! | a duration of less than an hour | an integer with a unit, such as `#[section(unit = "ms")]` | `250` |
 //! | a longer duration | [`TimeSpan`] | `"01:30:00"` |
 //! | a UUID | [`Identifier`] | `"81e9ca2a-8acc-41ed-b9d0-65a652b36801"` |
 //! | a version | [`Version`] | `"24.10.1-rc.2"` |
 //! | a release tag | [`Tag`] | `"oss-v23.10.0"` |
 //! | one value from a fixed list | an enum `L` that derives [`Label`] | `"Csv"` |
 //! | several values from that list | `BTreeSet<L>` | `["Csv", "Parquet"]` |
-//! | a number for each value of that list | `BTreeMap<L, u64>`, or with `usize` or `isize` | `{ "Csv": 3 }` |
+//! | a number for each value in that list | `BTreeMap<L, u64>`, or with `usize` or `isize` | `{ "Csv": 3 }` |
 //! | how often something is used | [`Counter`](crate::Counter) | `17` |
-//! | the same for each value of a list | [`CounterBy<L>`](crate::CounterBy) | `{ "Csv": 17 }` |
+//! | how often each value in a list is used | [`CounterBy<L>`](crate::CounterBy) | `{ "Csv": 17 }` |
 //! | a value that may be absent | [`Reading<T>`] instead of `Option<T>` | the value, or no field |
 
 mod identifier;
@@ -45,18 +45,18 @@ pub use version::{ParseTagError, ParseVersionError, Tag, Version};
 
 /// A type that a report can contain.
 ///
-/// The trait is sealed. The [module](self) lists its types.
+/// This trait is sealed. The [module documentation](self) lists the types that implement it.
 #[doc(alias = "allowed type", alias = "field type")]
 #[diagnostic::on_unimplemented(
     message = "a telemetry report can't contain `{Self}`",
-    label = "this type could hold free text, or its value has no exact form",
-    note = "use a `bool`, a whole number such as `u64`, an `Identifier`, a `Version` or a `Tag`; write `Reading<…>` instead of \
+    label = "this type could hold free text, or has no exact representation",
+    note = "use a `bool`, an integer such as `u64`, an `Identifier`, a `Version` or a `Tag`; use `Reading<…>` instead of \
             `Option<…>` if the value can be absent",
-    note = "for a `Duration` of less than an hour, use a whole number with a unit, such as `#[section(unit = \"ms\")]`; for a longer \
+    note = "for a `Duration` of less than an hour, use an integer with a unit, such as `#[section(unit = \"ms\")]`; for a longer \
             one, use a `TimeSpan`",
-    note = "for one of several words, derive `Label` on an enum; for several of them, use `BTreeSet<L>`, and for a number for each word \
-            `BTreeMap<L, u64>`, where `L` derives `Label`",
-    note = "a section can't contain another struct or section: write its fields here, or make it a separate section with its own provider"
+    note = "for one value from a fixed list, derive `Label` on an enum `L`; use `BTreeSet<L>` for several values, or \
+            `BTreeMap<L, u64>` for a count per value",
+    note = "sections can't be nested: move the struct's fields here, or make it a separate section with its own provider"
 )]
 pub trait Disclosable: sealed::Closed {
     /// The type's entry in the catalogue.
@@ -72,10 +72,10 @@ pub trait Disclosable: sealed::Closed {
     fn value(&self) -> Reading<Value>;
 }
 
-/// A map from identifiers to labels: the second form of a section.
+/// A map from identifiers to labels, which a section can wrap instead of having named fields.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` can't be a section of a telemetry report",
-    label = "a section in one pair of parentheses is a map from identifier to label",
+    label = "a newtype section must wrap a map from identifiers to labels",
     note = "use `BTreeMap<Identifier, L>` where `L` derives `Label`, or a struct with named fields"
 )]
 pub trait DisclosableMap: sealed::Closed {
@@ -220,7 +220,7 @@ impl<L: Label> Disclosable for BTreeMap<L, usize> {
     }
 }
 
-/// The numbers of a map are counts, so the field is absent if one of them is negative.
+/// The map's values are counts, so the field is omitted if any of them is negative.
 impl<L: Label> Disclosable for BTreeMap<L, isize> {
     const KIND: Kind = Kind::Counts(L::NAMES);
     const OPTIONAL: bool = true;
@@ -260,8 +260,8 @@ pub(crate) mod sealed {
 
     #[diagnostic::on_unimplemented(
         message = "a telemetry report can't contain `{Self}`",
-        label = "only the types that `telemetry_core::value` lists are allowed",
-        note = "for one of several words, derive `Label` on an enum"
+        label = "only the types listed in `telemetry_core::value` are allowed",
+        note = "for one value from a fixed list, derive `Label` on an enum"
     )]
     pub trait Closed {}
 

@@ -8,7 +8,8 @@ const MAX_COMBINATIONS: usize = 256;
 /// The limit for the names of all combinations together.
 const MAX_BYTES: usize = 8192;
 
-/// A label for each combination of two labels, such as `GET 2xx`. A [`CounterBy`](crate::CounterBy) counts by both with it.
+/// A label that combines two labels, such as `GET 2xx`. Use it with [`CounterBy`](crate::CounterBy) to count by two
+/// dimensions.
 ///
 /// ```
 /// use telemetry_core::value::Pair;
@@ -41,7 +42,7 @@ pub struct Pair<A, B> {
 }
 
 impl<A: Label, B: Label> Pair<A, B> {
-    /// The combination of these labels.
+    /// Creates the label that combines `first` and `second`.
     #[must_use]
     pub fn new(first: A, second: B) -> Self {
         Self { index: first.index() * B::NAMES.len() + second.index(), labels: PhantomData }
@@ -66,7 +67,7 @@ struct Combinations<A, B>(PhantomData<(A, B)>);
 impl<A: Label, B: Label> Combinations<A, B> {
     const COUNT: usize = {
         let count = A::NAMES.len() * B::NAMES.len();
-        assert!(count <= MAX_COMBINATIONS, "two labels have at most 256 combinations");
+        assert!(count <= MAX_COMBINATIONS, "a `Pair` supports at most 256 label combinations");
         count
     };
 
@@ -88,7 +89,7 @@ impl<A: Label, B: Label> Combinations<A, B> {
         let mut index = 0;
         while index < Self::COUNT {
             let (first, second) = Self::names(index);
-            assert!(end + first.len() + 1 + second.len() <= MAX_BYTES, "the names of two labels are too long together");
+            assert!(end + first.len() + 1 + second.len() <= MAX_BYTES, "a `Pair`'s label names exceed 8 KiB in total");
             end = append(&mut text, end, first.as_bytes());
             end = append(&mut text, end, b" ");
             end = append(&mut text, end, second.as_bytes());

@@ -4,20 +4,20 @@ use crate::CollectError;
 
 /// The value of a field that may be absent.
 ///
-/// Create one with `into`: from a value, from a `Result`, or from an `Option` whose `None` means that the field does
-/// not apply. The [`Default`] is absent, so `..Default::default()` never reports a made-up value.
+/// Use `into` to create one from a value, a `Result` or an `Option`, where `None` means that the field doesn't apply.
+/// The [`Default`] value is absent, so `..Default::default()` never reports a made-up value.
 ///
 /// ```
 /// use telemetry_core::{CollectError, Reading, Section};
 ///
 /// /// Graphics processors.
 /// #[derive(Default, Section)]
-/// #[section(reason = "Tells which drivers to test with")]
+/// #[section(reason = "Shows which drivers to test with")]
 /// struct AcmeGpu {
-///     /// Memory of the first processor.
+///     /// The first GPU's memory.
 ///     #[section(unit = "bytes")]
 ///     memory: Reading<u64>,
-///     /// Whether the driver is the vendor's own.
+///     /// Whether the vendor's own driver is in use.
 ///     is_own_driver: Reading<bool>,
 /// }
 ///
@@ -28,16 +28,16 @@ use crate::CollectError;
 #[doc(alias = "optional", alias = "absent")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Reading<T> {
-    /// The value.
+    /// The value is present.
     Value(T),
-    /// There is no value. The report's outcome has the reason.
+    /// The value is missing. The reason appears in the report's outcome.
     Absent(CollectError),
-    /// The field does not apply here. The report omits it without a log entry.
+    /// The field doesn't apply to this installation. It is omitted from the report without a log entry.
     NotApplicable,
 }
 
 impl<T> Reading<T> {
-    /// The value, if there is one.
+    /// Returns the value, if there is one.
     #[must_use]
     pub const fn value(&self) -> Option<&T> {
         match self {
@@ -46,7 +46,7 @@ impl<T> Reading<T> {
         }
     }
 
-    /// Converts the value. An absent one stays absent.
+    /// Applies `convert` to the value, if there is one.
     #[must_use]
     pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Reading<U> {
         match self {
@@ -56,7 +56,7 @@ impl<T> Reading<T> {
         }
     }
 
-    /// This reading if it has a value, else `other`.
+    /// Returns this reading if it has a value, and `other` otherwise.
     #[must_use]
     pub fn or(self, other: Self) -> Self {
         match self {
@@ -66,7 +66,7 @@ impl<T> Reading<T> {
     }
 }
 
-/// Absent, because nothing supplied it.
+/// Returns an absent reading with the cause [`CollectError::NotSupplied`].
 impl<T> Default for Reading<T> {
     fn default() -> Self {
         Self::Absent(CollectError::NotSupplied)
@@ -89,7 +89,7 @@ impl<T> From<Result<T, CollectError>> for Reading<T> {
     }
 }
 
-/// `None` means that the field does not apply.
+/// Converts `None` to [`Reading::NotApplicable`].
 impl<T> From<Option<T>> for Reading<T> {
     fn from(option: Option<T>) -> Self {
         option.map_or(Self::NotApplicable, Self::Value)

@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
-/// A duration in .NET's constant format `[d.]hh:mm:ss[.fffffff]`, in ticks of 100 ns.
+/// A duration in .NET's constant format, `[d.]hh:mm:ss[.fffffff]`, with a resolution of 100 ns.
 ///
-/// Use it for durations of an hour or more, such as an uptime. The dashboard has only two buckets below an hour, so report
-/// a timeout or a latency as a whole number with a unit.
+/// Use it for durations of an hour or more, such as uptime. The dashboard has only two buckets below one hour, so
+/// report timeouts and latencies as integers with a unit.
 ///
 /// ```
 /// use std::time::Duration;

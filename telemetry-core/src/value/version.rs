@@ -7,19 +7,19 @@ use std::{fmt, iter};
 
 use crate::Label;
 
-/// A version: one to four numbers separated by dots, and an optional suffix; at most 32 characters.
+/// A version of up to 32 characters: one to four dot-separated numbers, followed by an optional suffix.
 ///
-/// The suffix consists of parts. `-`, `+` or `~` precedes the first one, and one of these or a dot each other one. A
-/// part is
+/// The suffix starts with `-`, `+` or `~`, and consists of parts separated by those characters or by dots. Each part is
+/// one of the following:
 ///
-/// - a number,
-/// - a lower-case word from [`Version::WORDS`], or several with numbers between them, such as `rc1` or `deb12u3`;
-///   the last can end with `_` and a number, as in `el9_3`,
-/// - a commit hash: 7 to 12 or 40 lower-case hexadecimal digits, optionally after `g`. (40 digits fit only into a
-///   longer [`Tag`](crate::Tag).)
+/// - A number.
+/// - A lower-case word from [`Version::WORDS`], or several with numbers between them, such as `rc1` or `deb12u3`. The
+///   last may be followed by `_` and a number, as in `el9_3`.
+/// - A commit hash of 7 to 12 or 40 lower-case hexadecimal digits, optionally prefixed with `g`. A 40-digit hash only
+///   fits in a [`Tag`](crate::Tag), which can be longer.
 ///
-/// A version can't contain free text. Numbers and hashes are open, though: review providers for values that encode
-/// something else, such as an address.
+/// A version can't contain free text. Numbers and hashes are unrestricted, though, so check that providers don't use
+/// them to encode something else, such as an IP address.
 ///
 /// ```
 /// use telemetry_core::value::Version;
@@ -42,8 +42,8 @@ impl Version {
     /// The words that a suffix can contain: release stages, distributions, kernels and architectures.
     pub const WORDS: &'static [&'static str] = WORDS;
 
-    /// Whether its numbers are equal to or later than these. Missing numbers count as zero, and a pre-release counts
-    /// as its release.
+    /// Returns `true` if this version is equal to or newer than `numbers`. Missing components are treated as zero, and
+    /// a pre-release is treated as equal to its release.
     ///
     /// ```
     /// # use telemetry_core::value::Version;
@@ -80,7 +80,7 @@ impl fmt::Display for Version {
     }
 }
 
-/// The text is not a version.
+/// The error returned when a string isn't a valid [`Version`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a version, such as 23.10.0.0 or 26.2.0-prerelease (up to 32 characters, known suffixes only)")]
 pub struct ParseVersionError;
@@ -88,19 +88,19 @@ pub struct ParseVersionError;
 /// The maximum length of a tag in characters.
 pub(crate) const MAX_TAG_LENGTH: usize = 64;
 
-/// A release tag: `[prefix-][v]version[-distance-ghash]`, at most 64 characters.
+/// A release tag of up to 64 characters, in the format `[prefix-][v]version[-distance-ghash]`.
 ///
-/// The prefix is one of the labels of `P`, whose names must be lower-case ASCII letters. The version follows the
-/// grammar of [`Version`](crate::Version).
+/// The prefix is one of the labels of `P`, whose names must consist of lower-case ASCII letters. The version has the
+/// same syntax as [`Version`](crate::Version).
 ///
-/// A tag can't contain free text. Numbers and hashes are open, though: review providers for values that encode
-/// something else.
+/// A tag can't contain free text. Numbers and hashes are unrestricted, though, so check that providers don't use them
+/// to encode something else.
 ///
 /// ```
 /// use telemetry_core::value::Tag;
 /// use telemetry_core::Label;
 ///
-/// /// Prefixes of the version.
+/// /// Release tag prefixes.
 /// #[derive(Clone, Copy, Label)]
 /// enum Prefix {
 ///     #[label("oss")]
@@ -126,7 +126,7 @@ impl<P: Label> Tag<P> {
 
     /// The allowed prefixes, checked at compile time.
     pub(crate) const PREFIXES: &'static [&'static str] = {
-        assert!(are_prefixes(P::NAMES), "the prefix of a tag is a word of lower-case ASCII letters");
+        assert!(are_prefixes(P::NAMES), "tag prefixes must consist of lower-case ASCII letters");
         P::NAMES
     };
 }
@@ -183,7 +183,7 @@ impl<P> Hash for Tag<P> {
     }
 }
 
-/// The text is not a release tag, or has an unknown prefix.
+/// The error returned when a string isn't a valid [`Tag`] or has an unknown prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a release tag, such as {} (up to {MAX_TAG_LENGTH} characters{})", example(.prefixes), list_of_prefixes(.prefixes))]
 pub struct ParseTagError {
