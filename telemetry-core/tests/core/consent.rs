@@ -35,7 +35,7 @@ fn every_variable_opts_out() {
     ] {
         let notice = check(|host| host.env_vars(EnvVars::from([(name, value)])), OPTED_OUT, how);
         assert_eq!(notice[3], format!("You have opted out of sending telemetry {how}."));
-        assert_eq!(notice[5], "Telemetry reports would otherwise go to http://localhost:8080");
+        assert_eq!(notice[5], "Telemetry reports would otherwise be sent to http://localhost:8080");
     }
 }
 
@@ -45,8 +45,8 @@ fn an_invalid_variable_is_warned_of_once_without_its_value() {
     let why = "since the ACME_TELEMETRY_OPTOUT environment variable is neither true nor false";
     let notice = check(|host| host.env_vars(variables()), UNKNOWN, why);
 
-    assert_eq!(notice[3], format!("No telemetry is sent, {why}; opt out by setting it to true."));
-    assert_eq!(notice[5], "Telemetry reports would otherwise go to http://localhost:8080");
+    assert_eq!(notice[3], format!("No telemetry will be sent, {why}. To opt out, set it to true."));
+    assert_eq!(notice[5], "Telemetry reports would otherwise be sent to http://localhost:8080");
 
     let transcript = Transcript::to(nearby());
     let written = reports(host(&transcript).env_vars(variables()), &transcript, 2);
@@ -155,7 +155,7 @@ fn a_missing_endpoint_is_reported_before_consent() {
         assert_eq!(outcomes(&written).last(), Some(&"Telemetry report not sent: no endpoint is configured"));
     }
 
-    assert_eq!(notice(&transcript.written())[5], "Telemetry reports go nowhere: no endpoint is configured");
+    assert_eq!(notice(&transcript.written())[5], "Telemetry reports will not be sent: no endpoint is configured");
 }
 
 #[test]

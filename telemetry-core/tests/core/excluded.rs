@@ -113,7 +113,7 @@ fn the_notice_describes_held_back_fields() {
     let schema = all_sections(bare()).without("beta.flag").catalogue().schema_id();
     let written = one_report(host, &transcript);
 
-    let held = "is new, and held back for another 23 h:";
+    let held = "is new and will be held back for another 23 h:";
     let expected = [
         format!("Telemetry field gamma.count {held} A number. Something to test with"),
         format!("Telemetry field gamma.flag {held} A flag. Something to test with"),

@@ -74,11 +74,11 @@ fn it_names_the_schedule() {
 fn it_says_who_opted_out() {
     assert_eq!(
         notice_with(|server| server.env_vars(EnvVars::from([("ACME_TELEMETRY_OPTOUT", "true")]))),
-        "Acme Server sends no usage reports: you have opted out by setting the ACME_TELEMETRY_OPTOUT environment variable to true."
+        "Acme Server will not send usage reports: you have opted out by setting the ACME_TELEMETRY_OPTOUT environment variable to true."
     );
     assert_eq!(
         notice_with(Builder::opt_out),
-        "Acme Server sends no usage reports: you have opted out in the configuration of this program."
+        "Acme Server will not send usage reports: you have opted out in the configuration of this program."
     );
 }
 
@@ -88,7 +88,7 @@ fn it_says_that_there_is_no_endpoint() {
 
     assert_eq!(
         notices(&reports(server(&transcript), &transcript, 2)),
-        ["Acme Server sends no usage reports: no endpoint is configured."]
+        ["Acme Server will not send usage reports: no endpoint is configured."]
     );
 }
 
@@ -98,7 +98,7 @@ fn it_says_that_the_endpoint_is_unusable() {
     let too_often = Schedule::new(HOUR, HOUR / 2).unwrap();
 
     let written = one_report(server(&transcript).schedule(too_often), &transcript);
-    assert_eq!(notices(&written), ["Acme Server sends no usage reports: the endpoint can't be used."]);
+    assert_eq!(notices(&written), ["Acme Server will not send usage reports: the endpoint is misconfigured."]);
     assert!(warnings(&written)[0].ends_with("choose longer times"), "{written:#?}");
 }
 
@@ -107,12 +107,12 @@ fn it_says_why_consent_is_unknown() {
     assert_eq!(
         notice_with(|server| server.env_vars(EnvVars::from([("DO_NOT_TRACK", "perhaps")]))),
         format!(
-            "Acme Server sends no usage reports, since the DO_NOT_TRACK environment variable is neither true nor false. {HOW_TO_OPT_OUT}"
+            "Acme Server will not send usage reports, since the DO_NOT_TRACK environment variable is neither true nor false. {HOW_TO_OPT_OUT}"
         )
     );
     assert_eq!(
         notice_with(|server| server.consent(async |_| Consent::unknown_for_now("since the database starts"))),
-        format!("Acme Server sends no usage reports for now, since the database starts. {HOW_TO_OPT_OUT}")
+        format!("Acme Server is not sending usage reports yet, since the database starts. {HOW_TO_OPT_OUT}")
     );
 }
 
@@ -122,7 +122,7 @@ fn it_promises_no_reports_before_a_slow_source_has_answered() {
     assert_eq!(
         notice_with(|server| server.consent(async |_| std::future::pending().await)),
         format!(
-            "Acme Server sends no usage reports for now, since it is still checking its settings. {HOW_TO_OPT_OUT}"
+            "Acme Server is not sending usage reports yet, since it is still checking its settings. {HOW_TO_OPT_OUT}"
         )
     );
 }
@@ -152,8 +152,7 @@ fn it_says_that_a_log_is_unusable_and_is_corrected_when_the_log_works() {
     IS_BROKEN.store(false, Ordering::SeqCst);
     assert!(telemetry.report().is_delivered());
 
-    let unusable =
-        "Acme Server sends no usage reports, because they can't be logged: Unsteady (core): the disk is full";
+    let unusable = "Acme Server will not send usage reports: they can't be logged (Unsteady (core): the disk is full).";
     assert_eq!(notices(&transcript.written()), [unusable, SENDS]);
 }
 
@@ -166,7 +165,7 @@ fn it_is_corrected_before_the_first_report_that_is_sent() {
     telemetry.report();
 
     let written = transcript.written();
-    let opted_out = "Acme Server sends no usage reports: you have opted out on the settings page.";
+    let opted_out = "Acme Server will not send usage reports: you have opted out on the settings page.";
     assert_eq!(notices(&written), [opted_out, SENDS]);
     assert_eq!(steps(&written), [Notice, Report, Outcome, ConsentChanged, Notice, Report, Opened, Posted, Outcome]);
 }
@@ -177,5 +176,5 @@ fn a_field_that_is_held_back_gets_a_second_line() {
 
     let (first, second) = notice.split_once('\n').unwrap();
     assert_eq!(first, SENDS);
-    assert!(second.starts_with("Telemetry field alpha.count is new, and held back for another "), "{second}");
+    assert!(second.starts_with("Telemetry field alpha.count is new and will be held back for another "), "{second}");
 }

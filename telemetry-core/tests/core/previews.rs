@@ -119,7 +119,7 @@ fn once(
     let outcome = host(&transcript).schedule(schedule).report_once(stop);
     let written = transcript.written();
     if !written.is_empty() {
-        assert_eq!(notice(&written)[6], "One telemetry report is made now");
+        assert_eq!(notice(&written)[6], "Collecting one telemetry report now");
     }
     (steps(&written), outcome)
 }

@@ -16,12 +16,14 @@ impl Engine {
         ];
         if !self.product.page.is_empty() {
             lines.push(format!("For more information visit {}", self.product.page));
+        } else if let Some(line) = &self.more_information {
+            lines.push(line.clone());
         }
 
         lines.push(self.where_reports_go(consent, obstacle));
         lines.push(match self.frequency {
-            Frequency::Scheduled => format!("Telemetry reports are made {}", self.schedule),
-            Frequency::Once => "One telemetry report is made now".to_owned(),
+            Frequency::Scheduled => format!("Telemetry reports will be collected {}", self.schedule),
+            Frequency::Once => "Collecting one telemetry report now".to_owned(),
         });
         lines
     }
@@ -32,7 +34,7 @@ impl Engine {
 
         if let Some(text) = &self.introduction {
             return match (obstacle, self.recipient()) {
-                (Some(_), _) => format!("{text} {name} sends no reports."),
+                (Some(_), _) => format!("{text} {name} will not send reports."),
                 (None, Some(recipient)) => format!("{text} {name} reports to {recipient}."),
                 (None, None) => format!("{text} {name} only logs its reports."),
             };
@@ -44,7 +46,7 @@ impl Engine {
             (None, None) => "only logged".to_owned(),
         };
         format!(
-            "{name} collects usage data in order to improve your experience. The data has no names, content or addresses, and is {fate}."
+            "{name} collects usage data in order to improve your experience. The data contains no names, addresses or user content, and is {fate}."
         )
     }
 
@@ -69,14 +71,16 @@ impl Engine {
         let servers = joined(self.consent.servers(), " or ");
 
         match (self.why_no_destination(), obstacle) {
-            (Some(NotSent::NoEndpoint), _) => "Telemetry reports go nowhere: no endpoint is configured".to_owned(),
-            (Some(why), _) => format!("Telemetry reports go nowhere: {why}"),
-            (None, Some(why)) => format!("Telemetry reports go nowhere, because they can't be logged: {why}"),
-            (None, None) if !consent.may_be_granted() => {
-                format!("Telemetry reports would otherwise go to {destinations}")
+            (Some(NotSent::NoEndpoint), _) => {
+                "Telemetry reports will not be sent: no endpoint is configured".to_owned()
             }
-            (None, None) if servers.is_empty() => format!("Telemetry reports go to {destinations}"),
-            (None, None) => format!("Telemetry reports go to {destinations}, unless {servers} is opted out"),
+            (Some(why), _) => format!("Telemetry reports will not be sent: {why}"),
+            (None, Some(why)) => format!("Telemetry reports will not be sent: they can't be logged ({why})"),
+            (None, None) if !consent.may_be_granted() => {
+                format!("Telemetry reports would otherwise be sent to {destinations}")
+            }
+            (None, None) if servers.is_empty() => format!("Telemetry reports will be sent to {destinations}"),
+            (None, None) => format!("Telemetry reports will be sent to {destinations} unless {servers} has opted out"),
         }
     }
 }
@@ -90,10 +94,10 @@ fn how_to_opt_out(product: &Product, consent: Consent) -> String {
         }
         Consent::OptedOut(how) => format!("You have opted out of sending telemetry {how}."),
         Consent::Unknown(Doubt::Variable { name }) => format!(
-            "No telemetry is sent, since the {name} environment variable is neither true nor false; opt out by setting it to true."
+            "No telemetry will be sent, since the {name} environment variable is neither true nor false. To opt out, set it to true."
         ),
         Consent::Unknown(why) => format!(
-            "No telemetry is sent, {why}. You can opt out by setting the {opt_out} environment variable to true."
+            "No telemetry will be sent, {why}. You can opt out by setting the {opt_out} environment variable to true."
         ),
     }
 }

@@ -195,10 +195,10 @@ impl Default for Schedule {
     }
 }
 
-/// For example `1 h after start and every 24 h`.
+/// For example `1 h after startup, then every 24 h`.
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} after start and every {}", HumanDuration(self.delay()), HumanDuration(self.interval))
+        write!(f, "{} after startup, then every {}", HumanDuration(self.delay()), HumanDuration(self.interval))
     }
 }
 

@@ -175,10 +175,10 @@ fn ten_thousand_hosts_that_start_together_report_at_different_times() {
 #[test]
 fn a_schedule_is_shown_in_words() {
     for (first, interval, expected) in [
-        (HOUR, DAY, "1 h after start and every 24 h"),
-        (Duration::ZERO, SECOND, "0 s after start and every 1 s"),
-        (90 * SECOND, 2 * DAY + HOUR, "1 min 30 s after start and every 2 days 1 h"),
-        (DAY - 70 * MINUTE, 61 * SECOND, "22 h 50 min after start and every 1 min 1 s"),
+        (HOUR, DAY, "1 h after startup, then every 24 h"),
+        (Duration::ZERO, SECOND, "0 s after startup, then every 1 s"),
+        (90 * SECOND, 2 * DAY + HOUR, "1 min 30 s after startup, then every 2 days 1 h"),
+        (DAY - 70 * MINUTE, 61 * SECOND, "22 h 50 min after startup, then every 1 min 1 s"),
     ] {
         assert_eq!(Schedule::new(first, interval).unwrap().to_string(), expected);
     }
