@@ -77,7 +77,9 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
     // Third parties' sinks can send, too, so the options alone don't tell who gets the reports.
     let destinations = builder.destinations();
     let product = options.endpoint.with_company(*builder.product(), &destinations);
-    builder = builder.with_product(product);
+    let how_to_see_fields =
+        format!("To see every field that a report can contain, run `{} fields`.", output::program());
+    builder = builder.with_product(product).more_information(how_to_see_fields);
     let sending = Sending::new(options, builder.decided(), &destinations);
 
     let status = Arc::new(StatusFiles::new(options, &sending, folder, reports));

@@ -176,5 +176,5 @@ fn a_program_changes_the_name_in_the_notice_and_keeps_the_variable() {
     let telemetry = with_own_name(orbit("")).one_line_notice("");
 
     assert_eq!(telemetry.product().opt_out, "ORBIT_TELEMETRY_OPTOUT");
-    assert_eq!(first_line(telemetry).unwrap(), "Acme Agent sends no usage reports: no endpoint is configured.");
+    assert_eq!(first_line(telemetry).unwrap(), "Acme Agent will not send usage reports: no endpoint is configured.");
 }

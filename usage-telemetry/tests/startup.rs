@@ -33,7 +33,10 @@ mod hidden_log {
         let Some(printed) = in_child(|| wait_for_start(&server("https://telemetry.invalid").start())) else { return };
 
         assert!(printed.errors.contains(HOW_TO_OPT_OUT), "{printed:?}");
-        assert!(printed.errors.contains("\nTelemetry reports go to https://telemetry.invalid:443\n"), "{printed:?}");
+        assert!(
+            printed.errors.contains("\nTelemetry reports will be sent to https://telemetry.invalid:443\n"),
+            "{printed:?}"
+        );
     }
 
     #[test]

@@ -51,7 +51,7 @@ fn no_output_has_a_secret() {
     // preview says the same, so that log is checked only up to the start.
     let reported = "Telemetry report not sent";
     let mut cases = Vec::new();
-    cases.extend(silent_peers.iter().map(|peer| (with_user_in_url(peer), "Telemetry reports are made")));
+    cases.extend(silent_peers.iter().map(|peer| (with_user_in_url(peer), "Telemetry reports will be collected")));
     cases.extend(broken_peers.iter().map(|peer| (with_user_in_url(peer), reported)));
     cases.extend(nodes.iter().map(|node| (reading(node, ACCESS[0]), reported)));
     for working_node in &nodes[..3] {

@@ -67,7 +67,7 @@ fn a_node_that_starts_later_is_found_without_a_warning() {
     let port = ReservedPort::new().unwrap();
     let receiver = Collector::start().unwrap();
     let agent = agent().option("--node", port.url()).option("--endpoint", receiver.url()).start().unwrap();
-    agent.wait_for("Telemetry reports are made").unwrap();
+    agent.wait_for("Telemetry reports will be collected").unwrap();
 
     let _node = leader(Release::V25_0).at_port(&port).start().unwrap();
     let log = agent.wait_for(" is of release 25.0.0").unwrap();

@@ -33,8 +33,8 @@ telemetry-receiver() {
 telemetry-agent() {
     case $* in
         run*"--first-report 0s"*) start telemetry-agent "next report at" "$@" ;;
-        run*"--metrics-file agent.prom") start telemetry-agent "reports are made" "$@"; await . agent.prom ;;
-        run*) start telemetry-agent "reports are made" "$@" ;;
+        run*"--metrics-file agent.prom") start telemetry-agent "reports will be collected" "$@"; await . agent.prom ;;
+        run*) start telemetry-agent "reports will be collected" "$@" ;;
         *) command telemetry-agent "$@" ;;
     esac
 }

@@ -23,7 +23,7 @@ const IDLE_TIME: Duration = Duration::from_secs(60);
 const REPORTS: u32 = 20;
 
 /// A part of the last line before the agent waits for its first report.
-const WAITING: &str = "Telemetry reports are made";
+const WAITING: &str = "Telemetry reports will be collected";
 /// A part of the line after a report.
 const SENT: &str = "Telemetry report sent to";
 

@@ -111,7 +111,7 @@ pub(super) fn a_server_without_tls_says_so_at_its_start() -> Result<()> {
     let output = host.arg("https://127.0.0.1:1").arg(data.path()).env("GRAVIOLA_CPU_DISABLE_avx2", "").output()?;
 
     let log = String::from_utf8_lossy(&output.stderr);
-    let notice = log.lines().find(|line| line.contains("Telemetry reports go nowhere")).unwrap_or_default();
+    let notice = log.lines().find(|line| line.contains("Telemetry reports will not be sent")).unwrap_or_default();
     ensure!(notice.contains("this program has no TLS for this processor"), "{log}");
     Ok(())
 }
