@@ -11,18 +11,22 @@ use std::{env, process, thread};
 
 use crate::system::{self, USE_ALL_RIGHTS};
 
-/// Opens a file for reading.
-fn read(path: &Path) -> io::Result<File> {
-    open(path, telemetry_files::Access::Read)
-}
-
 /// More bytes than a file of the agent needs.
 const LARGEST: u64 = 1024 * 1024;
 
 /// Reads a small file.
 pub(crate) fn bytes(path: &Path) -> io::Result<Vec<u8>> {
+    content(open(path, telemetry_files::Access::Read)?)
+}
+
+/// Reads a small file of an agent that may run as another user, only to describe that agent.
+pub(crate) fn bytes_of_any_user(path: &Path) -> io::Result<Vec<u8>> {
+    content(telemetry_files::open_path(path, telemetry_files::Access::Read)?)
+}
+
+fn content(file: File) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    read(path)?.take(LARGEST).read_to_end(&mut bytes)?;
+    file.take(LARGEST).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
@@ -171,9 +175,9 @@ pub(crate) fn lock(path: &Path, name: &str) -> io::Result<Option<File>> {
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Whether another process has locked the directory with a file of this name.
+/// Whether another process, of any user, has locked the directory with a file of this name.
 pub(crate) fn is_locked(path: &Path, name: &str) -> io::Result<bool> {
-    let file = found(read(&path.join(name)))?;
+    let file = found(telemetry_files::open_path(&path.join(name), telemetry_files::Access::Read))?;
     Ok(file.is_some_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock))))
 }
 

@@ -14,7 +14,7 @@ use crate::options::{Options, Reports, Times};
 use crate::sending::Sending;
 use crate::signals::StopSignals;
 use crate::state::{self, StateDir, folders};
-use crate::status::{self, StatusFiles};
+use crate::status::{self, KnownAgent, StatusFiles};
 use crate::system::{self, USE_ALL_RIGHTS};
 use crate::{files, node, output};
 
@@ -178,23 +178,30 @@ fn check(options: &Options, builder: &Builder) -> Result<(), Box<dyn Error>> {
 }
 
 /// Checks whether `run` would start and could log, and returns the builder with the record. Creates nothing.
-pub(crate) fn dry_run(builder: Builder, options: &Options) -> Result<Builder, Box<dyn Error>> {
+///
+/// Which existing files an agent accepts depends on its user. So they are not tried if `agent` runs as another user.
+pub(crate) fn dry_run(builder: Builder, options: &Options, agent: &KnownAgent) -> Result<Builder, Box<dyn Error>> {
     // The node's folder can belong to another user than the directory that has it.
     let folder = state::folder(options)?.filter(|folder| folder.exists());
     for directory in options.times.state_dir.iter().chain(&folder) {
         files::probe("state", directory)?;
     }
     if let Some(directory) = &options.log.directory {
-        log::probe(directory)?;
+        if agent.runs_as_other_user() {
+            files::probe("log", directory)?;
+        } else {
+            log::probe(directory)?;
+        }
     }
 
     let builder = with_record(builder, options, folder.as_deref());
     check(options, &builder)?;
 
-    // `run` starts in spite of such a file, and sends again as soon as the operator has removed it.
+    // `run` starts in spite of such a file, and sends again as soon as the operator has fixed it.
     #[cfg(feature = "record-sink")]
     if let Some(folder) = &folder
         && options.log.level.has_reports()
+        && !agent.runs_as_other_user()
     {
         state::record::check_files(folder)?;
     }

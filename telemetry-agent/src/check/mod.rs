@@ -61,7 +61,9 @@ struct Findings {
 impl Findings {
     fn gather(builder: Builder, options: &Options) -> Result<Self, Box<dyn Error>> {
         let (builder, node) = node::inspect(host::read_only(builder, options)?, &options.node)?;
-        let builder = host::dry_run(builder, options)?;
+        let folder = state::folder(options)?;
+        let agent = folder.as_deref().map(KnownAgent::read).transpose()?.unwrap_or_default();
+        let builder = host::dry_run(builder, options, &agent)?;
         output::warn(&host::warnings_of_dry_run(options, &builder));
 
         // The preview uses up the builder, so its settings are read first.
@@ -73,8 +75,6 @@ impl Findings {
         let consent = preview.consent();
         let sending = Sending::new(options, own_consent, preview.destinations());
 
-        let folder = state::folder(options)?;
-        let agent = folder.as_deref().map(KnownAgent::read).transpose()?.unwrap_or_default();
         let mut receivers = Receiver::all(options, &product, consent, &sending.destinations);
         for receiver in receivers.iter_mut().filter(|receiver| receiver.problem.is_none()) {
             receiver.problem = agent.problem_with(&receiver.address);

@@ -61,7 +61,7 @@ fn records_named(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, Box<dyn E
 }
 
 /// The folder of the record in a node's state directory.
-const RECORD: &str = "record";
+pub(super) const RECORD: &str = "record";
 
 /// The folder of the record in the data directory of a server with `usage-telemetry`.
 const RECORD_OF_SERVER: &str = "telemetry-reports";

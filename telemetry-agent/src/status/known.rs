@@ -16,7 +16,7 @@ use super::{Status, earlier, result, text_or_unknown};
 use crate::findings::{Effect, Problem, Setting, WRONG_PASSWORD};
 use crate::sending::Sending;
 use crate::state::folders::{LOCK, UnreadableError};
-use crate::{files, output};
+use crate::{files, output, system};
 
 const RESTART: &str = "restart it with the settings of this command, or give this command those of the agent";
 
@@ -34,6 +34,11 @@ impl KnownAgent {
             Err(cause) if is_running && cause.kind() != ErrorKind::NotFound => Err(unreadable(cause).into()),
             status => Ok(Self(status.ok())),
         }
+    }
+
+    /// Whether an agent runs as another user, so that its files can't be judged by the user of this command.
+    pub(crate) fn runs_as_other_user(&self) -> bool {
+        self.running().is_some_and(|status| status.file["process"]["user"] != system::user())
     }
 
     /// When the running agent makes its next report.
@@ -151,6 +156,13 @@ fn own_problem(status: &Status) -> Option<(Effect, Problem)> {
     if is_password_wrong(status) {
         let reason = "the node refused the user name or the password of the running agent";
         return Some((Effect::ConsentUnknown, Problem::new(reason, WRONG_PASSWORD)));
+    }
+
+    #[cfg(all(target_os = "linux", feature = "record-sink"))]
+    if let Some(process_id) = status.file["process"]["id"].as_u64()
+        && let Some(problem) = crate::state::access::problem(&status.folder, process_id)
+    {
+        return Some((Effect::NotLogged, problem));
     }
     None
 }

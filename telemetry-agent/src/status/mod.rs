@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::known::KnownAgent;
 pub(crate) use self::progress::fix;
-use self::progress::{SEND_STATUS, STATUS, monotonic, read};
+use self::progress::{SEND_STATUS, STATUS, monotonic, read_of_any_user};
 pub(crate) use self::writer::StatusFiles;
 use crate::files;
 use crate::options::StateDirOption;
@@ -117,9 +117,9 @@ impl Status {
     }
 
     fn read(folder: PathBuf, now: SystemTime) -> io::Result<Self> {
-        let mut file = read(&folder.join(STATUS))?;
+        let mut file = read_of_any_user(&folder.join(STATUS))?;
         let is_running = files::is_locked(&folder, LOCK)?;
-        let last_send = read(&folder.join(SEND_STATUS)).unwrap_or_default()["lastReport"].clone();
+        let last_send = read_of_any_user(&folder.join(SEND_STATUS)).unwrap_or_default()["lastReport"].clone();
 
         let mut is_overdue = false;
         if let Some(due) = next_due(&file, now) {

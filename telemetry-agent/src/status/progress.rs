@@ -23,6 +23,11 @@ pub(super) fn read(path: &Path) -> io::Result<Value> {
     Ok(serde_json::from_slice(&files::bytes(path)?).unwrap_or_default())
 }
 
+/// Like [`read`], for commands that describe an agent, which may run as another user.
+pub(super) fn read_of_any_user(path: &Path) -> io::Result<Value> {
+    Ok(serde_json::from_slice(&files::bytes_of_any_user(path)?).unwrap_or_default())
+}
+
 /// A clock in seconds that all processes share. Where the system has none that follows the timer of the next report, it
 /// is the wall clock.
 pub(super) fn monotonic() -> i64 {
