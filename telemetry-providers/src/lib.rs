@@ -50,9 +50,22 @@ pub use telemetry_provider_uptime as uptime;
 #[doc(hidden)]
 #[must_use]
 pub fn has_crate(name: &str) -> bool {
-    // Each section is a feature, so the manifest is the one list that no new section can miss.
-    include_str!("../Cargo.toml").contains(&format!("\"dep:{name}\""))
+    CRATES.contains(&name)
 }
+
+/// The crates of all sections, whether or not their features are on.
+const CRATES: &[&str] = &[
+    "telemetry-provider-cluster",
+    "telemetry-provider-configuration",
+    "telemetry-provider-database",
+    "telemetry-provider-environment",
+    "telemetry-provider-gossip",
+    "telemetry-provider-installation",
+    "telemetry-provider-persistent-subscriptions",
+    "telemetry-provider-projections",
+    "telemetry-provider-release",
+    "telemetry-provider-uptime",
+];
 
 /// Compiles the examples of the README.
 #[cfg(doctest)]

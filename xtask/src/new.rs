@@ -89,6 +89,7 @@ fn write_built_in_section(new: &NewCrate) -> Result<()> {
 
     let export = format!("#[cfg(feature = \"{name}\")]\npub use {};", name.replace('-', "_"));
     insert_line("telemetry-providers/src/lib.rs", "pub use telemetry_provider_uptime", &export)?;
+    insert_line("telemetry-providers/src/lib.rs", "const CRATES", &format!("    \"{package}\","))?;
 
     // This sorts the new export, and wraps the lines that a long name has made too long.
     let status = Command::new("cargo").args(["fmt", "--all"]).current_dir(root()?).status()?;
@@ -274,6 +275,7 @@ mod tests {
             ("telemetry-providers/Cargo.toml", "[dependencies]"),
             ("telemetry-providers/Cargo.toml", "default = ["),
             ("telemetry-providers/src/lib.rs", "pub use telemetry_provider_uptime"),
+            ("telemetry-providers/src/lib.rs", "const CRATES"),
         ] {
             let text = fs::read_to_string(root().unwrap().join(file)).unwrap();
 
