@@ -80,17 +80,21 @@ pub(crate) async fn first_epoch(route: &Route, deadline: Instant) -> Result<Resp
 
 /// Returns the body of a successful response.
 async fn call_with_retry(route: &Route, deadline: Instant) -> Result<Vec<u8>, EndpointError> {
-    let mut result = connect_and_call(route, deadline).await;
+    // The retry may meet a node that restarts behind a port proxy, so it has to know what the first call has shown.
+    let mut speaks_http2 = false;
+
+    let mut result = connect_and_call(route, deadline, &mut speaks_http2).await;
     if result.as_ref().is_err_and(|failure| failure.is_transient) {
-        result = connect_and_call(route, deadline).await;
+        result = connect_and_call(route, deadline, &mut speaks_http2).await;
     }
     result.map_err(|failure| failure.error)
 }
 
-async fn connect_and_call(route: &Route, deadline: Instant) -> Result<Vec<u8>, Failure> {
+/// Makes one call. Sets `speaks_http2` once the server has shown that it does.
+async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut bool) -> Result<Vec<u8>, Failure> {
     let stream = route.connect_for_http2(deadline).await.map_err(|error| match error {
         // A server without HTTP/2 can end the TLS handshake if the client offers nothing else.
-        ConnectError::HandshakeRefused(_) => Failure::lasting(NO_GRPC),
+        ConnectError::HandshakeRefused(_) if !*speaks_http2 => Failure::lasting(NO_GRPC),
         ConnectError::BrokenOff => Failure::transient(error),
         error => Failure::lasting(error),
     })?;
@@ -111,8 +115,8 @@ async fn connect_and_call(route: &Route, deadline: Instant) -> Result<Vec<u8>, F
     };
 
     // A server that knows only HTTP/1.1 responds in that protocol, or closes the connection. It never sends settings.
-    let speaks_http2 = connection.max_concurrent_send_streams() != BEFORE_SETTINGS;
-    result.map_err(|failure| if speaks_http2 { failure } else { Failure { error: NO_GRPC.into(), ..failure } })
+    *speaks_http2 |= connection.max_concurrent_send_streams() != BEFORE_SETTINGS;
+    result.map_err(|failure| if *speaks_http2 { failure } else { Failure { error: NO_GRPC.into(), ..failure } })
 }
 
 async fn call(route: &Route, sender: SendRequest<Bytes>) -> Result<Vec<u8>, Failure> {

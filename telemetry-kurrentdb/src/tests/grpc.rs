@@ -1,6 +1,9 @@
 //! The first epoch of a node without AtomPub, with the responses that real nodes gave over gRPC.
 
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
+use std::{io, thread};
 
 use telemetry_core::CollectError;
 use telemetry_testkit::{Authority, Flaw, GrpcCall, Interruption, READ_STREAM, Rights, User};
@@ -199,6 +202,52 @@ fn a_second_transient_failure_is_the_cause() {
 
         check_field(&report(at(&node.url())), &expected);
         assert_eq!(requests_for(&node, READ_STREAM), 2, "{expected}");
+    }
+}
+
+/// Starts a port proxy in front of this node, and returns its URL. After the first connection with HTTP/2, it closes each
+/// further one at once, as if the node were restarting.
+fn proxy_of_restarting(node: &SimulatedNode) -> String {
+    let node = node.url().replace("http://", "");
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+
+    let has_had_call = Arc::new(AtomicBool::new(false));
+    let forward = move |client: TcpStream| -> io::Result<()> {
+        // A connection with HTTP/2 begins with `PRI`, and all other requests with `GET`.
+        let mut first_byte = [0];
+        client.peek(&mut first_byte)?;
+        if first_byte == *b"P" && has_had_call.swap(true, Ordering::Relaxed) {
+            return Ok(());
+        }
+
+        let server = TcpStream::connect(&node)?;
+        let copy = |mut from: &TcpStream, mut to: &TcpStream| {
+            let _ = io::copy(&mut from, &mut to);
+            let _ = to.shutdown(Shutdown::Write);
+        };
+        thread::scope(|scope| {
+            scope.spawn(|| copy(&client, &server));
+            copy(&server, &client);
+        });
+        Ok(())
+    };
+
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let forward = forward.clone();
+            thread::spawn(move || forward(client));
+        }
+    });
+    url
+}
+
+#[test]
+fn a_server_that_has_spoken_http2_is_not_blamed_for_lacking_it() {
+    for (failure, _) in transient_failures() {
+        let node = default_node().answering(READ_STREAM, failure).start().unwrap();
+
+        check_field(&report(at(&proxy_of_restarting(&node))), BROKEN_OFF);
     }
 }
 
