@@ -107,7 +107,7 @@ impl HttpEndpoint {
     /// If a report could not be sent.
     pub fn reach(&self) -> Result<Reached, ReachError> {
         let client = Client::new(self)?;
-        if self.transport.is_of_host() {
+        if self.http_client.is_of_host() {
             return Ok(Reached::HostClient);
         }
 
@@ -200,7 +200,7 @@ impl HttpEndpoint {
     }
 
     fn ask_with(&self, client: Client) -> Result<ReceiverAnswer, ReachError> {
-        if self.transport.is_of_host() {
+        if self.http_client.is_of_host() {
             return Ok(ReceiverAnswer::Unknown);
         }
 

@@ -12,7 +12,7 @@ use crate::connector::Connector;
 use crate::endpoint::HttpEndpoint;
 use crate::failure::{Failure, Step};
 use crate::headers::common_headers;
-use crate::transport::{Request, Response};
+use crate::transport::{self, Request, Response};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
@@ -50,7 +50,7 @@ impl Client {
     }
 
     async fn send(&self, request: Request) -> Result<Response, Failure> {
-        self.endpoint().transport.send(&self.connector, request).await
+        transport::send(&self.connector, request).await
     }
 
     fn headers_of(&self, event: &CloudEvent<'_>) -> hyper::http::Result<HeaderMap> {

@@ -83,19 +83,14 @@ impl Connector {
     /// Connects to the endpoint, or to its proxy.
     pub(crate) async fn tcp(&self, deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
         let addresses = self.addresses(deadline).await?;
-        self.tcp_to(&addresses, deadline).await
+        let stream = self.step(Step::Connect, deadline, tcp::connect(&addresses, deadline)).await?;
+        Ok(Box::new(stream))
     }
 
     /// Finds the addresses of the endpoint, or of its proxy.
     pub(crate) async fn addresses(&self, deadline: Instant) -> Result<Vec<SocketAddr>, Failure> {
         let url = self.endpoint.proxy_in_use().map_or(&self.endpoint.url, |proxy| proxy.url());
         self.step(Step::Lookup, deadline, tcp::resolve(url, self.lookup)).await
-    }
-
-    /// Connects to the first of these addresses that accepts.
-    pub(crate) async fn tcp_to(&self, addresses: &[SocketAddr], deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
-        let stream = self.step(Step::Connect, deadline, tcp::connect(addresses, deadline)).await?;
-        Ok(Box::new(stream))
     }
 
     /// Whether the server speaks TLS although the endpoint begins with `http`.

@@ -8,10 +8,10 @@ use telemetry_core::{Destination, Setting, Sinks};
 use telemetry_http_client::text;
 use url::{ParseError, Url};
 
+use crate::http_client::HttpClient;
 use crate::proxy::{HttpProxy, UrlError, has_credentials};
-use crate::transport::Transport;
 #[cfg(feature = "reqwest")]
-use crate::transport::{HostClient, ReqwestClient};
+use crate::reqwest_client::HostClient;
 
 /// The endpoint that receives reports: `https`, or `http` on this machine.
 ///
@@ -40,7 +40,7 @@ pub struct HttpEndpoint {
     pub(crate) ca_file: Option<PathBuf>,
     proxy: Option<HttpProxy>,
     pub(crate) header_file: Option<PathBuf>,
-    pub(crate) transport: Transport,
+    pub(crate) http_client: HttpClient,
 }
 
 impl Setting for HttpEndpoint {
@@ -94,7 +94,7 @@ impl HttpEndpoint {
             return Err(ParseEndpointError::Credentials);
         }
 
-        let endpoint = Self { url, ca_file: None, proxy: None, header_file: None, transport: Transport::DEFAULT };
+        let endpoint = Self { url, ca_file: None, proxy: None, header_file: None, http_client: HttpClient::DEFAULT };
         if endpoint.is_encrypted() || endpoint.destination().is_loopback() {
             Ok(endpoint)
         } else {
@@ -117,8 +117,8 @@ impl HttpEndpoint {
         self.proxy = Some(proxy);
 
         // `reqwest` drops the status with which a proxy refuses a tunnel, and the advice depends on that status.
-        if self.proxy_in_use().is_some() && !self.transport.is_of_host() {
-            self.transport = Transport::Hyper;
+        if self.proxy_in_use().is_some() && !self.http_client.is_of_host() {
+            self.http_client = HttpClient::Hyper;
         }
         self
     }
@@ -146,7 +146,7 @@ impl HttpEndpoint {
         // A report without encryption has to stay on this machine, whatever proxy and resolver the host has set.
         let builder =
             if self.is_encrypted() { builder } else { builder.no_proxy().resolve_to_addrs("localhost", &LOOPBACK) };
-        self.transport = Transport::Reqwest(ReqwestClient::OfHost(HostClient::new(builder, CONNECT_TIMEOUT)));
+        self.http_client = HttpClient::OfHost(HostClient::new(builder, CONNECT_TIMEOUT));
         self
     }
 
@@ -171,14 +171,14 @@ impl HttpEndpoint {
 
     /// Whether the sink does TLS itself, and not a client of the host.
     pub(crate) fn needs_own_tls(&self) -> bool {
-        self.is_encrypted() && !self.transport.is_of_host()
+        self.is_encrypted() && !self.http_client.is_of_host()
     }
 
     /// Checks that the host's client, if there is one, could be built and fits the other settings.
     #[cfg(feature = "reqwest")]
     pub(crate) fn check_host_client(&self) -> Result<(), telemetry_core::OpenError> {
-        let Transport::Reqwest(ReqwestClient::OfHost(client)) = &self.transport else { return Ok(()) };
-        client.get().map_err(Clone::clone)?;
+        let HttpClient::OfHost(client) = &self.http_client else { return Ok(()) };
+        client.get().map_err(telemetry_core::OpenError::new)?;
 
         if self.ca_file.is_some() || self.proxy_in_use().is_some() {
             return Err(telemetry_core::OpenError::new(

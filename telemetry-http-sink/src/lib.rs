@@ -10,7 +10,7 @@
 //! |---|---|
 //! | none | `hyper`, so that linking the sink never changes the TLS of the host |
 //! | `reqwest` | the host's `reqwest` client, if the host passes it to `HttpEndpoint::client` |
-//! | `own-reqwest` | a `reqwest` client that the sink builds, except behind a [proxy](HttpEndpoint::proxy) |
+//! | `own-reqwest` | a `reqwest` client that the sink builds; `hyper` behind a [proxy](HttpEndpoint::proxy), or if that client can't be built |
 //!
 //! `own-reqwest` is for programs such as `telemetry-agent`, and not for libraries. It turns on `rustls-no-provider` for every
 //! `reqwest` client in the program, so `reqwest::Client::new()` panics until a `CryptoProvider` of `rustls` is installed.
@@ -58,8 +58,11 @@ mod endpoint;
 mod failure;
 mod header_file;
 mod headers;
+mod http_client;
 mod proxy;
 mod remarks;
+#[cfg(feature = "reqwest")]
+mod reqwest_client;
 #[cfg(test)]
 mod tests;
 mod transport;

@@ -5,7 +5,7 @@ use telemetry_testkit::{Answer, Authority, Collector, Listener, Step, hostile};
 use super::*;
 
 #[derive(Clone, Copy, Debug)]
-enum HttpClient {
+enum ClientKind {
     Hyper,
     #[cfg(feature = "own-reqwest")]
     OwnReqwest,
@@ -13,19 +13,19 @@ enum HttpClient {
     OfHost,
 }
 
-const CLIENTS: &[HttpClient] = &[
-    HttpClient::Hyper,
+const CLIENTS: &[ClientKind] = &[
+    ClientKind::Hyper,
     #[cfg(feature = "own-reqwest")]
-    HttpClient::OwnReqwest,
+    ClientKind::OwnReqwest,
     #[cfg(feature = "reqwest")]
-    HttpClient::OfHost,
+    ClientKind::OfHost,
 ];
 
-impl HttpClient {
+impl ClientKind {
     /// An endpoint that is reached with this client, and trusts a new authority.
     fn to(self, url: &str, authority: &Authority) -> HttpEndpoint {
         match self {
-            Self::Hyper => endpoint_with(Transport::Hyper, url).ca_file(authority.file()),
+            Self::Hyper => endpoint_with(HttpClient::Hyper, url).ca_file(authority.file()),
             #[cfg(feature = "own-reqwest")]
             Self::OwnReqwest => HttpEndpoint::parse(url).unwrap().ca_file(authority.file()),
             #[cfg(feature = "reqwest")]

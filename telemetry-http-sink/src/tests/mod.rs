@@ -12,7 +12,7 @@ mod startup;
 mod with_hyper {
     use super::*;
 
-    const TRANSPORT: Transport = Transport::Hyper;
+    const TRANSPORT: HttpClient = HttpClient::Hyper;
     mod each_transport;
 }
 
@@ -21,12 +21,12 @@ mod with_hyper {
 mod with_reqwest {
     use super::*;
 
-    const TRANSPORT: Transport = Transport::Reqwest(crate::transport::ReqwestClient::Own);
+    const TRANSPORT: HttpClient = HttpClient::OwnReqwest;
     mod each_transport;
 
     #[test]
     fn it_is_the_default() {
-        assert!(HttpEndpoint::parse("https://telemetry.example.com").unwrap().transport == TRANSPORT);
+        assert!(HttpEndpoint::parse("https://telemetry.example.com").unwrap().http_client == TRANSPORT);
     }
 }
 
@@ -39,7 +39,7 @@ use tokio::time::timeout;
 use crate::answer::Attempt;
 use crate::client::Client;
 use crate::cloud_event::CloudEvent;
-use crate::transport::Transport;
+use crate::http_client::HttpClient;
 use crate::{HttpEndpoint, HttpSink};
 
 const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
@@ -70,9 +70,9 @@ const START: &str = ": start the server, open the firewall, or correct the addre
 /// The result of an attempt that the core cancels.
 const CUT_OFF: &str = "cut off";
 
-fn endpoint_with(transport: Transport, url: &str) -> HttpEndpoint {
+fn endpoint_with(transport: HttpClient, url: &str) -> HttpEndpoint {
     let mut endpoint = HttpEndpoint::parse(url).unwrap();
-    endpoint.transport = transport;
+    endpoint.http_client = transport;
     endpoint
 }
 

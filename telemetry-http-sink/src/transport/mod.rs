@@ -4,6 +4,8 @@
 //! the meaning of a response, is outside this module.
 
 mod with_hyper;
+#[cfg(feature = "own-reqwest")]
+mod with_own_reqwest;
 #[cfg(feature = "reqwest")]
 mod with_reqwest;
 
@@ -16,19 +18,9 @@ use hyper::body::{Body, Bytes};
 use hyper::header::HeaderMap;
 use url::Url;
 
-#[cfg(feature = "reqwest")]
-pub(crate) use self::with_reqwest::{HostClient, ReqwestClient};
 use crate::connector::Connector;
 use crate::failure::Failure;
-
-/// The HTTP client of an endpoint.
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) enum Transport {
-    /// Needs no Cargo feature of `reqwest`, so it leaves the host's own clients as they are.
-    Hyper,
-    #[cfg(feature = "reqwest")]
-    Reqwest(ReqwestClient),
-}
+use crate::http_client::HttpClient;
 
 /// A request to the endpoint's server.
 pub(crate) struct Request {
@@ -42,27 +34,16 @@ pub(crate) struct Request {
 /// A response whose body has not been read yet.
 pub(crate) type Response = hyper::Response<UnsyncBoxBody<Bytes, Box<dyn Error + Send + Sync>>>;
 
-impl Transport {
-    #[cfg(feature = "own-reqwest")]
-    pub(crate) const DEFAULT: Self = Self::Reqwest(ReqwestClient::Own);
-    #[cfg(not(feature = "own-reqwest"))]
-    pub(crate) const DEFAULT: Self = Self::Hyper;
-
-    /// Sends a request over a new connection, and waits for the head of its response.
-    pub(crate) async fn send(&self, connector: &Connector, request: Request) -> Result<Response, Failure> {
-        match self {
-            Self::Hyper => with_hyper::send(connector, request).await.map(with_boxed_body),
-            #[cfg(feature = "reqwest")]
-            Self::Reqwest(client) => client.send(connector, request).await.map(with_boxed_body),
-        }
-    }
-
-    /// Whether this is the host's client, which has its own TLS, proxy and resolver.
-    pub(crate) fn is_of_host(&self) -> bool {
-        match self {
-            #[cfg(feature = "reqwest")]
-            Self::Reqwest(ReqwestClient::OfHost(_)) => true,
-            _ => false,
+/// Sends a request over a new connection with the endpoint's client, and waits for the head of its response.
+pub(crate) async fn send(connector: &Connector, request: Request) -> Result<Response, Failure> {
+    match &connector.endpoint.http_client {
+        HttpClient::Hyper => with_hyper::send(connector, request).await.map(with_boxed_body),
+        #[cfg(feature = "own-reqwest")]
+        HttpClient::OwnReqwest => with_own_reqwest::send(connector, request).await,
+        #[cfg(feature = "reqwest")]
+        HttpClient::OfHost(client) => {
+            let client = client.get().map_err(|error| connector.failure(crate::failure::Step::Connect, error))?;
+            with_reqwest::send(client, connector, request).await.map(with_boxed_body)
         }
     }
 }

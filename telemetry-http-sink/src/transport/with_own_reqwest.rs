@@ -1,44 +1,49 @@
-//! The `reqwest` client that the sink builds for each request.
+//! Sends a request with a `reqwest` client that the sink builds for it.
 //!
 //! Other crates of the program can turn on any feature of `reqwest`. So this client turns off each behaviour that a feature
 //! would add, and the endpoint gets the same request in every build.
 
-use std::error::Error;
+use std::any::Any;
 use std::net::SocketAddr;
 
-use hyper::Response;
-use reqwest::{Body, Client};
+use reqwest::Client;
 use rustls::RootCertStore;
-use telemetry_http_client::{MOST_HEADERS, Tls, cause};
+use telemetry_http_client::{MOST_HEADERS, Tls};
 use tokio::time::Instant;
 
-use super::{Request, build_with_limits, failed_step, failure, send_with};
+use super::{Request, Response, with_boxed_body, with_hyper, with_reqwest};
 use crate::connector::Connector;
-use crate::failure::{Failure, Step};
+use crate::failure::Failure;
+use crate::reqwest_client::build_with_limits;
 
-pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response<Body>, Failure> {
+pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response, Failure> {
+    let tls = match &connector.tls {
+        Some(tls) => Some(tls.config()),
+        // Without a configuration, `reqwest` needs the certificates of the system even for `http`.
+        None => Tls::new(&connector.endpoint.url, RootCertStore::empty().into()).ok().map(|tls| tls.config()),
+    };
+    send_with_tls(tls, connector, request).await
+}
+
+/// Falls back to `hyper` if the client can't be built.
+///
+/// `reqwest` accepts only the configuration of its own version of `rustls`, and may change that version in any release. A
+/// custom agent has its own lock file, and must still send then.
+async fn send_with_tls(tls: Option<impl Any>, connector: &Connector, request: Request) -> Result<Response, Failure> {
     // The sink resolves the name itself. `reqwest` would look up `localhost`, and report a silent resolver as a silent server.
     let deadline = connector.deadline();
     let addresses = connector.addresses(deadline).await?;
-    let client = build(connector, &addresses, deadline).map_err(|error| connector.failure(Step::Connect, &*error))?;
 
-    match send_with(&client, request).await {
-        Ok(response) => Ok(response),
-        Err(error) => Err(explain(connector, &error, &addresses, deadline).await),
+    match tls.and_then(|tls| build(tls, connector, &addresses, deadline).ok()) {
+        Some(client) => with_reqwest::send(&client, connector, request).await.map(with_boxed_body),
+        None => with_hyper::send(connector, request).await.map(with_boxed_body),
     }
 }
 
-fn build(connector: &Connector, addresses: &[SocketAddr], deadline: Instant) -> Result<Client, Box<dyn Error>> {
-    let url = &connector.endpoint.url;
-    let tls = match &connector.tls {
-        Some(tls) => tls.config(),
-        // Without a configuration, `reqwest` needs the certificates of the system even for `http`.
-        None => Tls::new(url, RootCertStore::empty().into())?.config(),
-    };
-
+fn build(tls: impl Any, connector: &Connector, addresses: &[SocketAddr], deadline: Instant) -> reqwest::Result<Client> {
     let builder = Client::builder()
         .tls_backend_preconfigured(tls)
-        .resolve_to_addrs(url.host_str().unwrap_or_default(), addresses)
+        .resolve_to_addrs(connector.endpoint.url.host_str().unwrap_or_default(), addresses)
         .no_proxy()
         .http1_only()
         .http1_max_headers(MOST_HEADERS)
@@ -46,33 +51,32 @@ fn build(connector: &Connector, addresses: &[SocketAddr], deadline: Instant) -> 
         .no_deflate()
         .no_gzip()
         .no_zstd();
-    Ok(build_with_limits(builder, deadline.saturating_duration_since(Instant::now()))?)
+    build_with_limits(builder, deadline.saturating_duration_since(Instant::now()))
 }
 
-/// Finds the step that failed. To `reqwest`, TCP and the TLS handshake are one step.
-async fn explain(
-    connector: &Connector,
-    error: &reqwest::Error,
-    addresses: &[SocketAddr],
-    deadline: Instant,
-) -> Failure {
-    let step = failed_step(error);
-    if step != Step::Connect || error.is_timeout() {
-        return failure(connector, step, error);
-    }
+#[cfg(test)]
+mod tests {
+    use hyper::{HeaderMap, Method};
+    use telemetry_testkit::{Authority, Collector, Flaw};
 
-    // The type of these errors is private, and each of their texts begins like "tcp connect error".
-    let is_of_tcp = cause::chain(error).any(|cause| cause.to_string().starts_with("tcp "));
-    if !is_of_tcp {
-        return failure(connector, Step::Handshake, error);
-    }
+    use super::*;
+    use crate::endpoint::HttpEndpoint;
 
-    // With IPv4 and IPv6 addresses, `reqwest` keeps the error that came last. On a machine without IPv6, "network is
-    // unreachable" would then hide that the server is down. So the preferred address is asked for its error.
-    if let [preferred, _, ..] = addresses {
-        if let Err(failure) = connector.tcp_to(&[*preferred], deadline).await {
-            return failure;
-        }
+    #[test]
+    fn a_request_is_sent_even_if_reqwest_rejects_the_tls_configuration() {
+        struct ConfigOfAnotherRustls;
+
+        let authority = Authority::new().unwrap();
+        let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+        let endpoint = HttpEndpoint::parse(&collector.url()).unwrap().ca_file(authority.file());
+        let connector = Connector::new(&endpoint).unwrap();
+        let request =
+            Request { method: Method::POST, url: endpoint.url, headers: HeaderMap::new(), body: "{}".to_owned() };
+
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let response = runtime.block_on(send_with_tls(Some(ConfigOfAnotherRustls), &connector, request)).unwrap();
+
+        assert_eq!(response.status(), 200);
+        assert_eq!(collector.received()[0].body, b"{}");
     }
-    failure(connector, Step::Connect, error)
 }

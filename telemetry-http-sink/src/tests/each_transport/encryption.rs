@@ -109,8 +109,6 @@ fn a_collector_without_tls_gets_no_report() {
                    P-256 or P-384 key";
     check(vec![Step::ReadSome, alert], LONG_DEADLINES, refused);
 
-    let closed = "unreachable: the server closed the connection: look at the server's log";
-    check(vec![Step::ReadSome], LONG_DEADLINES, closed);
-
-    check(vec![Step::ReadSome, Step::Wait], SHORT_CONNECTION, &silent_handshake());
+    check(vec![Step::ReadSome], LONG_DEADLINES, &broken_handshake("the server closed the connection"));
+    check(vec![Step::ReadSome, Step::Wait], SHORT_CONNECTION, &broken_handshake("no answer in time"));
 }

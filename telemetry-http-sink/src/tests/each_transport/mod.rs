@@ -22,10 +22,10 @@ fn endpoint(url: &str) -> HttpEndpoint {
     endpoint_with(TRANSPORT, url)
 }
 
-/// The result of a handshake that never ends. `reqwest` does not say whether TCP or TLS took too long.
-fn silent_handshake() -> String {
-    let fix = if TRANSPORT == Transport::Hyper { ": look at the server's log" } else { START };
-    format!("unreachable: no answer in time{fix}")
+/// The result of a handshake that breaks off for this cause. `reqwest` does not say whether TCP or TLS failed.
+fn broken_handshake(cause: &str) -> String {
+    let fix = if TRANSPORT == HttpClient::Hyper { ": look at the server's log" } else { START };
+    format!("unreachable: {cause}{fix}")
 }
 
 /// Whether the listener got the report without encryption.
@@ -54,7 +54,7 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
     let check_peer = |peer: HostilePeer| {
         let expected = match peer.expected {
             // `reqwest` does not show interim responses, so only the deadline ends them.
-            _ if peer.name == "endless interim answers" && TRANSPORT == Transport::Hyper => ENDLESS_INTERIM.to_owned(),
+            _ if peer.name == "endless interim answers" && TRANSPORT == HttpClient::Hyper => ENDLESS_INTERIM.to_owned(),
             Expected::Answered => "sent: HTTP 200".to_owned(),
             Expected::Invalid(_) => format!("refused: {NOT_HTTP}"),
             Expected::Closed => "unanswered: the server closed the connection".to_owned(),
@@ -129,7 +129,7 @@ fn servers_that_do_not_answer_end_in_a_connection_timeout() {
     let authority = telemetry_testkit::Authority::new().unwrap();
     let encrypted = endpoint(&silent.url().replace("http:", "https:")).ca_file(authority.file());
     let result = attempt_within(SHORT_CONNECTION, &encrypted);
-    assert_eq!(result, silent_handshake());
+    assert_eq!(result, broken_handshake("no answer in time"));
 }
 
 #[test]
@@ -169,6 +169,11 @@ fn an_unusable_address_of_the_other_family_does_not_hide_a_refusal() {
     client.connector.timeout = LONG_TIMEOUT;
     client.connector.lookup = |_| Box::pin(async { Ok(vec![Ipv4Addr::LOCALHOST.into(), UNUSABLE.into()]) });
 
-    let expected = format!("unreachable: {}{START}", system_errors::connection_refused());
-    assert_eq!(attempt_by(Ok(client), LONG_TIMEOUT, BODY), expected);
+    let result = attempt_by(Ok(client), LONG_TIMEOUT, BODY);
+    assert!(result.starts_with("unreachable: ") && result.ends_with(START), "{result}");
+
+    // `reqwest` keeps the error that came last.
+    if TRANSPORT == HttpClient::Hyper {
+        assert_eq!(result, format!("unreachable: {}{START}", system_errors::connection_refused()));
+    }
 }

@@ -110,6 +110,10 @@ pub(super) fn a_sinks_own_reqwest_client_works() -> Result<()> {
     let log = String::from_utf8_lossy(&output.stderr);
     ensure!(endpoint.received().len() == 1, "the endpoint has no report:\n{log}");
     ensure!(webhook.received().len() == 1, "the sink's server has no report:\n{log}");
+
+    let encodings = |server: &Collector| server.received()[0].header("accept-encoding").map(str::to_owned);
+    ensure!(encodings(&webhook).as_deref() == Some("gzip"), "the feature `gzip` of reqwest is off");
+    ensure!(encodings(&endpoint).is_none(), "the feature `gzip` of reqwest has changed the HTTP sink's request");
     Ok(())
 }
 

@@ -1,0 +1,47 @@
+//! Builds `reqwest` clients that keep the sink's limits.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use reqwest::{Client, ClientBuilder, redirect, retry};
+use telemetry_http_client::cause;
+
+/// The host's client, with its proxy, certificates and tracing, or why it can't be built. The error waits for the first report,
+/// so that it does not stop the host's start.
+#[derive(Clone)]
+pub(crate) struct HostClient(Arc<Result<Client, UnbuiltClient>>);
+
+#[derive(Debug, thiserror::Error)]
+#[error("can't build the application's HTTP client: {0}")]
+pub(crate) struct UnbuiltClient(String);
+
+impl HostClient {
+    pub(crate) fn new(builder: ClientBuilder, connect_timeout: Duration) -> Self {
+        let client = build_with_limits(builder, connect_timeout)
+            .map_err(|error| UnbuiltClient(cause::chain(&error).last().map(ToString::to_string).unwrap_or_default()));
+        Self(Arc::new(client))
+    }
+
+    pub(crate) fn get(&self) -> Result<&Client, &UnbuiltClient> {
+        self.0.as_ref().as_ref()
+    }
+}
+
+impl PartialEq for HostClient {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl Eq for HostClient {}
+
+/// These limits are promised for every report, so they overrule the host's settings.
+pub(crate) fn build_with_limits(builder: ClientBuilder, connect_timeout: Duration) -> reqwest::Result<Client> {
+    builder
+        .redirect(redirect::Policy::none())
+        .referer(false)
+        .retry(retry::never())
+        .connect_timeout(connect_timeout)
+        .pool_max_idle_per_host(0)
+        .build()
+}
