@@ -18,6 +18,8 @@ pub enum ConnectError {
     CertificatesOutOfBounds,
     /// `SSL_CERT_FILE` or `SSL_CERT_DIR` names no usable certificates.
     VariableWithoutCertificates(Line),
+    /// The system's root certificates exist, but are unusable.
+    SystemCertificates(Line),
     /// This program has no TLS.
     NoTls(Line),
     /// The CA file can't be read any more.
@@ -84,6 +86,7 @@ impl fmt::Display for ConnectError {
 
         match self {
             Self::VariableWithoutCertificates(detail)
+            | Self::SystemCertificates(detail)
             | Self::NoTls(detail)
             | Self::Authority(detail)
             | Self::Password(detail)
@@ -123,6 +126,7 @@ impl ConnectError {
             Self::VariableWithoutCertificates(_) | Self::CertificatesOutOfBounds => {
                 Unavailable("SSL_CERT_FILE or SSL_CERT_DIR names no usable certificates")
             }
+            Self::SystemCertificates(_) => Unavailable("can't load the system's root certificates"),
             Self::NoTls(_) => {
                 Unavailable("this program has no TLS for this processor: build it with the feature `ring`")
             }

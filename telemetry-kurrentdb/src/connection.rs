@@ -157,8 +157,11 @@ impl NodeTls {
 
 fn system_error(error: &RootsError) -> ConnectError {
     match error {
-        RootsError::InVariable { .. } => ConnectError::VariableWithoutCertificates(Line::new(error)),
-        _ => ConnectError::NoCertificates,
+        RootsError::InVariable { .. } | RootsError::EmptyVariable(_) => {
+            ConnectError::VariableWithoutCertificates(Line::new(error))
+        }
+        RootsError::NotInstalled => ConnectError::NoCertificates,
+        _ => ConnectError::SystemCertificates(Line::new(error)),
     }
 }
 

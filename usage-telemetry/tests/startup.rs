@@ -199,6 +199,8 @@ mod missing_data_directory {
 /// A server in an image that is built `FROM scratch`.
 #[cfg(target_os = "linux")]
 mod empty_root_directory {
+    use std::fs;
+
     use telemetry_testkit::{Authority, Collector, Flaw};
 
     use super::*;
@@ -207,8 +209,13 @@ mod empty_root_directory {
 
     /// The log of a server without any files. It has these variables, and sends one report to a receiver with a private CA.
     fn log_with(variables: &[(&str, &str)]) -> Option<String> {
+        log_of_system(variables, |_| {})
+    }
+
+    /// Like [`log_with`], but `install` first gets the PEM text of that CA, and can create files.
+    fn log_of_system(variables: &[(&str, &str)], install: fn(&str)) -> Option<String> {
         if is_child() {
-            report_without_files();
+            report_without_files(install);
             return None;
         }
 
@@ -221,17 +228,24 @@ mod empty_root_directory {
         Some(log)
     }
 
-    fn report_without_files() {
-        let authority = Authority::new().unwrap();
+    fn report_without_files(install: fn(&str)) {
+        let authority = Authority::named_like_a_public_one().unwrap();
+        let pem = fs::read_to_string(authority.file()).unwrap();
         let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
         if std::os::unix::fs::chroot(directory()).is_err() {
             println!("{SKIPPED}");
             return;
         }
+        install(&pem);
 
         start_log("telemetry");
         let telemetry = orbit().data_dir("/data").endpoint(&collector.url()).builder().start();
-        assert!(!is_delivered(&telemetry));
+        println!("delivered: {}", is_delivered(&telemetry));
+    }
+
+    fn install_bundle(pem: &str) {
+        fs::create_dir_all("/etc/ssl/certs").unwrap();
+        fs::write("/etc/ssl/certs/ca-certificates.crt", pem).unwrap();
     }
 
     /// The reason in the warning that comes before the first report.
@@ -247,12 +261,13 @@ mod empty_root_directory {
     fn the_receiver_is_checked_with_the_bundled_certificates() {
         let Some(log) = log_with(&[]) else { return };
 
-        // No public authority signs for a test, so the handshake comes only as far as this.
-        assert!(log.contains("not signed by a trusted authority"), "{log}");
+        // No public authority signs for a test. But only a sink that has the bundle knows the name that the test's CA uses.
+        assert!(log.contains("with the same name"), "{log}");
+        assert!(log.contains("delivered: false"), "{log}");
         assert_eq!(startup_warning(&log), None);
     }
 
-    /// It runs with `cargo test --package usage-telemetry --no-default-features`.
+    /// It runs with `cargo test --package usage-telemetry --no-default-features`, which is a step of `cargo xtask ci`.
     #[test]
     #[cfg(not(feature = "webpki-roots"))]
     fn without_bundled_certificates_the_log_warns_at_the_start() {
@@ -261,6 +276,22 @@ mod empty_root_directory {
         let warning =
             "this system has no root certificates: install them (package ca-certificates), or set SSL_CERT_FILE";
         assert_eq!(startup_warning(&log), Some(warning), "{log}");
+    }
+
+    #[test]
+    fn empty_variables_leave_the_systems_certificates_in_use() {
+        let Some(log) = log_of_system(&[("SSL_CERT_FILE", ""), ("SSL_CERT_DIR", "")], install_bundle) else { return };
+
+        assert!(log.contains("delivered: true"), "{log}");
+    }
+
+    #[test]
+    fn the_bundled_certificates_never_replace_an_unusable_bundle_of_the_system() {
+        let Some(log) = log_of_system(&[], |_| install_bundle("")) else { return };
+
+        let warning = startup_warning(&log).unwrap_or_default();
+        assert!(warning.contains("/etc/ssl/certs/ca-certificates.crt"), "{log}");
+        assert!(!log.contains("trusted"), "{log}");
     }
 
     #[test]

@@ -206,7 +206,7 @@ fn fix_connection(error: &ConnectError) -> &'static str {
         ConnectError::Encrypted => "begin the address in --node with https://",
         ConnectError::NotEncrypted => "begin the address in --node with http://",
         ConnectError::SocketDenied => "run telemetry-agent as the node's user",
-        ConnectError::UnknownAuthority | ConnectError::NoCertificates => {
+        ConnectError::UnknownAuthority | ConnectError::NoCertificates | ConnectError::SystemCertificates(_) => {
             "set --ca-file with the certificate of the node's authority"
         }
         ConnectError::VariableWithoutCertificates(_) => "correct or unset this variable",
@@ -238,6 +238,7 @@ pub(crate) fn is_lasting(error: &ReadError) -> bool {
                 | ConnectError::OtherAuthority { .. }
                 | ConnectError::OtherName { .. }
                 | ConnectError::Password(_)
+                | ConnectError::SystemCertificates(_)
                 | ConnectError::UnknownAuthority
                 | ConnectError::VariableWithoutCertificates(_)
         ),

@@ -40,6 +40,17 @@ pub enum RootsError {
         /// The problem with the file or directory.
         cause: Box<Self>,
     },
+    /// The system has a certificate file or directory, but it is unusable.
+    #[error("the system's certificate store {} {}", path.display(), cause.problem(path))]
+    InSystem {
+        /// The file or directory.
+        path: PathBuf,
+        /// The problem with it.
+        cause: Box<Self>,
+    },
+    /// An environment variable is empty, which hides the system's roots on macOS and Windows.
+    #[error("{0} is set but empty: unset it")]
+    EmptyVariable(&'static str),
     /// The file can't be read.
     #[error("{0}")]
     Unreadable(io::Error),

@@ -9,7 +9,6 @@ use std::time::{Duration, SystemTime};
 
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
-use rustls_native_certs::load_native_certs;
 use webpki::anchor_from_trusted_cert;
 
 use crate::certificates::{RootsError, certificates, read_bytes, without_certificates};
@@ -26,7 +25,7 @@ const DIRECTORY_VARIABLE: &str = "SSL_CERT_DIR";
 ///
 /// # Errors
 ///
-/// If there are no roots. The error names the variable, if one is set.
+/// If there are no roots. The error is [`RootsError::NotInstalled`] only if the system has no certificate file at all.
 pub fn roots_of_system() -> Result<Arc<RootCertStore>, RootsError> {
     static LAST: Mutex<Option<Roots>> = Mutex::new(None);
 
@@ -109,10 +108,15 @@ fn version(path: &Path) -> Option<Version> {
 /// The files with certificates, and their directories.
 fn files(Places { file, directories }: &Places) -> Vec<PathBuf> {
     let (file, directories) = match (file, directories) {
-        // `load_native_certs` reads the same.
         #[cfg(all(unix, not(target_os = "macos")))]
         (None, None) => {
-            let found = openssl_probe::probe();
+            let mut found = openssl_probe::probe();
+
+            // The probe takes a path that this user can't search for a missing one.
+            let usual = Path::new("/etc/ssl/certs");
+            if usual.try_exists().is_err() {
+                found.cert_dir.push(usual.to_owned());
+            }
             (found.cert_file, found.cert_dir)
         }
         _ => (file.clone(), directories.iter().flat_map(env::split_paths).collect::<Vec<_>>()),
@@ -130,24 +134,78 @@ fn is_second_name(path: &Path) -> bool {
 
 /// Decodes the roots. One usable certificate is enough, because systems have some that are not.
 fn load(places: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError> {
+    if places.file.is_none() && places.directories.is_none() {
+        return load_system(files);
+    }
+
     let mut roots = RootCertStore::empty();
     let mut problem_of_file = None;
-
-    if places.file.is_none() && places.directories.is_none() {
-        for certificate in load_native_certs().certs {
-            add(&mut roots, &certificate);
-        }
-    } else {
-        for path in files {
-            let result = add_file(&mut roots, path);
-            // Directories can have other files, too, so only the file in the variable can be at fault.
-            if places.file.as_ref() == Some(path) {
-                problem_of_file = result.err();
-            }
+    for path in files {
+        let result = read_bytes(path).and_then(|file| add_file(&mut roots, &file));
+        // Directories can have other files, too, so only the file in the variable can be at fault.
+        if places.file.as_ref() == Some(path) {
+            problem_of_file = result.err();
         }
     }
 
     if roots.is_empty() { Err(why_empty(places, problem_of_file)) } else { Ok(roots) }
+}
+
+/// Decodes the system's own files. `rustls-native-certs` reads the same ones, but it takes an empty variable for a path.
+///
+/// [`RootsError::NotInstalled`] lets a caller trust other roots instead. So a file that yields no roots is an error of its own.
+#[cfg(all(unix, not(target_os = "macos")))]
+fn load_system(paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
+    /// In bytes. A company can add any number of authorities to the system's bundle.
+    const LARGEST_BUNDLE: u64 = 64 * 1024 * 1024;
+
+    let mut roots = RootCertStore::empty();
+    let mut first_problem = None;
+    for path in paths {
+        let problem = if path.is_dir() {
+            fs::read_dir(path).err().map(RootsError::Unreadable)
+        } else {
+            let file = crate::file::read_bytes(path, LARGEST_BUNDLE).map_err(RootsError::Unreadable);
+            match file.and_then(|file| add_file(&mut roots, &file)) {
+                // This matters only if no roots are found.
+                Ok(()) => Some(RootsError::Damaged { number: 1 }),
+                // Removing the package of certificates can leave links behind.
+                Err(RootsError::Unreadable(error)) if error.kind() == std::io::ErrorKind::NotFound => None,
+                // Directories can have other files, too, such as a README.
+                Err(RootsError::Invalid) if path.extension().is_none_or(|end| end != "crt" && end != "pem") => None,
+                Err(error) => Some(error),
+            }
+        };
+
+        if let (None, Some(cause)) = (&first_problem, problem) {
+            first_problem = Some(RootsError::InSystem { path: path.clone(), cause: Box::new(cause) });
+        }
+    }
+
+    if roots.is_empty() { Err(first_problem.unwrap_or(RootsError::NotInstalled)) } else { Ok(roots) }
+}
+
+/// Asks the system's store, which has no files.
+#[cfg(any(not(unix), target_os = "macos"))]
+fn load_system(_paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
+    let found = rustls_native_certs::load_native_certs();
+
+    let mut roots = RootCertStore::empty();
+    for certificate in &found.certs {
+        add(&mut roots, certificate);
+    }
+    if !roots.is_empty() {
+        return Ok(roots);
+    }
+
+    // A variable that is set here is empty. `load_native_certs` took it for a path, and never asked the system.
+    if let Some(variable) = [FILE_VARIABLE, DIRECTORY_VARIABLE].into_iter().find(|name| env::var_os(name).is_some()) {
+        return Err(RootsError::EmptyVariable(variable));
+    }
+    match found.errors.into_iter().next() {
+        Some(error) => Err(RootsError::Unreadable(std::io::Error::other(error))),
+        None => Err(RootsError::NotInstalled),
+    }
 }
 
 fn why_empty(places: &Places, problem_of_file: Option<RootsError>) -> RootsError {
@@ -165,11 +223,10 @@ fn why_empty(places: &Places, problem_of_file: Option<RootsError>) -> RootsError
     RootsError::NotInstalled
 }
 
-fn add_file(roots: &mut RootCertStore, path: &Path) -> Result<(), RootsError> {
-    let file = read_bytes(path)?;
-    let found = certificates(&file);
+fn add_file(roots: &mut RootCertStore, file: &[u8]) -> Result<(), RootsError> {
+    let found = certificates(file);
     if found.is_empty() {
-        return Err(without_certificates(&file));
+        return Err(without_certificates(file));
     }
 
     for certificate in found.iter().flatten() {
@@ -276,6 +333,33 @@ mod tests {
             check(file, path, "PATH, which can't be read: it is not a regular file");
         }
         check(directory, temp.path(), "PATH, which has no certificates in PEM form");
+    }
+
+    #[test]
+    #[cfg(all(unix, not(target_os = "macos")))]
+    fn only_a_system_without_certificate_files_has_none_installed() {
+        let temp = tempfile::tempdir().unwrap();
+        let [bundle, readme, link] = ["ca-certificates.crt", "README", "old.pem"].map(|name| temp.path().join(name));
+        let load = || load_system(&files(&Places { file: None, directories: Some(temp.path().into()) }));
+        let is_reported = || matches!(load(), Err(RootsError::InSystem { path, .. }) if path == bundle);
+
+        fs::write(readme, "hello").unwrap();
+        std::os::unix::fs::symlink("/no/such.crt", link).unwrap();
+        assert!(matches!(load(), Err(RootsError::NotInstalled)));
+
+        fs::write(&bundle, "").unwrap();
+        assert!(is_reported(), "the operator has removed all authorities");
+
+        fs::write(&bundle, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n").unwrap();
+        assert!(is_reported(), "the bundle is damaged");
+
+        write_authority(&bundle);
+        assert_eq!(load().unwrap().len(), 1);
+
+        // Not even root can read a link to itself.
+        fs::remove_file(&bundle).unwrap();
+        std::os::unix::fs::symlink(&bundle, &bundle).unwrap();
+        assert!(is_reported(), "the bundle is unreadable");
     }
 
     #[test]

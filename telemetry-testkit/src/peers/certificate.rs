@@ -5,7 +5,10 @@ use std::sync::Arc;
 use std::{fmt, fs};
 
 use anyhow::Result;
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, DnValue, IsCa, KeyPair,
+    date_time_ymd,
+};
 use tempfile::NamedTempFile;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
@@ -31,6 +34,24 @@ impl Authority {
     pub fn new() -> Result<Self> {
         let key = KeyPair::generate()?;
         Self::with(authority(&key), key)
+    }
+
+    /// Creates an authority with a new key, and the name of a root in Mozilla's list.
+    pub fn named_like_a_public_one() -> Result<Self> {
+        let name = [
+            (DnType::CountryName, "US"),
+            (DnType::OrganizationName, "Internet Security Research Group"),
+            (DnType::CommonName, "ISRG Root X2"),
+        ];
+
+        let key = KeyPair::generate()?;
+        let mut params = authority(&key);
+        params.distinguished_name = DistinguishedName::new();
+        for (kind, text) in name {
+            // Names are compared byte for byte, so the kind of string has to match, too.
+            params.distinguished_name.push(kind, DnValue::PrintableString(text.try_into()?));
+        }
+        Self::with(params, key)
     }
 
     /// Creates an authority with the same name and a new key.

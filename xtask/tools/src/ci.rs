@@ -109,6 +109,7 @@ fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
 
     let runs: Vec<_> = runs.iter().map(|run| [&ALL[..], run].concat()).collect();
     tally.tests("Run all tests", Some("6 min"), &runs, &[]);
+    tally.step("Start a server without bundled root certificates", Some("1 min"), start_without_bundled_roots);
     tally.check("Open the pages in a browser", open_pages);
 }
 
@@ -125,6 +126,13 @@ fn check_dependencies() -> Result<()> {
     let shell = workspace::shell()?;
     let cargo_deny = installed_tool("cargo-deny", CARGO_DENY)?;
     Ok(cmd!(shell, "{cargo_deny} --locked check licenses sources bans").run()?)
+}
+
+/// A build of the whole workspace always has `webpki-roots`, so the tests without it need a build of their own.
+fn start_without_bundled_roots() -> Result<()> {
+    let shell = workspace::shell()?;
+    let tests = ["--no-default-features", "--test", "startup", "empty_root_directory"];
+    Ok(cmd!(shell, "cargo test --quiet --package usage-telemetry {tests...}").quiet().run()?)
 }
 
 fn open_pages() -> Result<()> {
