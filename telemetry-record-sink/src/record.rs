@@ -302,7 +302,7 @@ pub(crate) fn read(mut file: &File) -> io::Result<Vec<u8>> {
     file.take(MAX_SIZE + 1).read_to_end(&mut bytes)?;
 
     if bytes.len() as u64 > MAX_SIZE {
-        return Err(io::Error::other("one of its files is too large to be valid. Fix: remove that file"));
+        return Err(io::Error::other("one of its files is too large to be valid. Fix: move that file elsewhere"));
     }
     Ok(bytes)
 }

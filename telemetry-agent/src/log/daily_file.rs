@@ -235,7 +235,7 @@ mod tests {
         check_refused(|path| symlink("gone", path).unwrap(), refused);
         check_refused(|path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()), refused);
         let second = |path: &Path| fs::hard_link(victim.path(), path).unwrap();
-        check_refused(second, "the file has multiple hard links. Fix: remove it");
+        check_refused(second, "the file has multiple hard links. Fix: remove the other links");
         assert_eq!(victim.as_file().metadata().unwrap().len(), 0);
     }
 

@@ -50,10 +50,12 @@ pub(crate) fn check_owner(file: &File, directory: &Metadata) -> io::Result<()> {
 
 fn check_trusted(file: &Metadata, trusted_users: &[u32]) -> io::Result<()> {
     if !trusted_users.contains(&file.uid()) {
-        return Err(io::Error::other("the file is owned by another user. Fix: remove it"));
+        return Err(io::Error::other(
+            "the file is owned by another user. Fix: give it the same owner as its directory",
+        ));
     }
     if file.nlink() > 1 {
-        return Err(io::Error::other("the file has multiple hard links. Fix: remove it"));
+        return Err(io::Error::other("the file has multiple hard links. Fix: remove the other links"));
     }
     Ok(())
 }
@@ -124,7 +126,7 @@ mod tests {
             fs::hard_link(path, path.with_extension("second")).unwrap();
         };
 
-        check_opened(linked, Err("the file has multiple hard links. Fix: remove it"));
+        check_opened(linked, Err("the file has multiple hard links. Fix: remove the other links"));
     }
 
     #[test]
@@ -133,7 +135,10 @@ mod tests {
         let owner = file.uid();
 
         let refused = check_trusted(&file, &[owner + 2, owner + 1]).unwrap_err();
-        assert_eq!(refused.to_string(), "the file is owned by another user. Fix: remove it");
+        assert_eq!(
+            refused.to_string(),
+            "the file is owned by another user. Fix: give it the same owner as its directory"
+        );
         assert!(check_trusted(&file, &[owner + 2, owner]).is_ok());
     }
 

@@ -37,7 +37,7 @@ fn only_regular_files_without_hard_links_are_written() {
             fs::write(path, "").unwrap();
             fs::hard_link(path, path.with_extension("second")).unwrap();
         };
-        check(name, twice, "the file has multiple hard links. Fix: remove it");
+        check(name, twice, "the file has multiple hard links. Fix: remove the other links");
     }
 }
 
@@ -102,7 +102,7 @@ fn a_file_that_is_too_large_is_not_read() {
     file.set_len(1 << 40).unwrap();
 
     let message = fixture.report(1, 20).unwrap_err().to_string();
-    let too_large = ": one of its files is too large to be valid. Fix: remove that file";
+    let too_large = ": one of its files is too large to be valid. Fix: move that file elsewhere";
     assert!(message.starts_with("can't write to ") && message.ends_with(too_large), "{message}");
     let read = Record::open(&fixture.directory()).unwrap_err().to_string();
     assert!(read.starts_with("can't read ") && read.ends_with(too_large), "{read}");
