@@ -144,6 +144,8 @@ pub enum Case {
     ThirdPartyNode,
     /// A web server has a page on which its users switch reports off.
     ServerPage,
+    /// A server sends with its own HTTP client, gains at most 45 crates, and can compile telemetry out.
+    LightServer,
     /// Programs that were written for earlier releases still compile and work.
     UserPrograms,
     /// A program in C links telemetry as a shared and as a static library.
@@ -176,6 +178,8 @@ pub enum Part {
     Dashboard,
     /// What each feature adds to the agent. Updates docs/reference/benchmarks.md, and takes ten minutes or more.
     Features,
+    /// What the library and the light build add to a small server. Updates docs/reference/benchmarks.md, and takes ten minutes.
+    Library,
 }
 
 /// Reads the command line, and runs a command.

@@ -12,7 +12,8 @@ use crate::{Destination, Identifier, Section, Version};
 impl Builder {
     /// Adds the top-level field `version`, such as `env!("CARGO_PKG_VERSION")`.
     ///
-    /// If `version` isn't a valid [`Version`], the field is omitted and the log explains why.
+    /// If `version` isn't a valid [`Version`], the field is omitted and the log explains why. Don't call this on a builder from
+    /// `usage_telemetry::Setup`, which already has the field.
     ///
     /// ```
     /// # use telemetry_core::{Telemetry, testing::PRODUCT};

@@ -5,8 +5,10 @@
 
 mod agent;
 mod connection;
+mod cost;
 mod dashboard;
 mod features;
+mod library;
 mod postgres;
 mod process;
 mod receiver;
@@ -23,7 +25,7 @@ use xtask::Part;
 use crate::terminal::{headline, line};
 use crate::workspace;
 
-/// Measures one part. Without a part, measures all except the features.
+/// Measures one part. Without a part, measures all except those that compare builds.
 pub(crate) fn run(part: Option<Part>, other_receiver: Option<&Path>) -> Result<()> {
     ensure!(cfg!(target_os = "linux"), "the benchmarks read /proc, so they need Linux");
     // Receivers run in directories of their own.
@@ -42,6 +44,7 @@ pub(crate) fn run(part: Option<Part>, other_receiver: Option<&Path>) -> Result<(
             Part::Receiver => receiver::measure(other_receiver.as_deref(), &mut budgets)?,
             Part::Dashboard => dashboard::measure(other_receiver.as_deref(), &mut budgets)?,
             Part::Features => features::measure()?,
+            Part::Library => library::measure(&mut budgets)?,
         }
     }
 

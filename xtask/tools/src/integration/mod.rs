@@ -4,6 +4,7 @@ mod agents;
 mod c_host;
 mod git;
 mod hosts;
+mod light;
 mod outside;
 mod tls_host;
 
@@ -13,7 +14,7 @@ use xtask::Case;
 use crate::checking::{Tally, begin};
 
 /// The cases that every change can break.
-const USUAL_CASES: [Case; 12] = [
+const USUAL_CASES: [Case; 13] = [
     Case::WholeAgent,
     Case::ChosenSections,
     Case::ThirdPartySection,
@@ -23,6 +24,7 @@ const USUAL_CASES: [Case; 12] = [
     Case::ThirdParty,
     Case::ThirdPartyNode,
     Case::ServerPage,
+    Case::LightServer,
     Case::UserPrograms,
     Case::CHost,
     Case::OldProcessor,
@@ -73,6 +75,7 @@ fn run_case(case: Case) -> Result<()> {
         Case::ThirdParty => hosts::a_server_has_the_section_and_the_sink_of_others(),
         Case::ThirdPartyNode => hosts::a_program_reads_two_sections_of_a_node(),
         Case::ServerPage => hosts::a_server_has_a_page_with_a_switch(),
+        Case::LightServer => light::a_server_sends_with_its_own_client(),
         Case::UserPrograms => hosts::released_programs_still_work(),
         Case::OldProcessor => hosts::a_server_without_tls_says_so_at_its_start(),
         Case::CHost => c_host::both_kinds_of_library_have_their_sections(),

@@ -1,5 +1,6 @@
 //! Builds the examples and the fixtures, which are outside the workspace, and runs their programs.
 
+use std::collections::BTreeSet;
 use std::env::consts::EXE_SUFFIX;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -66,6 +67,15 @@ impl Package {
         let printed = String::from_utf8_lossy(&output.stderr).into_owned();
         ensure!(output.status.success(), "{printed}");
         Ok(printed)
+    }
+
+    /// Returns the name and version of each crate that a build compiles. The options are for `cargo tree`.
+    pub(super) fn crates(&self, options: &[&str]) -> Result<BTreeSet<(String, String)>> {
+        let mut tree = self.command(&["tree", "--edges", "normal,build", "--prefix", "none", "--no-dedupe"])?;
+        let tree = output_of(tree.args(options))?;
+
+        let crates = tree.lines().filter_map(|line| line.split_once(' '));
+        Ok(crates.map(|(name, version)| (name.to_owned(), version.to_owned())).collect())
     }
 
     fn command(&self, arguments: &[&str]) -> Result<Command> {

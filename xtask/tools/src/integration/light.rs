@@ -1,0 +1,116 @@
+//! The light build: a server that sends with its own HTTP client, and can compile telemetry out.
+
+use std::fs::{self, File};
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use telemetry_testkit::{Answer, Collector};
+
+use super::outside::{Package, built_program, isolated, output_of};
+use crate::terminal::line;
+use crate::workspace::{Receiver, root};
+
+const EXAMPLE: &str = "examples/light-server";
+
+/// The most crates that telemetry may add to the example.
+const MAX_CRATES: usize = 45;
+
+/// The crates that the light build exists to avoid.
+const HEAVY_CRATES: [&str; 3] = ["hyper", "rustls", "url"];
+
+/// The example's dependencies from this workspace.
+const OUR_CRATES: [&str; 3] = ["telemetry-core", "telemetry-log-sink", "telemetry-provider-installation"];
+
+pub(super) fn a_server_sends_with_its_own_client() -> Result<()> {
+    // Everything here is on loopback, and the TLS of `ureq` would take minutes to compile. Without it, the example also has no
+    // `rustls` of its own that could hide one of ours.
+    let package = Package::sharing_dependencies(EXAMPLE)?;
+    package.replace_in_manifest(r#"ureq = "3.6.0""#, r#"ureq = { version = "3.6.0", default-features = false }"#)?;
+    check_crates(&package)?;
+
+    package.cargo(&["test"])?;
+    let server = package.build("linkcheck")?;
+    check_the_receiver_stores_a_report(&server)?;
+    check_errors(&server)?;
+
+    package.cargo(&["build", "--bins", "--tests", "--no-default-features"])?;
+    check_telemetry_is_compiled_out(&package, &server)
+}
+
+fn check_crates(package: &Package) -> Result<()> {
+    let all = package.crates(&[])?;
+    let without_ours = package.crates(&OUR_CRATES.map(|name| ["--prune", name]).concat())?;
+
+    let added: Vec<_> = all.difference(&without_ours).collect();
+    line(format_args!("The light build adds {} crates to {EXAMPLE}.", added.len()));
+    ensure!(added.len() <= MAX_CRATES, "expected at most {MAX_CRATES} crates: {added:?}");
+
+    let heavy: Vec<_> = all.iter().filter(|(name, _)| HEAVY_CRATES.contains(&name.as_str())).collect();
+    ensure!(heavy.is_empty(), "the light build depends on {heavy:?}");
+    Ok(())
+}
+
+fn check_the_receiver_stores_a_report(server: &Path) -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    fs::copy(root()?.join(EXAMPLE).join("telemetry-fields.json"), directory.path().join("catalogue.json"))?;
+    let receiver_program = built_program("telemetry-receiver")?;
+    let receiver = Receiver::start(&receiver_program, directory.path(), &["--catalogue", "catalogue.json"])?;
+    let [endpoint, _dashboard] = &receiver.urls;
+
+    let log = check_one_link(server, directory.path(), endpoint)?;
+    ensure!(log.contains("LINKCHECK_TELEMETRY_OPTOUT"), "the log has no notice:\n{log}");
+    ensure!(log.matches("\"checked\": 1").count() == 1, "expected the report once in the log:\n{log}");
+
+    let export = output_of(isolated(&receiver_program).arg("export").current_dir(directory.path()))?;
+    let report: Value =
+        serde_json::from_str(&export).with_context(|| format!("expected one report: {export}\n{log}"))?;
+    ensure!(report["fields"]["version"] == "2.1.0", "{report}");
+    ensure!(report["fields"]["links.checked"] == 1, "{report}");
+    ensure!(report["installation"].is_string(), "{report}");
+    Ok(())
+}
+
+/// A permanent error is not retried, a redirect is not followed, and the log never shows the URL.
+fn check_errors(server: &Path) -> Result<()> {
+    for status in [400, 302] {
+        let directory = tempfile::tempdir()?;
+        let collector = Collector::start()?;
+        collector.answering_with(vec![Answer::status(status).with_header("Location", "/elsewhere")]);
+
+        let log = check_one_link(server, directory.path(), &format!("{}/?token=secret", collector.url()))?;
+        let requests = collector.received();
+        ensure!(requests.len() == 1, "expected one request, but HTTP {status} caused {}", requests.len());
+        ensure!(requests[0].header("idempotency-key").is_some(), "the request has no idempotency key");
+        ensure!(log.contains(&format!("HTTP {status}")), "the log doesn't show the status:\n{log}");
+        ensure!(!log.contains("secret"), "the log shows the URL:\n{log}");
+    }
+    Ok(())
+}
+
+fn check_telemetry_is_compiled_out(package: &Package, server: &Path) -> Result<()> {
+    let crates = package.crates(&["--no-default-features"])?;
+    let names = crates.iter().map(|(name, _)| name.as_str());
+    let ours: Vec<_> = names.filter(|name| name.starts_with("telemetry-")).collect();
+    ensure!(ours == ["telemetry-core", "telemetry-core-derive"], "without its feature, the example has {ours:?}");
+
+    let directory = tempfile::tempdir()?;
+    let collector = Collector::start()?;
+    let log = check_one_link(server, directory.path(), &collector.url())?;
+    ensure!(log.is_empty(), "without its feature, the example logged:\n{log}");
+    ensure!(collector.connections() == 0, "without its feature, the example connected to the endpoint");
+    ensure!(!directory.path().join("data").exists(), "without its feature, the example created a state directory");
+    Ok(())
+}
+
+/// Runs the server with one link to check, and returns its log.
+fn check_one_link(server: &Path, directory: &Path, endpoint: &str) -> Result<String> {
+    let site = Collector::start()?;
+    let input = directory.join("links.txt");
+    fs::write(&input, site.url())?;
+
+    let output = isolated(server).arg(directory.join("data")).arg(endpoint).stdin(File::open(input)?).output()?;
+    let log = String::from_utf8(output.stderr)?;
+    ensure!(output.status.success() && output.stdout.starts_with(b"ok "), "the server didn't check the link:\n{log}");
+    Ok(log)
+}
