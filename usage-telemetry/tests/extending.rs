@@ -1,22 +1,23 @@
 //! The shorter examples of `docs/library` and `docs/reference/library.md`. The longer ones are crates in `examples`.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+use std::error::Error;
 use std::path::Path;
 use std::time::Duration;
 
-use telemetry_core::testing::PRODUCT;
+use telemetry_core::testing::{PRODUCT, without_waits};
 use telemetry_core::{
     CollectError, Context, Provider, Providers, Section, Setting, register_provider, register_values,
 };
-use telemetry_testkit::{Authority, Collector, Flaw};
-use usage_telemetry::http::{HttpEndpoint, ParseEndpointError};
+use telemetry_testkit::{Answer, Authority, Collector, Flaw};
+use usage_telemetry::http::{HttpEndpoint, HttpProxy, ParseEndpointError};
 use usage_telemetry::{Builder, EnvVars, Product, Reading, Setup};
 
-/// Graphics processors.
+/// The machine's GPUs.
 #[derive(Section)]
-#[section(reason = "Tells which servers could compute on graphics processors")]
+#[section(reason = "Shows how many servers could use a GPU")]
 struct AcmeGpu {
-    /// Graphics processors that the server may use.
+    /// GPUs available to the server.
     device_count: u64,
 }
 
@@ -41,21 +42,21 @@ impl Provider for GpuProvider {
 
 register_provider!(GpuProvider);
 
-/// Graphics processors.
+/// The machine's GPUs.
 #[derive(Section)]
-#[section(name = "environment", reason = "Shows whether to compute on graphics processors")]
+#[section(name = "environment", reason = "Shows whether to add GPU support")]
 struct Gpus {
-    /// Processors that the driver lists.
+    /// GPUs listed by the driver.
     gpu_count: u64,
 }
 
 register_values!(Gpus, || Ok(Gpus { gpu_count: 2 }));
 
-/// Limits of uploads.
+/// Upload limits.
 #[derive(Debug, Section)]
 #[section(reason = "Shows which defaults to change")]
 pub struct Uploads {
-    /// The size limit of a file, if there is one.
+    /// The file size limit, if there is one.
     #[section(unit = "bytes")]
     pub max_size: Reading<u64>,
     /// How long an upload may take.
@@ -81,6 +82,18 @@ fn with_flag(telemetry: Builder, no_telemetry: bool) -> Builder {
 
 fn with_private_ca(telemetry: Builder, url: &str, ca_file: &Path) -> Result<Builder, ParseEndpointError> {
     Ok(telemetry.setting(HttpEndpoint::parse(url)?.ca_file(ca_file)))
+}
+
+fn with_proxy(telemetry: Builder, url: &str, https_proxy: &str) -> Result<Builder, Box<dyn Error>> {
+    let mut endpoint = HttpEndpoint::parse(url)?;
+    if !https_proxy.is_empty() {
+        endpoint = endpoint.proxy(HttpProxy::parse(https_proxy)?);
+    }
+    Ok(telemetry.setting(endpoint))
+}
+
+fn vendor_endpoint() -> &'static str {
+    if cfg!(debug_assertions) { "" } else { option_env!("ORBIT_TELEMETRY_ENDPOINT").unwrap_or_default() }
 }
 
 fn with_own_name(builder: Builder) -> Builder {
@@ -169,6 +182,26 @@ fn a_server_trusts_a_private_ca() {
     let outcome = telemetry.log_to(|_| Ok(())).report_once(std::future::pending());
 
     assert!(outcome.is_delivered(), "{outcome}");
+}
+
+#[test]
+fn a_server_passes_on_its_proxy() {
+    let authority = Authority::new().unwrap();
+    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let proxy = Collector::start().unwrap();
+    proxy.answering_with(vec![Answer::status(403)]);
+
+    let telemetry = with_proxy(without_waits(orbit("")), &collector.url(), &proxy.url()).unwrap();
+    let _outcome = telemetry.log_to(|_| Ok(())).report_once(std::future::pending());
+
+    assert_eq!(proxy.received()[0].method, "CONNECT");
+    assert_eq!(collector.connections(), 0);
+    assert!(with_proxy(orbit(""), &collector.url(), "").is_ok());
+}
+
+#[test]
+fn a_build_without_the_vendors_variable_has_no_endpoint() {
+    assert_eq!(orbit(vendor_endpoint()).destinations(), []);
 }
 
 #[test]

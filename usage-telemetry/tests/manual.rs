@@ -13,6 +13,10 @@ const SOURCES: &[&str] = &[
     "tests/extending.rs",
     "../examples/channel/src/lib.rs",
     "../examples/host/src/main.rs",
+    "../examples/light-server/src/main.rs",
+    "../examples/light-server/src/links.rs",
+    "../examples/light-server/src/usage_reports.rs",
+    "../examples/light-server/tests/async_client.rs",
     "../examples/provider/src/lib.rs",
     "../examples/server/src/imports.rs",
     "../examples/server/src/main.rs",
@@ -60,10 +64,13 @@ fn a_counter_makes_the_section_of_the_manual() {
     outputs("docs/library/embedding.md")[1].check_output(preview.report().text()).unwrap();
 }
 
-/// The manual's server.
+/// The manual's server, which has only the default features.
 fn orbit() -> Builder {
     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
-    Setup::new(product, "0.1.0").builder()
+    let telemetry = Setup::new(product, "0.1.0").builder();
+
+    // The other optional sections are omitted anyway, because nothing supplies their values.
+    if cfg!(feature = "uptime") { telemetry.without("uptime") } else { telemetry }
 }
 
 fn outputs(page: &str) -> Vec<CodeBlock> {

@@ -8,7 +8,7 @@ use telemetry_core::{
     DeliverError, Delivery, Local, LocalSink, OpenError, Receipt, Setting, Sink, SinkContext, Sinks, register_sink,
 };
 
-/// The file, for `Builder::setting`. Without it, the sink is off.
+/// The journal's path. Pass it to `Builder::setting` to enable the sink.
 #[derive(Clone, Debug)]
 pub struct JournalFile(pub PathBuf);
 
@@ -37,7 +37,7 @@ impl LocalSink for Journal {
         Ok(Receipt::new("written"))
     }
 
-    /// Creates no file: after a check with `sudo`, the server could not write it.
+    /// Doesn't create the file, because a check run with `sudo` would leave one that the server can't write to.
     fn check(cx: &SinkContext) -> Result<(), OpenError> {
         let Some(JournalFile(path)) = cx.setting() else { return Ok(()) };
 
@@ -59,7 +59,7 @@ fn check_directory_of(file: &Path) -> io::Result<()> {
     }
 }
 
-/// The error with the file's name.
+/// Adds the file's path to an error.
 fn unusable(path: &Path, error: &io::Error) -> OpenError {
     OpenError::new(format_args!("{}: {error}", path.display()))
 }

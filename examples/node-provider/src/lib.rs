@@ -1,14 +1,14 @@
-//! The load of a KurrentDB node, as a section of usage telemetry.
+//! A provider that reports a KurrentDB node's load.
 
 use serde::Deserialize;
 use telemetry_core::{CollectError, Section, register_provider};
 use telemetry_node_reader::{FromNode, NodeProvider, NodeReader};
 
-/// The load of the node.
+/// The node's load.
 #[derive(Debug, PartialEq, Section)]
-#[section(reason = "Tells how large the machines of our customers should be")]
+#[section(reason = "Shows which machine sizes to recommend")]
 pub struct AcmeLoad {
-    /// Threads of the node's process.
+    /// Threads in the node's process.
     pub thread_count: u64,
 }
 

@@ -5,7 +5,7 @@ use telemetry_core::testing::{PRODUCT, collect_in};
 use telemetry_core::{CollectError, Telemetry};
 use telemetry_node_reader::{NodeProvider, NodeSetting};
 
-/// Reads a node with these statistics.
+/// Reads the section from a mock node that returns `stats`.
 fn read(stats: &str) -> Result<AcmeLoad, CollectError> {
     let node = NodeSetting::answering(&[("/stats?group=false", stats)]);
     collect_in(Telemetry::builder(PRODUCT).setting(node), &NodeProvider::default())

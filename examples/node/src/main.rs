@@ -1,4 +1,4 @@
-//! A program that reads two sections from a KurrentDB node. The features in its `Cargo.toml` choose them.
+//! A program that reads two sections from a KurrentDB node. The features in its `Cargo.toml` select them.
 //!
 //! `acme-node-report URL` prints the report and sends nothing.
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
@@ -20,7 +20,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let telemetry = telemetry_kurrentdb::supply(Telemetry::builder(product).discover(), &node);
     println!("{}", telemetry.preview()?.report().text());
 
-    // The findings say which requests the report needed, and how each one went.
+    // The findings list each request made for the report, and its result.
     for finding in node.findings() {
         eprintln!("{}: {:?}", finding.path, finding.found);
     }

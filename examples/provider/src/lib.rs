@@ -1,17 +1,17 @@
-//! A provider that reports the graphics processors of this machine.
+//! A provider that reports this machine's GPUs.
 
 use std::fs;
 use std::io::ErrorKind;
 
 use telemetry_core::{CollectError, Reading, Section, Version, register_values};
 
-/// Graphics processors.
+/// The machine's GPUs.
 #[derive(Section)]
-#[section(reason = "Tells which servers could compute on graphics processors")]
+#[section(reason = "Shows how many servers could use a GPU")]
 pub struct AcmeGpu {
-    /// Device files of graphics processors in `/dev/dri`.
+    /// GPU device files in `/dev/dri`.
     pub device_count: u64,
-    /// The version of the Nvidia driver.
+    /// The Nvidia driver version.
     pub driver: Reading<Version>,
 }
 

@@ -1,4 +1,4 @@
-//! Imports, and how often they are used.
+//! File imports and their usage counters.
 
 use axum::body::Bytes;
 use axum::extract::Path;

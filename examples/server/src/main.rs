@@ -1,4 +1,4 @@
-//! A web server with usage reports, and a page on which its users see them and switch them off.
+//! A web server that sends usage reports, with a settings page where users can view them or turn them off.
 //!
 //! `orbit ADDRESS DIRECTORY [ENDPOINT]`, such as `orbit 127.0.0.1:8080 /var/lib/orbit https://telemetry.example.com/v1/reports`.
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]

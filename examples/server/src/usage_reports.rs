@@ -1,4 +1,4 @@
-//! Usage reports, and the page on which users see them and switch them off.
+//! Usage reports, and the settings page where users can view them or turn them off.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -16,11 +16,11 @@ use usage_telemetry::{Builder, Label, Product, Section, Setup};
 use crate::http;
 use crate::imports::IMPORTS;
 
-/// Plug-ins of this server.
+/// This server's plugins.
 #[derive(Section)]
-#[section(reason = "Shows which plug-ins to maintain")]
+#[section(reason = "Shows which plugins to maintain")]
 struct Plugins {
-    /// Enabled plug-ins.
+    /// Enabled plugins.
     enabled: BTreeSet<Plugin>,
 }
 
@@ -30,13 +30,13 @@ enum Plugin {
     Search,
 }
 
-/// Telemetry with its data in `directory`. Without an endpoint, reports are only logged and recorded.
+/// Configures telemetry to store its data in `directory`. Without an endpoint, reports are logged but not sent.
 fn telemetry(directory: &Path, endpoint: Option<&str>) -> Builder {
     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
     let url = endpoint.unwrap_or_default();
     let mut telemetry = Setup::new(product, env!("CARGO_PKG_VERSION")).data_dir(directory).endpoint(url).builder();
 
-    // Reports take the same way as the server's other requests. If the URL is invalid, the log says so.
+    // Reports use the same client settings as the server's other requests. If the URL is invalid, the log says so.
     if let Ok(endpoint) = HttpEndpoint::parse(url) {
         telemetry = telemetry.setting(endpoint.client(http::client()));
     }
@@ -45,13 +45,13 @@ fn telemetry(directory: &Path, endpoint: Option<&str>) -> Builder {
     telemetry.counters(&IMPORTS).values(plugins)
 }
 
-/// Starts telemetry, with the users' choice in the same directory.
+/// Starts telemetry. The on/off setting is stored in the same directory.
 pub fn start(directory: &Path, endpoint: Option<&str>) -> Arc<Page> {
     let choice = StoredChoice::new(directory.join("telemetry-choice"));
     Arc::new(Page::start(telemetry(directory, endpoint), choice))
 }
 
-/// The page, for `Router::merge`.
+/// Returns the settings page's route, to pass to `Router::merge`.
 pub fn routes<S: Clone + Send + Sync + 'static>(page: &Arc<Page>) -> Router<S> {
     Router::new().route("/usage-reports", any(respond)).with_state(Arc::clone(page))
 }
@@ -70,7 +70,8 @@ mod tests {
     use std::sync::mpsc::{Receiver, channel};
     use std::time::Duration;
 
-    use usage_telemetry::{EnvVars, PublishedCatalogue};
+    use usage_telemetry::EnvVars;
+    use usage_telemetry::testing::assert_fields_file;
 
     use super::*;
 
@@ -107,17 +108,8 @@ mod tests {
         telemetry(Path::new("data"), Some("https://telemetry.example.com/v1/reports")).check().unwrap();
     }
 
-    /// `UPDATE_FIELDS=1 cargo test` writes the list.
     #[test]
     fn the_list_of_fields_is_current() {
-        let catalogue = telemetry(Path::new("data"), None).catalogue();
-        let file = "telemetry-fields.json";
-        if std::env::var_os("UPDATE_FIELDS").is_some() {
-            std::fs::write(file, catalogue.json()).unwrap();
-        }
-
-        let released: PublishedCatalogue = std::fs::read_to_string(file).unwrap().parse().unwrap();
-        let changes: Vec<_> = catalogue.diff(&released).iter().map(ToString::to_string).collect();
-        assert!(changes.is_empty(), "run `UPDATE_FIELDS=1 cargo test`, and commit the list:\n{}", changes.join("\n"));
+        assert_fields_file(&telemetry(Path::new("data"), None), "telemetry-fields.json");
     }
 }

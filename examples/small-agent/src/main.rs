@@ -1,4 +1,4 @@
-//! The agent with only the sections and sinks that its `Cargo.toml` chooses.
+//! The agent with only the sections and sinks selected in its `Cargo.toml`.
 
 fn main() -> std::process::ExitCode {
     telemetry_agent::main()

@@ -1,13 +1,13 @@
-//! The section `FIELD`.
+//! The `FIELD` section.
 
 use telemetry_core::{CollectError, Section, register_provider};
 use telemetry_node_reader::{FromNode, NodeProvider, NodeReader, Object};
 
 /// An example section.
 #[derive(Clone, Debug, PartialEq, Eq, Section)]
-#[section(reason = "Tells what a new section looks like")]
+#[section(reason = "Shows what a new section looks like")]
 pub struct TYPE {
-    /// Threads of the node's process.
+    /// Threads in the node's process.
     #[section(unit = "threads", example = 42)]
     pub thread_count: u64,
 }
@@ -17,13 +17,13 @@ register_provider!(NodeProvider<TYPE>);
 impl FromNode for TYPE {
     async fn read(node: NodeReader<'_>) -> Result<Self, CollectError> {
         let stats: Object = node.get("/stats?group=false").await?;
-        let thread_count = stats.get("proc-threadsCount").ok_or("the node does not count its threads")?;
+        let thread_count = stats.get("proc-threadsCount").ok_or("the node doesn't report its thread count")?;
 
         Ok(Self { thread_count })
     }
 }
 
-/// Compiles the example of the README.
+/// Compiles the README's example.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -1,10 +1,10 @@
-//! The section `FIELD`.
+//! The `FIELD` section.
 
 use telemetry_core::{CollectError, Section, register_values};
 
 /// An example section.
 #[derive(Clone, Debug, PartialEq, Eq, Section)]
-#[section(reason = "Tells what a new section looks like")]
+#[section(reason = "Shows what a new section looks like")]
 pub struct TYPE {
     /// An example count.
     #[section(unit = "examples", example = 1)]
@@ -13,13 +13,13 @@ pub struct TYPE {
 
 register_values!(TYPE, read);
 
-/// Reads the values on this machine. If only servers know them, write `register_provider!(Supplied<TYPE>)` instead of
+/// Reads the values from this machine. If only the server knows them, use `register_provider!(Supplied<TYPE>)` instead of
 /// `register_values!`, and delete this function.
 fn read() -> Result<TYPE, CollectError> {
     Ok(TYPE { example_count: 1 })
 }
 
-/// Compiles the example of the README.
+/// Compiles the README's example.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;
