@@ -1,18 +1,18 @@
-# Alerts for the metrics of `telemetry-receiver serve`, which are at /metrics on the dashboard's address.
+# Alerts for the metrics of `telemetry-receiver serve`, which are served at /metrics on the dashboard address.
 groups:
   - name: telemetry-receiver
     rules:
-      # Reports come at any time of the day if there are at least some hundred installations. With fewer, allow more hours. Look at the
-      # receiver's log, at the proxy, and at the certificate that senders see.
+      # With a few hundred installations or more, reports arrive around the clock. With fewer, raise the threshold. If this fires, check
+      # the receiver's log, the proxy, and the certificate that senders see.
       - alert: TelemetryReceiverGetsNoReports
         expr: time() - max by (job) (telemetry_receiver_last_report_timestamp_seconds) > 3600
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: No telemetry report has arrived for an hour
-      # The metric is the start of the last counted day, so this alert comes if yesterday is not counted by 05:00 UTC. Reports are still
-      # stored, but the dashboard stands still, and old reports are not deleted. The receiver's log says why.
+          summary: No telemetry reports have arrived in the last hour
+      # The metric is the start of the last counted day, so this alert fires if yesterday hasn't been counted by 05:00 UTC. Reports are
+      # still stored, but the dashboard isn't updated and expired reports aren't deleted. The receiver's log gives the reason.
       - alert: TelemetryReceiverStoppedCounting
         expr: time() - max by (job) (telemetry_receiver_last_counted_day_timestamp_seconds) > (48 + 5) * 3600
         for: 5m
@@ -20,8 +20,8 @@ groups:
           severity: warning
         annotations:
           summary: The telemetry receiver has not counted yesterday's reports
-      # Installations count for a week after their last report, so this alert comes a week after the reports stopped. After a release,
-      # check whether it changed the reports.
+      # Installations stay active for a week after their last report, so this alert fires a week after their reports stop. If you
+      # recently shipped a release, check whether it changed the reports.
       - alert: TelemetryInstallationsDrop
         expr: >-
           max by (job) (telemetry_receiver_installations)
@@ -30,7 +30,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 20% fewer installations report telemetry than a week before
+          summary: Reporting installations are down by more than 20% from a week ago
       # Includes first reports, because they may be forged. `telemetry-receiver erase --day DATE --first-time --dry-run` shows how many
       # there are.
       - alert: TelemetryInstallationsJump
@@ -41,4 +41,4 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 50% more installations report telemetry than a week before
+          summary: Reporting installations are up by more than 50% from a week ago

@@ -34,7 +34,7 @@ systemd-analyze security --threshold=15 telemetry-receiver.service
 # It stores reports under all restrictions of the unit, as soon as systemd says that it has started.
 echo TELEMETRY_RECEIVER_CATALOGUE=/usr/share/telemetry-receiver/kurrentdb-plugins.json >> $options
 systemctl start telemetry-receiver
-telemetry-receiver verify | grep 'of 0 reports'
+telemetry-receiver verify | grep 'Recounted 0 reports'
 post '' | grep '^HTTP/1.1 202'
 
 # A catalogue that is renewed applies without a restart.
@@ -42,7 +42,7 @@ systemctl reload telemetry-receiver
 post '' | grep '^HTTP/1.1 20'
 
 # Other commands use the database of the service, whether it runs or not, and leave it usable.
-telemetry-receiver verify | grep 'of . report'
+telemetry-receiver verify | grep 'Recounted . report'
 telemetry-receiver backup copy.sqlite
 systemctl stop telemetry-receiver
 telemetry-receiver erase --day "$(date --utc +%F)"
@@ -71,7 +71,7 @@ TELEMETRY_RECEIVER_DASHBOARD=127.0.0.1:8491
 END
 systemctl enable --now telemetry-receiver@other
 request 8490 'POST /' "Content-Length: ${#report}\r\n" "$report" | grep '^HTTP/1.1 202'
-telemetry-receiver verify --database /var/lib/telemetry-receiver@other/telemetry.sqlite | grep 'of 1 report'
+telemetry-receiver verify --database /var/lib/telemetry-receiver@other/telemetry.sqlite | grep 'Recounted 1 report'
 
 # An upgrade keeps the options, and restarts the receiver only if it runs.
 before=$(systemctl show --property MainPID --value telemetry-receiver)

@@ -26,7 +26,7 @@ struct Job {
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let path = std::env::args_os().nth(1).ok_or("give the path of a database")?;
+    let path = std::env::args_os().nth(1).ok_or("expected the path to a database")?;
     let options = SqliteConnectOptions::new()
         .filename(path)
         .create_if_missing(true)

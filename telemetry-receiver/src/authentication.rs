@@ -27,7 +27,9 @@ impl Secrets {
         let secrets: Vec<_> = text.lines().map(str::trim).filter(|line| !line.is_empty()).map(hash).collect();
 
         if secrets.is_empty() {
-            return Err(format!("{} is empty: write a secret into it, or leave out the option", path.display()).into());
+            return Err(
+                format!("{} is empty. Fix: add a secret to the file or remove the option", path.display()).into()
+            );
         }
         Ok(Self(secrets))
     }
@@ -73,5 +75,6 @@ pub(crate) async fn require_password(
     }
 
     let header = (WWW_AUTHENTICATE, "Basic realm=\"telemetry-receiver\", charset=\"UTF-8\"");
-    (StatusCode::UNAUTHORIZED, [header], "The dashboard needs its password, with any user name.\n").into_response()
+    (StatusCode::UNAUTHORIZED, [header], "The dashboard requires a password. Any user name is accepted.\n")
+        .into_response()
 }

@@ -35,7 +35,7 @@ fn a_backup_is_restored_but_not_under_a_running_receiver() {
 
     let refused = command(directory.path()).args(["restore", "backup.sqlite"]).output().unwrap();
     let message = String::from_utf8(refused.stderr).unwrap();
-    assert!(message.contains("the receiver is running: stop it first"), "{message}");
+    assert!(message.contains("the receiver is running. Fix: stop it first"), "{message}");
     assert_eq!(message.contains("systemctl"), cfg!(target_os = "linux"), "{message}");
 
     drop(receiver);
@@ -86,7 +86,7 @@ fn idle_connections_do_not_use_up_few_open_files() {
         let _idle = [(); 260].map(|()| TcpStream::connect(&receiver.reports).unwrap());
         receiver.post_report("26.1.0");
 
-        let warning = "takes only 64 connections at once, because this process may open only 256 files";
+        let warning = "to 64 concurrent connections: the open file limit is 256";
         assert_eq!(receiver.start_log.contains(warning), has_warning, "{}", receiver.start_log);
     }
 }
@@ -133,12 +133,12 @@ impl Receiver {
 
         let mut log = BufReader::new(process.stderr.take().unwrap());
         let mut start_log = String::new();
-        while !start_log.contains("The dashboard is at") {
+        while !start_log.contains("Serving the dashboard at") {
             assert_ne!(log.read_line(&mut start_log).unwrap(), 0, "the receiver has ended: {start_log}");
         }
 
-        let reports = address_after("Taking reports at http://", &start_log);
-        let dashboard = address_after("The dashboard is at http://", &start_log);
+        let reports = address_after("Accepting reports at http://", &start_log);
+        let dashboard = address_after("Serving the dashboard at http://", &start_log);
         Self { process, _log: log, start_log, reports, dashboard }
     }
 

@@ -16,7 +16,7 @@ tests:
         alertname: TelemetryReceiverGetsNoReports
         exp_alerts:
           - exp_labels: { severity: warning, job: receiver }
-            exp_annotations: { summary: No telemetry report has arrived for an hour }
+            exp_annotations: { summary: No telemetry reports have arrived in the last hour }
   - name: installations rest on weekends, and a fifth stays away after two weeks
     interval: 5m
     input_series:
@@ -32,7 +32,7 @@ tests:
         alertname: TelemetryInstallationsDrop
         exp_alerts:
           - exp_labels: { severity: warning, job: receiver }
-            exp_annotations: { summary: 20% fewer installations report telemetry than a week before }
+            exp_annotations: { summary: Reporting installations are down by more than 20% from a week ago }
   - name: somebody forges reports
     interval: 5m
     input_series:
@@ -46,7 +46,7 @@ tests:
         alertname: TelemetryInstallationsJump
         exp_alerts:
           - exp_labels: { severity: warning, job: receiver }
-            exp_annotations: { summary: 50% more installations report telemetry than a week before }
+            exp_annotations: { summary: Reporting installations are up by more than 50% from a week ago }
   - name: counting stops after two days
     interval: 5m
     input_series:

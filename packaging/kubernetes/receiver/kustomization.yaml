@@ -1,4 +1,4 @@
-# Two receivers with one PostgreSQL database. Make the secret first:
+# Two receivers that share a PostgreSQL database. Create the secret first:
 #   telemetry-receiver key telemetry.key
 #   kubectl create secret generic telemetry-receiver --from-file telemetry.key --from-file dashboard-password \
 #     --from-literal database='postgres://telemetry:PASSWORD@postgres/telemetry?sslmode=require'

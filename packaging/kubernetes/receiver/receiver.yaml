@@ -44,7 +44,7 @@ spec:
               containerPort: 8480
             - name: dashboard
               containerPort: 8481
-          # A receiver that lacks its database, or upgrades its tables, gets no reports, and is not restarted.
+          # While a receiver can't reach its database or is migrating the schema, it gets no traffic but isn't restarted.
           readinessProbe:
             httpGet:
               path: /readyz
@@ -59,7 +59,7 @@ spec:
             requests:
               cpu: 50m
               memory: 32Mi
-            # Counting a day needs the most memory. This is enough for a million reports a day.
+            # Memory use peaks during the daily count. This is enough for a million reports a day.
             limits:
               memory: 256Mi
           securityContext:
@@ -86,7 +86,7 @@ spec:
               - key: dashboard-password
                 path: dashboard-password
 ---
-# For senders. An ingress or load balancer in front of it has the certificate.
+# For senders. Terminate TLS at an ingress or load balancer in front of it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -111,14 +111,14 @@ spec:
       port: 80
       targetPort: dashboard
 ---
-# Keeps one receiver running while the machine of the other one is updated.
+# Keeps one receiver running while the other one's node is drained.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: telemetry-receiver
 spec:
   minAvailable: 1
-  # While the database is away, no receiver is ready. Machines can still be updated then.
+  # While the database is down, no receiver is ready. This lets nodes be drained anyway.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

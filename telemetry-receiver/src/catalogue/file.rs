@@ -18,8 +18,8 @@ const MAX_FIELDS: usize = 10_000;
 /// The most warnings about one file.
 const MAX_MISTAKES: usize = 20;
 
-const NO_ARRAY: &str = "it must be a JSON array of fields, each with path and type. \
-    `telemetry-receiver catalogue FILE` writes one from reports";
+const NO_ARRAY: &str = "expected a JSON array of fields, each with a path and a type. \
+    Fix: generate one from sample reports with `telemetry-receiver catalogue FILE`";
 
 /// Keys that decide what is stored. A mistake in one of them is an error.
 const ESSENTIAL_KEYS: [&str; 3] = ["path", "type", "labels"];
@@ -37,7 +37,7 @@ pub(crate) fn read(json: &str) -> Result<(Vec<Field>, Vec<String>), String> {
     let entries = serde_json::from_str(json).or_else(|cause| pasted_entries(json).ok_or(cause));
     let entries: Vec<&RawValue> = entries.map_err(|cause| match cause.classify() {
         Category::Data => NO_ARRAY.to_owned(),
-        _ => format!("not JSON: {cause}"),
+        _ => format!("not valid JSON ({cause})"),
     })?;
 
     let mut reader = Reader { json, mistakes: Vec::new() };
@@ -47,7 +47,10 @@ pub(crate) fn read(json: &str) -> Result<(Vec<Field>, Vec<String>), String> {
         let Some(field) = reader.field(entry)? else { continue };
         if let Some(earlier) = entries_by_path.insert(field.path.clone(), entry) {
             let earlier = reader.line(earlier);
-            reader.warn(entry, &format!("line {earlier} describes {} too: remove one of them", field.path));
+            reader.warn(
+                entry,
+                &format!("{} is already defined on line {earlier}. Fix: remove one of the entries", field.path),
+            );
         }
         fields.push(field);
     }
@@ -58,8 +61,8 @@ pub(crate) fn read(json: &str) -> Result<(Vec<Field>, Vec<String>), String> {
 /// Fails if a catalogue has more fields than [`MAX_FIELDS`].
 pub(crate) fn check_size(fields: usize) -> Result<(), String> {
     if fields > MAX_FIELDS {
-        let help = "write data such as months or names in a path as *";
-        return Err(format!("{fields} fields, and the limit is {MAX_FIELDS}: {help}"));
+        let help = "replace the variable parts of paths, such as months or names, with *";
+        return Err(format!("too many fields ({fields}; the limit is {MAX_FIELDS}). Fix: {help}"));
     }
     Ok(())
 }
@@ -104,13 +107,13 @@ impl Reader<'_> {
 
         let (mut field, ignored_values) = self.deserialize(entry, keys)?;
         if !is_path(&field.path) {
-            let help = "write names with dots between them, such as imports.csvCount or addons[].name";
+            let help = "expected dot-separated names, such as imports.csvCount or addons[].name";
             return Err(self.locate(entry, &format!("invalid path {:?}: {help}", field.path)));
         }
 
         // An ignored list may be the labels under a wrong key. Without them, the field would store any text.
         if field.kind.has_labels() && field.labels.is_empty() && ignored_values.iter().any(Value::is_array) {
-            self.warn(entry, &format!("{} is not stored until \"labels\" has its values", field.path));
+            self.warn(entry, &format!("{} will not be stored. Fix: list its values under \"labels\"", field.path));
             return Ok(None);
         }
 
@@ -136,7 +139,7 @@ impl Reader<'_> {
                 Some(value) if !ESSENTIAL_KEYS.contains(&key.as_str()) => ignored_values.push(value),
                 _ => return Err(self.locate(entry, &cause.to_string())),
             }
-            self.warn(entry, &format!("{key:?} is ignored: {}", cause.inner()));
+            self.warn(entry, &format!("ignoring {key:?}: {}", cause.inner()));
         }
     }
 
@@ -145,7 +148,10 @@ impl Reader<'_> {
         let mut require = |key: &str, kinds: &[Kind]| {
             if !kinds.contains(&field.kind) {
                 let names: Vec<_> = kinds.iter().map(|kind| format!("{kind:?}").to_lowercase()).collect();
-                self.warn(entry, &format!("{key:?} of {} needs the type {}", field.path, names.join(" or ")));
+                self.warn(
+                    entry,
+                    &format!("{key:?} has no effect on {}: it requires the type {}", field.path, names.join(" or ")),
+                );
             }
         };
 
@@ -166,13 +172,16 @@ impl Reader<'_> {
     /// Warns of names that the dashboard does not show.
     fn check_names(&mut self, entry: &RawValue, field: &Field) {
         let problem = match field.kind {
-            Kind::Flag if !field.names.is_empty() => "don't apply to a flag",
+            Kind::Flag if !field.names.is_empty() => "flags can't have names",
             Kind::Count | Kind::Integer | Kind::Number if names_single_numbers(field) => {
-                "apply to buckets such as \"3 to 4\", not to each number"
+                "names apply to buckets such as \"3 to 4\", not to individual numbers"
             }
             _ => return,
         };
-        self.warn(entry, &format!("\"names\" of {} {problem}: give it the type label to name each value", field.path));
+        self.warn(
+            entry,
+            &format!("\"names\" has no effect on {}: {problem}. Fix: change the type to label", field.path),
+        );
     }
 
     /// The stored form of a default, as if a report had this value.
@@ -269,10 +278,10 @@ mod tests {
     fn each_mistake_has_its_line_and_its_fix() {
         for (entry, expected) in [
             (r#"{"path": "x", "type": "count", "acumulate": true}"#, "`accumulates`"),
-            (r#"{"path": "x", "type": "count", "accumulates": "yes"}"#, r#""accumulates" is ignored: invalid type"#),
+            (r#"{"path": "x", "type": "count", "accumulates": "yes"}"#, r#"ignoring "accumulates": invalid type"#),
             (
                 r#"{"path": "x", "type": "label", "installation": true}"#,
-                r#""installation" of x needs the type identifier"#,
+                r#""installation" has no effect on x: it requires the type identifier"#,
             ),
             (r#"{"path": "x", "type": "identifier", "installation": 0}"#, "true, or a rank"),
             (r#"{"path": "x", "type": "count", "default": false}"#, "a value of the field's type, not false"),
@@ -281,7 +290,7 @@ mod tests {
                 r#"{"path": "x", "type": "labels", "labels": ["a"], "default": ["a", "b"]}"#,
                 "a value of the field's type",
             ),
-            (r#"{"path": "a.b", "type": "count"}"#, "line 2 describes a.b too"),
+            (r#"{"path": "a.b", "type": "count"}"#, "a.b is already defined on line 2"),
             (r#"{"path": "x", "type": "boolean"}"#, "type: unknown variant `boolean`, expected one of `flag`"),
             (r#"{"path": "x"}"#, "missing field `type`"),
             (r#"{"path": "x[*].y", "type": "flag"}"#, "such as imports.csvCount or addons[].name"),
@@ -305,7 +314,7 @@ mod tests {
             let (fields, mistakes) = read(&format!(r#"[{{"path": "x", "type": "label", "{key}": ["a"]}}]"#)).unwrap();
 
             assert!(fields.is_empty());
-            assert!(mistakes[1].contains("not stored"), "{mistakes:?}");
+            assert!(mistakes[1].contains("will not be stored"), "{mistakes:?}");
         }
     }
 

@@ -74,7 +74,7 @@ pub(crate) fn read(field: &Field, value: &Value, dropped: &mut Dropped) -> Optio
         Kind::Labels => label(field, &as_text(value), &field.path, dropped).map(|label| [stored_label(label)].into()),
         Kind::Map => label(field, &as_text(value), &field.path, dropped).map(|label| json!({ label: 1 })),
         Kind::Counts => counts(field, value, dropped),
-        Kind::Identifier | Kind::Ignored => Err("of another type"),
+        Kind::Identifier | Kind::Ignored => Err("of the wrong type"),
     };
 
     stored.inspect_err(|reason| dropped.add(&field.path, reason)).ok()
@@ -143,7 +143,7 @@ fn whole_number(value: &Value, min: i64) -> Result<i64, Reason> {
     const NOT_WHOLE: Reason = "not a whole number up to 2^53";
 
     if value.as_str().is_some_and(may_have_thousands) {
-        return Err("ambiguous, because a point or comma can separate thousands");
+        return Err("ambiguous: the point or comma could be a thousands separator");
     }
 
     let number = match value.as_i64().or_else(|| value.as_str()?.trim().parse().ok()) {
@@ -213,7 +213,7 @@ fn is_tag(text: &str) -> bool {
 
 /// Reads an object from labels to numbers. An invalid entry costs only itself.
 fn counts(field: &Field, value: &Value, dropped: &mut Dropped) -> Result<Value, Reason> {
-    let Value::Object(entries) = value else { return Err("not an object of labels and numbers") };
+    let Value::Object(entries) = value else { return Err("not an object that maps labels to numbers") };
 
     let mut counts = json!({});
     for (text, count) in entries {
@@ -230,13 +230,13 @@ fn counts(field: &Field, value: &Value, dropped: &mut Dropped) -> Result<Value, 
         }
     }
 
-    if counts == json!({}) && !entries.is_empty() { Err("without a valid count") } else { Ok(counts) }
+    if counts == json!({}) && !entries.is_empty() { Err("missing a valid count") } else { Ok(counts) }
 }
 
 /// The label that a text counts as. If the field's list lacks it, that is `other`, and `dropped` gets the text with `path`.
 fn label<'a>(field: &'a Field, text: &'a str, path: &str, dropped: &mut Dropped) -> Result<&'a str, Reason> {
     if text.contains(char::REPLACEMENT_CHARACTER) {
-        return Err("not in UTF-8");
+        return Err("not valid UTF-8");
     }
     if text.is_empty() || text.contains(char::is_control) {
         return Err("not a label");

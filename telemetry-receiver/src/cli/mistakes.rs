@@ -81,8 +81,8 @@ fn warning(name: &str, known: &[&str]) -> Option<String> {
     // Such as TOKEN for TOKEN_FILE.
     let shortened = known.iter().find(|known| known[PREFIX.len()..].split('_').any(|word| word == short_name));
     Some(match mistyped.or(shortened) {
-        Some(meant) => format!("Ignoring unknown variable {name}: did you mean {meant}?"),
-        None => format!("Ignoring unknown variable {name}"),
+        Some(meant) => format!("Ignoring unknown environment variable {name}: did you mean {meant}?"),
+        None => format!("Ignoring unknown environment variable {name}"),
     })
 }
 
@@ -104,13 +104,13 @@ mod tests {
     fn a_warning_names_the_variable_that_is_meant() {
         assert_eq!(
             warning_of("LITSEN").unwrap(),
-            "Ignoring unknown variable TELEMETRY_RECEIVER_LITSEN: did you mean TELEMETRY_RECEIVER_LISTEN?"
+            "Ignoring unknown environment variable TELEMETRY_RECEIVER_LITSEN: did you mean TELEMETRY_RECEIVER_LISTEN?"
         );
         assert_eq!(
             warning_of("TOKEN").unwrap(),
-            "Ignoring unknown variable TELEMETRY_RECEIVER_TOKEN: did you mean TELEMETRY_RECEIVER_TOKEN_FILE?"
+            "Ignoring unknown environment variable TELEMETRY_RECEIVER_TOKEN: did you mean TELEMETRY_RECEIVER_TOKEN_FILE?"
         );
-        assert_eq!(warning_of("COLOUR").unwrap(), "Ignoring unknown variable TELEMETRY_RECEIVER_COLOUR");
+        assert_eq!(warning_of("COLOUR").unwrap(), "Ignoring unknown environment variable TELEMETRY_RECEIVER_COLOUR");
     }
 
     #[test]

@@ -14,8 +14,8 @@ use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
 use self::options::Command;
 use crate::store::database::has_password;
 
-const VISIBLE_PASSWORD: &str =
-    "other users can read the password in an option: set it in TELEMETRY_RECEIVER_DATABASE or PGPASSWORD";
+const VISIBLE_PASSWORD: &str = "passwords aren't allowed on the command line, where other users can see them. \
+    Fix: set TELEMETRY_RECEIVER_DATABASE or PGPASSWORD instead";
 
 impl Command {
     /// Ends the process if an option is invalid, or after `--help`. Warns of unknown variables.

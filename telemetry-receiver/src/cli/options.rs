@@ -39,11 +39,12 @@ pub(crate) enum Command {
     Import(ImportOptions),
     /// Print what each node reported on each day, as JSON Lines.
     Export(ExportOptions),
-    /// Print the keyed hashes that stand for these identifiers in the database and in `export`.
+    /// Print the keyed hashes that represent these identifiers in the database and in `export`.
     Hash(HashOptions),
     /// Recount the daily totals from the stored reports, and list any that were wrong.
     ///
-    /// Exits with 0 if all totals are correct, 1 if not, and 2 if the database can't be read.
+    /// Today's totals aren't checked, because reports are still arriving. Exits with 0 if all earlier totals were
+    /// correct, 1 if not, and 2 if the database can't be read.
     Verify(VerifyOptions),
     /// Back up the database to a new file.
     Backup(BackupOptions),
@@ -105,7 +106,7 @@ pub(crate) struct ServeOptions {
     #[command(flatten)]
     pub(crate) catalogue: CatalogueOptions,
 
-    /// A file containing the response that already shipped servers expect, such as the latest version number. It is
+    /// A file containing the response that your existing servers expect, such as the latest version number. It is
     /// returned with status 200.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_RECEIVER_ANSWER")]
     pub(crate) answer: Option<PathBuf>,
@@ -332,7 +333,7 @@ impl CatalogueOptions {
 pub(crate) fn add_catalogue(catalogue: &mut Catalogue, path: &Path, json: &str) -> Result<(), Failure> {
     let mistakes = catalogue.add(json).map_err(|cause| format!("invalid catalogue {}: {cause}", path.display()))?;
     for mistake in mistakes {
-        tracing::warn!("Catalogue {} {mistake}", path.display());
+        tracing::warn!("Catalogue {}, {mistake}", path.display());
     }
     Ok(())
 }
@@ -346,14 +347,14 @@ pub(crate) struct Retention {
 }
 
 fn address(text: &str) -> Result<SocketAddr, &'static str> {
-    text.parse().map_err(|_| "write an IP address and a port, such as 0.0.0.0:8480")
+    text.parse().map_err(|_| "expected an IP address and port, such as 0.0.0.0:8480")
 }
 
 /// Reads a time of whole days, such as `90d` or `2 weeks 1 day`.
 fn days(text: &str) -> Result<i64, &'static str> {
-    let time = humantime::parse_duration(text).map_err(|_| "write it as 90d")?;
+    let time = humantime::parse_duration(text).map_err(|_| "expected a duration, such as 90d")?;
     let days = (time.as_secs() / 86_400) as i64;
-    if (1..=36_500).contains(&days) { Ok(days) } else { Err("it must be between 1d and 36500d") }
+    if (1..=36_500).contains(&days) { Ok(days) } else { Err("expected a duration between 1d and 36500d") }
 }
 
 /// The database of a receiver, which may be running.

@@ -76,11 +76,11 @@ pub(crate) fn existing(location: Location) -> Result<Location, Failure> {
     match path.try_exists() {
         Ok(true) => Ok(location),
         Ok(false) => {
-            let help = "name another one, or let `telemetry-receiver serve` create it";
-            Err(format!("there is no database {}: {help}", path.display()).into())
+            let help = "correct --database, or run `telemetry-receiver serve` to create it";
+            Err(format!("can't open the database {}: the file doesn't exist. Fix: {help}", path.display()).into())
         }
         Err(cause) => {
-            let help = format!("Run this command {WITH_ALL_RIGHTS}, or give another --database");
+            let help = format!("Fix: run this command {WITH_ALL_RIGHTS} or change --database");
             Err(format!("can't read the database {}: {cause}. {help}", path.display()).into())
         }
     }
@@ -93,7 +93,7 @@ pub(crate) async fn count(store: &LockedStore, first_kept: Day) -> sqlx::Result<
     let mut show_progress = |day, days_left| {
         // A single day is counted too fast for a message.
         if days_left > 1 || progress.is_shown {
-            progress.show(&format!("Counting {day}. Days left: {days_left}"));
+            progress.show(&format!("Counting {day} (days remaining: {days_left})"));
         }
     };
     store.count_days_since(Day::today(), first_kept, &mut show_progress).await
@@ -104,7 +104,10 @@ pub(crate) async fn count(store: &LockedStore, first_kept: Day) -> sqlx::Result<
 pub(crate) fn lock_as_running(key_file: &Path) -> Result<Option<File>, Failure> {
     match try_lock(key_file, File::try_lock_shared) {
         Ok(Some(file)) => Ok(Some(file)),
-        Ok(None) => Err(Transient("a backup is being restored: start the receiver afterwards".to_owned()).into()),
+        Ok(None) => Err(Transient(
+            "can't start while a backup is being restored. Fix: wait for the restore to finish".to_owned(),
+        )
+        .into()),
         // At the first start, there is no key file yet. Other problems are named when the key is read.
         Err(_) => Ok(None),
     }
@@ -112,7 +115,8 @@ pub(crate) fn lock_as_running(key_file: &Path) -> Result<Option<File>, Failure> 
 
 /// Fails if a receiver uses the database of this key file. None can start as long as the result lives.
 fn lock_out_receivers(key_file: &Path) -> Result<File, Failure> {
-    try_lock(key_file, File::try_lock)?.ok_or_else(|| format!("the receiver is running: {HOW_TO_STOP}").into())
+    try_lock(key_file, File::try_lock)?
+        .ok_or_else(|| format!("can't restore while the receiver is running. Fix: {HOW_TO_STOP}").into())
 }
 
 /// Takes the lock of a key file. `None` if another process has a lock that is in the way.
@@ -127,6 +131,6 @@ fn try_lock(path: &Path, lock: impl Fn(&File) -> Result<(), TryLockError>) -> Re
 
 /// The error for a file that can't be written, with advice about rights.
 fn unwritable(path: &Path, cause: &io::Error) -> Failure {
-    let help = format!("Run this command {WITH_ALL_RIGHTS} if the database is the service's");
+    let help = format!("Fix: if this is the service's database, run this command {WITH_ALL_RIGHTS}");
     format!("can't write {}: {cause}. {help}", path.display()).into()
 }

@@ -110,8 +110,8 @@ impl Source {
 
         let names: Vec<_> = self.files.iter().map(|file| file.display().to_string()).collect();
         match (self.reload)() {
-            Ok(()) => tracing::info!("Using {} as it is now", names.join(", ")),
-            Err(cause) => tracing::error!("Still using {} as it was: {cause}", names.join(", ")),
+            Ok(()) => tracing::info!("Reloaded {}", names.join(", ")),
+            Err(cause) => tracing::error!("Can't reload {}, keeping the previous contents: {cause}", names.join(", ")),
         }
     }
 }

@@ -18,13 +18,13 @@ use crate::system::{TEMPORARY_VARIABLE, temporary_directory};
 pub(crate) fn read_text(path: &Path) -> Result<String, Failure> {
     let unreadable = |cause: &dyn Display| Failure::from(format!("can't read {}: {cause}", path.display()));
     if is_standard(path) {
-        return Err(unreadable(&"standard input can't be used here. Write ./- for a file of this name"));
+        return Err(unreadable(&"standard input isn't supported here (use ./- for a file named -)"));
     }
 
     let bytes = fs::read(path).map_err(|cause| unreadable(&cause))?;
     let (text, _encoding, has_errors) = UTF_8.decode(&bytes);
     if has_errors {
-        return Err(unreadable(&"it is not UTF-8 text. Save it as UTF-8"));
+        return Err(unreadable(&"expected UTF-8 text"));
     }
     Ok(text.into_owned())
 }
@@ -42,16 +42,28 @@ struct Packing {
     /// Where in the file the signature is.
     offset: usize,
     signature: &'static [u8],
-    /// Continues a sentence about the file.
+    /// Why the file can't be read, and the fix.
     problem: &'static str,
 }
 
 const PACKINGS: [Packing; 5] = [
-    Packing { offset: 0, signature: b"\x28\xb5\x2f\xfd", problem: "is compressed by zstd: unpack it with unzstd" },
-    Packing { offset: 0, signature: b"\xfd7zXZ\0", problem: "is compressed by xz: unpack it with unxz" },
-    Packing { offset: 0, signature: b"BZh", problem: "is compressed by bzip2: unpack it with bunzip2" },
-    Packing { offset: 0, signature: b"PK\x03\x04", problem: "is a zip archive: unpack it with unzip" },
-    Packing { offset: 257, signature: b"ustar", problem: "is a tar archive: unpack it with tar" },
+    Packing {
+        offset: 0,
+        signature: b"\x28\xb5\x2f\xfd",
+        problem: "the file is compressed with zstd. Fix: decompress it with unzstd",
+    },
+    Packing {
+        offset: 0,
+        signature: b"\xfd7zXZ\0",
+        problem: "the file is compressed with xz. Fix: decompress it with unxz",
+    },
+    Packing {
+        offset: 0,
+        signature: b"BZh",
+        problem: "the file is compressed with bzip2. Fix: decompress it with bunzip2",
+    },
+    Packing { offset: 0, signature: b"PK\x03\x04", problem: "the file is a zip archive. Fix: extract it with unzip" },
+    Packing { offset: 257, signature: b"ustar", problem: "the file is a tar archive. Fix: extract it with tar" },
 ];
 
 /// How to unpack a file that begins with these bytes. `None` if it is not packed, or packed by gzip.
@@ -71,7 +83,7 @@ impl NewFile {
     /// Fails if the path exists.
     pub(crate) fn create(path: &Path) -> io::Result<Self> {
         if path.symlink_metadata().is_ok() {
-            return Err(io::Error::new(io::ErrorKind::AlreadyExists, "File exists"));
+            return Err(io::Error::new(io::ErrorKind::AlreadyExists, "the file already exists"));
         }
 
         // Such as `backup.sqlite.Xq3f9a.part`.
@@ -112,7 +124,7 @@ pub(crate) fn is_standard(path: &Path) -> bool {
 pub(crate) fn temporary_failure(cause: &io::Error) -> String {
     let directory = temporary_directory();
     let directory = directory.display();
-    let fix = format!("Name another directory in the variable {TEMPORARY_VARIABLE}");
+    let fix = format!("Fix: set {TEMPORARY_VARIABLE} to a different directory");
     format!("can't write a temporary file in {directory}: {cause}. {fix}")
 }
 

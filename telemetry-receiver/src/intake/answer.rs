@@ -31,8 +31,8 @@ impl Refusal {
     pub(super) fn no_valid_field(dropped: &Dropped, number_in_list: Option<usize>) -> Self {
         let mut body = dropped.json();
         body["error"] = match number_in_list {
-            Some(number) => format!("no field of report {number} in the list is valid by the catalogue").into(),
-            None => "no field of the report is valid by the catalogue".into(),
+            Some(number) => format!("report {number} in the array has no fields that the catalogue allows").into(),
+            None => "the report has no fields that the catalogue allows".into(),
         };
         Self { status: StatusCode::UNPROCESSABLE_ENTITY, body }
     }

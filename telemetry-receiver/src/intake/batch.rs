@@ -102,11 +102,12 @@ fn parse(text: &str) -> Result<Value, Refusal> {
 
     match &body {
         Value::Object(_) => Ok(body),
-        Value::Array(list) if list.len() > MAX_REPORTS => {
-            Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the list has more than {MAX_REPORTS} reports")))
-        }
+        Value::Array(list) if list.len() > MAX_REPORTS => Err(Refusal::new(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            format!("the array contains more than {MAX_REPORTS} reports"),
+        )),
         Value::Array(list) if !list.is_empty() && list.iter().all(Value::is_object) => Ok(body),
-        _ => Err(Refusal::new(StatusCode::BAD_REQUEST, "the report must be a JSON object, or a list of them")),
+        _ => Err(Refusal::new(StatusCode::BAD_REQUEST, "expected a JSON object or an array of objects")),
     }
 }
 
@@ -119,7 +120,8 @@ fn report_key(secret: &Key, headers: &HeaderMap, number_in_list: Option<usize>) 
         // The content can't serve as the key, because equal servers send equal reports.
         (None, _) => {
             let mut random = [0; 16];
-            getrandom::fill(&mut random).map_err(|_| NotStored::Failed("there is no random number"))?;
+            getrandom::fill(&mut random)
+                .map_err(|_| NotStored::Failed("the receiver's random number generator failed"))?;
             Ok(hex::encode(&random))
         }
     }

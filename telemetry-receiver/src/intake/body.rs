@@ -48,7 +48,7 @@ impl ReceivedBody {
         if let Some(encoding) = headers.get(CONTENT_ENCODING)
             && !matches!(encoding.as_bytes(), b"" | b"identity" | b"gzip" | b"x-gzip")
         {
-            let text = "send the report without Content-Encoding, or with gzip";
+            let text = "unsupported Content-Encoding: expected gzip or none";
             return Err(Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, text));
         }
         // Don't wait for the bytes: a sender may announce more than it ever sends.
@@ -56,7 +56,8 @@ impl ReceivedBody {
             return Err(too_large());
         }
 
-        let too_late = |_| Refusal::new(StatusCode::REQUEST_TIMEOUT, "the report did not arrive within 30 seconds");
+        let too_late =
+            |_| Refusal::new(StatusCode::REQUEST_TIMEOUT, "timed out after 30 seconds waiting for the request body");
         let mut received = time::timeout(TIMEOUT, Self::read_frames(body)).await.map_err(too_late)??;
 
         // The first bytes decide, not the header, because a proxy may have unpacked the body already.
@@ -81,7 +82,7 @@ impl ReceivedBody {
         let mut received = Self { bytes: Vec::new(), unpacked: None, reservation: reserve(0)? };
 
         while let Some(frame) = body.frame().await {
-            let frame = frame.map_err(|_| Refusal::new(StatusCode::BAD_REQUEST, "the report is incomplete"))?;
+            let frame = frame.map_err(|_| Refusal::new(StatusCode::BAD_REQUEST, "the request body is incomplete"))?;
             let Ok(data) = frame.into_data() else { continue };
             if received.bytes.len() + data.len() > MAX_BODY_BYTES {
                 return Err(too_large());
@@ -128,5 +129,5 @@ fn unpack(bytes: &[u8]) -> Result<Vec<u8>, Refusal> {
 }
 
 fn too_large() -> Refusal {
-    Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "the report has more than 256 KiB")
+    Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "the report is larger than 256 KiB")
 }

@@ -116,6 +116,6 @@ fn require_same(own: &str, named: &str) -> Result<(), Refusal> {
     if own == named {
         Ok(())
     } else {
-        Err(Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, format!("this receiver takes reports of {own} only")))
+        Err(Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, format!("this receiver only accepts reports from {own}")))
     }
 }

@@ -93,11 +93,11 @@ async fn handle(
         Method::POST | Method::PUT => {}
         // Some products only ask for the newest release.
         Method::GET | Method::HEAD => {
-            let text = "this address takes reports by POST; the dashboard has another one";
+            let text = "this address only accepts reports (use POST); the dashboard is served on a separate address";
             let answer = intake.answer.as_ref().ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, text))?;
             return Ok(answer.current().response());
         }
-        _ => return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "send reports by POST or PUT")),
+        _ => return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "expected a POST or PUT request")),
     }
 
     let taken = intake.take(&headers, &mut body).await;
@@ -156,7 +156,7 @@ impl Intake {
 
     fn check_token(&self, headers: &HeaderMap) -> Result<(), Refusal> {
         if self.tokens.as_ref().is_some_and(|tokens| !tokens.current().accept_token(headers)) {
-            let text = "the report needs Authorization: Bearer with a valid token";
+            let text = "missing or invalid token: expected an Authorization: Bearer header";
             return Err(Refusal::new(StatusCode::UNAUTHORIZED, text));
         }
         Ok(())
@@ -171,7 +171,7 @@ impl Intake {
         .await?;
 
         if taken.contains(&Taken::KeyOfOther) {
-            let text = "another report had this Idempotency-Key: send a new key with each report";
+            let text = "this Idempotency-Key was already used for a different report; each report needs its own key";
             return Err(Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, text));
         }
 

@@ -83,13 +83,13 @@ impl Counts {
 
         let unknown = self.total.unknown - earlier.total.unknown;
         if unknown > 0 {
-            line += &format!(", {unknown} without a known field");
+            line += &format!(", {unknown} with no known fields");
         }
 
         for (status, count) in self.responses.range(400..) {
             let refused = count - earlier.responses.get(status).unwrap_or(&0);
             if refused > 0 {
-                line += &format!(", {refused} refused with {status}");
+                line += &format!(", {refused} rejected with HTTP {status}");
             }
         }
 
@@ -105,33 +105,33 @@ impl Counts {
         let last_report = stored.last_report.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
 
         [
-            Metric::gauge("telemetry_receiver_build_info", "The version of the receiver.")
+            Metric::gauge("telemetry_receiver_build_info", "The receiver's version.")
                 .with_label("version", [(env!("CARGO_PKG_VERSION"), 1)]),
-            Metric::counter("telemetry_receiver_requests_total", "Requests with a report, by the answer.")
+            Metric::counter("telemetry_receiver_requests_total", "Report requests, by HTTP status code.")
                 .with_label("status", self.responses.clone()),
             Metric::counter(
                 "telemetry_receiver_unknown_reports_total",
-                "Reports without a field that the catalogue has, whose senders got the answer of --answer.",
+                "Reports that contained no catalogue fields and were sent the --answer response.",
             )
             .with_value(self.total.unknown),
             Metric::counter(
                 "telemetry_receiver_dropped_fields_total",
-                "Fields that were not stored, because the catalogue does not allow them.",
+                "Fields dropped because the catalogue doesn't allow them.",
             )
             .with_value(self.total.dropped),
             Metric::gauge(
                 "telemetry_receiver_last_report_timestamp_seconds",
-                "When the last report arrived; 0 if there is none.",
+                "Unix time of the last report, or 0 if none has arrived.",
             )
             .with_value(last_report.unwrap_or_default().as_secs()),
             Metric::gauge(
                 "telemetry_receiver_last_counted_day_timestamp_seconds",
-                "When the last counted day began. That day is yesterday in UTC, unless counting is behind.",
+                "Unix time of the start of the last counted day. This is yesterday (UTC) unless counting is behind.",
             )
             .with_value(stored.last_counted_day.start_in_seconds()),
             Metric::gauge(
                 "telemetry_receiver_installations",
-                "Installations that reported within a week, except new ones.",
+                "Installations that reported in the last seven days, excluding new ones.",
             )
             .with_value(stored.installations),
             Metric::gauge(
@@ -197,7 +197,7 @@ mod tests {
 
         assert_eq!(
             statistics.counts().describe_since(&earlier).unwrap(),
-            "2 stored, 1 repeated, 1 without a known field, 1 refused with 400; dropped fields: 2"
+            "2 stored, 1 repeated, 1 with no known fields, 1 rejected with HTTP 400; dropped fields: 2"
         );
     }
 }

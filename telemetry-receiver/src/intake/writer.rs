@@ -40,7 +40,7 @@ pub(crate) struct Writer {
 /// Why a report was not stored. The sender can try again later.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 pub(crate) enum NotStored {
-    #[error("too many reports at once")]
+    #[error("too many concurrent reports")]
     Busy,
     /// The database can't be written, for this reason.
     #[error("{0}")]
@@ -73,11 +73,11 @@ impl Writer {
     /// Queues a job for the task, and waits for its result.
     async fn ask<T>(&self, job: impl FnOnce(Reply<T>) -> Job) -> Result<T, NotStored> {
         // Reports with a wrong day would stay in the totals for ever.
-        Day::check_clock().map_err(|_| NotStored::Failed("the clock of the receiver is wrong"))?;
+        Day::check_clock().map_err(|_| NotStored::Failed("the receiver's clock is wrong"))?;
 
         let (reply, result) = oneshot::channel();
         self.jobs.try_send(job(reply)).map_err(|_| NotStored::Busy)?;
-        result.await.unwrap_or(Err(NotStored::Failed("the receiver is stopping")))
+        result.await.unwrap_or(Err(NotStored::Failed("the receiver is shutting down")))
     }
 }
 
@@ -186,9 +186,9 @@ impl WritingTask {
 
         match &result {
             Err(cause) if !was_failing => {
-                tracing::error!("Can't store reports; senders try again later: {}", Problem::new(cause));
+                tracing::error!("Can't store reports, so senders will have to retry: {}", Problem::new(cause));
             }
-            Ok(_) if was_failing => tracing::info!("Reports are stored again"),
+            Ok(_) if was_failing => tracing::info!("Resumed storing reports"),
             _ => {}
         }
         result.map_err(|_| NotStored::Failed(UNAVAILABLE))

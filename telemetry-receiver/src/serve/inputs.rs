@@ -58,8 +58,11 @@ impl Inputs {
 
         let address = options.dashboard;
         if !address.ip().is_loopback() && passwords.is_none() && !options.public {
-            let fix = "give --password-file or --public, or a --dashboard on 127.0.0.1";
-            return Err(format!("other machines can reach the dashboard at {address}: {fix}").into());
+            let fix = "set --password-file or --public, or bind --dashboard to 127.0.0.1";
+            return Err(format!(
+                "the dashboard at {address} would be open to other machines without a password. Fix: {fix}"
+            )
+            .into());
         }
         Ok(Self { passwords, tokens, tls, catalogue, catalogue_file, answer, files })
     }

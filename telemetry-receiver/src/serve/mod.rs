@@ -43,9 +43,9 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(options: ServeOptions) -> Result<(), Failure> {
     let Signals { mut stopped, reload } =
-        Signals::catch().map_err(|cause| io::Error::other(format!("can't catch signals: {cause}")))?;
+        Signals::catch().map_err(|cause| io::Error::other(format!("can't install signal handlers: {cause}")))?;
     if let Err(problem) = Day::check_clock() {
-        tracing::error!("Reports are refused, because {problem}");
+        tracing::error!("Rejecting all reports: {problem}");
     }
 
     // Mistakes in files and addresses are found first, because opening the database may take long.
@@ -91,8 +91,8 @@ pub(crate) async fn run(options: ServeOptions) -> Result<(), Failure> {
     };
     let report_routes = intake::router(intake, monitoring::probes(writer.clone()));
 
-    tracing::info!("Taking reports at {}/v1/reports", report_server.url());
-    tracing::info!("The dashboard is at {}", dashboard_server.url());
+    tracing::info!("Accepting reports at {}/v1/reports", report_server.url());
+    tracing::info!("Serving the dashboard at {}", dashboard_server.url());
     system::notify_ready();
     tokio::join!(
         report_server.serve(report_routes, stopped.clone()),

@@ -43,7 +43,7 @@ pub(super) async fn log_each_minute(statistics: Arc<Statistics>) {
 
         let counts = statistics.counts();
         if let Some(line) = counts.describe_since(&logged) {
-            tracing::info!("Last minute: {line}");
+            tracing::info!("Reports in the last minute: {line}");
         }
         logged = counts;
     }

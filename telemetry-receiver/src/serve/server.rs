@@ -66,7 +66,8 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) async fn bind(address: SocketAddr, tls: Option<Arc<Live<TlsAcceptor>>>) -> Result<Self, Failure> {
         // It is transient: the port may belong to a receiver that is stopping, and this machine may get the address later.
-        let failure = |cause| Transient(format!("can't listen on {address}: {cause}. Choose another address or port"));
+        let failure =
+            |cause| Transient(format!("can't listen on {address}: {cause}. Fix: use a different address or port"));
         let listener = TcpListener::bind(address).await.map_err(failure)?;
         let address = listener.local_addr().map_err(failure)?;
 
@@ -124,8 +125,8 @@ fn most_connections(address: SocketAddr) -> u32 {
 
     if files < OPEN_FILES {
         tracing::warn!(
-            "{address} takes only {connections} connections at once, because this process may open only {files} files. \
-             For more, raise the hard limit of open files to {OPEN_FILES}"
+            "Limiting {address} to {connections} concurrent connections: the open file limit is {files}. \
+            Fix: raise the hard limit to {OPEN_FILES}"
         );
     }
     connections
@@ -142,7 +143,7 @@ async fn accept(listener: &TcpListener) -> TcpStream {
             Err(cause) if cause.kind() == io::ErrorKind::ConnectionAborted => {}
             // An error such as too many open files is gone when other connections close.
             Err(cause) => {
-                FIRST_ERROR.call_once(|| tracing::warn!("Can't accept a connection, and keeps trying: {cause}"));
+                FIRST_ERROR.call_once(|| tracing::warn!("Can't accept a connection, will keep retrying: {cause}"));
                 time::sleep(ACCEPT_PAUSE).await;
             }
         }

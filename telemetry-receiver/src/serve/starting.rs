@@ -21,7 +21,7 @@ use crate::intake::writer::NotStored;
 /// A normal start takes less time than this. Its first requests wait in the system's queue, and are not refused.
 const NORMAL_START: Duration = Duration::from_secs(2);
 
-const NOT_READY: &str = "the receiver is opening its database, which takes longer during an upgrade: try again later";
+const NOT_READY: &str = "the receiver is still opening its database, which takes longer after an upgrade; retry later";
 
 /// Says at `/livez` that the process works, and asks all other clients to come back, until the future is dropped.
 pub(super) async fn respond(

@@ -22,13 +22,13 @@ pub(super) fn read_acceptor(certificate_file: &Path, key_file: &Path) -> Result<
     let chain: Vec<_> =
         CertificateDer::pem_slice_iter(chain_text.as_bytes()).collect::<Result<_, _>>().unwrap_or_default();
     if chain.is_empty() {
-        let fix = "give a PEM file with the server's certificate first";
-        return Err(format!("{certificate_file} has no valid certificate: {fix}").into());
+        let fix = "use a PEM file that starts with the server certificate";
+        return Err(format!("no valid certificate found in {certificate_file}. Fix: {fix}").into());
     }
 
     let Ok(key) = PrivateKeyDer::from_pem_slice(key_text.as_bytes()) else {
-        let fix = "give a PEM file with a key that needs no password";
-        return Err(format!("{key_file} has no valid private key: {fix}").into());
+        let fix = "use a PEM file with an unencrypted key";
+        return Err(format!("no valid private key found in {key_file}. Fix: {fix}").into());
     };
 
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -37,7 +37,7 @@ pub(super) fn read_acceptor(certificate_file: &Path, key_file: &Path) -> Result<
     match config {
         Ok(config) => Ok(TlsAcceptor::from(Arc::new(config))),
         Err(rustls::Error::InconsistentKeys(_)) => {
-            Err(format!("the key {key_file} does not belong to the first certificate in {certificate_file}").into())
+            Err(format!("the key {key_file} doesn't match the first certificate in {certificate_file}").into())
         }
         Err(cause) => {
             Err(format!("can't use the certificate {certificate_file} with the key {key_file}: {cause}").into())

@@ -55,7 +55,7 @@ impl Upkeep {
             if let Err(cause) = &result
                 && !was_failing
             {
-                tracing::error!("Can't count the reports of the last days: {}", Problem::new(cause));
+                tracing::error!("Can't update the daily totals: {}", Problem::new(cause));
             }
             was_failing = result.is_err();
 
@@ -101,12 +101,12 @@ impl Upkeep {
     async fn count_and_delete(&self, today: Day, first_kept: Day) -> sqlx::Result<()> {
         let is_upgrade = self.store.has_old_reports().await?;
         if is_upgrade {
-            tracing::info!("Moving and counting the reports of an earlier release in the background");
+            tracing::info!("Migrating and recounting existing reports in the background");
         }
 
         self.store.keep_up(today, first_kept).await?;
         if is_upgrade {
-            tracing::info!("The upgrade of the database is finished");
+            tracing::info!("Database migration complete");
         }
         Ok(())
     }

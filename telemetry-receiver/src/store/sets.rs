@@ -332,6 +332,6 @@ where
 {
     fn decode(value: D::ValueRef<'r>) -> Result<Self, BoxDynError> {
         let bytes = <&'r [u8] as Decode<'r, D>>::decode(value)?;
-        Ok(Self::read(bytes).ok_or("a stored set of installations is damaged: run `telemetry-receiver verify`")?)
+        Ok(Self::read(bytes).ok_or("a stored installation set is damaged. Fix: run `telemetry-receiver verify`")?)
     }
 }

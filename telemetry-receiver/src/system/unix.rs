@@ -16,12 +16,12 @@ use tokio::time;
 
 use crate::failure::Failure;
 
-/// Completes "Run this command …" for a user who lacks rights.
+/// Completes "run this command …" for a user who lacks rights.
 pub(crate) const WITH_ALL_RIGHTS: &str = "with sudo";
 
-/// Completes "the receiver is running: …".
+/// The fix when a command can't run beside a receiver.
 pub(crate) const HOW_TO_STOP: &str = if cfg!(target_os = "linux") {
-    "stop it first, with `systemctl stop telemetry-receiver` if it is the service"
+    "stop it first (for the service, run `systemctl stop telemetry-receiver`)"
 } else {
     "stop it first"
 };
@@ -119,7 +119,7 @@ pub(crate) fn catch_stop_signals() -> io::Result<impl Future<Output = ()>> {
             _ = terminate.recv() => {}
         }
         if env::var_os("KUBERNETES_SERVICE_HOST").is_some() {
-            tracing::info!("Stopping in 5 seconds, after Kubernetes has found out");
+            tracing::info!("Shutting down in 5 seconds, so that Kubernetes can stop routing traffic here");
             let _ = time::timeout(KUBERNETES_DELAY, interrupt.recv()).await;
         }
     })
@@ -153,7 +153,7 @@ pub(crate) fn notify_ready() {
 
     let sent = address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(b"READY=1", &address));
     if let Err(cause) = sent {
-        tracing::error!("Can't tell systemd that the receiver has started: {cause}");
+        tracing::error!("Can't notify systemd that the receiver is ready: {cause}");
     }
 }
 
@@ -175,6 +175,6 @@ pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
     command.args(env::args_os().skip(1)).env("SSL_CERT_FILE", NO_AUTHORITIES).env_remove("SSL_CERT_DIR");
     let cause = command.exec();
 
-    let problem = "can't start again with the authority of the database's URL";
-    Err(format!("{problem}: {cause}. Leave out sslrootcert, and set SSL_CERT_FILE").into())
+    let problem = "can't restart the process to apply sslrootcert";
+    Err(format!("{problem}: {cause}. Fix: remove sslrootcert and set SSL_CERT_FILE instead").into())
 }

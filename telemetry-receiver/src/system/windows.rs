@@ -94,5 +94,6 @@ pub(crate) fn notify_ready() {}
 
 /// A program can't replace itself here. Going on would trust more authorities than the operator named.
 pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
-    Err("sslrootcert can't name a file on Windows: set sslrootcert=system, and name the file in SSL_CERT_FILE".into())
+    Err("sslrootcert can't be a file on Windows. Fix: set sslrootcert=system and point SSL_CERT_FILE at the file"
+        .into())
 }

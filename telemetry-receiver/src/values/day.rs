@@ -40,7 +40,11 @@ impl Day {
     /// Fails if the clock of this machine is wrong.
     pub(crate) fn check_clock() -> Result<(), String> {
         let today = Self::today();
-        if today >= FIRST_RECEIVER { Ok(()) } else { Err(format!("the clock of this machine shows {today}: set it")) }
+        if today >= FIRST_RECEIVER {
+            Ok(())
+        } else {
+            Err(format!("the system clock is wrong (it shows {today}). Fix: set the correct date"))
+        }
     }
 
     pub(crate) fn date(self) -> Date {
@@ -105,7 +109,7 @@ impl FromStr for Day {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let date: Date = text.parse().map_err(|_| "write it as 2026-11-28")?;
+        let date: Date = text.parse().map_err(|_| "expected a date, such as 2026-11-28")?;
         Ok(Self(date.duration_since(EPOCH).as_hours() / 24))
     }
 }
@@ -142,6 +146,6 @@ impl FromStr for Days {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let (first, last) = text.split_once("..").unwrap_or((text, text));
         let days = Self { first: first.parse()?, last: last.parse()? };
-        if days.first <= days.last { Ok(days) } else { Err("the earlier day comes first") }
+        if days.first <= days.last { Ok(days) } else { Err("expected the earlier date first") }
     }
 }

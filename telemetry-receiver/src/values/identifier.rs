@@ -59,7 +59,7 @@ pub(crate) fn is_placeholder(identifier: &str) -> bool {
 /// Reads the identifier of an installation from the command line. A placeholder is valid here, because a database can
 /// have reports under one, and `erase` and `export` have to find them.
 pub(crate) fn installation(text: &str) -> Result<String, &'static str> {
-    read(text)?.ok_or("no installation has this identifier")
+    read(text)?.ok_or("expected an identifier that isn't empty or all zeros")
 }
 
 /// The secret of one database. Without it, nobody can test whether a hash there belongs to a guessed identifier.
@@ -69,11 +69,11 @@ impl Key {
     /// Reads a key file.
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text =
-            read_text(path).map_err(|cause| format!("{cause}. Give the key file of this database as --key-file"))?;
+            read_text(path).map_err(|cause| format!("{cause}. Fix: set --key-file to this database's key file"))?;
 
         let secret = text.trim();
         if secret.len() != 2 * KEY_BYTES || !secret.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err(format!("{} is not a key file: it must have 64 hexadecimal digits", path.display()).into());
+            return Err(format!("invalid key file {}: expected 64 hexadecimal digits", path.display()).into());
         }
 
         // HMAC takes keys of any length.
@@ -84,7 +84,7 @@ impl Key {
     pub(crate) fn read_or_create(path: &Path) -> Result<Self, Failure> {
         match create_key_file(path) {
             Err(cause) if cause.kind() != ErrorKind::AlreadyExists => {
-                let help = "It needs a directory that exists and can be written";
+                let help = "Fix: make sure that its directory exists and is writable";
                 Err(format!("can't create the key file {}: {cause}. {help}", path.display()).into())
             }
             _ => Self::read(path),

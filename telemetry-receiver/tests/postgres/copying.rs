@@ -45,8 +45,8 @@ fn import(receiver: &Receiver, options: &[&str], days: u64, keys: &[u128]) {
 #[track_caller]
 fn check(receiver: &Receiver, reports: u64, requests: u64) {
     let verified = receiver.succeed(&["verify"]);
-    let expected = format!("The totals of {reports} report");
-    assert!(verified.starts_with(&expected) && verified.ends_with("are right\n"), "{expected} {verified}");
+    let expected = format!("Recounted {reports} report");
+    assert!(verified.starts_with(&expected) && verified.contains("totals are correct"), "{expected} {verified}");
     let found = receiver.export(&[]).iter().filter_map(|line| line["fields"]["acme.requests"].as_u64()).sum::<u64>();
     assert_eq!(found, requests);
 }

@@ -20,8 +20,8 @@ fn verify(receiver: &Receiver, port: &str, parameters: &str, variables: &[(&str,
     text
 }
 
-const RIGHT: &str = "The totals of 0 reports of 0 days are right\n";
-const WRONG: &str = "unknown authority. Check sslmode, sslrootcert";
+const RIGHT: &str = "Recounted 0 reports from 0 days: totals are correct up to yesterday (today's aren't checked)\n";
+const WRONG: &str = "unknown certificate authority). Fix: check sslmode, sslrootcert";
 
 #[test]
 fn the_certificate_of_the_server_is_checked() {

@@ -25,7 +25,7 @@ start() {
 
 telemetry-receiver() {
     case $1 in
-        serve) start telemetry-receiver "The dashboard is at" "$@" ;;
+        serve) start telemetry-receiver "Serving the dashboard at" "$@" ;;
         *) command telemetry-receiver "$@" ;;
     esac
 }
@@ -44,7 +44,11 @@ await() { until grep --quiet --no-messages "$@"; do sleep 0.05; done; }
 sudo() { "$@"; }
 
 # Unless the block starts or replaces a receiver, one runs already.
-[[ $code =~ telemetry-receiver\ (serve|restore) ]] || telemetry-receiver serve >&2
+if [[ $code = *https://localhost:8480* ]]; then
+    telemetry-receiver serve --tls-cert cert.pem --tls-key key.pem --token-file tokens.txt >&2
+elif [[ ! $code =~ telemetry-receiver\ (serve|restore) ]]; then
+    telemetry-receiver serve >&2
+fi
 
 # Most commands with `sudo` show what installed services have done. So an agent runs, too, and has sent its first report.
 if [[ $code = "sudo telemetry-"* && ! $code =~ receiver\ (backup|restore|copy) ]]; then
@@ -54,6 +58,9 @@ if [[ $code = "sudo telemetry-"* && ! $code =~ receiver\ (backup|restore|copy) ]
     telemetry-agent run --first-report 0s >&2
     await --recursive --include status.json '"sent' "$TELEMETRY_AGENT_STATE_DIR"
 fi
+
+# A block that changes a backup needs one.
+[[ $code != *"--database backup.sqlite"* ]] || telemetry-receiver backup backup.sqlite >&2
 
 case $language in
     sh) eval "$code" 2>&1 ;;

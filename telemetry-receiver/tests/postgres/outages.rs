@@ -21,11 +21,11 @@ fn reports_are_refused_until_the_server_answers() {
     let expect_outage = |node| {
         let refused = post(node);
         assert_eq!(refused.status, 503);
-        assert!(refused.body.contains("can't be used"), "{}", refused.body);
+        assert!(refused.body.contains("is unavailable"), "{}", refused.body);
         assert!(refused.head.contains("retry-after: "), "{}", refused.head);
         let ready = get(&receiver.reports, "/readyz");
         assert_eq!(ready.status, 503);
-        assert_eq!(ready.body, "the database can't be used now: the log of the receiver says why\n");
+        assert_eq!(ready.body, "the database is unavailable; see the receiver's log for details\n");
         assert_eq!(get(&receiver.reports, "/livez").status, 200);
     };
 
@@ -66,7 +66,7 @@ fn a_start_waits_for_locked_tables_and_obeys_signals() {
         let mut command = receiver.command(&["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]);
         command.args(["--database", &url]).stderr(File::create(receiver.path("second.log")).unwrap());
         let child = command.spawn().unwrap();
-        wait_until(|| log().contains("Waiting for another program that has locked the database"));
+        wait_until(|| log().contains("Waiting for another program to release the database lock"));
         child
     };
     let stop = |mut child: Child| {
@@ -79,7 +79,7 @@ fn a_start_waits_for_locked_tables_and_obeys_signals() {
     let waiting = start();
     lock.kill().unwrap();
     lock.wait().unwrap();
-    wait_until(|| log().contains("Taking reports"));
+    wait_until(|| log().contains("Accepting reports"));
     stop(waiting);
 }
 
@@ -103,7 +103,7 @@ fn a_read_only_server_is_left() {
     old.set("default_transaction_read_only", "on");
     let refused = post(2);
     assert_eq!(refused.status, 503);
-    assert!(refused.body.contains("can't be used"), "{}", refused.body);
+    assert!(refused.body.contains("is unavailable"), "{}", refused.body);
 
     fs::remove_file(&name).unwrap();
     symlink(&new.directory, &name).unwrap();
@@ -136,6 +136,6 @@ fn the_next_server_of_the_url_takes_over() {
     wait_until(|| post(3).is_stored());
 
     let verified = receiver.succeed(&["verify", "--database", &url]);
-    assert!(verified.starts_with("The totals of 2 reports"), "{verified}");
+    assert!(verified.starts_with("Recounted 2 reports"), "{verified}");
     assert_eq!(first.sql("postgres", "SELECT COUNT(*) FROM usage"), "1\n");
 }

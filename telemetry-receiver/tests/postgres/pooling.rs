@@ -91,11 +91,12 @@ fn a_pool_of_transactions_loses_no_report() {
     other.wait().unwrap();
 
     let log = receivers.each_ref().map(Receiver::log).concat();
-    let is_other_failure = |line: &&str| line.contains("Can't store reports") && !line.contains("no free connection");
+    let is_other_failure =
+        |line: &&str| line.contains("Can't store reports") && !line.contains("waiting for a database connection");
     assert_eq!(log.lines().find(is_other_failure), None);
 
     let verified = receivers[0].succeed(&["verify", "--database", &url]);
-    assert!(verified.starts_with("The totals of 240 reports"), "{verified}");
+    assert!(verified.starts_with("Recounted 240 reports"), "{verified}");
 
     // The settings of the shared connections stay as they were.
     let mut psql = server.command("psql", &["--no-psqlrc", "--quiet", "--tuples-only", "--no-align"]);

@@ -49,7 +49,10 @@ fn a_database_of_the_first_release_is_used_whole() {
     let receiver = Receiver::start();
     server.sql("postgres", DATABASE);
     let verified = receiver.succeed(&["verify", "--database", &server.url("postgres")]);
-    assert_eq!(verified, "The totals of 4 reports of 1 day are right\n");
+    assert_eq!(
+        verified,
+        "Recounted 4 reports from 1 day: totals are correct up to yesterday (today's aren't checked)\n"
+    );
 }
 
 #[test]
@@ -61,7 +64,7 @@ fn receivers_that_start_together_create_the_tables_once() {
     thread::scope(|scope| {
         let threads = [(); 4].map(|()| scope.spawn(verify));
         for thread in threads {
-            assert!(thread.join().unwrap().ends_with("are right\n"));
+            assert!(thread.join().unwrap().contains("totals are correct"));
         }
     });
 }
@@ -107,7 +110,7 @@ fn all_receivers_need_the_same_key() {
 
     let serve = ["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"];
     let message = fail(receiver.command(&serve).args(["--key-file", "other.key"]));
-    assert!(message.contains("another key file"), "{message}");
+    assert!(message.contains("key file doesn't match"), "{message}");
     let message = fail(receiver.command(&serve).env_remove("TELEMETRY_RECEIVER_KEY_FILE"));
     assert!(message.contains("telemetry-receiver key FILE"), "{message}");
 
@@ -128,6 +131,8 @@ fn a_new_database_needs_utf_8() {
     };
 
     let refused = create("latin", "LATIN1");
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("LATIN1: create it with ENCODING 'UTF8'"));
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("LATIN1. Fix: recreate the database with ENCODING 'UTF8'")
+    );
     assert!(create("unicode", "UTF8").status.success());
 }

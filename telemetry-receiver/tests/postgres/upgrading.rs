@@ -9,7 +9,7 @@ use crate::support::{Receiver, get, post, report, try_ask, wait_until};
 /// The database of commit bee869b with four reports.
 const EARLIER: &str = include_str!("../data/postgres-bee869b.sql");
 
-const VERIFIED: &str = "The totals of 4 reports of 1 day are right\n";
+const VERIFIED: &str = "Recounted 4 reports from 1 day: totals are correct up to yesterday (today's aren't checked)\n";
 
 /// A server whose database `telemetry` is of an earlier release.
 struct Upgrade {

@@ -96,13 +96,13 @@ fn invalid_requests_are_told_what_is_wrong() {
         assert!(reply.body.contains(message), "{headers:?} {body:.40}: {}", reply.body);
     };
 
-    check(&["Content-Encoding: br"], VALID, 415, "or with gzip");
-    check(&["ce-source: urn:telemetry-product:KurrentDB"], VALID, 422, "reports of Acme Server only");
+    check(&["Content-Encoding: br"], VALID, 415, "expected gzip or none");
+    check(&["ce-source: urn:telemetry-product:KurrentDB"], VALID, 422, "only accepts reports from Acme Server");
 
     check(&[], "", 400, "not valid JSON");
     check(&[], "{", 400, "not valid JSON");
     check(&[], "[]", 400, "a JSON object");
-    check(&[], "[5]", 400, "or a list of them");
+    check(&[], "[5]", 400, "or an array of objects");
     check(&[], &"[".repeat(100_000), 400, "recursion limit");
 
     check(&[], "{}", 422, "no field");
@@ -148,7 +148,7 @@ fn of_a_list_all_reports_are_taken_or_none() {
 
     let refused = post("b", &["26.1.0", "none"]);
     assert_eq!(refused.status, 422);
-    assert!(refused.body.contains("report 2 in the list"), "{}", refused.body);
+    assert!(refused.body.contains("report 2 in the array"), "{}", refused.body);
     receiver.verify(2);
 
     // More than the database takes in one statement.

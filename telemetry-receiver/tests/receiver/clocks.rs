@@ -49,8 +49,8 @@ fn an_import_skips_days_that_never_were() {
     let imported = receiver.import(&options, lines.clone());
     assert!(imported.starts_with("Imported 20 reports\n"), "{imported}");
     for expected in [
-        "Skipped, the day can't be right:\n  0001-01-01 (1 report)\n  1970-01-01 (1 report)\n  1999-12-31 (1 report)\n  2999-01-01 (1 report)\n",
-        "Skipped 1 unreadable line: line 23 of export: at is 46357.3: write times as 2026-11-28T08:00:00Z",
+        "Skipped days with an implausible date:\n  0001-01-01 (1 report)\n  1970-01-01 (1 report)\n  1999-12-31 (1 report)\n  2999-01-01 (1 report)\n",
+        "Skipped 1 unreadable line:\n  line 23 of export: expected a timestamp such as 2026-11-28T08:00:00Z in at, found 46357.3",
     ] {
         assert!(imported.contains(expected), "{expected}: {imported}");
     }

@@ -47,7 +47,7 @@ fn check_repair(receiver: &Receiver) {
     let message = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
 
     assert_eq!(output.status.code(), Some(1), "{message}");
-    assert!(message.contains(&format!("{DAY} damaged sets")), "{message}");
+    assert!(message.contains(&format!("{DAY} damaged installation sets")), "{message}");
 }
 
 #[test]
@@ -105,8 +105,8 @@ fn a_damaged_day_without_reports_can_be_erased() {
 
     let erase = ["erase", "--day", DAY, "--totals"];
     let dry_run = receiver.succeed(&[&erase[..], &["--dry-run"]].concat());
-    assert_eq!(dry_run, format!("{DAY}: totals of 3 reports\nWould erase 0 reports, and the totals of 1 day\n"));
-    assert_eq!(receiver.succeed(&erase), "Erased 0 reports, and the totals of 1 day\n");
+    assert_eq!(dry_run, format!("{DAY}: totals for 3 reports\nWould erase 0 reports and the totals for 1 day\n"));
+    assert_eq!(receiver.succeed(&erase), "Erased 0 reports and the totals for 1 day\n");
 
     receiver.verify(15);
     assert_eq!(receiver.days().len(), 19);

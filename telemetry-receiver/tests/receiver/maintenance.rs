@@ -21,11 +21,11 @@ fn an_export_is_imported_once() {
 
     assert_eq!(
         receiver.import(&[], lines.clone()),
-        "Imported 1 report; skipped 1 known already; skipped 1 made without consent\n"
+        "Imported 1 report; skipped 1 already stored; skipped 1 collected without consent\n"
     );
     assert_eq!(
         receiver.import(&[], lines),
-        "Imported 0 reports; skipped 2 known already; skipped 1 made without consent\n"
+        "Imported 0 reports; skipped 2 already stored; skipped 1 collected without consent\n"
     );
 }
 
@@ -115,7 +115,7 @@ fn erasing_waits_for_readers_or_fails() {
         sqlx::query("SELECT day FROM usage").fetch_all(&mut *reading).await?;
         Ok(receiver.fail(&["erase", "--installation", &uuid(1)]))
     });
-    assert!(message.contains("still in the database's log"), "{message}");
+    assert!(message.contains("still in the write-ahead log"), "{message}");
 
     receiver.run(&["erase", "--installation", &uuid(1)]);
     assert!(!receiver.knows("26.1.77"));

@@ -42,24 +42,24 @@ fn mistakes_are_told_in_one_line() {
     write_database(&directory.join("lost.sqlite"), "CREATE TABLE receipt (key TEXT)");
     for (options, expected) in [
         ("--lisen 127.0.0.1:0", "'--listen'"),
-        ("--listen localhost", "an IP address and a port"),
+        ("--listen localhost", "an IP address and port"),
         ("--dashboard 0.0.0.0:0", "--password-file"),
         ("--database other.sqlite", "another program"),
-        ("--database text", "another program"),
-        ("--database none/telemetry.sqlite", "a directory that exists"),
-        ("--database /proc/telemetry.sqlite", "can be written"),
-        ("--database lost.sqlite", "Give the key file of this database"),
-        ("--key-file text", "is not a key file"),
+        ("--database text", "isn't a receiver database"),
+        ("--database none/telemetry.sqlite", "its directory exists"),
+        ("--database /proc/telemetry.sqlite", "writable"),
+        ("--database lost.sqlite", "set --key-file to this database's key file"),
+        ("--key-file text", "invalid key file"),
         ("--token-file empty", "is empty"),
         ("--token-file none", "can't read none"),
-        ("--catalogue text", "not JSON"),
+        ("--catalogue text", "not valid JSON"),
         ("--answer none", "can't read none"),
         ("--country-header CF:Country", "invalid HTTP header name"),
         ("--catalogue field.json", "expected one of `flag`, `count`"),
         ("--tls-cert cert.pem", "--tls-key"),
-        ("--tls-cert text --tls-key other.pem", "text has no valid certificate"),
-        ("--tls-cert cert.pem --tls-key text", "text has no valid private key"),
-        ("--tls-cert cert.pem --tls-key other.pem", "does not belong to"),
+        ("--tls-cert text --tls-key other.pem", "no valid certificate found in text"),
+        ("--tls-cert cert.pem --tls-key text", "no valid private key found in text"),
+        ("--tls-cert cert.pem --tls-key other.pem", "doesn't match the first certificate"),
         ("--retention 90", "90d"),
     ] {
         let arguments = format!("serve --listen 127.0.0.1:0 --dashboard 127.0.0.1:0 {options}");
@@ -76,9 +76,9 @@ fn mistakes_are_told_in_one_line() {
     let receiver = Receiver::start();
     receiver.succeed(&["key", "other.key"]);
     for (arguments, expected) in [
-        (["verify", "--key-file", "other.key"], "another key file"),
-        (["verify", "--key-file", "log"], "is not a key file"),
-        (["verify", "--database", "none.sqlite"], "there is no database none.sqlite"),
+        (["verify", "--key-file", "other.key"], "key file doesn't match"),
+        (["verify", "--key-file", "log"], "invalid key file"),
+        (["verify", "--database", "none.sqlite"], "none.sqlite: the file doesn't exist"),
     ] {
         let message = receiver.fail(&arguments);
         assert!(message.contains(expected), "{message}");
@@ -95,7 +95,7 @@ fn transient_failures_have_another_exit_code() {
     let mut serve = command(directory.path(), directory.path(), &[]);
     let output = serve.args(["serve", "--listen", &address, "--dashboard", "127.0.0.1:0"]).output().unwrap();
     let message = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.code() == Some(1) && message.contains("Choose another address or port"), "{message}");
+    assert!(output.status.code() == Some(1) && message.contains("use a different address or port"), "{message}");
     let unit = Page::read("packaging/telemetry-receiver.service").unwrap().text;
     assert!(unit.contains("\nRestart=on-failure\n") && unit.contains("\nRestartPreventExitStatus=2\n"));
 }

@@ -41,7 +41,7 @@ fn forged_reports_are_erased_by_the_filters_of_the_page() {
 
     let nights = format!("{}..{}", date(2), date(1));
     let options = ["erase", "--day", &nights, "--where", "version=9.9&environment.os=Debian", "--first-time"];
-    let table = [2, 1].map(|days| format!("{}: 15 reports of 15 installations; 10 not affected\n", date(days)));
+    let table = [2, 1].map(|days| format!("{}: 15 reports from 15 installations; 10 not affected\n", date(days)));
     let dry_run = receiver.succeed(&[&options[..], &["--dry-run"]].concat());
     assert_eq!(dry_run, format!("{}Would erase 30 reports\n", table.concat()));
     receiver.verify(73);
@@ -51,7 +51,7 @@ fn forged_reports_are_erased_by_the_filters_of_the_page() {
     assert_eq!(counts(&receiver)[13..], [10; 3]);
 
     // They were real after all.
-    assert_eq!(receiver.import(&TABLE, lines), "Imported 30 reports; skipped 43 known already\n");
+    assert_eq!(receiver.import(&TABLE, lines), "Imported 30 reports; skipped 43 already stored\n");
     assert_eq!(receiver.succeed(&["erase", "--day", &date(3)]), "Erased 10 reports\n");
 }
 
@@ -98,7 +98,7 @@ fn an_erased_installation_does_not_come_back() {
     assert_eq!(receiver.succeed(&["erase", "--installation", &uuid(1)]), "Erased 3 reports\n");
 
     let imported = receiver.import(&TABLE, lines());
-    assert!(imported.contains("skipped 4 of erased installations"), "{imported}");
+    assert!(imported.contains("skipped 4 from erased installations"), "{imported}");
     assert_eq!(counts(&receiver), [1; 4]);
     receiver.verify(4);
 }
@@ -126,14 +126,14 @@ fn erase_says_why_it_finds_nothing() {
     let receiver = Receiver::start();
 
     let erase = |options: &[&str]| receiver.succeed(&[&["erase"], options].concat());
-    assert!(erase(&["--day", &date(1)]).contains("Is it the right --database?"));
+    assert!(erase(&["--day", &date(1)]).contains("Fix: check --database"));
     receiver.import(&TABLE, [row(1, &of(1, "26.1.0"))]);
     for (options, expected) in [
-        (&["--installation", &uuid(2)][..], "marks with \"installation\""),
+        (&["--installation", &uuid(2)][..], "marks as \"installation\""),
         (&["--day", &date(2)], &*format!("from {}", date(1))),
         // Filters can be copied from the address of a page.
-        (&["--day", &date(1), "--where", "?environment.os=Rocky+Linux"], "fits the other options"),
-        (&["--day", &date(1), "--where", "environment.os=Rocky%20Linux"], "fits the other options"),
+        (&["--day", &date(1), "--where", "?environment.os=Rocky+Linux"], "match the other options"),
+        (&["--day", &date(1), "--where", "environment.os=Rocky%20Linux"], "match the other options"),
     ] {
         let message = erase(options);
         assert!(message.starts_with("Nothing to erase: ") && message.contains(expected), "{message}");
@@ -154,7 +154,7 @@ fn a_report_in_several_files_counts_once() {
     }
 
     let imported = receiver.succeed(&[&["import", "one", "other"], &TABLE[..]].concat());
-    assert_eq!(imported, "Imported 4 reports; skipped 4 known already\n");
+    assert_eq!(imported, "Imported 4 reports; skipped 4 already stored\n");
     assert_eq!(counts(&receiver), [2; 2]);
 }
 
@@ -168,10 +168,10 @@ fn equal_reports_of_one_node_and_day_are_named_as_likely_retries() {
 
     assert_eq!(
         receiver.import(&TABLE, rows.clone()),
-        "Imported 7 reports\n2 reports had the same content as an earlier one of the same node and day. \
-        If that was a sender's retry, its counters count twice\n"
+        "Imported 7 reports\n2 reports duplicated an earlier one from the same node and day. \
+        If these were retries, their counters were added twice\n"
     );
-    assert_eq!(receiver.import(&TABLE, rows), "Imported 0 reports; skipped 7 known already\n");
+    assert_eq!(receiver.import(&TABLE, rows), "Imported 0 reports; skipped 7 already stored\n");
 }
 
 #[test]
@@ -183,8 +183,8 @@ fn a_report_is_recognised_by_its_content() {
     // The other collector stored them in another order, and has one more.
     let rows =
         || [(); 3].map(|()| row(0, &json!({ "environment": { "coreCount": 4, "os": "Debian" }, "version": "26.1.0" })));
-    assert_eq!(receiver.import(&TABLE, rows()), "Imported 1 report; skipped 2 known already\n");
-    assert_eq!(receiver.import(&TABLE, rows()), "Imported 0 reports; skipped 3 known already\n");
+    assert_eq!(receiver.import(&TABLE, rows()), "Imported 1 report; skipped 2 already stored\n");
+    assert_eq!(receiver.import(&TABLE, rows()), "Imported 0 reports; skipped 3 already stored\n");
     receiver.verify(3);
 }
 
@@ -196,11 +196,11 @@ fn the_line_can_be_the_report() {
     let dated = json!({ "version": "26.1.0", "at": time(0) });
     assert_eq!([&sent, &dated].map(|body| receiver.post(&[], body).status), [202; 2]);
     let lines = [(); 3].map(|()| dated.clone());
-    assert_eq!(receiver.import(&["--time", "at"], lines), "Imported 1 report; skipped 2 known already\n");
+    assert_eq!(receiver.import(&["--time", "at"], lines), "Imported 1 report; skipped 2 already stored\n");
 
     let mut row = row(1, &sent);
     row["country"] = json!("DE");
-    assert!(receiver.import(&["--time", "received_at"], [row]).contains("by --report"));
+    assert!(receiver.import(&["--time", "received_at"], [row]).contains("with --report"));
 }
 
 /// Several files at once, as people save them.
@@ -231,7 +231,7 @@ fn files_may_have_any_order_and_encoding() {
 
     let imported = receiver.succeed(&[&["import", "broken", "array", "powershell", "lines"], &TABLE[..]].concat());
     assert!(imported.starts_with("Imported 7 reports\n"), "{imported}");
-    assert!(imported.contains("Skipped 1 unreadable line: line 2 of broken: not JSON"), "{imported}");
+    assert!(imported.contains("Skipped 1 unreadable line:\n  line 2 of broken: not valid JSON"), "{imported}");
     assert_eq!(counts(&receiver), [1; 7]);
 }
 
@@ -249,15 +249,15 @@ fn import_names_what_it_skips() {
     fs::write(receiver.path("table.csv"), format!("received_at;country;id;body;version\r\n{}", rows.concat())).unwrap();
 
     let imported = receiver.succeed(&[&["import", "table.csv"], &TABLE[..]].concat());
-    let expected = r#"Imported 2 reports; updated 1 by the catalogue
-Left out values that are not a number, and kept the rest of their reports:
+    let expected = r#"Imported 2 reports; updated 1 to match the catalogue
+Dropped these values (not a number) but kept the rest of each report:
   environment.coreCount, such as "many" (1 report)
-Left out values that are not in the catalogue, and kept the rest of their reports:
+Dropped these values (not in the catalogue) but kept the rest of each report:
   id (3 reports)
   environment.gpus (1 report)
-Counted as other, not one of its labels:
+Counted these unlisted labels as "other":
   environment.os: "BeOS" (1 report)
-To count new fields and labels, add them to the catalogue, and import the files again. Days whose reports are deleted also need --replace
+To include new fields and labels, add them to the catalogue and import the files again. For days whose reports have expired, also pass --replace
 "#;
     assert_eq!(imported, expected);
 
@@ -273,12 +273,12 @@ fn mistakes_in_files_are_named_before_anything_is_stored() {
     let receiver = Receiver::start();
     let without_mark = json!({ "text": "{}", "time": time(1) }).to_string();
     for (text, options, expected) in [
-        ("time,body\n", &TABLE[..], "no columns are named received_at and body, but time, body"),
-        (r#"{"at":"2026-11-28","report":{}}"#, &TABLE, "it has no received_at, but at, report"),
-        (r#"{"received_at":"28/11/2026","body":{}}"#, &TABLE, "write times as 2026-11-28T08:00:00Z"),
+        ("time,body\n", &TABLE[..], "expected columns named received_at and body (found time, body)"),
+        (r#"{"at":"2026-11-28","report":{}}"#, &TABLE, "no field named received_at (found at, report)"),
+        (r#"{"received_at":"28/11/2026","body":{}}"#, &TABLE, "expected a timestamp such as 2026-11-28T08:00:00Z"),
         (r#"{"version":"26.1.0"}"#, &[], "--time received_at"),
-        ("a,b\n", &[], "not a line of an export"),
-        (&without_mark, &[], "made with consent"),
+        ("a,b\n", &[], "expected a line from `telemetry-agent export`"),
+        (&without_mark, &[], "which reports had consent"),
     ] {
         fs::write(receiver.path("table"), text).unwrap();
         let message = receiver.fail(&[&["import", "table"], options].concat());
@@ -306,12 +306,12 @@ fn importing_again_adds_new_fields() {
     ]);
     fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
     let options = [&TABLE[..], &["--catalogue", "catalogue"]].concat();
-    assert_eq!(receiver.import(&options, rows()), "Imported 0 reports; updated 3 by the catalogue\n");
+    assert_eq!(receiver.import(&options, rows()), "Imported 0 reports; updated 3 to match the catalogue\n");
 
     // Without the catalogue, the reports would tell less.
     for options in [&options[..], &TABLE] {
         let imported = receiver.import(options, rows());
-        assert_eq!(imported.lines().next(), Some("Imported 0 reports; skipped 3 known already"));
+        assert_eq!(imported.lines().next(), Some("Imported 0 reports; skipped 3 already stored"));
     }
     assert_eq!(counts(&receiver), [2]);
 
@@ -322,7 +322,7 @@ fn importing_again_adds_new_fields() {
 
     fields[0]["release"] = json!(true);
     fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
-    assert_eq!(receiver.import(&options, rows()), "Imported 0 reports; updated 3 by the catalogue\n");
+    assert_eq!(receiver.import(&options, rows()), "Imported 0 reports; updated 3 to match the catalogue\n");
     assert!(receiver.table("releases").iter().all(|row| row["release"] == "7.2"));
     receiver.verify(3);
 }
@@ -339,7 +339,7 @@ fn importing_again_completes_equal_reports_in_a_file_that_begins_with_the_newest
     fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
     let imported = receiver.import(&[&TABLE[..], &["--catalogue", "catalogue"]].concat(), rows());
 
-    assert_eq!(imported, "Imported 0 reports; updated 2 by the catalogue\n");
+    assert_eq!(imported, "Imported 0 reports; updated 2 to match the catalogue\n");
     assert_eq!(receiver.export(&[])[0]["fields"]["jobs"], 10);
 }
 
@@ -368,7 +368,7 @@ fn import_names_a_retention_that_keeps_all_days() {
     assert!(imported.contains("420 days old") && imported.contains("--retention 510d"), "{imported}");
 
     let imported = receiver.import(&[&TABLE[..], &["--retention", "510d"]].concat(), rows(&[420]));
-    assert_eq!(imported, "Imported 0 reports; skipped 1 known already\n");
+    assert_eq!(imported, "Imported 0 reports; skipped 1 already stored\n");
 
     // On the first start, the receiver doubts its clock. On the second, it deletes what is too old.
     for day in ["2027-03-21T12:00:00Z", "2027-03-22T12:00:00Z"] {

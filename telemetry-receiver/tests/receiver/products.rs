@@ -77,16 +77,17 @@ fn the_catalogue_of_a_product_takes_all_its_reports() {
           {"path": "search.engine", "type": "label", "labels": ["Lucene 9.1"]},
           {"path": "search.hits", "type": "count", "unit": "%", "feature": false},
           {"path": "search.load", "type": "number"},
-          {"path": "build", "type": "ignored", "meaning": "Not stored: an address, a name or a path can identify someone."},
-          {"path": "sentAt", "type": "ignored", "meaning": "Not stored: a point in time, which is different in each report."}
+          {"path": "build", "type": "ignored", "meaning": "Not stored: addresses, names and paths could identify someone."},
+          {"path": "sentAt", "type": "ignored", "meaning": "Not stored: timestamps differ in every report."}
         ]
     "#]].assert_eq(&proposal.catalogue);
     expect![[r#"
         Read 12 reports.
-        id tells installations apart.
-        appVersion is the release.
-        Described 15 new fields, 2 of them as "ignored": the receiver will not store those.
-        Left out 1 field, empty or sent by fewer than three installations: edition
+        Installation identifier: id
+        Product version: appVersion
+        Added 15 fields to the catalogue.
+        These fields are marked "ignored" and will not be stored: build, sentAt
+        Skipped 1 field (empty, or sent by fewer than three installations): edition
     "#]]
     .assert_eq(&proposal.notes);
 
@@ -119,7 +120,7 @@ fn builds_from_source_leave_the_release_a_version() {
         ]
     "#]]
     .assert_eq(&proposal.catalogue);
-    assert!(proposal.notes.contains("version is the release"), "{}", proposal.notes);
+    assert!(proposal.notes.contains("Product version: version"), "{}", proposal.notes);
 }
 
 #[test]
@@ -131,16 +132,17 @@ fn a_key_that_all_reports_have_is_not_the_installation() {
     expect![[r#"
         [
           {"path": "workers", "type": "count"},
-          {"path": "write_key", "type": "ignored", "meaning": "Not stored: an identifier that is not known to be that of the installation."}
+          {"path": "write_key", "type": "ignored", "meaning": "Not stored: this identifier may not be the installation's."}
         ]
     "#]].assert_eq(&proposal.catalogue);
     expect![[r#"
         Read 20 reports.
-        Found no field that tells installations apart, so the dashboard will count reports.
-          If there is one, give it "type": "identifier" and "installation": true.
-        Found no field with the release.
-          If one has your product's version as text, give it "type": "version" and "release": true.
-        Described 2 new fields, 1 of them as "ignored": the receiver will not store those.
+        No installation identifier found, so the dashboard will count reports instead of installations.
+          If your reports have one, set "type": "identifier" and "installation": true on it.
+        No product version found.
+          If a field contains the version as a string, set "type": "version" and "release": true on it.
+        Added 2 fields to the catalogue.
+        These fields are marked "ignored" and will not be stored: write_key
     "#]]
     .assert_eq(&proposal.notes);
 }
@@ -155,17 +157,18 @@ fn doubts_are_told_with_their_candidates() {
         [
           {"path": "coreVersion", "type": "version"},
           {"path": "uiVersion", "type": "version"},
-          {"path": "id", "type": "ignored", "meaning": "Not stored: an identifier that is not known to be that of the installation."},
-          {"path": "licenseKey", "type": "ignored", "meaning": "Not stored: an identifier that is not known to be that of the installation."}
+          {"path": "id", "type": "ignored", "meaning": "Not stored: this identifier may not be the installation's."},
+          {"path": "licenseKey", "type": "ignored", "meaning": "Not stored: this identifier may not be the installation's."}
         ]
     "#]].assert_eq(&proposal.catalogue);
     expect![[r#"
         Read 20 reports.
-        Can't tell which field identifies an installation, so the dashboard will count reports. Candidates: id, licenseKey
-          If one of them differs between installations and stays the same after a restart, give it "type": "identifier" and "installation": true.
-        Can't tell which field is the release. Candidates: uiVersion, coreVersion
-          If one of them has your product's version as text, give it "type": "version" and "release": true.
-        Described 4 new fields, 2 of them as "ignored": the receiver will not store those.
+        Can't tell which field identifies an installation, so the dashboard will count reports instead. Candidates: id, licenseKey
+          If one of them is unique to each installation and survives restarts, set "type": "identifier" and "installation": true on it.
+        Can't tell which field is the product version. Candidates: uiVersion, coreVersion
+          If one of them contains the version as a string, set "type": "version" and "release": true on it.
+        Added 4 fields to the catalogue.
+        These fields are marked "ignored" and will not be stored: id, licenseKey
     "#]].assert_eq(&proposal.notes);
 }
 
@@ -187,13 +190,13 @@ fn a_flag_that_heartbeats_lack_gets_no_default() {
     "#]]
     .assert_eq(&proposal.catalogue);
     expect![[r#"
-        Read 12000 reports, and chose 10000 of them at random to describe the fields.
-          Fields and labels that only a few reports have can be missing.
-        serverId tells installations apart.
-        Found no field with the release.
-          If one has your product's version as text, give it "type": "version" and "release": true.
-        Described 2 new fields.
-        Never false or 0, but missing in some reports: tls
+        Read 12000 reports and analysed a random sample of 10000.
+          Rare fields and labels may be missing.
+        Installation identifier: serverId
+        No product version found.
+          If a field contains the version as a string, set "type": "version" and "release": true on it.
+        Added 2 fields to the catalogue.
+        These fields are sometimes missing, but never false or 0: tls
           If a missing field means false or 0, add "default": false or "default": 0 to its line.
     "#]]
     .assert_eq(&proposal.notes);
@@ -226,7 +229,7 @@ fn likely_counters_are_named_unless_they_are_marked() {
     let proposal = propose((0..48).map(report));
 
     let note =
-        "These may be counters: mails\n  If a field counts what happened since the last report, add \"accumulates\"";
+        "These fields may be counters: mails\n  If a field counts events since the last report, add \"accumulates\"";
     assert!(proposal.notes.contains(note), "{}", proposal.notes);
 }
 
@@ -254,11 +257,11 @@ fn an_old_catalogue_stays_as_people_wrote_it() {
     .assert_eq(&proposal.catalogue);
     expect![[r#"
         Read 1 report.
-        id tells installations apart.
-        Found no field with the release.
-          If one has your product's version as text, give it "type": "version" and "release": true.
-        Described 1 new field.
-        plugins[].* has values that count as other until you add them to its labels: "mail"
+        Installation identifier: id
+        No product version found.
+          If a field contains the version as a string, set "type": "version" and "release": true on it.
+        Added 1 field to the catalogue.
+        These values of plugins[].* will be counted as "other" until you add them to its labels: "mail"
     "#]]
     .assert_eq(&proposal.notes);
     assert_eq!(add_to(&proposal.catalogue).catalogue, proposal.catalogue, "a second run adds nothing");

@@ -227,14 +227,14 @@ fn days_with_only_counts_change_on_request() {
     let message = receiver.succeed(&erase);
     assert!(message.contains("--totals"), "{message}");
     let dry_run = receiver.succeed(&[&erase[..], &["--totals", "--dry-run"]].concat());
-    assert!(dry_run.ends_with("Would erase 0 reports, and the totals of 2 days\n"), "{dry_run}");
+    assert!(dry_run.ends_with("Would erase 0 reports and the totals for 2 days\n"), "{dry_run}");
     assert_eq!(days(), before);
-    assert_eq!(receiver.succeed(&[&erase[..], &["--totals"]].concat()), "Erased 0 reports, and the totals of 2 days\n");
+    assert_eq!(receiver.succeed(&[&erase[..], &["--totals"]].concat()), "Erased 0 reports and the totals for 2 days\n");
     assert_eq!(days(), before[2..]);
 
     // With the reports of a day, its totals go anyway.
     let erased = receiver.succeed(&["erase", "--day", "2026-08-09..2026-10-23", "--totals"]);
-    assert!(erased.ends_with(" reports, and the totals of 1 day\n"), "{erased}");
+    assert!(erased.ends_with(" reports and the totals for 1 day\n"), "{erased}");
     assert_eq!(days().len(), before.len() - 4);
     receiver.fail(&["erase", "--installation", &uuid(1), "--totals"]);
 }
@@ -308,15 +308,20 @@ fn a_database_of_the_first_release_is_used_whole() {
     let run = |arguments| run(directory.path(), arguments);
 
     let updated = run("verify");
-    assert!(updated.starts_with("The totals of 3 reports of 1 day are right\n"), "{updated}");
-    assert!(updated.contains("Updating the tables of an earlier release"), "{updated}");
+    assert!(
+        updated.starts_with(
+            "Recounted 3 reports from 1 day: totals are correct up to yesterday (today's aren't checked)\n"
+        ),
+        "{updated}"
+    );
+    assert!(updated.contains("before migrating its schema"), "{updated}");
     assert!(file("telemetry.sqlite.before-update").exists());
 
     let lines = [1, 9].map(|key| format!("{}\n", exported(&report(1, key, "26.1.0"), 1, key)));
     fs::write(file("export"), lines.concat()).unwrap();
-    assert_eq!(run("import export"), "Imported 1 report; skipped 1 known already\n");
+    assert_eq!(run("import export"), "Imported 1 report; skipped 1 already stored\n");
     let verified = run("verify");
-    assert!(verified.starts_with("The totals of 4 reports") && verified.ends_with("are right\n"), "{verified}");
+    assert!(verified.starts_with("Recounted 4 reports") && verified.contains("totals are correct"), "{verified}");
 }
 
 #[test]
@@ -348,7 +353,10 @@ fn a_backup_of_an_earlier_release_is_restored_without_another_copy() {
 
     let restored = run(directory.path(), "restore backup");
     assert!(restored.starts_with("Restored telemetry.sqlite\n") && !restored.contains("Updating"), "{restored}");
-    assert_eq!(run(directory.path(), "verify"), "The totals of 3 reports of 1 day are right\n");
+    assert_eq!(
+        run(directory.path(), "verify"),
+        "Recounted 3 reports from 1 day: totals are correct up to yesterday (today's aren't checked)\n"
+    );
 }
 
 /// An analyst's own table or view can have a name that the upgrade needs, and a view can be broken.

@@ -77,18 +77,18 @@ fn other_files_are_named_and_refused() {
 
     for (name, bytes, expected) in [
         ("empty", &b""[..], "is empty"),
-        ("gzip", b"\x1f\x8b\x08\0\0\0\0\0", "is compressed by gzip"),
-        ("zstd", b"\x28\xb5\x2f\xfd\0\0\0\0", "is compressed by zstd"),
-        ("xz", b"\xfd7zXZ\0\0\0", "is compressed by xz"),
-        ("bzip2", b"BZh91AY&SY", "is compressed by bzip2"),
+        ("gzip", b"\x1f\x8b\x08\0\0\0\0\0", "is compressed with gzip"),
+        ("zstd", b"\x28\xb5\x2f\xfd\0\0\0\0", "is compressed with zstd"),
+        ("xz", b"\xfd7zXZ\0\0\0", "is compressed with xz"),
+        ("bzip2", b"BZh91AY&SY", "is compressed with bzip2"),
         ("zip", b"PK\x03\x04\0\0\0\0", "is a zip archive"),
         ("tar", &tar, "is a tar archive"),
         ("half", &backup[..backup.len() / 2], "is incomplete"),
         ("less", &backup[..50], "is incomplete"),
         ("damaged", &damaged, "is damaged"),
         ("key", &key, "is a key file"),
-        ("text", b"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", "belongs to another program"),
-        ("other", &other, "belongs to another program"),
+        ("text", b"PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", "isn't a receiver database"),
+        ("other", &other, "isn't a receiver database"),
     ] {
         fs::write(receiver.path(name), bytes).unwrap();
         let message = receiver.fail(&["restore", name]);

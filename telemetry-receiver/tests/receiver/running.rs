@@ -29,7 +29,7 @@ fn a_signal_ends_it_whatever_clients_do() {
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     receiver.signal(Signal::TERM);
     assert!(receiver.wait());
-    assert!(receiver.succeed(&["verify"]).contains("of 1 report "));
+    assert!(receiver.succeed(&["verify"]).contains("Recounted 1 report "));
     drop(stalled);
 }
 
@@ -44,7 +44,7 @@ fn programs_that_start_together_create_the_tables_once() {
         thread::scope(|scope| {
             let threads = [(); 4].map(|()| scope.spawn(verify));
             for thread in threads {
-                assert!(thread.join().unwrap().ends_with("are right\n"));
+                assert!(thread.join().unwrap().contains("totals are correct"));
             }
         });
     }
@@ -93,7 +93,7 @@ fn a_service_finds_its_credentials_and_says_when_it_has_started() {
 fn in_kubernetes_it_takes_reports_after_the_signal() {
     let mut receiver = Receiver::traced(&["/usr/bin/env", "KUBERNETES_SERVICE_HOST=10.0.0.1"], &[]);
     receiver.signal(Signal::TERM);
-    wait_until(|| receiver.log().contains("Stopping in 5 seconds"));
+    wait_until(|| receiver.log().contains("Shutting down in 5 seconds"));
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     assert!(receiver.wait());
 }
@@ -116,7 +116,7 @@ fn changed_files_apply_while_it_runs() {
     for signal in [Signal::USR1, Signal::USR2, Signal::HUP] {
         receiver.signal(signal);
     }
-    wait_until(|| receiver.log().contains("Still using catalogue as it was: invalid catalogue"));
+    wait_until(|| receiver.log().contains("Can't reload catalogue, keeping the previous contents: invalid catalogue"));
     assert_eq!([post("old", &guests), post("new", &json!({ "acme": { "guests": 2 } }))], [401, 202]);
 }
 
@@ -134,7 +134,7 @@ fn a_disk_that_can_not_be_written_is_told_and_recovers() {
     assert_eq!([get("/readyz"), get("/livez")], [503, 200]);
     limit(None);
     assert_eq!([post(1).status, get("/readyz")], [202, 200]);
-    assert!(receiver.log().contains("Reports are stored again"));
+    assert!(receiver.log().contains("Resumed storing reports"));
 }
 
 /// Each request can use another connection to the database.

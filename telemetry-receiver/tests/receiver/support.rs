@@ -158,8 +158,8 @@ impl Receiver {
         let database = self.options.chunks(2).find(|option| option[0] == "--database").unwrap_or_default();
         let command: Vec<_> = ["verify"].into_iter().chain(database.iter().map(String::as_str)).collect();
         let verified = self.succeed(&command);
-        let expected = format!("The totals of {reports} report");
-        assert!(verified.starts_with(&expected) && verified.ends_with("are right\n"), "{expected} {verified}");
+        let expected = format!("Recounted {reports} report");
+        assert!(verified.starts_with(&expected) && verified.contains("totals are correct"), "{expected} {verified}");
     }
 
     pub(crate) fn get(&self, path: &str) -> Reply {
@@ -256,7 +256,7 @@ fn serve(mut command: Command, directory: &Path, options: &[String]) -> (Child, 
     command.args(["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]).args(options);
     let child = command.stderr(File::create(&log).unwrap()).spawn().unwrap();
     let read = || fs::read_to_string(&log).unwrap();
-    wait_until(|| read().lines().any(|line| line.contains("The dashboard is at")));
+    wait_until(|| read().lines().any(|line| line.contains("Serving the dashboard at")));
     let log = read();
     let mut addresses = log.lines().filter_map(|line| line.split_once("://")?.1.split('/').next());
     (child, [(); 2].map(|()| addresses.next().unwrap().to_owned()))

@@ -48,7 +48,7 @@ fn one_copy_is_enough_for_a_new_field() {
     let expected = r#"  {"path": "steps", "type": "counts"},
   {"path": "wishlists.shared", "type": "count"},
   {"path": "wishlists.theme", "type": "label"},
-  {"path": "owner", "type": "ignored", "meaning": "Not stored: an address, a name or a path can identify someone."},
+  {"path": "owner", "type": "ignored", "meaning": "Not stored: addresses, names and paths could identify someone."},
 "#;
     assert_eq!(lines, expected);
     assert!(!receiver.knows("jo@example.com"));

@@ -134,7 +134,7 @@ fn names_that_do_not_apply_are_named() {
     ]);
     let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 
-    let is_named = |path| receiver.log().contains(&format!("\"names\" of {path} "));
+    let is_named = |path| receiver.log().contains(&format!("\"names\" has no effect on {path}: "));
     assert_eq!(["level", "size", "sso"].map(is_named), [true; 3]);
     assert_eq!(["nodes", "mode"].map(is_named), [false; 2]);
 }

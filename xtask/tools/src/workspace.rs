@@ -139,8 +139,12 @@ impl Receiver {
             sleep(Duration::from_millis(20));
 
             let text = fs::read_to_string(&log)?;
-            let url = |name: &str| text.lines().find_map(|line| Some(line.split_once(name)?.1.to_owned()));
-            receiver.urls = ["Taking reports at ", "The dashboard is at "].map(|name| url(name).unwrap_or_default());
+            let url_after = |phrase: &str| text.lines().find_map(|line| Some(line.split_once(phrase)?.1.to_owned()));
+
+            // Benchmarks also start earlier releases, which word these lines differently.
+            let reports = url_after("Accepting reports at ").or_else(|| url_after("Taking reports at "));
+            let dashboard = url_after("Serving the dashboard at ").or_else(|| url_after("The dashboard is at "));
+            receiver.urls = [reports, dashboard].map(Option::unwrap_or_default);
         }
         Ok(receiver)
     }

@@ -37,12 +37,10 @@ impl Line {
                 Some(list) => Self::of_type(list, "labels").with_labels(labels),
                 None => of_type("label").with_labels(labels),
             },
-            Guess::Identifier => ignored("an identifier that is not known to be that of the installation"),
-            Guess::LeftOut(Reason::Address) => ignored("an address, a name or a path can identify someone"),
-            Guess::LeftOut(Reason::Moment) => ignored("a point in time, which is different in each report"),
-            Guess::LeftOut(Reason::Text) => {
-                ignored("a long text, or one that is different in most reports, can identify someone")
-            }
+            Guess::Identifier => ignored("this identifier may not be the installation's"),
+            Guess::LeftOut(Reason::Address) => ignored("addresses, names and paths could identify someone"),
+            Guess::LeftOut(Reason::Moment) => ignored("timestamps differ in every report"),
+            Guess::LeftOut(Reason::Text) => ignored("long or mostly unique text could identify someone"),
             Guess::LeftOut(Reason::Empty | Reason::Rare) => ignored("too few installations sent a value"),
         }
     }

@@ -10,27 +10,27 @@ use crate::store::health::LostFields;
 use crate::values::day::Day;
 use crate::values::identifier::Key;
 
-const CONSEQUENCE: &str = "without it, new reports lose your own fields and identifiers";
+const CONSEQUENCE: &str = "Without it, custom fields and identifiers are dropped from new reports";
 
 pub(super) fn advice_for_backup(options: &CatalogueOptions, location: &Location) -> String {
     if options.has_files(location) {
-        format!("Also keep a copy of the catalogue {}: {CONSEQUENCE}", file_names(options, location))
+        format!("Also keep a copy of the catalogue {}. {CONSEQUENCE}", file_names(options, location))
     } else {
-        format!("If the receiver runs with --catalogue, also keep a copy of that file: {CONSEQUENCE}")
+        format!("If the receiver runs with --catalogue, also keep a copy of that file. {CONSEQUENCE}")
     }
 }
 
 /// A catalogue that can't be read is no error here, because the database is restored already.
 pub(super) async fn advice_after_restore(options: &CatalogueOptions, location: &Location, key: &Key) -> String {
     let files = file_names(options, location);
-    let fix = format!("copy it to {files}, or name it with --catalogue");
+    let fix = format!("to {files} or pass it with --catalogue");
 
     match find_lost_fields(options, location, key).await {
-        Err(cause) => format!("Check the catalogue before you start the receiver: {cause}"),
-        Ok(Some(lost_fields)) => format!("{lost_fields}. The receiver needs the catalogue of the backup: {fix}"),
+        Err(cause) => format!("Check the catalogue before starting the receiver: {cause}"),
+        Ok(Some(lost_fields)) => format!("{lost_fields}. Fix: copy the backup's catalogue {fix}"),
         Ok(None) if options.has_files(location) => format!("Start the receiver with the catalogue {files}"),
         // The counts don't show a catalogue that had only identifiers and versions.
-        Ok(None) => format!("If the receiver had a catalogue, {fix}: {CONSEQUENCE}"),
+        Ok(None) => format!("If the receiver used a catalogue, copy it {fix}. {CONSEQUENCE}"),
     }
 }
 

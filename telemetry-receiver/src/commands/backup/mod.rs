@@ -32,26 +32,27 @@ use crate::values::identifier::Key;
 const START_LENGTH: u64 = 512;
 
 // What can be wrong with a backup.
-const INCOMPLETE: &str = "is incomplete: copy it again";
-const OF_OTHER_PROGRAM: &str = "belongs to another program: name a file that `backup` wrote";
+const INCOMPLETE: &str = "the file is incomplete. Fix: copy it again";
+const OF_OTHER_PROGRAM: &str =
+    "the file isn't a receiver database. Fix: use a file created by `telemetry-receiver backup`";
 
 pub(crate) async fn backup(options: BackupOptions) -> Result<(), Failure> {
     let is_to_output = is_standard(&options.file);
     if is_to_output && io::stdout().is_terminal() {
-        return Err("a terminal can't show a backup: name a file, or send the output to another program".into());
+        return Err("can't write a backup to a terminal. Fix: specify a file or redirect the output".into());
     }
 
     let (store, _) = commands::open(&options.database).await?;
     let key_file = options.database.key_file()?;
     let catalogue = advice_for_backup(&options.catalogue, &options.database.location()?);
-    let other_files = format!("can be used only with a copy of {}\n{catalogue}", key_file.display());
+    let other_files = format!("To restore it, you will also need the key file {}\n{catalogue}", key_file.display());
 
     if is_to_output {
         write_to_output(store).await?;
-        terminal::note(&format!("The backup {other_files}"));
+        terminal::note(&format!("Wrote the backup to standard output. {other_files}"));
     } else {
         write_to_file(store, &options.file).await?;
-        print(&format!("Wrote {}. It {other_files}", options.file.display()))?;
+        print(&format!("Wrote {}. {other_files}", options.file.display()))?;
     }
     Ok(())
 }
@@ -60,7 +61,7 @@ pub(crate) async fn restore(options: RestoreOptions) -> Result<(), Failure> {
     let location = options.database.location()?;
     let key_file = options.database.key_file()?;
     // If the database is named by a link, the link stays, and the file behind it is replaced.
-    let database = log::file_of(location.file().ok_or("use pg_restore for a PostgreSQL database")?);
+    let database = log::file_of(location.file().ok_or("can't restore a PostgreSQL database. Fix: use pg_restore")?);
     let key = Key::read(&key_file)?;
 
     let _no_receiver = commands::lock_out_receivers(&key_file)?;
@@ -78,9 +79,10 @@ pub(crate) async fn restore(options: RestoreOptions) -> Result<(), Failure> {
 
     let mut message = format!("Restored {}", database.display());
     if let Some(Replaced { kept, renumbered }) = result? {
-        message += &format!(". The previous database is {}: delete it when you don't need it", kept.display());
+        message +=
+            &format!(". The previous database was saved as {} (delete it when you no longer need it)", kept.display());
         if let Some(renumbered) = renumbered {
-            message += &format!(". The one before that is now {}", renumbered.display());
+            message += &format!(". The one before it was renamed to {}", renumbered.display());
         }
     }
     print(&message)?;
@@ -113,7 +115,7 @@ async fn write_to_file(store: Store, path: &Path) -> Result<(), StoreError> {
 
 /// Copies a backup to the path `new`, and makes sure that a receiver with this key can use the copy.
 async fn write_checked_copy(backup: &Path, new: &Path, key: &Key, owner: &Owner) -> Result<(), Failure> {
-    let refuse = |problem: &str| Err(format!("the backup {} {problem}", backup.display()).into());
+    let refuse = |problem: &str| Err(format!("can't restore {}: {problem}", backup.display()).into());
 
     let input = if is_standard(backup) { Some(read_input()?) } else { None };
     let file = input.as_ref().map_or(backup, |input| input.path());
@@ -130,7 +132,7 @@ async fn write_checked_copy(backup: &Path, new: &Path, key: &Key, owner: &Owner)
         Ok(store) => store.close().await,
         Err(StoreError::OtherFile) => return refuse(OF_OTHER_PROGRAM),
         Err(cause) if matches!(cause.problem(), Some(Problem::Damaged)) => {
-            return refuse("is damaged: use another one");
+            return refuse("the file is damaged. Fix: use a different backup");
         }
         Err(cause) => return Err(cause.into()),
     }
@@ -156,7 +158,7 @@ fn read_input() -> io::Result<NamedTempFile> {
     Ok(file)
 }
 
-/// Why this file can't be a database, judging by its start and its length. The text continues "the backup FILE".
+/// Why this file can't be a database, judging by its start and its length.
 fn find_problem(path: &Path) -> io::Result<Option<&'static str>> {
     let file = File::open(path)?;
     let length = file.metadata()?.len();
@@ -172,13 +174,13 @@ fn find_problem(path: &Path) -> io::Result<Option<&'static str>> {
 
     let is_part_of_header = start.len() < HEADER && (start.starts_with(MAGIC) || MAGIC.starts_with(&start));
     let problem = if start.is_empty() {
-        "is empty: use another one"
+        "the file is empty. Fix: use a different backup"
     } else if is_part_of_header {
         INCOMPLETE
     } else if Key::read(path).is_ok() {
-        "is a key file: name the backup of the database"
+        "this is a key file. Fix: specify the database backup instead"
     } else if start.starts_with(GZIP) {
-        "is compressed by gzip: unpack it with gunzip"
+        "the file is compressed with gzip. Fix: decompress it with gunzip"
     } else {
         packing_problem(&start).unwrap_or(OF_OTHER_PROGRAM)
     };

@@ -35,7 +35,7 @@ pub(crate) fn run(options: &SampleOptions) -> Result<(), Failure> {
     let mut built_in = Catalogue::built_in()?;
     let built_in_fields = fields.iter().filter(|field| built_in.describes(&field.path).is_some()).count();
     if built_in_fields >= MIN_KURRENTDB_FIELDS {
-        note(&format!("Left out {built_in_fields} fields of KurrentDB, which are built in."));
+        note(&format!("Skipped {built_in_fields} built-in KurrentDB fields."));
         if options.catalogue.is_some() {
             built_in.add(&old_text)?;
         }

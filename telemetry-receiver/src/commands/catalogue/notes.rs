@@ -16,8 +16,7 @@ pub(super) fn samples(samples: &Samples) -> String {
     }
 
     format!(
-        "Read {total}, and chose {} of them at random to describe the fields.\n  \
-        Fields and labels that only a few reports have can be missing.",
+        "Read {total} and analysed a random sample of {}.\n  Rare fields and labels may be missing.",
         samples.reports.len()
     )
 }
@@ -29,60 +28,63 @@ pub(super) fn proposal(proposal: &Proposal) -> Vec<String> {
     if !proposal.left_out.is_empty() {
         let count = quantity(proposal.left_out.len(), "field");
         let paths = list(&proposal.left_out);
-        notes.push(format!("Left out {count}, empty or sent by fewer than three installations: {paths}"));
+        notes.push(format!("Skipped {count} (empty, or sent by fewer than three installations): {paths}"));
     }
     if !proposal.unsure_defaults.is_empty() {
         notes.push(format!(
-            "Never false or 0, but missing in some reports: {}\n  \
+            "These fields are sometimes missing, but never false or 0: {}\n  \
             If a missing field means false or 0, add \"default\": false or \"default\": 0 to its line.",
             list(&proposal.unsure_defaults)
         ));
     }
     if !proposal.likely_counters.is_empty() {
         notes.push(format!(
-            "These may be counters: {}\n  \
-            If a field counts what happened since the last report, add \"accumulates\": true, or its totals will be wrong.",
+            "These fields may be counters: {}\n  \
+            If a field counts events since the last report, add \"accumulates\": true, or its totals will be wrong.",
             list(&proposal.likely_counters)
         ));
     }
     for (path, values) in &proposal.unlisted {
         let quoted: Vec<_> = values.iter().map(|value| format!("{value:?}")).collect();
-        notes
-            .push(format!("{path} has values that count as other until you add them to its labels: {}", list(&quoted)));
+        notes.push(format!(
+            "These values of {path} will be counted as \"other\" until you add them to its labels: {}",
+            list(&quoted)
+        ));
     }
 
     notes
 }
 
 fn installation(choice: &Choice<Vec<String>>) -> String {
-    const FIX: &str = r#"give it "type": "identifier" and "installation": true"#;
+    const FIX: &str = r#"set "type": "identifier" and "installation": true on it"#;
 
     match choice {
-        Choice::Sure(paths) => format!("{} tells installations apart.", paths.join(", or else ")),
+        Choice::Sure(paths) => format!("Installation identifier: {}", paths.join(", falling back to ")),
         Choice::Unsure(candidates) => format!(
-            "Can't tell which field identifies an installation, so the dashboard will count reports. Candidates: {}\n  \
-            If one of them differs between installations and stays the same after a restart, {FIX}.",
+            "Can't tell which field identifies an installation, so the dashboard will count reports instead. \
+            Candidates: {}\n  \
+            If one of them is unique to each installation and survives restarts, {FIX}.",
             list(candidates)
         ),
         Choice::Nothing => format!(
-            "Found no field that tells installations apart, so the dashboard will count reports.\n  \
-            If there is one, {FIX}."
+            "No installation identifier found, so the dashboard will count reports instead of installations.\n  \
+            If your reports have one, {FIX}."
         ),
     }
 }
 
 fn release(choice: &Choice<String>) -> String {
-    const FIX: &str = r#"give it "type": "version" and "release": true"#;
+    const FIX: &str = r#"set "type": "version" and "release": true on it"#;
 
     match choice {
-        Choice::Sure(path) => format!("{path} is the release."),
+        Choice::Sure(path) => format!("Product version: {path}"),
         Choice::Unsure(candidates) => format!(
-            "Can't tell which field is the release. Candidates: {}\n  \
-            If one of them has your product's version as text, {FIX}.",
+            "Can't tell which field is the product version. Candidates: {}\n  \
+            If one of them contains the version as a string, {FIX}.",
             list(candidates)
         ),
         Choice::Nothing => {
-            format!("Found no field with the release.\n  If one has your product's version as text, {FIX}.")
+            format!("No product version found.\n  If a field contains the version as a string, {FIX}.")
         }
     }
 }

@@ -119,7 +119,7 @@ impl Roles<'_> {
         }
         if self.node == Some(path) {
             return Some(
-                Line::of_type(path, "identifier").with("meaning", "Tells the nodes of an installation apart."),
+                Line::of_type(path, "identifier").with("meaning", "Identifies a node within an installation."),
             );
         }
 

@@ -48,7 +48,9 @@ impl Samples {
             note(&unreadable);
         }
         if kept.is_empty() {
-            return Err("the files have no report. If it is in a field of each line, name that by --report".into());
+            return Err("no reports found in the files. \
+                Fix: if each report is nested in a field, select that field with --report"
+                .into());
         }
         Ok(Self { reports: kept.into_values().collect(), total })
     }

@@ -40,7 +40,7 @@ use crate::values::identifier::Key;
 /// About how many bytes of reports are stored in one transaction. A running receiver waits for each transaction.
 const BATCH_BYTES: usize = 4 << 20;
 
-const ONLY_TOTALS: &str = "only totals are left of the day. To count only these files instead, add --replace";
+const ONLY_TOTALS: &str = "days whose reports have expired (add --replace to recount them from these files alone)";
 
 pub(crate) async fn run(options: ImportOptions) -> Result<(), Failure> {
     Day::check_clock()?;
@@ -82,11 +82,11 @@ async fn import(
         if calendar.is_closed(day) {
             let counted = quantity(calendar.counted[&day], "report");
             if !options.replace {
-                summary.skip_day(ONLY_TOTALS, &format!("{day} with {counted}"), in_files);
+                summary.skip_day(ONLY_TOTALS, &format!("{day}, already counted from {counted}"), in_files);
                 continue;
             }
             forget_totals(&store, &calendar, day).await?;
-            print(&format!("{day} had {counted}, and has {in_files} now"))?;
+            print(&format!("Replacing {day}: {counted} before, {in_files} now"))?;
         }
         days.push(day);
     }
@@ -129,7 +129,7 @@ async fn store_days(
     let mut progress = Progress::default();
 
     for day in days {
-        progress.show(&format!("Storing reports of {day}"));
+        progress.show(&format!("Storing reports for {day}"));
         let known = store.known_day(*day).await?;
         let mut equal = EqualReports::default();
         for report in known.reports() {
@@ -196,7 +196,7 @@ impl Batch {
 
         summary.stored += stored;
         summary.completed += completed;
-        summary.skip("known already", self.requests.len() - stored - completed);
+        summary.skip("already stored", self.requests.len() - stored - completed);
         Ok(())
     }
 }

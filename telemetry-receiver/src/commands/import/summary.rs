@@ -4,11 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::catalogue::value::{UNKNOWN, UNLISTED};
+use crate::catalogue::value::UNKNOWN;
 use crate::commands::terminal::quantity;
 
 /// Why all reports are skipped if `--report` or `--catalogue` is wrong.
-pub(super) const NO_VALID_FIELD: &str = "without a valid field";
+pub(super) const NO_VALID_FIELD: &str = "with no valid fields";
 
 /// The most names that are listed under one heading, the most common first.
 const LISTED_NAMES: usize = 20;
@@ -67,38 +67,42 @@ impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Imported {}", quantity(self.stored, "report"))?;
         if self.completed > 0 {
-            write!(f, "; updated {} by the catalogue", self.completed)?;
+            write!(f, "; updated {} to match the catalogue", self.completed)?;
         }
         for (reason, reports) in &self.skipped {
             write!(f, "; skipped {reports} {reason}")?;
         }
 
         if self.stored == 0 && self.skipped.contains_key(NO_VALID_FIELD) {
-            write!(f, "\nName the field with the report by --report, or describe its fields by --catalogue")?;
+            write!(
+                f,
+                "\nNo valid fields were found. Fix: select the field that contains the report with --report, or list \
+                your fields with --catalogue"
+            )?;
         }
         if self.likely_retries > 0 {
             let reports = quantity(self.likely_retries, "report");
-            write!(f, "\n{reports} had the same content as an earlier one of the same node and day. ")?;
-            write!(f, "If that was a sender's retry, its counters count twice")?;
+            write!(f, "\n{reports} duplicated an earlier one from the same node and day. ")?;
+            write!(f, "If these were retries, their counters were added twice")?;
         }
         if let Some(sentence) = &self.unreadable_lines {
             write!(f, "\n{sentence}")?;
         }
 
         for (reason, days) in &self.skipped_days {
-            write!(f, "\nSkipped, {reason}:{days}")?;
+            write!(f, "\nSkipped {reason}:{days}")?;
         }
         for (reason, fields) in &self.dropped_values {
-            write!(f, "\nLeft out values that are {reason}, and kept the rest of their reports:{fields}")?;
+            write!(f, "\nDropped these values ({reason}) but kept the rest of each report:{fields}")?;
         }
 
         let has_unlisted_labels = !self.unlisted_labels.0.is_empty();
         if has_unlisted_labels {
-            write!(f, "\nCounted as other, {UNLISTED}:{}", self.unlisted_labels)?;
+            write!(f, "\nCounted these unlisted labels as \"other\":{}", self.unlisted_labels)?;
         }
         if has_unlisted_labels || self.dropped_values.contains_key(UNKNOWN) {
-            write!(f, "\nTo count new fields and labels, add them to the catalogue, and import the files again. ")?;
-            write!(f, "Days whose reports are deleted also need --replace")?;
+            write!(f, "\nTo include new fields and labels, add them to the catalogue and import the files again. ")?;
+            write!(f, "For days whose reports have expired, also pass --replace")?;
         }
 
         if let Some(retention) = &self.short_retention {
@@ -123,12 +127,12 @@ impl fmt::Display for ShortRetention {
         let Self { days, oldest_age } = self;
         let retention = quantity(days, "day");
 
-        write!(f, "The oldest reports are {oldest_age} days old, but the retention is {retention}. ")?;
-        writeln!(f, "Newer reports can be deleted before them, and the dashboard's filters end at that gap")?;
+        write!(f, "The oldest reports are {oldest_age} days old, but the retention period is {retention}. ")?;
+        writeln!(f, "Newer reports may expire first, leaving a gap that dashboard filters can't see past")?;
         // With only their age, the oldest reports would be deleted tomorrow.
         write!(
             f,
-            "To keep all days for the next {retention}, give --retention {}d to import or serve",
+            "To keep every day for the next {retention}, pass --retention {}d to import or serve",
             oldest_age + days
         )
     }
@@ -170,7 +174,7 @@ impl fmt::Display for Names {
             write!(f, " ({})", quantity(reports, "report"))?;
         }
         if sorted.len() > LISTED_NAMES {
-            write!(f, "\n  and {} others", sorted.len() - LISTED_NAMES)?;
+            write!(f, "\n  and {} more", sorted.len() - LISTED_NAMES)?;
         }
         Ok(())
     }

@@ -27,7 +27,7 @@ pub(crate) async fn erase(options: EraseOptions) -> Result<(), Failure> {
         let outcome = match (options.day, &options.installation) {
             (Some(days), _) => erase_days(&store, &options, days, &selection).await?,
             (None, Some(identifier)) => erase_installation(&store, &options, &key.hash_identifier(identifier)).await?,
-            (None, None) => return Err("name what to erase, with --installation or --day".into()),
+            (None, None) => return Err("expected --installation or --day".into()),
         };
         store.close().await;
         Ok(outcome)
@@ -94,7 +94,7 @@ async fn erase_days(
 
     let mut what = quantity(reports, "report");
     if options.totals {
-        what += &format!(", and the totals of {}", quantity(totals.len(), "day"));
+        what += &format!(" and the totals for {}", quantity(totals.len(), "day"));
     }
     Ok(Outcome::Found(what))
 }
@@ -113,28 +113,28 @@ async fn find_totals(store: &LockedStore, calendar: &Calendar, days: Days) -> sq
 /// that each had.
 fn print_by_day(totals: &BTreeMap<Day, i64>, found: &[Found]) -> Result<(), Failure> {
     for (day, reports) in totals {
-        print(&format!("{day}: totals of {}", quantity(*reports, "report")))?;
+        print(&format!("{day}: totals for {}", quantity(*reports, "report")))?;
     }
 
     for Found { day, reports, installations, others } in found.iter().filter(|found| !found.reports.is_empty()) {
         let reports = quantity(reports.len(), "report");
         let installations = quantity(*installations, "installation");
-        print(&format!("{day}: {reports} of {installations}; {others} not affected"))?;
+        print(&format!("{day}: {reports} from {installations}; {others} not affected"))?;
     }
     Ok(())
 }
 
 fn why_nothing_matches(calendar: &Calendar, days: Days) -> String {
     if !calendar.only_counted(days).is_empty() {
-        return "only totals are left of these days. --totals erases them".to_owned();
+        return "only totals remain for these days. Fix: add --totals to erase them".to_owned();
     }
     if calendar.reported.keys().any(|day| days.contains(*day)) {
-        return "no report of these days fits the other options".to_owned();
+        return "no reports on these days match the other options".to_owned();
     }
 
     match calendar.reported.keys().next() {
-        Some(first) => format!("no report of these days is stored. The first stored ones are from {first}"),
-        None => "the database has no reports. Is it the right --database?".to_owned(),
+        Some(first) => format!("no reports are stored for these days (the earliest are from {first})"),
+        None => "the database contains no reports. Fix: check --database".to_owned(),
     }
 }
 

@@ -25,8 +25,8 @@ use crate::values::identifier::{self, Key};
 const LISTED_DIFFERENCES: usize = 20;
 
 /// Why `export` and `erase` find nothing of an installation.
-const UNKNOWN_INSTALLATION: &str = "no stored report has this identifier. Give it as in the report, from a field that \
-    the catalogue marks with \"installation\"";
+const UNKNOWN_INSTALLATION: &str = "no stored reports have this identifier. \
+    Fix: copy it exactly from the report field that the catalogue marks as \"installation\"";
 
 /// Counts all stored reports again. The exit code is 1 if the totals were wrong.
 pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> {
@@ -48,18 +48,20 @@ pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> 
         let mut verified = store.verify(Day::today()).await?;
         store.close().await;
 
-        verified.differences.splice(..0, damage.repairable.iter().map(|day| format!("{day} damaged sets")));
+        verified
+            .differences
+            .splice(..0, damage.repairable.iter().map(|day| format!("{day} damaged installation sets")));
         Ok(verified)
     };
     let verified = commands::run_alone(&location, &options.database.key_file()?, verify).await?;
 
-    let counted = format!("{} of {}", quantity(verified.reports, "report"), quantity(verified.days, "day"));
+    let counted = format!("{} from {}", quantity(verified.reports, "report"), quantity(verified.days, "day"));
     if verified.differences.is_empty() {
-        print(&format!("The totals of {counted} are right"))?;
+        print(&format!("Recounted {counted}: totals are correct up to yesterday (today's aren't checked)"))?;
         return Ok(ExitCode::SUCCESS);
     }
 
-    print(&format!("Wrong totals of {counted}, which are counted again now: {}", verified.differences.len()))?;
+    print(&format!("Recounted {counted} and corrected {}:", quantity(verified.differences.len(), "wrong total")))?;
     for difference in verified.differences.iter().take(LISTED_DIFFERENCES) {
         print(difference)?;
     }
@@ -68,14 +70,15 @@ pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, Failure> 
 
 /// The message for damaged days that can't be counted again.
 fn beyond_repair(first: Day, others: &[Day]) -> String {
-    let problem = format!("{first} has damaged sets, and its reports are past their retention");
-    let fix = format!("Restore a backup, or give up the day with `telemetry-receiver erase --day {first} --totals`");
-    if others.is_empty() {
-        return format!("{problem}. {fix}");
+    let mut problem = format!("can't repair {first}: its installation sets are damaged and its reports have expired");
+    if !others.is_empty() {
+        let others: Vec<_> = others.iter().map(Day::to_string).collect();
+        problem += &format!(" (also affected: {})", others.join(", "));
     }
 
-    let others: Vec<_> = others.iter().map(Day::to_string).collect();
-    format!("{problem}. {fix}. The same holds for {}", others.join(", "))
+    format!(
+        "{problem}. Fix: restore a backup, or discard the day with `telemetry-receiver erase --day {first} --totals`"
+    )
 }
 
 /// Adds everything from one database to another.
@@ -112,7 +115,9 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), Failure> {
     let Copied { reports, new_reports, days } = commands::run_alone(&to, &key_file, copy).await?;
 
     let copied = quantity(new_reports, "report");
-    print(&format!("Copied {copied}. The other database has {reports}, and totals of {}", quantity(days, "day")))?;
+    let reports = quantity(reports, "report");
+    let days = quantity(days, "day");
+    print(&format!("Copied {copied} (the source database contains {reports}, and totals for {days})"))?;
     Ok(())
 }
 
@@ -123,11 +128,11 @@ pub(crate) fn key(file: &Path) -> Result<(), Failure> {
     }
 
     identifier::create_key_file(file).map_err(|cause| {
-        let help = "Name a new file. A database can be used only with the key that it was created with";
+        let help = "Fix: choose a new file in a writable directory, and never replace the key of an existing database";
         format!("can't create {}: {cause}. {help}", file.display())
     })?;
 
-    print(&format!("Wrote {}. Without it, the database can't be used: keep a copy", file.display()))?;
+    print(&format!("Wrote {}. Keep a copy: the database can't be opened without it", file.display()))?;
     Ok(())
 }
 

@@ -7,11 +7,11 @@ use serde_json::Value;
 use super::{Object, time};
 use crate::values::json;
 
-pub(super) const NO_EXPORT: &str = "not a line of an export by `telemetry-agent export`. \
-    For other files, name the field with the time, such as --time received_at";
+pub(super) const NO_EXPORT: &str = "expected a line from `telemetry-agent export`. \
+    Fix: for other files, specify the timestamp field, such as --time received_at";
 
 const NO_CONSENT_MARK: &str =
-    "the export does not say which reports were made with consent: write it again with a newer telemetry-agent";
+    "the export doesn't record which reports had consent. Fix: export it again with a newer telemetry-agent";
 
 /// The most names that a message lists.
 const MAX_LISTED: usize = 30;
@@ -131,7 +131,7 @@ impl Entry {
         let Value::String(text) = report else { return Ok(Self { others: line, ..Self::new(time, report) }) };
         match json::read(&text) {
             Ok(report) => Ok(Self { others: line, text: Some(text), ..Self::new(time, report) }),
-            Err(cause) => Err(format!("{report_path} is {:?} ({cause}): write reports as JSON", shorten(&text))),
+            Err(cause) => Err(format!("expected a JSON report in {report_path}, found {:?} ({cause})", shorten(&text))),
         }
     }
 }
@@ -143,15 +143,15 @@ pub(super) fn list<'a>(names: impl Iterator<Item = &'a str>) -> String {
 
 fn find_time(line: &Object, path: &str) -> Result<SystemTime, String> {
     let value = find(line, path)?;
-    let help = "write times as 2026-11-28T08:00:00Z";
-    time::read(value).ok_or_else(|| format!("{path} is {}: {help}", shorten(&value.to_string())))
+    let expected = "a timestamp such as 2026-11-28T08:00:00Z";
+    time::read(value).ok_or_else(|| format!("expected {expected} in {path}, found {}", shorten(&value.to_string())))
 }
 
 /// The value at a path such as `body` or `request.body`.
 fn find<'a>(line: &'a Object, path: &str) -> Result<&'a Value, String> {
     json::find(line, path).ok_or_else(|| {
-        let help = "write one object on each line, and name a field inside of another one as request.time";
-        format!("it has no {path}, but {}: {help}", list(line.keys().map(String::as_str)))
+        let help = "put one object on each line, and use dots for nested fields, such as request.time";
+        format!("no field named {path} (found {}). Fix: {help}", list(line.keys().map(String::as_str)))
     })
 }
 

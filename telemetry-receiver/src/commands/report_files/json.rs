@@ -15,7 +15,7 @@ use crate::values::json::repair;
 /// An object on several lines that has not ended after this many bytes is taken as broken.
 const MAX_OBJECT_BYTES: usize = 1 << 20;
 
-const NO_OBJECT: &str = "not JSON: write one object on each line, such as with `jq --compact-output`";
+const NO_OBJECT: &str = "not valid JSON. Fix: put one object on each line, for example with `jq --compact-output`";
 
 /// The objects of a text.
 pub(super) struct Objects<R> {

@@ -75,7 +75,11 @@ impl Files {
         if skipped.count == 0 {
             Ok(None)
         } else if has_report {
-            Ok(Some(format!("Skipped {}: {}", quantity(skipped.count, "unreadable line"), skipped.examples.join("; "))))
+            Ok(Some(format!(
+                "Skipped {}:\n  {}",
+                quantity(skipped.count, "unreadable line"),
+                skipped.examples.join("\n  ")
+            )))
         } else {
             Err(skipped.examples.join("\n").into())
         }

@@ -175,18 +175,18 @@ fn cells_are_read_as_people_save_them() {
 #[test]
 fn mistakes_are_explained() {
     for (text, expected) in [
-        ("id,time,body\n1,2,\"{\"\"a\"\":1,\"\"b\"\":2}\"\n", "but id, time, body"),
+        ("id,time,body\n1,2,\"{\"\"a\"\":1,\"\"b\"\":2}\"\n", "(found id, time, body)"),
         (
             "at,body\n2025-01-10,{'version': 26.1}\n",
-            r#"body is "{'version': 26.1}" (key must be a string at line 1 column 2): write reports as JSON"#,
+            r#"expected a JSON report in body, found "{'version': 26.1}" (key must be a string at line 1 column 2)"#,
         ),
-        ("at;body\n2025-01-10;{\"a\":\"b;c\"}\n", "it has 3 values for 2 columns"),
+        ("at;body\n2025-01-10;{\"a\":\"b;c\"}\n", "the row has 3 values for 2 columns"),
         ("at,body\n,{}\n2025-01-10,{'a': 1}\n", "line 3 of"),
-        ("id,at,body\n1.23457E+17,2025-01-10,{}\n", "id is 1.23457E+17: a spreadsheet rounded this identifier"),
-        ("// Exported today\n[{\"at\":0,\"body\":{}}]\n", "Skipped 1 unreadable line: line 1 of"),
-        ("Exported today\n[{\"at\":0,\"body\":{}}]\n", "no columns are named at and body"),
-        ("/*M!999999*/\n-- MariaDB dump", "write the table with `psql"),
-        ("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", "write its table with `sqlite3"),
+        ("id,at,body\n1.23457E+17,2025-01-10,{}\n", "has rounded the identifier id to 1.23457E+17"),
+        ("// Exported today\n[{\"at\":0,\"body\":{}}]\n", "Skipped 1 unreadable line:\n  line 1 of"),
+        ("Exported today\n[{\"at\":0,\"body\":{}}]\n", "expected columns named at and body"),
+        ("/*M!999999*/\n-- MariaDB dump", "export the table with `psql"),
+        ("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", "export the table with `sqlite3"),
     ] {
         let message = read(text.as_bytes(), "at", Some("body")).unwrap_err();
         assert!(message.contains(expected), "{message}");
@@ -197,5 +197,5 @@ fn mistakes_are_explained() {
 fn an_unknown_compression_is_named() {
     let message = read(b"\x28\xb5\x2f\xfd123", "at", None).unwrap_err();
 
-    assert!(message.ends_with("it is compressed by zstd: unpack it with unzstd"), "{message}");
+    assert!(message.ends_with("the file is compressed with zstd. Fix: decompress it with unzstd"), "{message}");
 }

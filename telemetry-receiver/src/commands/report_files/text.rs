@@ -15,21 +15,30 @@ const START_BYTES: u64 = 1 << 20;
 
 /// The first bytes of files that can't be read, and what to do with these files.
 const OTHER_FORMATS: [(&[u8], &str); 9] = [
-    (b"PK\x03\x04", "is a workbook or a zip archive: save the sheet as CSV, or unpack the archive"),
+    (b"PK\x03\x04", "the file is a workbook or zip archive. Fix: save the sheet as CSV or extract the archive"),
     (b"SQLite format 3\0", SQLITE),
     (b"PRAGMA foreign_keys", SQLITE),
-    (b"PAR1", "is a Parquet file: write it as CSV, such as with `duckdb -csv -c \"SELECT * FROM 'FILE'\"`"),
+    (
+        b"PAR1",
+        "the file is in Parquet format. \
+        Fix: convert it to CSV, for example with `duckdb -csv -c \"SELECT * FROM 'FILE'\"`",
+    ),
     (b"PGDMP", DUMP),
     (b"--", DUMP),
     (b"/*", DUMP),
-    (b"<", "is HTML or XML: write it as CSV"),
-    (b"-[ RECORD", "has a line for each value: write it with `psql --csv`"),
+    (b"<", "the file is HTML or XML. Fix: export the data as CSV"),
+    (
+        b"the file is in psql's expanded format. Fix: export it with `psql --csv`",
+        "has a line for each value: write it with `psql --csv`",
+    ),
 ];
 
-const SQLITE: &str = "is an SQLite database: write its table with `sqlite3 -csv -header FILE 'SELECT * FROM TABLE'`";
+const SQLITE: &str =
+    "the file is an SQLite database. Fix: export the table with `sqlite3 -csv -header FILE 'SELECT * FROM TABLE'`";
 
-const DUMP: &str = "is a dump of a database: write the table with `psql --csv --command 'SELECT * FROM TABLE'`, \
-    or with `mysql --batch --execute 'SELECT * FROM TABLE'`";
+const DUMP: &str = "the file is a database dump. \
+    Fix: export the table with `psql --csv --command 'SELECT * FROM TABLE'` \
+    or `mysql --batch --execute 'SELECT * FROM TABLE'`";
 
 /// Reads a file as text. Invalid characters become `U+FFFD`.
 pub(super) fn decode<'a>(file: impl Read + 'a) -> io::Result<impl BufRead + 'a> {
@@ -43,7 +52,7 @@ pub(super) fn decode<'a>(file: impl Read + 'a) -> io::Result<impl BufRead + 'a> 
     let (start, unpacked) = peek(unpacked)?;
     let other_format = OTHER_FORMATS.iter().find(|(bytes, _)| start.starts_with(bytes)).map(|(_, problem)| *problem);
     if let Some(problem) = other_format.or_else(|| packing_problem(&start)) {
-        return Err(io::Error::other(format!("it {problem}")));
+        return Err(io::Error::other(problem));
     }
 
     // UTF-16 has a byte order mark, which overrides this guess.

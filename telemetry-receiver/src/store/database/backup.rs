@@ -63,7 +63,7 @@ pub(crate) async fn empty_log(path: &Path) -> sqlx::Result<()> {
 /// The caller holds SQLite's write lock, so no other process is making this copy.
 pub(super) async fn copy_before_upgrade(database: &Path) {
     if let Err(cause) = replace_copy(database).await {
-        tracing::warn!("The tables of the database change, and no copy leads back: {}", Problem::new(&cause));
+        tracing::warn!("Migrating the database schema without a backup: {}", Problem::new(&cause));
     }
 }
 
@@ -79,10 +79,10 @@ async fn replace_copy(database: &Path) -> sqlx::Result<()> {
 
     let needed = 2 * fs::metadata(database)?.len() + ROOM_FOR_LOG;
     if fs4::available_space(directory(database))? < needed {
-        return Err(io::Error::other("the disk has too little room for it and the new tables").into());
+        return Err(io::Error::other("not enough disk space for both the backup and the new tables").into());
     }
 
-    tracing::info!("Updating the tables of an earlier release, after a copy to {}", copy.display());
+    tracing::info!("Backing up the database to {} before migrating its schema", copy.display());
     let new = NewFile::create(&copy)?;
     let mut connection = sqlite::options(database).read_only(true).connect().await?;
     write_copy(&mut connection, new.file.path()).await?;

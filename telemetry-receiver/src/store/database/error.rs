@@ -10,7 +10,7 @@ use sqlx::postgres::PgDatabaseError;
 use tokio_rustls::rustls::Error as TlsError;
 
 /// What senders and health checks are told. The log has the cause.
-pub(crate) const UNAVAILABLE: &str = "the database can't be used now: the log of the receiver says why";
+pub(crate) const UNAVAILABLE: &str = "the database is unavailable; see the receiver's log for details";
 
 /// What an error of the database means.
 #[derive(Debug, thiserror::Error)]
@@ -18,15 +18,15 @@ pub(crate) enum Problem {
     /// The server is away, overloaded or read-only. That is transient.
     #[error("{0}")]
     Outage(String),
-    #[error("another program has locked it")]
+    #[error("another program holds the database lock")]
     Locked,
     #[error("the disk is full")]
     FullDisk,
-    #[error("SQLite can't write the file or its directory: check their owner")]
+    #[error("SQLite can't write to the file or its directory. Fix: check their owner and permissions")]
     Unwritable,
-    #[error("the file is damaged: use a backup, with `telemetry-receiver restore FILE`")]
+    #[error("the file is damaged. Fix: restore a backup with `telemetry-receiver restore FILE`")]
     Damaged,
-    #[error("the file belongs to another program")]
+    #[error("the file isn't a receiver database")]
     OtherProgram,
     #[error("{0}")]
     Settings(String),
@@ -46,7 +46,7 @@ impl Problem {
                 Some(inner) if inner.is::<TlsError>() => Self::of_tls(cause),
                 _ => Self::Outage(cause.to_string()),
             },
-            sqlx::Error::PoolTimedOut => Self::Outage("it does not answer, or has no free connection".to_owned()),
+            sqlx::Error::PoolTimedOut => Self::Outage("timed out waiting for a database connection".to_owned()),
             sqlx::Error::ColumnDecode { source, .. } => Self::Other(source.to_string()),
             sqlx::Error::Configuration(_) | sqlx::Error::Migrate(_) => Self::Settings(cause.to_string()),
             cause => Self::Other(cause.to_string()),
@@ -62,9 +62,9 @@ impl Problem {
         use postgres_code::*;
 
         match cause.code() {
-            UNKNOWN_STATEMENT | DUPLICATE_STATEMENT => {
-                Self::Other("PgBouncer pools transactions: add statement-cache-capacity=0 to the URL".to_owned())
-            }
+            UNKNOWN_STATEMENT | DUPLICATE_STATEMENT => Self::Other(
+                "PgBouncer is in transaction mode. Fix: add statement-cache-capacity=0 to the URL".to_owned(),
+            ),
             // During an upgrade, a reader that takes the tables in another order can cause a deadlock.
             LOCK_NOT_AVAILABLE | DEADLOCK => Self::Locked,
             DEPENDENT_OBJECTS => Self::Other(dependents(cause)),
@@ -96,49 +96,60 @@ impl Problem {
 
     /// This is no outage, because waiting does not help.
     fn of_tls(cause: &dyn Display) -> Self {
-        let cause = cause.to_string().replace("UnknownIssuer", "unknown authority");
-        Self::Other(format!("no TLS with the server: {cause}. Check sslmode, sslrootcert and the host in the URL"))
+        let cause = cause.to_string().replace("UnknownIssuer", "unknown certificate authority");
+        Self::Other(format!(
+            "the TLS connection failed ({cause}). Fix: check sslmode, sslrootcert and the host in the URL"
+        ))
     }
 }
 
 /// Why the database can't be opened or changed, and how to fix that.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StoreError {
-    #[error("can't create {}: {cause}. Name a new file in a directory that can be written", path.display())]
+    #[error("can't create {}: {cause}. Fix: choose a new file in a writable directory", path.display())]
     Create { path: PathBuf, cause: io::Error },
-    #[error("can't lock {}: {cause}. The receiver has to be able to write in this directory", path.display())]
+    #[error("can't lock {}: {cause}. Fix: give the receiver write access to the directory", path.display())]
     Lock { path: PathBuf, cause: io::Error },
-    #[error("the file of the database belongs to another program: give another --database")]
+    #[error("can't use the database: the file belongs to another program. Fix: change --database")]
     OtherFile,
     #[error(
-        "{} has the newest reports of a database whose file {problem}: put that file back, or use `telemetry-receiver restore BACKUP`, which keeps both",
+        "{} contains recent reports, but its database file {problem}. \
+        Fix: put the original file back, or run `telemetry-receiver restore BACKUP`, which keeps both files",
         log.display()
     )]
     OtherLog { log: PathBuf, problem: &'static str },
-    #[error("the database belongs to another key file: give the one that was created with it")]
+    #[error("the key file doesn't match the database. Fix: use the key file that the database was created with")]
     OtherKey,
-    #[error("the database has reports of {0}: give another --database for this product")]
+    #[error("the database already contains reports from {0}. Fix: use a separate --database for this product")]
     OtherProduct(String),
-    #[error("the database has the encoding {0}: create it with ENCODING 'UTF8' TEMPLATE template0")]
+    #[error("unsupported database encoding {0}. Fix: recreate the database with ENCODING 'UTF8' TEMPLATE template0")]
     Encoding(String),
-    #[error("use pg_dump for a copy of a PostgreSQL database")]
+    #[error("can't back up a PostgreSQL database. Fix: use pg_dump")]
     NoBackup,
     #[error(
-        "the text is still in the database's log, because another program reads the database. End it, and run this again"
+        "the erased data is still in the write-ahead log, because another program is reading the database. \
+        Fix: stop that program and run this command again"
     )]
     StillInLog,
     #[error(
-        "another program has locked the database for a minute: end it, or wait if it is a receiver that upgrades the tables"
+        "the database has been locked by another program for a minute. \
+        Fix: stop that program, or wait if it is a receiver migrating the schema"
     )]
     Locked,
-    #[error("can't add a table or view to the database: {0}. If it is yours, rename it, and start again")]
+    #[error(
+        "can't add a table or view to the database: {0}. Fix: if you created it, rename it and restart the receiver"
+    )]
     NameTaken(String),
-    #[error("can't upgrade the tables, because {0}. Nothing was changed: drop what depends on them, and start again")]
+    #[error(
+        "can't migrate the schema, so nothing was changed: {0}. \
+        Fix: drop the dependent objects and restart the receiver"
+    )]
     InUse(String),
-    #[error("can't upgrade the tables, because of an {0}. Nothing was changed: drop that view, and start again")]
+    #[error("can't migrate the schema, so nothing was changed: {0}. Fix: drop that view and restart the receiver")]
     BrokenView(String),
     #[error(
-        "the database belongs to a newer release: install that one again, or restore the backup from before its upgrade"
+        "the database was written by a newer version of the receiver. \
+        Fix: reinstall that version, or restore the backup from before the upgrade"
     )]
     Newer,
     #[error("can't use the database: {0}")]

@@ -7,10 +7,10 @@ use crate::failure::Failure;
 use crate::files::is_standard;
 
 const KEY_FILE_NEEDED: &str =
-    "PostgreSQL needs --key-file, the same for all receivers: `telemetry-receiver key FILE` makes one";
+    "PostgreSQL requires --key-file. Fix: create one with `telemetry-receiver key FILE` and use it for all receivers";
 
 const NOT_A_STREAM: &str =
-    "the path - of a database or key file can't be standard input or output. Write ./- for a file of this name";
+    "the database and key file can't be standard input or output. Fix: use ./- for a file named -";
 
 /// Where a database is.
 #[derive(Clone, Debug)]

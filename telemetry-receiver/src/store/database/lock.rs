@@ -73,7 +73,7 @@ impl Lock {
         let mut is_explained = false;
         while !lock.try_take().await? {
             if !is_explained && began.elapsed() > SILENT_WAIT {
-                tracing::info!("Waiting for another receiver or command that is changing the database");
+                tracing::info!("Waiting for another receiver or command to finish changing the database");
                 is_explained = true;
             }
             time::sleep(RETRY_INTERVAL).await;
@@ -99,7 +99,10 @@ impl Lock {
                 Ok(()) => Ok(true),
                 Err(TryLockError::WouldBlock) => Ok(false),
                 Err(TryLockError::Error(cause)) => {
-                    tracing::warn!("The file system of the database has no locks: run one command at a time ({cause})");
+                    tracing::warn!(
+                        "The database's file system doesn't support locks ({cause}). \
+                        Fix: run only one command at a time"
+                    );
                     Ok(true)
                 }
             },

@@ -59,7 +59,7 @@ impl Store {
                     if start.elapsed() > LOCK_TIMEOUT {
                         return Err(StoreError::Locked);
                     }
-                    tracing::info!("Waiting for another program that has locked the database");
+                    tracing::info!("Waiting for another program to release the database lock");
                 }
                 result => return result,
             }
@@ -143,7 +143,7 @@ impl Transaction {
 
         let tables = STORE_TABLES.join(", ");
         self.execute(AssertSqlSafe(format!("DROP TABLE {tables}")), []).await.map_err(StoreError::of_migration)?;
-        tracing::info!("Replacing the tables that are left of an upgrade which was undone: {tables}");
+        tracing::info!("Replacing tables left over from a rolled-back upgrade: {tables}");
         Ok(())
     }
 

@@ -93,7 +93,7 @@ impl Store {
         let store = Self::new(location.clone(), Role::Database, key).await?;
         match store.prepare().await {
             Err(cause) if matches!(cause.problem(), Some(Problem::Outage(_))) => {
-                tracing::warn!("Reports can't be stored yet: {cause}");
+                tracing::warn!("Not ready to store reports yet: {cause}");
             }
             result => result?,
         }

@@ -76,7 +76,7 @@ fn warn_of_slowness(time: Duration) {
     if last_warning.is_none_or(|last| last.elapsed() > WARNING_INTERVAL) {
         *last_warning = Some(Instant::now());
         let seconds = time.as_secs_f64();
-        tracing::warn!("The database is slow: it took {seconds:.1} s for one request. Is its disk busy?");
+        tracing::warn!("The database is slow: a query took {seconds:.1} s. Fix: check whether its disk is overloaded");
     }
 }
 

@@ -38,6 +38,6 @@ async fn a_damaged_set_is_an_error() {
         store.execute(&format!("UPDATE telemetry_set SET installations = x'{damaged}'")).await;
 
         let error = store.snapshot().await.unwrap().sets(day(1), &[]).await.unwrap_err();
-        assert!(error.to_string().contains("a stored set of installations is damaged"), "{damaged}: {error}");
+        assert!(error.to_string().contains("a stored installation set is damaged"), "{damaged}: {error}");
     }
 }

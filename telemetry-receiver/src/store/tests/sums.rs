@@ -97,6 +97,6 @@ async fn verify_finds_and_corrects_a_wrong_sum() {
 
     let differences = store.verify(day(SUMMED + 1)).await.unwrap().differences;
 
-    assert_eq!(differences, ["2027-01-12 sums of counters"]);
+    assert_eq!(differences, ["2027-01-12 counter totals"]);
     assert_eq!(sum(&store, "calls", &[1, 2]).await, Some(12.0));
 }

@@ -48,7 +48,7 @@ impl LockedStore {
             match self.drop_old_table(table, &others).await {
                 Ok(()) => left = others,
                 Err(cause) => tracing::warn!(
-                    "Can't drop the table {} of an earlier release: {}. It gets no more data; use the view usage instead",
+                    "Can't drop the obsolete table {}, which is no longer updated (query the usage view instead): {}",
                     table.name,
                     Problem::new(&cause)
                 ),

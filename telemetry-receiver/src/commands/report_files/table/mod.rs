@@ -32,8 +32,9 @@ const MISSING: [&str; 12] =
 /// A table with more columns has whole reports, even if two of them are named `name` and `value`.
 const MAX_KEY_VALUE_COLUMNS: usize = 5;
 
-const FIELD_IN_EACH_ROW: &str = "each row has one field of a report: join them first, such as with \
-    JSON_OBJECTAGG(name, value) in MySQL, or json_object_agg in PostgreSQL";
+const FIELD_IN_EACH_ROW: &str = "each row contains a single field instead of a whole report. \
+    Fix: combine the rows first, for example with JSON_OBJECTAGG(name, value) in MySQL or json_object_agg in \
+    PostgreSQL";
 
 /// The rows of a table that have reports.
 pub(super) struct Rows<'a, R> {
@@ -57,7 +58,7 @@ impl<'a, R: Read> Rows<'a, R> {
     fn read(&mut self) -> io::Result<Option<Line>> {
         while self.reader.read_record(&mut self.row)? {
             if self.reader.get_ref().limit() == 0 {
-                return Err(io::Error::other("a row has more than 16 MiB. Is a quotation mark missing?"));
+                return Err(io::Error::other("a row is larger than 16 MiB. Fix: check for a missing closing quote"));
             }
             self.reader.get_mut().set_limit(MAX_ROW_BYTES);
 
@@ -103,8 +104,8 @@ impl Table {
 
             let required = format.required_fields().join(" and ");
             let found = list(columns.iter().map(|column| column.heading.as_str()));
-            let help = "if they have no names, write their numbers, such as --time 2";
-            return Err(format!("no columns are named {required}, but {found}: {help}"));
+            let help = "if there is no header row, use column numbers, such as --time 2";
+            return Err(format!("expected columns named {required} (found {found}). Fix: {help}"));
         };
 
         let has_column = |names: &[&str]| table.columns.iter().any(|column| names.contains(&column.name.as_str()));
@@ -169,14 +170,14 @@ impl Table {
             }
             if !self.columns.iter().any(|column| column.is_required) {
                 let whole_row = json::read(&self.dialect.json_text(first));
-                let whole_row = whole_row.map_err(|cause| format!("{cause}: write reports as JSON"))?;
+                let whole_row = whole_row.map_err(|cause| format!("expected a JSON report ({cause})"))?;
                 return Ok(whole_row.as_object().cloned());
             }
         }
 
         if row.iter().skip(self.columns.len()).any(|cell| !cell.trim().is_empty()) {
-            let help = "write values that contain the separator in quotation marks";
-            return Err(format!("it has {} values for {} columns: {help}", row.len(), self.columns.len()));
+            let help = "quote any values that contain the separator";
+            return Err(format!("the row has {} values for {} columns. Fix: {help}", row.len(), self.columns.len()));
         }
 
         let mut object = Object::new();
@@ -200,8 +201,8 @@ impl Table {
             return Ok(Some(self.dialect.json_text(cell).into()));
         }
         if column.is_identifier && is_rounded(cell) {
-            let help = "Format its column as text before you open or paste the data";
-            return Err(format!("{} is {cell}: a spreadsheet rounded this identifier. {help}", column.name));
+            let help = "Fix: format the column as text before opening or pasting the data";
+            return Err(format!("a spreadsheet has rounded the identifier {} to {cell}. {help}", column.name));
         }
 
         Ok(Some(self.dialect.nested_value(cell).unwrap_or_else(|| self.dialect.with_decimal_point(cell).into())))

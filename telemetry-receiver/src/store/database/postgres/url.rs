@@ -25,7 +25,7 @@ const PER_SERVER: [&str; 3] = ["host", "hostaddr", "port"];
 const SYSTEM_AUTHORITIES: &str = "system";
 
 const INVALID: &str =
-    "the URL of the database is invalid: write postgres://USER@HOST/NAME, with percent signs for special characters";
+    "invalid database URL: expected postgres://USER@HOST/NAME, with special characters percent-encoded";
 
 /// The servers of a URL. There is at least one, and only one of them can be written.
 #[derive(Clone)]
@@ -83,7 +83,7 @@ fn known_parameters(query: &str) -> Vec<Parameter<'_>> {
     if !unknown.is_empty() {
         // They are not named, because they could be the rest of a password with a `?` or `&`.
         let known_names = PARAMETERS.join(", ");
-        tracing::warn!("Ignoring unknown parameters of the database's URL. The known ones are {known_names}");
+        tracing::warn!("Ignoring unknown parameters in the database URL (supported: {known_names})");
     }
     known
 }
@@ -150,7 +150,7 @@ fn check_file(name: &str, path: &str) -> Result<(), Failure> {
         return Ok(());
     }
 
-    File::open(path).map_err(|cause| format!("can't read {path}, which the database has as {name}: {cause}"))?;
+    File::open(path).map_err(|cause| format!("can't read the {name} file {path}: {cause}"))?;
     Ok(())
 }
 
