@@ -50,6 +50,10 @@ impl Line {
         Self { path: path.to_owned(), kind, keys: Vec::new() }
     }
 
+    pub(crate) fn path(&self) -> &str {
+        &self.path
+    }
+
     pub(crate) fn is_ignored(&self) -> bool {
         self.kind == "ignored"
     }

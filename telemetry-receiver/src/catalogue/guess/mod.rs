@@ -153,6 +153,9 @@ impl Evidence<'_> {
     fn guess(&self) -> Guess {
         let is_rare = self.has_enough_senders && self.survey.senders.len() < INSTALLATIONS && !self.path.contains('*');
         let is_named_version = self.name.is_version() && self.survey.has_texts;
+        let are_numbers = self.all(|text| patterns::number(text).is_some());
+        // A huge number of bytes or seconds is a sender's mistake, such as an underflow, and not an identifier.
+        let is_measurement = are_numbers && names::unit(self.path).is_some();
 
         if is_rare {
             Guess::LeftOut(Reason::Rare)
@@ -161,9 +164,9 @@ impl Evidence<'_> {
         } else if is_named_version && self.survey.most_send(patterns::can_be_version) {
             // Installations are weighed, not texts: a few builds from source have more texts than all releases.
             Guess::Version
-        } else if self.any(patterns::is_generated) && !self.any(patterns::is_version) {
+        } else if !is_measurement && self.any(patterns::is_generated) && !self.any(patterns::is_version) {
             Guess::Identifier
-        } else if self.all(|text| patterns::number(text).is_some()) {
+        } else if are_numbers {
             self.guess_number()
         } else if self.all(patterns::is_time_span) {
             Guess::TimeSpan
@@ -389,6 +392,20 @@ mod tests {
     fn a_long_number_that_only_one_installation_has_identifies_it() {
         assert_eq!(type_of("urn", 31_580..31_590), Guess::Identifier);
         assert_eq!(type_of("urn", 95..105), Guess::Count);
+    }
+
+    #[test]
+    fn a_few_nonsensical_values_make_no_identifier_of_a_quantity() {
+        let with = |odd: Value| [json!(500), json!(70_000), json!(-1), odd];
+
+        // Programs send the largest integer for "unknown" or "unlimited".
+        assert_eq!(type_of("repo_bytes", with(json!(i64::MAX))), Guess::Integer);
+        assert_eq!(type_of("open_files", with(json!(i64::MAX))), Guess::Integer);
+        assert_eq!(type_of("open_files", with(json!(u64::MAX))), Guess::Integer);
+
+        // Any other long number could be an identifier, unless the field has a unit.
+        assert_eq!(type_of("repo_bytes", with(json!(u64::MAX - 4096))), Guess::Integer);
+        assert_eq!(type_of("guild", with(json!(175_928_847_299_117_063_u64))), Guess::Identifier);
     }
 
     #[test]

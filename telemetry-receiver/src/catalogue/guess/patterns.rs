@@ -17,6 +17,9 @@ const MAX_GENERATED_LENGTH: usize = 128;
 /// A number with this many digits is above 2^53, so it can't be a count.
 const DIGITS_BEYOND_COUNTS: usize = 17;
 
+/// The largest signed and unsigned 64-bit integers, which programs send for "unknown" or "unlimited".
+const LARGEST_INTEGERS: [&str; 2] = ["9223372036854775807", "18446744073709551615"];
+
 /// Whether a text is a version whatever its field is named: `v1.29.2`, but not `10.0.0.7` or `12.11.2026`.
 pub(super) fn is_version(text: &str) -> bool {
     static DOTTED: LazyLock<Regex> = LazyLock::new(|| regex(r"^[vV]?\d+(\.\d+)+([-+~_.].*|(a|b|rc)\d.*| \(.*)?$"));
@@ -88,7 +91,7 @@ pub(super) fn is_generated(text: &str) -> bool {
         )
     });
 
-    if text.len() > MAX_GENERATED_LENGTH {
+    if text.len() > MAX_GENERATED_LENGTH || LARGEST_INTEGERS.contains(&text) {
         return false;
     }
 

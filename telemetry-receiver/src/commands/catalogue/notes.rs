@@ -2,7 +2,7 @@
 
 use super::proposal::Proposal;
 use super::samples::Samples;
-use crate::catalogue::guess::Choice;
+use crate::catalogue::guess::{Choice, Line};
 use crate::commands::terminal::quantity;
 
 /// The most fields or values that one note names.
@@ -23,8 +23,14 @@ pub(super) fn samples(samples: &Samples) -> String {
 
 /// Says what was decided, and what the user has to check.
 pub(super) fn proposal(proposal: &Proposal) -> Vec<String> {
-    let mut notes = vec![installation(&proposal.installation), release(&proposal.release), lines(proposal)];
+    let added = format!("Added {} to the catalogue.", quantity(proposal.lines.len(), "field"));
+    let mut notes = vec![installation(&proposal.installation), release(&proposal.release), added];
 
+    let ignored: Vec<_> = proposal.lines.iter().filter(|line| line.is_ignored()).map(Line::path).collect();
+    if !ignored.is_empty() {
+        // Unlike the other lists, this one is never cut short, because each of these fields loses its data.
+        notes.push(format!("These fields are marked \"ignored\" and will not be stored: {}", ignored.join(", ")));
+    }
     if !proposal.left_out.is_empty() {
         let count = quantity(proposal.left_out.len(), "field");
         let paths = list(&proposal.left_out);
@@ -86,18 +92,6 @@ fn release(choice: &Choice<String>) -> String {
         Choice::Nothing => {
             format!("No product version found.\n  If a field contains the version as a string, {FIX}.")
         }
-    }
-}
-
-/// Says how many lines the proposal adds to the catalogue.
-fn lines(proposal: &Proposal) -> String {
-    let ignored = proposal.lines.iter().filter(|line| line.is_ignored()).count();
-    let described = quantity(proposal.lines.len(), "new field");
-
-    if ignored == 0 {
-        format!("Described {described}.")
-    } else {
-        format!("Described {described}, {ignored} of them as \"ignored\": the receiver will not store those.")
     }
 }
 
