@@ -45,7 +45,7 @@ fn mistakes_are_told_in_one_line() {
         ("--listen localhost", "an IP address and port"),
         ("--dashboard 0.0.0.0:0", "--password-file"),
         ("--database other.sqlite", "another program"),
-        ("--database text", "isn't a receiver database"),
+        ("--database text", "another program"),
         ("--database none/telemetry.sqlite", "its directory exists"),
         ("--database /proc/telemetry.sqlite", "writable"),
         ("--database lost.sqlite", "set --key-file to this database's key file"),

@@ -213,7 +213,8 @@ fn days_with_only_counts_change_on_request() {
     let options = [&["--time", "at", "--report", "body"], &FOR_EVER[..]].concat();
 
     let refused = receiver.import(&options, lines(5));
-    assert!(refused.contains("2026-08-05 with 25 reports (5 reports)") && refused.contains("--replace"), "{refused}");
+    let skipped_day = "2026-08-05: kept the totals for 25 reports, skipped the import (5 reports)";
+    assert!(refused.contains(skipped_day) && refused.contains("--replace"), "{refused}");
     let count = || receiver.days().into_iter().find(|(day, _)| day == "2026-08-05").unwrap().1;
     assert_eq!(count(), 25);
     receiver.import(&[&options[..], &["--replace"]].concat(), lines(5));

@@ -26,7 +26,7 @@ fn killed(reports: u128) -> Receiver {
 #[track_caller]
 fn reports(receiver: &Receiver, file: &str) -> u64 {
     let text = receiver.succeed(&["verify", "--database", file, "--key-file", "telemetry.key"]);
-    text.split(' ').nth(3).unwrap().parse().unwrap()
+    text.split(' ').nth(1).unwrap().parse().unwrap()
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn other_files_are_named_and_refused() {
     ] {
         fs::write(receiver.path(name), bytes).unwrap();
         let message = receiver.fail(&["restore", name]);
-        assert!(message.contains(&format!(" {name} ")) && message.contains(expected), "{name}: {message}");
+        assert!(message.contains(&format!(" {name}: ")) && message.contains(expected), "{name}: {message}");
     }
 
     assert!(["new", "replaced"].iter().all(|ending| !receiver.path(&format!("telemetry.sqlite.{ending}")).exists()));

@@ -82,7 +82,11 @@ async fn import(
         if calendar.is_closed(day) {
             let counted = quantity(calendar.counted[&day], "report");
             if !options.replace {
-                summary.skip_day(ONLY_TOTALS, &format!("{day}, already counted from {counted}"), in_files);
+                summary.skip_day(
+                    ONLY_TOTALS,
+                    &format!("{day}: kept the totals for {counted}, skipped the import"),
+                    in_files,
+                );
                 continue;
             }
             forget_totals(&store, &calendar, day).await?;

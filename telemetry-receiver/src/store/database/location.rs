@@ -10,7 +10,7 @@ const KEY_FILE_NEEDED: &str =
     "PostgreSQL requires --key-file. Fix: create one with `telemetry-receiver key FILE` and use it for all receivers";
 
 const NOT_A_STREAM: &str =
-    "the database and key file can't be standard input or output. Fix: use ./- for a file named -";
+    "the database and key file can't be - (standard input or output). Fix: use ./- for a file with that name";
 
 /// Where a database is.
 #[derive(Clone, Debug)]
