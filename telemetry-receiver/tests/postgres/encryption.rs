@@ -37,7 +37,7 @@ fn the_certificate_of_the_server_is_checked() {
     let with = |mode: &str, file: &Path| format!("sslmode={mode}&sslrootcert={}", file.display());
     for (parameters, variables, expected) in [
         (&*with("verify-full", right), &[][..], RIGHT),
-        (&with("verify-full", none), &[], "can't read /none.pem"),
+        (&with("verify-full", none), &[], "can't read the sslrootcert file /none.pem"),
         // As in psql, the system's authorities don't count besides the given one, and `require` checks if there is one.
         (&with("require", wrong), &[("SSL_CERT_FILE", right)], WRONG),
         (&with("verify-ca", wrong), &[("SSL_CERT_FILE", right)], WRONG),
@@ -49,7 +49,7 @@ fn the_certificate_of_the_server_is_checked() {
         ("", &[("SSL_CERT_FILE", wrong), ("PGSSLROOTCERT", system)], WRONG),
         ("sslmode=verify-full", &[("SSL_CERT_FILE", wrong), ("PGSSLROOTCERT", right)], RIGHT),
         ("sslmode=verify-full", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], WRONG),
-        ("sslmode=verify-full", &[("PGSSLROOTCERT", none)], "can't read /none.pem"),
+        ("sslmode=verify-full", &[("PGSSLROOTCERT", none)], "can't read the sslrootcert file /none.pem"),
         // The URL decides.
         ("sslrootcert=system", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], RIGHT),
     ] {

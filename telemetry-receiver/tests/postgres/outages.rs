@@ -44,7 +44,7 @@ fn reports_are_refused_until_the_server_answers() {
     server.tell("start");
     wait_until(|| post(3).is_stored());
     let Output { status, stdout, .. } = receiver.run(&["verify", "--database", &url]);
-    assert!(status.success() && String::from_utf8(stdout).unwrap().contains("of 3 reports"));
+    assert!(status.success() && String::from_utf8(stdout).unwrap().contains("Recounted 3 reports"));
 
     server.tell("pause");
     receiver.signal(Signal::TERM);

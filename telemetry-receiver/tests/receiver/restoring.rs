@@ -53,7 +53,7 @@ fn a_database_is_its_file_and_its_log() {
 #[test]
 fn each_replaced_database_is_kept() {
     let receiver = killed(3);
-    for expected in ["telemetry.sqlite.replaced:", "telemetry.sqlite.replaced.1", "telemetry.sqlite.replaced.2"] {
+    for expected in ["telemetry.sqlite.replaced ", "telemetry.sqlite.replaced.1", "telemetry.sqlite.replaced.2"] {
         let message = receiver.succeed(&["restore", "early.sqlite"]);
         assert!(message.contains(expected), "{message}");
     }
