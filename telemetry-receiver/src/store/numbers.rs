@@ -81,6 +81,31 @@ impl<'a> Numbers<'a> {
         sums.fold(0.0, |total, sum| total + sum)
     }
 
+    /// The numbers of these installations that are above a limit, which is above 0. Each is an estimate, and comes with
+    /// the installations that have it.
+    pub(super) fn above(&self, limit: f64, installations: &Bitmap) -> impl Iterator<Item = (f64, Bitmap)> {
+        let ranges = self.ranges.iter().filter(move |(index, _)| self.scale.part(*index, 0.0, 1.0).1 > limit);
+        let numbers = ranges.flat_map(move |(index, holders)| self.split_by_digits(*index, *holders & installations));
+        numbers.filter(move |(number, _)| *number > limit)
+    }
+
+    /// Divides the installations of one range into those with the same digits, each with the middle of their numbers.
+    fn split_by_digits(&self, index: i64, installations: Bitmap) -> Vec<(f64, Bitmap)> {
+        let mut places = vec![(0.0, installations)];
+        for (position, holders) in &self.digits {
+            let step = 0.5_f64.powi(*position as i32);
+            let halves = |(place, equal): (f64, Bitmap)| [(place, &equal - *holders), (place + step, equal & *holders)];
+            places = places.into_iter().flat_map(halves).collect();
+        }
+        places.retain(|(_, equal)| !equal.is_empty());
+
+        let middle = |place| {
+            let (low, high) = self.scale.part(index, place, 0.5_f64.powi(DIGITS));
+            f64::midpoint(low, high)
+        };
+        places.into_iter().map(|(place, equal)| (middle(place), equal)).collect()
+    }
+
     /// The sum of the numbers of these installations, all of which are in the range with this index.
     fn sum_of_range(&self, index: i64, installations: &Bitmap) -> f64 {
         let is_whole = self.scale == Scale::Whole;

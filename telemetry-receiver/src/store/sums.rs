@@ -12,8 +12,8 @@
 //!
 //! That gives the sum of 1 and 2, and the sum of all three. For any other group, a page reads the whole day.
 //!
-//! An installation with an [implausible](super::implausible) number is stored like the third one, so that a page can
-//! leave it out.
+//! An installation whose number is an [overflow](super::overflows) is stored like the third one, so that a page can
+//! leave it out, or keep it if the counter is in bytes.
 //!
 //! The sums are stored among the [changes](super::changes) of their day, and are valid whenever those are.
 
@@ -21,8 +21,8 @@ use croaring::Bitmap;
 
 use super::database::driver::Transaction;
 use super::fields::FieldRules;
-use super::implausible::implausible;
 use super::numbers::Numbers;
+use super::overflows::overflows;
 use super::sets::{ACTIVE, ALL, CHANGES, Sets, digits_of};
 use crate::values::day::Day;
 use crate::values::ranges::Scale;
@@ -33,9 +33,9 @@ pub(super) const SUMS: &str = ".sum.";
 /// The sum of one counter on one day.
 #[derive(Debug)]
 pub(crate) struct StoredSum {
-    /// The installations whose numbers are implausible.
-    pub(crate) implausible: Bitmap,
-    /// What the installations that count on the day reported together, as far as it is plausible.
+    /// The installations whose numbers are overflows.
+    pub(crate) overflows: Bitmap,
+    /// What the installations that count on the day reported together, except for overflows.
     amount: f64,
     /// All other installations that reported on the day.
     others: Bitmap,
@@ -56,14 +56,14 @@ impl Transaction {
     pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
         let prefix = format!("{CHANGES}{SUMS}");
         let fields =
-            [&amount_of(path), &implausible_of(path), path, &digits_of(path)].map(|field| format!("{prefix}{field}"));
+            [&amount_of(path), &overflows_of(path), path, &digits_of(path)].map(|field| format!("{prefix}{field}"));
         let stored = self.sets(day, &fields.each_ref().map(String::as_str)).await?;
         let sets = stored.renamed(|field| field[prefix.len()..].to_owned());
 
         let Some((amount, others)) = sets.values(&amount_of(path)).next() else { return Ok(None) };
         let amount = amount.parse().map_err(|_| sqlx::Error::Decode("a stored sum is damaged".into()))?;
-        let implausible = sets.holders(&implausible_of(path)).into_owned();
-        Ok(Some(StoredSum { implausible, amount, others: others.clone(), sets }))
+        let overflows = sets.holders(&overflows_of(path)).into_owned();
+        Ok(Some(StoredSum { overflows, amount, others: others.clone(), sets }))
     }
 
     /// Works out the sums of a day, as they are stored among its changes. `sets` has all its sets except the digits.
@@ -75,8 +75,8 @@ impl Transaction {
         for path in sets.fields() {
             let Some(scale) = rules.scale_of_counter(path) else { continue };
             let mut numbers = self.sets(day, &[path, &digits_of(path)]).await?;
-            let implausible = implausible(&numbers, path, scale, &reported);
-            let in_amount = &counted - &implausible;
+            let overflows = overflows(&Numbers::new(&numbers, path, scale), &reported);
+            let in_amount = &counted - &overflows;
             let others = &*reported - &in_amount;
             let amount = Numbers::new(&numbers, path, scale).sum(&in_amount);
 
@@ -86,8 +86,8 @@ impl Transaction {
             });
             sums.merge(numbers);
             sums.add(&amount_of(path), &amount.to_string(), others);
-            if !implausible.is_empty() {
-                sums.add(&implausible_of(path), "", implausible);
+            if !overflows.is_empty() {
+                sums.add(&overflows_of(path), "", overflows);
             }
         }
         Ok(sums.renamed(|field| format!("{SUMS}{field}")))
@@ -99,7 +99,7 @@ fn amount_of(path: &str) -> String {
     format!(".amount.{path}")
 }
 
-/// The field of the set with the installations whose number is implausible. Most days have none.
-fn implausible_of(path: &str) -> String {
-    format!(".implausible.{path}")
+/// The field of the set with the installations whose number is an overflow. Most days have none.
+fn overflows_of(path: &str) -> String {
+    format!(".overflows.{path}")
 }

@@ -1,5 +1,7 @@
 //! Counters on the dashboard, all of whose figures are about the last seven days.
 
+use std::ops::RangeInclusive;
+
 use serde_json::{Value, json};
 
 use crate::dashboard::{check_has, shop_line, with_lines};
@@ -35,7 +37,7 @@ fn the_share_of_a_counter_is_of_those_who_used_it_within_seven_days() {
 
     let field = Page::open(&receiver, "/fields/shop.sales");
     assert_eq!(field.figure("Installations with any"), "21 | 70% | in the last 7 days");
-    assert_eq!(field.rows("Who has it"), ["Any | 21 70% | 21 70%"]);
+    assert_eq!(field.rows("Distribution"), ["Any | 21 70% | 21 70%"]);
     assert_eq!(field.rows("Who stays"), [""; 0]);
 
     let users = Page::open(&receiver, "/?_week=shop.sales:1..");
@@ -93,7 +95,7 @@ fn each_label_of_a_counter_has_its_share_of_the_week_and_its_total() {
     assert_eq!(page.rows("Shop"), ["cash | 14 47% | 10", "card | 10 33% | 30"]);
     assert!(page.text().contains("These totals cover all reports"));
     page.check_links(&receiver, 4);
-    assert_eq!(Page::open(&receiver, "/fields/shop.sales").row("Who has it", "card"), "10 33% | 10 33% | 30");
+    assert_eq!(Page::open(&receiver, "/fields/shop.sales").row("Distribution", "card"), "10 33% | 10 33% | 30");
 
     // Only the release divides the stored counts.
     assert_eq!(Page::open(&receiver, "/?version=1.0").rows("Shop"), ["cash | 14 70% | 10"]);
@@ -132,20 +134,20 @@ fn wrapped_sales() -> Receiver {
 }
 
 #[test]
-fn implausible_values_are_left_out_of_totals_and_their_changes() {
+fn overflows_are_left_out_of_totals_and_their_changes() {
     let receiver = wrapped_sales();
 
     let rows = Page::open(&receiver, "/").rows("Shop");
-    assert_eq!(rows, ["Sales | 30 100% | 297 | 0%", "without implausible values"]);
+    assert_eq!(rows, ["Sales | 30 100% | 297 | 0%", "excludes integer overflows"]);
 
     let page = Page::open(&receiver, "/fields/shop.sales");
-    assert_eq!(page.texts(".plot title")[4], "18 Dec Total a day: 290");
-    assert_eq!(page.rows("By version"), ["2.0.0 | 10 | 100% | 10", "1.0.0 | 10 | 100% | 20"]);
-    check_has(&page.text(), "Implausible values on 3 days are left out");
+    assert_eq!(page.texts(".plot title")[4], "18 Dec Daily total: 290");
+    assert_eq!(page.rows("By version"), ["2.0.0 | – | 10 | 100% | 10", "1.0.0 | – | 10 | 100% | 20"]);
+    check_has(&page.text(), "Totals and averages exclude integer overflows, which occurred on 3 days");
 }
 
 #[test]
-fn a_value_is_implausible_among_all_installations_and_stays_in_filters() {
+fn an_overflow_is_found_among_all_installations_and_stays_in_filters() {
     let page = Page::open(&wrapped_sales(), "/?_week=shop.sales:1025..");
 
     assert_eq!(page.number("Installations on"), "2");
@@ -153,7 +155,58 @@ fn a_value_is_implausible_among_all_installations_and_stays_in_filters() {
 }
 
 #[test]
-fn thousands_of_reports_from_one_installation_are_plausible() {
+fn a_restart_loop_stays_in_the_total() {
+    let receiver = shops("count", &[], 50, |number, _| json!(if number <= 5 { 1_020 } else { 1 }));
+
+    let rows = Page::open(&receiver, "/").rows("Shop");
+    assert_eq!(rows, ["Sales | 50 100% | 5,150 | 0%", "of which 5,100 from 5 installations"]);
+}
+
+#[test]
+fn a_counter_in_bytes_has_no_overflows() {
+    let line = |number, days_ago| {
+        let sent = if number == 1 { 4_294_967_277_u64 } else { 10 };
+        shop_line(number, days_ago, "1.0.0", json!({ "sent": sent }))
+    };
+    let lines = (1..=9).flat_map(|days_ago| (1..=20).map(move |number| line(number, days_ago)));
+    let fields = json!([{ "path": "shop.sent", "type": "count", "unit": "bytes", "accumulates": true }]);
+
+    let page = Page::open(&with_lines(&fields, &[], lines), "/fields/shop.sent");
+    assert_eq!(page.number("Daily total"), "3.98 GiB");
+    assert!(!page.text().contains("overflow"));
+}
+
+/// 30 installations omit the counter unless it is above 0, which it is on these days ago.
+fn with_omitted_zeros(days_with_sales: RangeInclusive<u64>) -> Receiver {
+    let shop = |days_ago| if days_with_sales.contains(&days_ago) { json!({ "sales": 2 }) } else { json!({}) };
+    let lines = (1..=22).flat_map(|days_ago| (1..=30).map(move |number| (number, days_ago)));
+    let fields = json!([
+        { "path": "shop.sales", "type": "count", "accumulates": true },
+        { "path": "shop.refunds", "type": "count", "accumulates": true },
+    ]);
+    with_lines(&fields, &[], lines.map(|(number, days_ago)| shop_line(number, days_ago, "1.0.0", shop(days_ago))))
+}
+
+#[test]
+fn a_counter_that_nobody_sent_for_a_week_is_0_unless_it_was_never_sent() {
+    let receiver = with_omitted_zeros(12..=22);
+
+    assert_eq!(Page::open(&receiver, "/").rows("Shop"), ["Sales | 0 | 0 | −100%"]);
+    assert_eq!(Page::open(&receiver, "/fields/shop.sales").number("Daily total"), "0");
+    assert_eq!(Page::open(&receiver, "/fields/shop.refunds").texts(".figure"), [""; 0]);
+}
+
+#[test]
+fn the_total_of_a_new_counter_says_how_many_days_it_covers() {
+    let receiver = with_omitted_zeros(1..=2);
+
+    let page = Page::open(&receiver, "/fields/shop.sales");
+    assert_eq!(page.figure("Daily total"), "60 | average of the last 2 days");
+    check_has(&Page::open(&receiver, "/").text(), "In the last 2 days");
+}
+
+#[test]
+fn thousands_of_reports_from_one_installation_are_no_overflow() {
     let mut lines: Vec<_> = (1..=20).map(|number| exported(&report(number, number, "1.0.0"), 1, number)).collect();
     lines.extend((100..1_123).map(|node| exported(&report(1, node, "1.0.0"), 1, node)));
     let receiver = Receiver::start();

@@ -113,7 +113,7 @@ fn a_filter_tells_who_changed_to_it_and_away_from_it() {
 
     // These select installations, so the start shows the same ones before their change.
     let former = Page::open(&receiver, "/fields/shop.storage?_left=shop.storage:disk&vs=start");
-    assert_eq!(former.counts("Who has it", "disk"), [12, 0, 12, 12]);
+    assert_eq!(former.counts("Distribution", "disk"), [12, 0, 12, 12]);
     assert_eq!(former.texts(".chip"), ["Stopped using: Shop › Storage: disk since 30 November ✕"]);
 
     for (filter, installations) in [("_new=true", "6"), ("_new=false", "27"), ("_largest=true", "4")] {
@@ -200,12 +200,12 @@ fn only_a_feature_tells_who_gave_up_a_number() {
     let receiver = with_lines(&fields, &[], lines);
 
     let backups = Page::open(&receiver, "/fields/shop.backups");
-    assert_eq!(backups.row("Who has it", "Any"), "3 of 3 | 2 of 3 | 3 | 1 of 3");
-    assert_eq!(backups.row("Who has it", "2"), "1 of 3 | 1 of 3");
+    assert_eq!(backups.row("Distribution", "Any"), "3 of 3 | 2 of 3 | 3 | 1 of 3");
+    assert_eq!(backups.row("Distribution", "2"), "1 of 3 | 1 of 3");
     backups.check_links(&receiver, 4);
 
     let users = Page::open(&receiver, "/fields/shop.users").text();
-    assert!(!users.contains("Ever used") && !users.contains("gave up"), "{users}");
+    assert!(!users.contains("Ever used") && !users.contains("stopped using a value"), "{users}");
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn labels_with_one_name_share_a_row() {
 
     let page = Page::open(&receiver, "/");
     assert_eq!(page.rows("Shop"), ["x64 | 18 75%", "arm64 | 6 25%"]);
-    assert_eq!(Page::open(&receiver, "/fields/shop.arch").rows("Who has it"), page.rows("Shop"));
+    assert_eq!(Page::open(&receiver, "/fields/shop.arch").rows("Distribution"), page.rows("Shop"));
     page.check_links(&receiver, 4);
 
     let stored: Vec<_> = receiver.table("fields/shop.arch").iter().map(|row| row["value"].clone()).collect();
@@ -474,7 +474,7 @@ fn what_was_reported_is_never_unused() {
     assert!(!Page::open(&receiver, "/").rows("Shop").iter().any(|row| row.ends_with("| 0")));
 
     let selected = Page::open(&receiver, "/fields/shop.open?shop.listed=plugin209&vs=start");
-    assert_eq!(selected.row("Who has it", "plugin209"), "1 of 1 | –");
+    assert_eq!(selected.row("Distribution", "plugin209"), "1 of 1 | –");
 }
 
 #[test]

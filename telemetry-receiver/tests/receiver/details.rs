@@ -51,7 +51,7 @@ fn page_excel_file_and_recount_have_the_same_numbers() {
 
         for system in ["Debian 12", "Ubuntu 22.04", "Ubuntu 24.04"] {
             let counts = days.map(|day| day.values().filter(accepts).filter(|seen| seen.system == system).count());
-            assert_eq!(page.counts("Who has it", system)[..2], counts, "{filter} {system}");
+            assert_eq!(page.counts("Distribution", system)[..2], counts, "{filter} {system}");
 
             let row = sheets[1].iter().find(|row| row[0] == system).unwrap();
             assert_eq!([row[1].parse(), row[3].parse()], counts.map(Ok), "{filter} {system}");
@@ -92,13 +92,13 @@ fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
     let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
     let page = Page::open(&receiver, "/fields/shop.sales");
 
-    assert_eq!(page.number("Total a day"), "878");
-    assert_eq!(page.rows("By version"), ["2.0.0 | 14 | 100% | 10", "1.0.0 | 6.5 | 100% | 22"]);
+    assert_eq!(page.number("Daily total"), "878");
+    assert_eq!(page.rows("By version"), ["2.0.0 | – | 14 | 100% | 10", "1.0.0 | – | 6.4 | 100% | 22"]);
     assert!(!page.text().contains("Ever used"));
 
     let days = page.texts(".plot title");
     assert_eq!(days[0], "14 Dec", "a day without reports is a gap, and no 0");
-    assert_eq!(days[1], "15 Dec Total a day: 848 Without 1 outlier: 147");
+    assert_eq!(days[1], "15 Dec Daily total: 848 Without 1 outlier: 147");
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn a_system_is_shown_with_its_version() {
 
     let page = Page::open(&receiver, "/fields/shop.os");
     assert_eq!(
-        page.rows("Who has it"),
+        page.rows("Distribution"),
         ["Debian 12 | 2 of 5", "Debian | 2 of 5", "Ubuntu | 1 of 5", "Windows | 1 of 5"]
     );
     page.check_links(&receiver, 3);

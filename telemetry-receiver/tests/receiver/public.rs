@@ -56,8 +56,8 @@ fn values_of_few_installations_are_hidden() {
     receiver.import(&[], clusters.chain(singles));
 
     let cores = Page::open(&receiver, "/fields/environment.coreCount");
-    assert_eq!(cores.rows("Who has it"), ["1 | 10 80%", "5 to 8 | fewer than 10"]);
-    assert_eq!(Page::open(&receiver, "/fields/environment.osVersion").rows("Who has it"), ["12 | 10 80%"]);
+    assert_eq!(cores.rows("Distribution"), ["1 | 10 80%", "5 to 8 | fewer than 10"]);
+    assert_eq!(Page::open(&receiver, "/fields/environment.osVersion").rows("Distribution"), ["12 | 10 80%"]);
 
     let hidden = |columns| ",fewer than 10".repeat(columns);
     for (field, rows) in [

@@ -98,7 +98,7 @@ fn check_figures(receiver: &Receiver, recount: &Recount) {
         let releases = Page::open(receiver, &format!("/fields/version?{parameters}&vs=start"));
         check_history(&releases, recount, filter, "25.1", |seen| seen.newest() == (25, 1));
         let went_back = recount.went_back((25, 1)).into_iter().filter(|id| recount.today().get(id).is_some_and(filter));
-        assert_eq!(releases.counts("Who has it", "25.1")[4], went_back.count(), "{parameters}");
+        assert_eq!(releases.counts("Distribution", "25.1")[4], went_back.count(), "{parameters}");
 
         let flag = Page::open(receiver, &format!("/fields/configuration.enableAtomPubOverHttp?{parameters}&vs=start"));
         check_history(&flag, recount, filter, "Yes", |seen| seen.has_atom_pub);
@@ -170,7 +170,7 @@ fn check_history(page: &Page, recount: &Recount, filter: Filter, row: &str, has_
     let had = recount.today().iter().filter(|(id, seen)| filter(seen) && had_it(id)).count();
 
     let now = with_value(recount.last);
-    assert_eq!(page.counts("Who has it", row)[..4], [with_value(recount.start), now, had, had - now], "{row}");
+    assert_eq!(page.counts("Distribution", row)[..4], [with_value(recount.start), now, had, had - now], "{row}");
 }
 
 impl Seen {

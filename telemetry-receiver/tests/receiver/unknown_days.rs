@@ -37,7 +37,10 @@ fn installations_are_followed_only_after_a_hole() {
     let receiver = shops(1..=50, |number, day| json!({ "tls": number <= 5 && (33..=35).contains(&day) }));
     expire(&receiver, 31..=38);
 
-    check_has(&Page::open(&receiver, "/fields/shop.tls").text(), "Nobody gave up a value since 23 November");
+    check_has(
+        &Page::open(&receiver, "/fields/shop.tls").text(),
+        "No installation has stopped using a value since 23 November",
+    );
     let chips = Page::open(&receiver, "/?_new=false&_left=shop.tls:true").texts(".chip");
     assert_eq!(chips, ["Not new since 23 November ✕", "Stopped using: Shop › TLS since 23 November ✕"]);
 
@@ -93,8 +96,8 @@ fn a_history_counts_only_the_installations_that_can_be_followed() {
     receiver.import(&[], lines);
 
     let page = Page::open(&receiver, "/fields/version");
-    assert_eq!(page.row("Who has it", "1.0"), "100 100% | 50 50% | 20 | 10 50% | 0");
-    check_has(&page.text(), "Only 20 of 100 installations have a persistent identifier");
+    assert_eq!(page.row("Distribution", "1.0"), "100 100% | 50 50% | 20 | 10 50% | 0");
+    check_has(&page.text(), "only for the 20 of 100 installations that have a persistent identifier");
 }
 
 #[test]
@@ -153,8 +156,8 @@ fn a_day_on_which_nobody_sent_a_counter_is_a_day_with_0() {
     let receiver = shops(1..=22, |_, day| if matches!(day % 7, 1 | 4) { json!({ "sales": 7 }) } else { json!({}) });
 
     let page = Page::open(&receiver, "/fields/shop.sales");
-    assert_eq!(page.figure("Total a day"), "40 | 0% since 7 Dec | average of the last 7 days");
-    assert_eq!(page.texts(".plot title")[..2], ["7 Dec Total a day: 140", "8 Dec Total a day: 0"]);
+    assert_eq!(page.figure("Daily total"), "40 | 0% since 7 Dec | average of the last 7 days");
+    assert_eq!(page.texts(".plot title")[..2], ["7 Dec Daily total: 140", "8 Dec Daily total: 0"]);
 }
 
 #[test]
@@ -182,7 +185,7 @@ fn a_sender_without_an_identifier_does_not_cut_the_week_of_a_young_filter() {
     }
     let page = Page::open(&with_lines(&fields(), &[], lines), "/fields/shop.sales?shop.tls=true");
 
-    assert_eq!(page.number("Total a day"), "40");
+    assert_eq!(page.number("Daily total"), "40");
     assert_eq!(page.number("Installations with any"), "20");
 }
 
@@ -195,14 +198,14 @@ fn a_counter_is_left_out_if_its_week_is_partly_deleted() {
         lines.extend(installations.map(|number| shop_line(number, day, "1.0.0", shop.clone())));
     }
     let receiver = with_lines(&fields(), &[], lines);
-    assert_eq!(Page::open(&receiver, "/fields/shop.sales?_gone=true").number("Total a day"), "200");
+    assert_eq!(Page::open(&receiver, "/fields/shop.sales?_gone=true").number("Daily total"), "200");
 
     expire(&receiver, 31..=36);
 
     assert_eq!(Page::open(&receiver, "/?_gone=true").rows("Shop"), ["TLS | 20 100%"]);
     let page = Page::open(&receiver, "/fields/shop.sales?_gone=true");
     assert_eq!(page.texts(".figure"), [""; 0]);
-    check_has(&page.text(), "some reports of the 7 days until 23 November are deleted");
+    check_has(&page.text(), "some reports from the 7 days ending 23 November have been deleted");
 }
 
 #[test]
@@ -216,5 +219,5 @@ fn changes_that_were_stored_under_another_catalogue_are_not_used() {
     receiver.succeed(&["verify", "--catalogue", "other"]);
 
     assert_eq!(Page::open(&receiver, "/?_left=shop.queues:1..").number("Installations on"), "5");
-    assert_eq!(Page::open(&receiver, "/fields/shop.queues").row("Who has it", "Any"), "0 | 0 | 5 | 5 of 5");
+    assert_eq!(Page::open(&receiver, "/fields/shop.queues").row("Distribution", "Any"), "0 | 0 | 5 | 5 of 5");
 }

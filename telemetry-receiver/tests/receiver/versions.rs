@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::dashboard::{check_has, shop_line, with_lines};
 use crate::page::Page;
-use crate::support::Receiver;
+use crate::support::{Receiver, exported, report};
 
 const CRASHES: &str = "/fields/shop.crashes";
 
@@ -33,6 +33,17 @@ fn shops(
     with_lines(&fields, options, lines)
 }
 
+/// A report with this version and number of crashes.
+fn crashes(version: &str, crashes: u64) -> Option<(String, Value)> {
+    Some((version.to_owned(), json!({ "crashes": crashes })))
+}
+
+/// The figures of a version: after upgrading, per installation per day, days with any, and installations.
+#[track_caller]
+fn row(receiver: &Receiver, filter: &str, version: &str) -> String {
+    Page::open(receiver, &format!("{CRASHES}?{filter}")).row("By version", version)
+}
+
 /// All 40 installations had 2.10.0 for five days. On it, the ten with an Arm processor crashed three times a day.
 fn with_a_bad_version(options: &[&str]) -> Receiver {
     shops(options, 40, 1..=22, |number, days_ago| {
@@ -55,13 +66,18 @@ fn a_counter_shows_the_version_that_crashed_although_nobody_has_it_any_more() {
     let page = Page::open(&receiver, CRASHES);
     assert_eq!(
         page.rows("By version"),
-        ["2.11.0 | 0 | 0% | 20", "2.10.1 | 0 | 0% | 20", "2.10.0 | 0.75 | 25% | 40", "2.9.1 | 0 | 0% | 40"]
+        [
+            "2.11.0 | – | 0 | 0% | 20",
+            "2.10.1 | – | 0 | 0% | 20",
+            "2.10.0 | – | 0.75 | 25% | 40",
+            "2.9.1 | – | 0 | 0% | 40"
+        ]
     );
     check_has(&page.text(), "All days since 30 November");
     assert_eq!(page.rows("By release"), [""; 0]);
 
-    assert_eq!(Page::open(&receiver, &format!("{CRASHES}?shop.arm=true")).row("By version", "2.10.0"), "3 | 100% | 10");
-    assert_eq!(Page::open(&receiver, &format!("{CRASHES}?shop.arm=false")).row("By version", "2.10.0"), "0 | 0% | 30");
+    assert_eq!(row(&receiver, "shop.arm=true", "2.10.0"), "– | 3 | 100% | 10");
+    assert_eq!(row(&receiver, "shop.arm=false", "2.10.0"), "– | 0 | 0% | 30");
 }
 
 #[test]
@@ -76,15 +92,17 @@ fn filters_that_would_distort_the_versions_have_no_table() {
 
 #[test]
 fn a_public_page_compares_only_releases() {
-    let page = Page::open(&with_a_bad_version(&["--public"]), CRASHES);
+    let receiver = with_a_bad_version(&["--public"]);
+    let page = Page::open(&receiver, CRASHES);
 
     assert_eq!(page.rows("By version"), [""; 0]);
     assert_eq!(page.rows("By release"), ["2.11 | 0 | 20", "2.10 | 0 | 20"]);
+    assert_eq!(receiver.get("/api/v1/by-version/shop.crashes.csv").status, 404);
 }
 
 #[test]
-fn each_active_day_weighs_the_same_in_the_average_of_a_version() {
-    let receiver = shops(&[], 30, 1..=14, |number, days_ago| match number {
+fn a_report_stands_for_the_days_since_the_one_before_it() {
+    let receiver = shops(&[], 30, 1..=21, |number, days_ago| match number {
         1..=10 => Some(("1.0.0".to_owned(), json!({ "crashes": 1 }))),
         11..=20 if days_ago % 7 == 0 => Some(("2.0.0".to_owned(), json!({ "crashes": 7 }))),
         21.. if days_ago % 2 == 0 => Some(("3.0.0".to_owned(), json!({ "crashes": 2 }))),
@@ -93,7 +111,7 @@ fn each_active_day_weighs_the_same_in_the_average_of_a_version() {
     });
 
     let rows = Page::open(&receiver, CRASHES).rows("By version");
-    assert_eq!(rows, ["3.0.0 | 1 | 50% | 10", "2.0.0 | 1 | 100% | 10", "1.0.0 | 1 | 100% | 10"]);
+    assert_eq!(rows, ["3.0.0 | – | 1 | 50% | 10", "2.0.0 | – | 1 | 100% | 10", "1.0.0 | – | 1 | 100% | 10"]);
 }
 
 #[test]
@@ -104,7 +122,7 @@ fn a_version_needs_ten_installations_and_the_counter_for_a_row() {
         _ => Some(("3.0.0".to_owned(), json!({ "crashes": 1 }))),
     });
 
-    assert_eq!(Page::open(&receiver, CRASHES).rows("By version"), ["2.0.0 | 1 | 100% | 10"]);
+    assert_eq!(Page::open(&receiver, CRASHES).rows("By version"), ["2.0.0 | – | 1 | 100% | 10"]);
 }
 
 #[test]
@@ -114,7 +132,172 @@ fn the_outliers_of_each_day_are_not_blamed_on_their_version() {
         Some(("1.0.0".to_owned(), json!({ "crashes": crashes })))
     });
 
-    assert_eq!(Page::open(&receiver, CRASHES).rows("By version"), ["1.0.0 | 2 | 100% | 30"]);
+    assert_eq!(Page::open(&receiver, CRASHES).rows("By version"), ["1.0.0 | – | 2 | 100% | 30"]);
+}
+
+#[test]
+fn outliers_are_found_within_each_version() {
+    let receiver = shops(&[], 120, 1..=4, |number, _| match number {
+        1..=8 => crashes("2.0.0", 12),
+        9..=20 => crashes("2.0.0", 0),
+        _ => crashes("1.0.0", 1),
+    });
+
+    assert_eq!(row(&receiver, "", "2.0.0"), "– | 4.8 | 40% | 20");
+}
+
+#[test]
+fn days_with_any_include_those_of_outliers() {
+    let receiver = shops(&[], 20, 1..=4, |number, _| match number {
+        1..=2 => crashes("1.0.0", 600),
+        3..=4 => crashes("1.0.0", 1),
+        _ => crashes("1.0.0", 0),
+    });
+
+    assert_eq!(row(&receiver, "", "1.0.0"), "– | 0.11 | 20% | 20");
+}
+
+/// Ten large installations stay on 1.0.0. Twenty small ones upgraded from 1.1.0 to 1.2.0 nine days ago.
+fn with_an_upgrade(before: u64, after: u64) -> Receiver {
+    shops(&[], 30, 1..=24, |number, days_ago| match (number, days_ago) {
+        (21.., _) => crashes("1.0.0", 16),
+        (_, 10..) => crashes("1.1.0", before),
+        // The first report of the new version has what the old one counted.
+        (_, 9) => crashes("1.2.0", before),
+        _ => crashes("1.2.0", after),
+    })
+}
+
+#[test]
+fn after_upgrading_compares_installations_with_themselves() {
+    let page = Page::open(&with_an_upgrade(2, 5), CRASHES);
+
+    assert_eq!(
+        page.rows("By version"),
+        ["1.2.0 | +150% | 5 | 100% | 20", "1.1.0 | – | 2 | 100% | 20", "1.0.0 | – | 16 | 100% | 10"]
+    );
+    assert_eq!(page.texts(".change.high"), ["+150%"]);
+    check_has(&page.text(), "such as an outage or a holiday");
+}
+
+#[test]
+fn a_hotfix_does_not_inherit_the_crashes_of_the_day_before_it() {
+    assert_eq!(row(&with_an_upgrade(6, 0), "", "1.2.0"), "−100% | 0 | 0% | 20");
+}
+
+#[test]
+fn a_counter_that_was_always_0_has_no_percentage() {
+    assert_eq!(row(&with_an_upgrade(0, 3), "", "1.2.0"), "from 0 | 3 | 100% | 20");
+}
+
+#[test]
+fn a_filter_applies_only_to_the_later_report() {
+    assert_eq!(row(&with_an_upgrade(2, 5), "version=1.2.0", "1.2.0"), "+150% | 5 | 100% | 20");
+}
+
+#[test]
+fn the_table_can_be_downloaded() {
+    let receiver = with_an_upgrade(2, 5);
+
+    let links = Page::open(&receiver, CRASHES).links();
+    assert!(links.iter().any(|link| link.url.starts_with("/api/v1/by-version/shop.crashes.csv")));
+    assert_eq!(
+        receiver.get("/api/v1/by-version/shop.crashes.csv").body.lines().collect::<Vec<_>>(),
+        [
+            "version,before_upgrading,after_upgrading,per_day,days,days_with_any,installations",
+            r#""1.2.0",2,5,5,160,160,20"#,
+            r#""1.1.0",,,2,280,280,20"#,
+            r#""1.0.0",,,16,230,230,10"#,
+        ]
+    );
+    assert_eq!(receiver.get("/api/v1/by-version/shop.crashes.xlsx").status, 200);
+    assert_eq!(receiver.get("/api/v1/by-version/shop.arm.csv").status, 404);
+}
+
+#[test]
+fn weekly_reporters_are_compared_with_two_weeks_earlier() {
+    let receiver = shops(&[], 25, 1..=29, |_, days_ago| match days_ago {
+        29 | 22 | 15 => crashes("1.0.0", 7),
+        8 => crashes("2.0.0", 7),
+        1 => crashes("2.0.0", 14),
+        _ => None,
+    });
+
+    assert_eq!(row(&receiver, "", "2.0.0"), "+100% | 2 | 100% | 25");
+}
+
+#[test]
+fn a_downgrade_is_not_compared() {
+    let receiver =
+        shops(&[], 20, 1..=20, |_, days_ago| if days_ago > 8 { crashes("2.0.0", 5) } else { crashes("1.0.0", 1) });
+
+    assert_eq!(row(&receiver, "", "1.0.0"), "– | 1 | 100% | 20");
+}
+
+#[test]
+fn a_version_without_the_counter_is_no_baseline() {
+    let receiver = shops(&[], 20, 1..=20, |number, days_ago| match (number, days_ago) {
+        (2.., 9..) => Some(("1.0.0".to_owned(), json!({}))),
+        _ => crashes("2.0.0", 1),
+    });
+
+    assert_eq!(Page::open(&receiver, CRASHES).rows("By version"), ["2.0.0 | – | 1 | 100% | 20"]);
+}
+
+#[test]
+fn the_change_needs_ten_installations_and_fifty_reports_that_counted_anything() {
+    // Each installation that crashes adds one such report for each day after that of the upgrade.
+    let change = |crashing: u128, days: u64| {
+        let receiver = shops(&[], 20, 1..=15, |number, days_ago| match days_ago <= days + 1 {
+            true => crashes("2.0.0", u64::from(number <= crashing)),
+            false => crashes("1.0.0", 0),
+        });
+        Page::open(&receiver, CRASHES).texts(".change")[0].clone()
+    };
+
+    assert_eq!(change(10, 5), "from 0");
+    assert_eq!(change(12, 4), "–");
+    assert_eq!(change(9, 6), "–");
+}
+
+#[test]
+fn three_new_outliers_are_victims_of_the_version_but_two_are_chance() {
+    let with_outliers = |before: u128, after: u128| {
+        let receiver = shops(&[], 30, 1..=15, |number, days_ago| match days_ago {
+            6.. => crashes("1.0.0", if number <= before { 16 } else { 1 }),
+            _ => crashes("2.0.0", if number > 30 - after { 16 } else { 1 }),
+        });
+        row(&receiver, "", "2.0.0")
+    };
+
+    assert_eq!(with_outliers(0, 3), "+150% | 1 | 100% | 30");
+    assert_eq!(with_outliers(0, 2), "0% | 1 | 100% | 30");
+    assert_eq!(with_outliers(3, 0), "0% | 1 | 100% | 30");
+}
+
+#[test]
+fn a_partly_upgraded_cluster_belongs_to_no_version() {
+    let mut lines = Vec::new();
+    for days_ago in 1..=10 {
+        for node in 0..20 {
+            let is_upgraded = node % 2 == 0 && days_ago <= 3;
+            let mut report = report(1 + node / 2, 1 + node, if is_upgraded { "2.0.0" } else { "1.0.0" });
+            report["shop"] = json!({ "crashes": if is_upgraded { 0 } else { 2 } });
+            lines.push(exported(&report, days_ago, lines.len() as u128 + 1));
+        }
+    }
+    let receiver = with_lines(&json!([{ "path": "shop.crashes", "type": "count", "accumulates": true }]), &[], lines);
+
+    assert_eq!(Page::open(&receiver, CRASHES).rows("By version"), ["1.0.0 | – | 4 | 100% | 10"]);
+}
+
+#[test]
+fn with_a_release_each_day_a_report_counts_for_the_version_that_it_names() {
+    let receiver = shops(&[], 20, 1..=3, |_, days_ago| crashes(&format!("1.{}.0", 3 - days_ago), days_ago));
+
+    let page = Page::open(&receiver, CRASHES);
+    assert_eq!(page.rows("By version"), ["1.2.0 | 1 | 100% | 20", "1.1.0 | 2 | 100% | 20", "1.0.0 | 3 | 100% | 20"]);
+    check_has(&page.text(), "Upgrades can't be compared");
 }
 
 /// 12 installations take a new build each day, whose commits are in no order. 12 more have a release candidate, and 12 a
@@ -148,7 +331,10 @@ fn the_development_builds_of_a_version_share_a_row_without_links() {
     assert_eq!(releases.attributes(".part a", "href"), ["../?version=2.11.0-rc.1"]);
 
     let rows = Page::open(&receiver, CRASHES).rows("By version");
-    assert_eq!(rows, ["2.11.0-rc.1 | 1 | 100% | 12", "2.11.0 dev builds | 1 | 100% | 12", "2.10.1 | 1 | 100% | 12"]);
+    assert_eq!(
+        rows,
+        ["2.11.0-rc.1 | – | 1 | 100% | 12", "2.11.0 dev builds | – | 1 | 100% | 12", "2.10.1 | – | 1 | 100% | 12"]
+    );
 
     assert_eq!(Page::open(&receiver, "/?version=2.11.0-nightly.20261221").number("Installations on"), "12");
 }

@@ -93,6 +93,7 @@ impl Render for Cell {
             @match self {
                 Self::Number(number) => td { (number) },
                 Self::Pair { number, beside } => td.pair { (number) " " i { (beside) } },
+                Self::Change { text, is_high } => td.change.high[*is_high] { b { (text) } },
                 Self::Bar { length, mark } => td.bar { @if let Some(length) = length { (bar(*length, *mark)) } },
                 Self::Tinted { text, percent, base } => {
                     @let tint = percent.map(|percent| format!(" t{}", (DARKEST_TINT * percent / 100.0).round()));

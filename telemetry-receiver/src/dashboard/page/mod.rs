@@ -143,6 +143,11 @@ pub(super) enum Cell {
         number: Text,
         beside: String,
     },
+    /// The main figure of its row, such as `+132%`. A high one stands out.
+    Change {
+        text: String,
+        is_high: bool,
+    },
     /// Both lengths are percentages. Without a length, the cell is empty.
     Bar {
         length: Option<f64>,

@@ -86,7 +86,7 @@ fn numbers(row: &Row) -> Vec<String> {
     };
     let numbers = row.cells.iter().filter_map(|cell| match cell {
         Cell::Number(number) | Cell::Pair { number, .. } => Some(describe(number)),
-        Cell::Bar { .. } | Cell::Tinted { .. } => None,
+        Cell::Bar { .. } | Cell::Tinted { .. } | Cell::Change { .. } => None,
     });
     numbers.collect()
 }
@@ -122,10 +122,10 @@ async fn a_half_updated_cluster_is_still_affected_by_its_oldest_node() {
 
     let total = &product.field("host.cores").await.figures[0];
     assert_eq!(total.value.words, "120");
-    assert_eq!(total.below, [["a cluster counts with its largest node".into()]]);
+    assert_eq!(total.below, [["includes only each cluster's largest node".into()]]);
 
     let description = product.field("version").await.description;
-    assert!(description.ends_with("A cluster counts by its newest node."), "{description}");
+    assert!(description.ends_with("Clusters are listed by their newest node."), "{description}");
 }
 
 /// In the second week of data, those that report weekly count only from their second report on.

@@ -10,8 +10,8 @@ use croaring::Bitmap;
 use super::Query;
 use super::known_days::KnownDay;
 use crate::catalogue::field::Field;
-use crate::store::implausible::implausible;
 use crate::store::numbers::Numbers;
+use crate::store::overflows::{can_overflow, overflows};
 use crate::store::sets::{Sets, digits_of};
 use crate::store::sums::StoredSum;
 
@@ -22,8 +22,8 @@ pub(super) struct CounterDay<'a> {
     day: KnownDay,
     /// All installations that reported on the day.
     reported: &'a Bitmap,
-    /// Those among them whose numbers are [implausible](crate::store::implausible). No sum has these.
-    implausible: Bitmap,
+    /// Those among them whose numbers are [overflows](crate::store::overflows). No sum has these.
+    overflows: Bitmap,
     stored_sum: Option<StoredSum>,
     /// What has been read so far.
     sets: Sets,
@@ -38,14 +38,16 @@ impl<'a> CounterDay<'a> {
         reported: &'a Bitmap,
         sets: Sets,
     ) -> sqlx::Result<Self> {
-        let mut opened = Self { query, counter, day, reported, implausible: Bitmap::new(), stored_sum: None, sets };
+        let mut opened = Self { query, counter, day, reported, overflows: Bitmap::new(), stored_sum: None, sets };
         let Some(scale) = counter.kind.scale() else { return Ok(opened) };
 
         opened.stored_sum = query.stored_sum(day, &counter.path).await?;
-        opened.implausible = match &opened.stored_sum {
-            Some(stored) => stored.implausible.clone(),
-            None => implausible(opened.ranges().await?, &counter.path, scale, reported),
-        };
+        if can_overflow(counter) {
+            opened.overflows = match &opened.stored_sum {
+                Some(stored) => stored.overflows.clone(),
+                None => overflows(&Numbers::new(opened.numbers().await?, &counter.path, scale), reported),
+            };
+        }
         Ok(opened)
     }
 
@@ -55,29 +57,39 @@ impl<'a> CounterDay<'a> {
         Ok(&self.sets)
     }
 
-    /// Whether any of these installations reported an implausible number.
-    pub(super) fn has_implausible(&self, senders: &Bitmap) -> bool {
-        senders.intersect(&self.implausible)
+    /// The ranges and the digits of the counter, for a caller that needs the sums of many groups.
+    pub(super) async fn into_numbers(mut self) -> sqlx::Result<Sets> {
+        self.numbers().await?;
+        Ok(self.sets)
     }
 
-    /// These installations, except those with an implausible number.
-    pub(super) fn plausible<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
-        if self.has_implausible(senders) { Cow::Owned(senders - &self.implausible) } else { Cow::Borrowed(senders) }
+    /// Whether any of these installations reported an overflow.
+    pub(super) fn has_overflow(&self, senders: &Bitmap) -> bool {
+        senders.intersect(&self.overflows)
     }
 
-    /// The sum of the plausible numbers of some of those that reported on the day. It is 0 for a counter with labels.
+    /// These installations, except those that reported an overflow.
+    pub(super) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
+        if self.has_overflow(senders) { Cow::Owned(senders - &self.overflows) } else { Cow::Borrowed(senders) }
+    }
+
+    /// The sum of some of those that reported on the day, without overflows. It is 0 for a counter with labels.
     pub(super) async fn sum(&mut self, senders: &Bitmap) -> sqlx::Result<f64> {
         let path = &self.counter.path;
         let Some(scale) = self.counter.kind.scale() else { return Ok(0.0) };
-        let senders = self.plausible(senders);
+        let senders = self.without_overflows(senders);
 
         if let Some(sum) = self.stored_sum.as_ref().and_then(|stored| stored.of(path, scale, &senders, self.reported)) {
             return Ok(sum);
         }
 
-        self.read(path).await?;
-        self.read(&digits_of(path)).await?;
-        Ok(Numbers::new(&self.sets, path, scale).sum(&senders))
+        Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
+    }
+
+    /// Sets that have at least the ranges and the digits of the counter.
+    async fn numbers(&mut self) -> sqlx::Result<&Sets> {
+        self.read(&digits_of(&self.counter.path)).await?;
+        self.ranges().await
     }
 
     /// Reads the sets of a field, unless they are here.

@@ -83,9 +83,14 @@ impl<'a> CounterWeek<'a> {
         Ok(Self { counter, days })
     }
 
-    /// The days on which a selected installation reported an implausible number.
-    pub(super) fn implausible_days(&self) -> BTreeSet<Day> {
-        let days = self.days.iter().filter(|(senders, day)| day.has_implausible(&senders.selected));
+    /// How many days an average covers. A new counter has fewer than seven.
+    pub(super) fn day_count(&self) -> u64 {
+        self.days.len() as u64
+    }
+
+    /// The days on which a selected installation reported an overflow.
+    pub(super) fn overflow_days(&self) -> BTreeSet<Day> {
+        let days = self.days.iter().filter(|(senders, day)| day.has_overflow(&senders.selected));
         days.map(|(senders, _)| senders.day.day()).collect()
     }
 
@@ -104,9 +109,9 @@ impl<'a> CounterWeek<'a> {
         let Some(distribution) = selected.distribution_of(self.counter) else { return Ok(None) };
         let Some(amount) = self.average(|senders| &senders.selected).await? else { return Ok(None) };
 
-        let plausible: Vec<_> = self.days.iter().map(|(senders, day)| day.plausible(&senders.selected)).collect();
+        let summed: Vec<_> = self.days.iter().map(|(senders, day)| day.without_overflows(&senders.selected)).collect();
         let mut summands = Vec::new();
-        for ((_, day), installations) in self.days.iter_mut().zip(&plausible) {
+        for ((_, day), installations) in self.days.iter_mut().zip(&summed) {
             summands.push(Summands { sets: day.ranges().await?, installations });
         }
 
@@ -119,7 +124,7 @@ impl<'a> CounterWeek<'a> {
             }
             outliers.push(OutlierPart::new(self.counter, &distribution, members, sum / self.days.len() as f64));
         }
-        Ok(Some(Total { amount, baseline, outliers, implausible_days: self.implausible_days() }))
+        Ok(Some(Total { amount, baseline, outliers, overflow_days: self.overflow_days() }))
     }
 
     /// The [average](Self::average) of a group. `None` if too few of it report the counter to compare with.

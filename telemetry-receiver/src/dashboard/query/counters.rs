@@ -18,6 +18,8 @@ pub(crate) struct Counters {
     totals: BTreeMap<String, Total>,
     /// For counters with labels, by the path and then by the label.
     label_totals: BTreeMap<String, BTreeMap<String, f64>>,
+    /// How many days the figures of each counter cover, by its path.
+    days: BTreeMap<String, u64>,
 }
 
 impl Counters {
@@ -41,7 +43,10 @@ impl Counters {
         for field in fields {
             let known = query.days_of(&field.path).await?;
             let mut week = CounterWeek::open(query, field, &known, &last_week).await?;
-            comparison.add_to_last_day(week.values(last).await?);
+            let mut values = week.values(last).await?;
+            query.add_omitted_zeros(&mut values, &field.path, last).await?;
+            comparison.add_to_last_day(values);
+            counters.days.insert(field.path.clone(), week.day_count());
 
             if !query.audience.sees_totals() {
                 continue;
@@ -53,19 +58,19 @@ impl Counters {
                 continue;
             }
 
-            let mut implausible_at_start = BTreeSet::new();
+            let mut overflows_at_start = BTreeSet::new();
             let baseline = match &comparison.baseline {
                 // Weekdays differ, so a part of a week would show a change that never happened.
                 Baseline::Start(start, _) if [*start, last].iter().all(|day| known.is_whole(week_until(*day))) => {
                     let mut week_at_start = CounterWeek::open(query, field, &known, &first_week).await?;
-                    implausible_at_start = week_at_start.implausible_days();
+                    overflows_at_start = week_at_start.overflow_days();
                     week_at_start.baseline(|senders| &senders.selected).await?
                 }
                 Baseline::Everybody => week.baseline(|senders| &senders.everybody).await?,
                 Baseline::Start(..) | Baseline::Nothing => None,
             };
             if let Some(mut total) = week.total(&comparison.selected, baseline).await? {
-                total.implausible_days.extend(implausible_at_start);
+                total.overflow_days.extend(overflows_at_start);
                 counters.totals.insert(field.path.clone(), total);
             }
         }
@@ -75,6 +80,11 @@ impl Counters {
     /// `None` if the field has no total, or the audience may not see it.
     pub(crate) fn total(&self, field: &Field) -> Option<&Total> {
         self.totals.get(&field.path)
+    }
+
+    /// How many days the figures of a counter cover. These are seven, unless it was first sent on one of them.
+    pub(crate) fn days(&self, field: &Field) -> u64 {
+        self.days.get(&field.path).copied().unwrap_or_default()
     }
 
     /// Whether the labels of a field have totals. They come from the stored counts, which only the release divides.

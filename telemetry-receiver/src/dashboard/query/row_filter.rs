@@ -99,14 +99,14 @@ impl RowFilter {
 /// The row in which a version stands. A row with a single build is shown like any version, because some products put
 /// the commit into the version of each release.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum VersionRow {
+enum VersionRow {
     Exactly(String),
     /// All development builds of this version.
     Builds(String),
 }
 
 impl VersionRow {
-    pub(super) fn of(version: &str) -> Self {
+    fn of(version: &str) -> Self {
         development_build_of(version).map_or_else(|| Self::Exactly(version.to_owned()), Self::Builds)
     }
 }

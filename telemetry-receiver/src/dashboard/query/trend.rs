@@ -34,8 +34,8 @@ pub(crate) struct TrendDay {
 pub(crate) struct DailyTotal {
     pub(crate) all: f64,
     pub(crate) without_outliers: f64,
-    /// Whether both leave out an [implausible](crate::store::implausible) number.
-    pub(crate) has_implausible: bool,
+    /// Whether both leave out an [overflow](crate::store::overflows).
+    pub(crate) has_overflow: bool,
 }
 
 impl TrendDay {
@@ -113,13 +113,13 @@ impl DailyTotal {
 
         let senders = &members.installations & &*reported;
         let mut numbers = CounterDay::open(query, counter, day, &reported, sets.clone()).await?;
-        let has_implausible = numbers.has_implausible(&senders);
+        let has_overflow = numbers.has_overflow(&senders);
         let all = numbers.sum(&senders).await?;
         if week.outliers.is_empty() {
-            return Ok(Some(Self { all, without_outliers: all, has_implausible }));
+            return Ok(Some(Self { all, without_outliers: all, has_overflow }));
         }
 
         let ordinary = week.without_outliers(counter, sets, senders);
-        Ok(Some(Self { all, without_outliers: numbers.sum(&ordinary).await?, has_implausible }))
+        Ok(Some(Self { all, without_outliers: numbers.sum(&ordinary).await?, has_overflow }))
     }
 }

@@ -9,7 +9,7 @@ use croaring::Bitmap;
 use super::Query;
 use super::known_days::{KnownDay, week_until};
 use crate::catalogue::filter::week_of;
-use crate::store::sets::{ALL, Sets, persistent};
+use crate::store::sets::{ACTIVE, ALL, Sets, persistent};
 use crate::values::day::Day;
 use crate::values::fields::ANY;
 
@@ -25,7 +25,26 @@ impl Query<'_> {
             let sets = self.stored_sets(day, &[ALL, counter]).await?;
             add_day(&mut week, counter, &sets, &sets.holders(ALL), day.day(), last.day());
         }
+        self.add_omitted_zeros(&mut week, counter, last.day()).await?;
         Ok(week)
+    }
+
+    /// Lets all installations report a counter that none of them sent in the week that ends with `last`, but that was
+    /// stored before. Many products omit a counter that is 0, and it must not vanish just when a fault is fixed.
+    pub(super) async fn add_omitted_zeros(&self, week: &mut Sets, counter: &str, last: Day) -> sqlx::Result<()> {
+        let Some(known) = self.days.get(last) else { return Ok(()) };
+        let active = self.stored_sets(known, &[ACTIVE]).await?.holders(ACTIVE).into_owned();
+
+        let field = week_of(counter);
+        if week.values(&field).any(|(_, holders)| holders.intersect(&active)) {
+            return Ok(());
+        }
+
+        let stored_days = self.snapshot.lock().await.days_with(counter).await?;
+        if stored_days.first().is_some_and(|first| *first <= last) {
+            week.add(&field, ANY, active);
+        }
+        Ok(())
     }
 }
 

@@ -80,6 +80,20 @@ async fn changes_without_sums_are_worked_out_again() {
     assert_eq!(sum(&store, "calls", &[1, 2]).await, Some(12.0));
 }
 
+/// The third format left out values by another rule.
+#[tokio::test]
+async fn sums_with_the_earlier_rule_for_overflows_are_worked_out_again() {
+    let store = store().await;
+    store.execute("UPDATE telemetry_set SET value = '5' WHERE field = '.+.sum..amount.calls' AND value = '12'").await;
+    store
+        .execute("UPDATE telemetry_set SET value = '3 ' || SUBSTR(value, LENGTH(value) - 15) WHERE field = '.+'")
+        .await;
+
+    store.count_through(SUMMED).await;
+
+    assert_eq!(sum(&store, "calls", &[1, 2]).await, Some(12.0));
+}
+
 #[tokio::test]
 async fn an_erased_installation_leaves_the_sum_of_a_closed_day() {
     let store = store().await;

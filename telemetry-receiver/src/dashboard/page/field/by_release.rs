@@ -49,7 +49,7 @@ fn users(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_>])
         let users = release.values.share(&RowFilter::users(details.field));
         row(context, release, vec![context.bar(users, None), context.share_cell(users, None)])
     });
-    Card::with_table(TITLE, "", table(context, vec![Column::Bar, Column::named("Have it")], rows))
+    Card::with_table(TITLE, "", table(context, vec![Column::Bar, Column::named("Using it")], rows))
 }
 
 /// The median and the 90th percentile of a size in each release.
@@ -82,7 +82,7 @@ fn matrix(context: &Context<'_>, details: &Details<'_>, releases: &[Release<'_>]
     let sizes = releases.iter().map(|release| size_cell(context, release)).collect();
     let mut table = Table::new(TableKind::Matrix, columns.collect(), rows);
     table.total = Some(Row::new(Name::new(context.heading_of_counts()), sizes));
-    Card::with_table(TITLE, "Share of the installations with this release", table)
+    Card::with_table(TITLE, "Percentage of each release's installations", table)
 }
 
 /// A table whose last column has the number of installations.

@@ -21,7 +21,7 @@ use crate::dashboard::query::comparison::Baseline;
 use crate::dashboard::query::group::Distribution;
 use crate::dashboard::query::history::Changes;
 use crate::dashboard::query::row_filter::RowFilter;
-use crate::dashboard::query::totals::{Total, has_total};
+use crate::dashboard::query::totals::Total;
 use crate::store::sets::NODES;
 
 #[derive(Debug)]
@@ -55,6 +55,10 @@ impl FieldPage {
         }
         let download_name = if is_release { "Versions" } else { &name.title.words };
         downloads.push(Download::new(&context, download_name, &format!("fields/{}", encoded(&field.path))));
+        if ByVersion::is_offered(query, field) {
+            let table = format!("by-version/{}", encoded(&field.path));
+            downloads.push(Download::new(&context, &format!("{download_name} by version"), &table));
+        }
 
         let mut page = Self {
             frame: Frame::read(&context, downloads).await?,
@@ -71,27 +75,28 @@ impl FieldPage {
         };
         if field.is_counter() && !query.has_last_week() {
             let last = long_day(query.timeline.last);
-            page.message =
-                Some(format!("This is unknown, because some reports of the 7 days until {last} are deleted."));
+            page.message = Some(format!(
+                "No figures are available: some reports from the 7 days ending {last} have been deleted."
+            ));
             return Ok(page);
         }
         let Some(details) = Details::read(&context, field).await? else {
-            page.message = Some(format!("This is shown when at least 10 {}s report it.", query.timeline.noun));
+            page.message = Some(format!("Details appear once at least 10 {}s report this field.", query.timeline.noun));
             return Ok(page);
         };
 
         match comparison.selected.distribution(&details.path) {
             Some(distribution) => page.figures = figures(&context, &details, &distribution),
-            None => page.message = Some(format!("No {} reports this on the last day.", query.timeline.noun)),
+            None => page.message = Some(format!("No {}s included this field on the last day.", query.timeline.noun)),
         }
         page.chart = Some(details.chart(&context));
         page.values = values_card(&context, &details);
         page.stays = stays_card(&context, &details);
 
-        if field.is_counter() && has_total(field) && query.audience.sees_totals() {
+        if ByVersion::is_offered(query, field) {
             let by_version = ByVersion::read(query, field).await?;
             page.by_version = by_version.as_ref().and_then(|by_version| by_version::card(&context, field, by_version));
-            page.footnote = implausible_footnote(&context, &details, by_version.as_ref());
+            page.footnote = overflow_footnote(&context, &details, by_version.as_ref());
         } else {
             page.by_release = by_release::card(&context, &details);
         }
@@ -103,7 +108,7 @@ impl FieldPage {
 fn description(context: &Context<'_>, field: &Field) -> String {
     let mut meaning = field.meaning.replace('`', "");
     if field.path == context.query.catalogue.release() && has_clusters(context) {
-        meaning += " A cluster counts by its newest node.";
+        meaning += " Clusters are listed by their newest node.";
     }
     if !context.query.url.is_filtered() {
         return meaning;
@@ -124,10 +129,14 @@ fn figures(context: &Context<'_>, details: &Details<'_>, distribution: &Distribu
     if details.has_users()
         && let Some(users) = distribution.share(&RowFilter::users(field))
     {
-        let name = if field.kind == Kind::Flag { "Switched on" } else { "Installations with any" };
+        let name = if field.kind == Kind::Flag { "Enabled" } else { "Installations with any" };
         let mut figure = Figure::new(name, context.count(users.count));
         figure.beside = context.audience().share_text(users);
-        figures.push(if field.is_counter() { figure.with_line(counters::span_of_users(context)) } else { figure });
+        figures.push(if field.is_counter() {
+            figure.with_line(counters::span_of_users(context, field))
+        } else {
+            figure
+        });
     }
 
     // Some numbers of a counter are of a day and others of a week, so it has no percentiles.
@@ -135,7 +144,7 @@ fn figures(context: &Context<'_>, details: &Details<'_>, distribution: &Distribu
         let [median, high] = context.percentiles(field, distribution);
         let beside = context.compared_median(field, distribution).map(|compared| match context.comparison.baseline {
             Baseline::Start(start, _) => format!("{compared} since {}", short_day(start)),
-            Baseline::Everybody | Baseline::Nothing => format!("{compared} for all"),
+            Baseline::Everybody | Baseline::Nothing => format!("{compared} overall"),
         });
         figures.push(Figure { beside: beside.unwrap_or_default(), ..Figure::new("Median", median) });
         figures.push(Figure::new("90th percentile", high));
@@ -157,9 +166,9 @@ fn total_figure(context: &Context<'_>, field: &Field) -> Option<Figure> {
     let amount = Unit::of(field).amount(total.amount, TOTAL_DIGITS);
 
     let mut figure = if field.is_counter() {
-        Figure::new(counters::TOTAL_A_DAY, amount).with_line("average of the last 7 days")
+        Figure::new(counters::DAILY_TOTAL, amount).with_line(counters::span_of_total(context, field))
     } else if has_clusters(context) && field.path != NODES {
-        Figure::new("Total", amount).with_line("a cluster counts with its largest node")
+        Figure::new("Total", amount).with_line("includes only each cluster's largest node")
     } else {
         Figure::new("Total", amount)
     };
@@ -176,26 +185,22 @@ fn total_figure(context: &Context<'_>, field: &Field) -> Option<Figure> {
     Some(figure)
 }
 
-/// `None` if no figure of a counter's page leaves out an implausible value.
-fn implausible_footnote(
-    context: &Context<'_>,
-    details: &Details<'_>,
-    by_version: Option<&ByVersion>,
-) -> Option<String> {
-    let in_chart = details.trend.iter().filter(|day| day.total.is_some_and(|total| total.has_implausible));
+/// `None` if no figure of a counter's page leaves out an overflow.
+fn overflow_footnote(context: &Context<'_>, details: &Details<'_>, by_version: Option<&ByVersion>) -> Option<String> {
+    let in_chart = details.trend.iter().filter(|day| day.total.is_some_and(|total| total.has_overflow));
     let mut days: BTreeSet<_> = in_chart.map(|day| day.day).collect();
     if let Some(total) = context.counters.total(details.field) {
-        days.extend(&total.implausible_days);
+        days.extend(&total.overflow_days);
     }
     if let Some(by_version) = by_version {
-        days.extend(&by_version.implausible_days);
+        days.extend(&by_version.overflow_days);
     }
 
     let count = days.len() as u64;
     (count > 0).then(|| {
         format!(
-            "Implausible values on {count} {} are left out of totals and averages. Each was about 1,000 times the next \
-             highest value or more, which suggests an integer overflow.",
+            "Totals and averages exclude integer overflows, which occurred on {count} {}. These are values close to 2³¹ \
+             or a multiple of 2³², such as 4,294,967,277.",
             plural("day", count)
         )
     })
@@ -231,14 +236,18 @@ fn values_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
     let all_changes =
         || details.values.iter().flat_map(|value| value.parts.iter().chain([value])).filter_map(|value| value.changes);
     let (Some(history), Some(_)) = (&details.history, all_changes().next()) else {
-        return Card::with_table("Who has it", "", values_table(context, details, Vec::new(), |_| Vec::new()));
+        return Card::with_table("Distribution", "", values_table(context, details, Vec::new(), |_| Vec::new()));
     };
     let since = long_day(history.since);
 
     if all_changes().all(|changes| changes.no_longer == 0) {
         let mut table = values_table(context, details, Vec::new(), |_| Vec::new());
         table.footnote = followed_base(context);
-        return Card::with_table("Who has it", format!("Nobody gave up a value since {since}"), table);
+        return Card::with_table(
+            "Distribution",
+            format!("No installation has stopped using a value since {since}"),
+            table,
+        );
     }
 
     let mut columns = vec![Column::named("Ever used"), Column::named("Stopped using")];
@@ -250,15 +259,15 @@ fn values_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
     table.kind = TableKind::History;
     table.footnote = followed_base(context);
 
-    let note = format!("“Ever used” means on any day since {since}. Installations that are gone are left out");
-    Card::with_table("Who has it, and who stopped using it", note, table)
+    let note = format!("“Ever used” means on any day since {since}. Inactive installations are excluded");
+    Card::with_table("Distribution and history", note, table)
 }
 
 /// The rows of a counter in both groups, each in its own seven days.
 fn week_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
     let field = details.field;
     let has_totals = context.counters.has_label_totals(field);
-    let columns = if has_totals { vec![Column::named(counters::TOTAL_A_DAY)] } else { Vec::new() };
+    let columns = if has_totals { vec![Column::named(counters::DAILY_TOTAL)] } else { Vec::new() };
 
     let total = |value: &Value| Vec::from_iter(counters::label_total_cell(context, field, &value.filter));
     let mut table = values_table(context, details, columns, total);
@@ -266,12 +275,13 @@ fn week_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
         table.footnote = Some(counters::ABOUT_LABEL_TOTALS.to_owned());
     }
 
+    let span = counters::span_of_users(context, field);
     let note = match context.comparison.has_persistent_identifiers() {
-        true if field.kind.has_labels() => "Installations that reported the label on any of the last 7 days",
-        true => "By each installation's busiest day of the last 7",
-        false => "By the reports of that date",
+        true if field.kind.has_labels() => format!("Installations that reported the label {span}"),
+        true => format!("Installations by their highest daily value {span}"),
+        false => "Based on each date's reports".to_owned(),
     };
-    Card::with_table("Who has it", note, table)
+    Card::with_table("Distribution", note, table)
 }
 
 /// A row for each value with its share in both groups, followed by further columns.
@@ -304,7 +314,7 @@ fn followed_base(context: &Context<'_>) -> Option<String> {
     followed.is_clearly_not_all().then(|| {
         let count = context.count(followed.count);
         let all = context.installations(followed.of);
-        format!("Only {count} of {all} have a persistent identifier, so only their past is known.")
+        format!("History is available only for the {count} of {all} that have a persistent identifier.")
     })
 }
 
@@ -324,7 +334,7 @@ fn change_cells(context: &Context<'_>, filter: &RowFilter, changes: Option<Chang
     cells
 }
 
-/// "Who stays", with a row for each value that installations had when they were new.
+/// "Retention", with a row for each value that installations had when they were new.
 fn stays_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
     let mut cohorts = Vec::new();
     for filter in &details.row_filters {
@@ -339,11 +349,5 @@ fn stays_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
         return None;
     }
     let what = if details.is_release() { "release" } else { "value" };
-    stays::card(
-        context,
-        &format!("By the {what} that they had when they began to report"),
-        details.stays.since,
-        cohorts,
-        &all,
-    )
+    stays::card(context, &format!("Installations by {what} at first report"), details.stays.since, cohorts, &all)
 }

@@ -155,7 +155,7 @@ impl Pages<'_> {
     async fn assert_counter(&self, counter: &str, query: &str, filter: Filter) {
         let Some(&first) = self.days_with(counter).await.first() else { return };
         let page = self.visitor.page(&format!("/fields/{counter}?{query}")).await;
-        let Some(total) = page.figure("Total a day") else { return };
+        let Some(total) = page.figure("Daily total") else { return };
 
         let week = self.last - 6..=self.last;
         assert!(self.is_whole(week.clone()), "{total:?} is of a part of a week");

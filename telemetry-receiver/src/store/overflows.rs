@@ -1,0 +1,105 @@
+//! Finds the values of a counter that come from an integer overflow, such as 4,294,967,277 for 0 − 19.
+//!
+//! One such value would make up nearly all of a total. But a restart loop or a large customer is far above the rest,
+//! too, and has to stay in it. So a value is an *overflow* only if it is near a limit of 32-bit integers, and if no
+//! other value of its day is large:
+//!
+//! | values of a day | overflows |
+//! |---|---|
+//! | 3, 12, 4,294,967,277 | the last one |
+//! | 3, 12, 600,000 | none, because 600,000 is near no limit |
+//! | 3, 900,000,000, 4,294,967,277 | none, because this counter really gets that large |
+//!
+//! The store knows no units. [`can_overflow`] tells a page whether the result applies to a counter.
+
+use std::iter;
+
+use croaring::Bitmap;
+
+use super::numbers::Numbers;
+use crate::catalogue::field::Field;
+use crate::values::ranges::exponent_of_bytes;
+
+const TWO_TO_THE_32: f64 = 4_294_967_296.0;
+
+/// The number of a cluster is the sum of its nodes, and this many of them can overflow on the same day.
+const MAX_NODES: u8 = 9;
+
+/// How far an overflow can be from its limit, as a share of that limit.
+const TOLERANCE: f64 = 0.02;
+
+/// A day has overflows only if all its other values are at most this, which is 2^21.
+const MAX_ORDINARY: f64 = 2_097_152.0;
+
+/// Those of the installations that `reported` on a day whose number is an overflow.
+pub(crate) fn overflows(numbers: &Numbers<'_>, reported: &Bitmap) -> Bitmap {
+    let mut overflows = Bitmap::new();
+    for (number, installations) in numbers.above(MAX_ORDINARY, reported) {
+        if !is_near_a_limit(number) {
+            return Bitmap::new();
+        }
+        overflows |= installations;
+    }
+    overflows
+}
+
+/// `false` for a counter in bytes, because 2 GiB and 4 GiB are ordinary sizes.
+pub(crate) fn can_overflow(counter: &Field) -> bool {
+    counter.unit.as_deref().and_then(exponent_of_bytes) != Some(0)
+}
+
+fn is_near_a_limit(number: f64) -> bool {
+    let signed = TWO_TO_THE_32 / 2.0;
+    let unsigned = (1..=MAX_NODES).map(|nodes| f64::from(nodes) * TWO_TO_THE_32);
+    iter::once(signed).chain(unsigned).any(|limit| (number / limit - 1.0).abs() <= TOLERANCE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::sets::{Sets, digits_of};
+    use crate::values::fields::Measured;
+    use crate::values::ranges::Scale;
+
+    /// How many of the numbers of a day are overflows.
+    fn count(scale: Scale, numbers: &[f64]) -> u64 {
+        let mut sets = Sets::default();
+        for (installation, number) in (0..).zip(numbers) {
+            let measured = Measured::new(scale, *number);
+            sets.add("x", &measured.range.to_string(), [installation].into());
+            for digit in measured.digits() {
+                sets.add(&digits_of("x"), &digit.to_string(), [installation].into());
+            }
+        }
+        overflows(&Numbers::new(&sets, "x", scale), &sets.holders("x")).cardinality()
+    }
+
+    #[test]
+    fn values_near_the_limits_of_32_bits_are_overflows() {
+        let limits = [0.5, 1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 7.0, 8.0, 9.0].map(|factor| factor * TWO_TO_THE_32);
+
+        for scale in [Scale::Whole, Scale::Fractions] {
+            for limit in limits {
+                assert_eq!(count(scale, &[0.0, 8.0, limit - 19.0, limit + 19.0]), 2, "{limit} in {scale:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn other_large_values_are_real() {
+        for number in [65_535.0, 600_000.0, 3e9, 0.95 * TWO_TO_THE_32, 1.05 * TWO_TO_THE_32, 10.0 * TWO_TO_THE_32] {
+            assert_eq!(count(Scale::Whole, &[8.0, number]), 0, "{number}");
+        }
+    }
+
+    #[test]
+    fn a_day_with_another_large_value_has_no_overflows() {
+        assert_eq!(count(Scale::Whole, &[MAX_ORDINARY, TWO_TO_THE_32]), 1);
+        assert_eq!(count(Scale::Whole, &[MAX_ORDINARY + 1.0, TWO_TO_THE_32]), 0);
+    }
+
+    #[test]
+    fn any_number_of_installations_can_overflow() {
+        assert_eq!(count(Scale::Whole, &[TWO_TO_THE_32; 30]), 30);
+    }
+}
