@@ -94,7 +94,7 @@ impl Route {
 
         match tls {
             Some(tls) => tls.over(stream).await,
-            None => Ok(stream),
+            None => Ok(tcp::without_sigpipe(stream)),
         }
     }
 }

@@ -2,10 +2,15 @@
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::pin::Pin;
+use std::task::{Context, Poll};
 
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use url::{Host, Url};
+
+use crate::Stream;
 
 /// The addresses of `localhost`. No resolver is asked, because a wrong answer would send data meant for this machine elsewhere.
 /// Port 0 stands for the port of the URL.
@@ -84,6 +89,39 @@ pub async fn connect(addresses: &[SocketAddr], deadline: Instant) -> io::Result<
 #[deprecated = "use `connect`"]
 pub async fn connect_fastest(addresses: &[SocketAddr], deadline: Instant) -> io::Result<TcpStream> {
     connect(addresses, deadline).await
+}
+
+/// Wraps a stream, so that writing to it after a connection reset is only an error.
+///
+/// The standard library suppresses SIGPIPE for plain writes to a socket, but not for vectored ones, which TLS and HTTP/2
+/// prefer. The signal would kill a host that leaves it at its default, as C programs do.
+#[doc(hidden)]
+#[must_use]
+pub fn without_sigpipe(stream: Box<dyn Stream>) -> Box<dyn Stream> {
+    Box::new(Unvectored(stream))
+}
+
+/// Leaves out `poll_write_vectored`, whose default makes a plain write.
+struct Unvectored(Box<dyn Stream>);
+
+impl AsyncRead for Unvectored {
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_read(cx, buffer)
+    }
+}
+
+impl AsyncWrite for Unvectored {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.0).poll_write(cx, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_shutdown(cx)
+    }
 }
 
 async fn open(address: SocketAddr) -> io::Result<TcpStream> {

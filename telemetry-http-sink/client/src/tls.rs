@@ -15,7 +15,7 @@ use url::{Host, Url};
 
 use crate::connection::Stream;
 use crate::explanations::{CLIENT_CERTIFICATE, explain};
-use crate::{cause, cryptography};
+use crate::{cause, cryptography, tcp};
 
 /// TLS 1.2 or 1.3 to the host of one URL, whose certificate is always checked.
 ///
@@ -115,7 +115,7 @@ impl Tls {
     pub async fn over(&self, stream: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
         let name = self.name.clone().ok_or_else(|| io::Error::other(InvalidDnsNameError))?;
         let connector = TlsConnector::from(Arc::clone(&self.config));
-        Ok(Box::new(connector.connect(name, stream).await?))
+        Ok(Box::new(connector.connect(name, tcp::without_sigpipe(stream)).await?))
     }
 }
 

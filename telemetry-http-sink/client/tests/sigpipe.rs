@@ -1,0 +1,71 @@
+//! A host that leaves SIGPIPE at its default, as C programs do, survives a connection reset.
+#![cfg(unix)]
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+use std::net::SocketAddr;
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+use std::{env, thread};
+
+use http_body_util::Full;
+use signal_hook::consts::SIGPIPE;
+use telemetry_http_client::{Connection, Tls, roots_of_system, tcp};
+use telemetry_testkit::{Answer, Authority, Collector, Flaw};
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::{spawn_blocking, yield_now};
+use tokio::time::Instant;
+
+/// Set in the host only, which is a child process. Its value is the receiver's address.
+const RECEIVER: &str = "TELEMETRY_TEST_RECEIVER";
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+#[tokio::test]
+async fn a_reset_after_the_request_is_only_an_error() {
+    if let Ok(receiver) = env::var(RECEIVER) {
+        return host(receiver.parse().unwrap()).await;
+    }
+
+    let authority = Authority::new().unwrap();
+    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    collector.answering_with(vec![Answer::never()]);
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+
+    let mut child = Command::new(env::current_exe().unwrap());
+    child.args(["--exact", thread::current().name().unwrap()]);
+    child.env(RECEIVER, listener.local_addr().unwrap().to_string()).env("SSL_CERT_FILE", authority.file());
+    tokio::spawn(reset_after_request(listener, collector));
+
+    let output = spawn_blocking(move || child.output()).await.unwrap().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+async fn host(receiver: SocketAddr) {
+    // Rust programs ignore the signal, so this restores its default action.
+    signal_hook::flag::register_conditional_default(SIGPIPE, Arc::new(AtomicBool::new(true))).unwrap();
+
+    let tls = Tls::new(&format!("https://{receiver}").parse().unwrap(), roots_of_system().unwrap()).unwrap();
+    let stream = tcp::connect(&[receiver], Instant::now() + TIMEOUT).await.unwrap();
+    let mut connection = Connection::over(tls.over(Box::new(stream)).await.unwrap()).await.unwrap();
+
+    let request = hyper::Request::post("/").header("host", "localhost").body(Full::from("{}")).unwrap();
+    assert!(connection.send(request).await.is_err());
+
+    // The connection's task writes once more, to close TLS.
+    yield_now().await;
+}
+
+/// Forwards one connection to the collector, and resets it when the collector has the request.
+async fn reset_after_request(listener: TcpListener, collector: Collector) {
+    let (mut client, _) = listener.accept().await.unwrap();
+    let mut server = TcpStream::connect(collector.url().trim_start_matches("https://")).await.unwrap();
+    client.set_zero_linger().unwrap();
+
+    tokio::select! {
+        _ = copy_bidirectional(&mut client, &mut server) => {}
+        _ = spawn_blocking(move || (collector.wait_for(1, TIMEOUT), collector)) => {}
+    }
+}
