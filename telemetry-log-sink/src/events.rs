@@ -1,5 +1,6 @@
 //! Turns the events of telemetry into `tracing` events. The crate's documentation lists their fields.
 
+use std::cell::Cell;
 use std::fmt;
 use std::time::SystemTime;
 
@@ -18,17 +19,34 @@ use crate::{ReportText, logger};
 macro_rules! emit {
     ($form:expr, $level:ident, $kind:literal, $text:expr $(, $field:ident = $value:expr)*) => {{
         let has_fields = $form != Some(ReportText::PlainText);
+        let message = Message { text: &$text, is_formatted: Cell::new(false) };
 
         if has_fields && event_enabled!(target: "telemetry", Level::$level, message, kind $(, $field)*) {
-            event!(target: "telemetry", Level::$level, { kind = $kind $(, $field = $value)* }, "{}", $text);
-            true
+            event!(target: "telemetry", Level::$level, { kind = $kind $(, $field = $value)* }, "{}", message);
+            message.is_formatted.get()
         } else if !has_fields && event_enabled!(target: "telemetry", Level::$level, message) {
-            event!(target: "telemetry", Level::$level, "{}", $text);
-            true
+            event!(target: "telemetry", Level::$level, "{}", message);
+            message.is_formatted.get()
         } else {
-            !has_subscriber() && logger::write(Level::$level, &$text)
+            !has_subscriber() && logger::write(Level::$level, &message)
         }
     }};
+}
+
+/// The message of an event, which notes whether a layer has formatted it.
+///
+/// An event can be enabled although nothing prints it: the layer that prints has a filter of its own, and another layer,
+/// such as `ErrorLayer`, has none.
+struct Message<'a> {
+    text: &'a dyn fmt::Display,
+    is_formatted: Cell<bool>,
+}
+
+impl fmt::Display for Message<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.is_formatted.set(true);
+        self.text.fmt(f)
+    }
 }
 
 /// Writes an event, and returns whether a log took it.

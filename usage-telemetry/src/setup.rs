@@ -1,6 +1,6 @@
 //! The first step of a server: its product, version, data directory and endpoint.
 
-use std::path::PathBuf;
+use std::path::{self, Path, PathBuf};
 
 use telemetry_core::{Builder, Product, Section, Telemetry, Version};
 use telemetry_http_sink::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
@@ -75,12 +75,11 @@ impl Setup {
             .discover();
 
         if let Some(directory) = self.data_dir {
-            #[cfg(feature = "environment")]
-            {
-                builder = builder.default_setting(crate::environment::DataDirectory(directory.clone()));
-            }
-            let record = RecordDirectory::new(directory.join("telemetry-reports"));
-            builder = builder.default_setting(record).state_dir(directory);
+            // The server may change its working directory after the start. The core resolves the state directory itself.
+            builder = with_settings_for(builder, &directory).state_dir(&directory).at_start(move |builder| {
+                let resolved = path::absolute(Path::new(".").join(&directory)).unwrap_or(directory);
+                with_settings_for(builder, &resolved)
+            });
         }
 
         match self.endpoint {
@@ -89,6 +88,14 @@ impl Setup {
             None => builder,
         }
     }
+}
+
+/// Adds the settings that contain the path of the data directory.
+fn with_settings_for(builder: Builder, data_dir: &Path) -> Builder {
+    #[cfg(feature = "environment")]
+    let builder = builder.default_setting(crate::environment::DataDirectory(data_dir.to_owned()));
+
+    builder.default_setting(RecordDirectory::new(data_dir.join("telemetry-reports")))
 }
 
 /// Does the same as [`Setup`], with the data directory and the endpoint as arguments.

@@ -107,7 +107,9 @@ impl Settings {
 
     /// Adds a setting that any other one of its type replaces.
     pub(crate) fn insert_default<T: Setting>(&mut self, setting: T) {
-        self.0.entry(TypeId::of::<T>()).or_insert_with(|| StoredSetting::new(setting, true));
+        if self.0.get(&TypeId::of::<T>()).is_none_or(|stored| stored.is_default) {
+            self.0.insert(TypeId::of::<T>(), StoredSetting::new(setting, true));
+        }
     }
 
     /// The settings that nothing has read. Defaults don't count, because the host did not ask for them.

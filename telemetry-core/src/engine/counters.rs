@@ -39,6 +39,11 @@ impl Counters {
         reportable.map(|&field| Snapshot { field, counts: field.counter.now() }).collect()
     }
 
+    /// Whether there is nothing to save.
+    pub(super) fn is_empty(&self) -> bool {
+        self.reportable().iter().all(|snapshot| snapshot.json().is_none())
+    }
+
     /// The counts of each field as these sections have them. A field that they lack has its present counts.
     pub(super) fn reported(&self, sections: &[CollectedSection], exclusions: &Exclusions) -> Vec<ReportedCounts> {
         let mut reported = Vec::new();

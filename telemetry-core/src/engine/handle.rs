@@ -1,8 +1,8 @@
 //! The handle of running telemetry, for its host.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, mem, process};
 
 use tokio::sync::watch;
 
@@ -14,7 +14,7 @@ use super::runtime::TelemetryId;
 use super::state::installation::InstallationId;
 use super::status::{Preview, PreviewError, Status};
 use crate::panic_safe::thread_named;
-use crate::{Identifier, Outcome};
+use crate::{Identifier, NotSent, Outcome};
 
 /// A handle to running telemetry. Clones refer to the same instance. Dropping the last one stops telemetry without
 /// waiting.
@@ -27,6 +27,18 @@ pub struct Telemetry(Arc<Handle>);
 
 /// What the clones of a [`Telemetry`] share. Dropping it stops telemetry.
 struct Handle {
+    /// The process that started telemetry.
+    process: u32,
+    consent_at_start: Consent,
+    /// Only `drop` takes it.
+    link: Option<EngineLink>,
+}
+
+/// The host's way to telemetry's thread.
+///
+/// A fork must not touch it. That thread is gone there, but may have held any of these locks. Waking it would also write to
+/// a descriptor whose number a daemon may have given to one of its own files.
+struct EngineLink {
     id: TelemetryId,
     requests: Arc<Requests>,
     choice: Arc<HostChoice>,
@@ -48,12 +60,16 @@ impl Telemetry {
     /// The current state.
     #[must_use]
     pub fn status(&self) -> Status {
+        let Some(link) = self.link() else {
+            return Status { is_running: false, ..Status::at_start(self.0.consent_at_start) };
+        };
+
         // Telemetry's thread holds the sender until it ends.
-        let is_running = self.0.status.has_changed().is_ok();
-        let status = self.0.status.borrow().clone();
+        let is_running = link.status.has_changed().is_ok();
+        let status = link.status.borrow().clone();
 
         // The choice is read here, so that the status shows it as soon as `set_consent` returns.
-        Status { consent: status.consent.and(self.0.choice.get()), is_running, ..status }
+        Status { consent: status.consent.and(link.choice.get()), is_running, ..status }
     }
 
     /// Composes the report that would be sent now. Writes and sends nothing.
@@ -65,10 +81,11 @@ impl Telemetry {
     /// [`PreviewError::Reentrant`] if called in a provider, source, consent source, sink or observer of this
     /// telemetry. [`PreviewError::Stopped`] after telemetry has ended.
     pub fn preview(&self) -> Reply<Result<Preview, PreviewError>> {
-        if self.0.id.is_entered() {
+        let Some(link) = self.link() else { return Reply::given(Err(PreviewError::Stopped)) };
+        if link.id.is_entered() {
             return Reply::given(Err(PreviewError::Reentrant));
         }
-        self.0.requests.preview()
+        link.requests.preview()
     }
 
     /// Makes a report now, in addition to the schedule. If a report is in progress, it follows afterwards. Concurrent
@@ -78,7 +95,8 @@ impl Telemetry {
     /// and returns [`NotSent::TooFrequent`](crate::NotSent::TooFrequent).
     #[doc(alias = "flush", alias = "send")]
     pub fn report_now(&self) -> Reply<Outcome> {
-        self.0.requests.report()
+        let Some(link) = self.link() else { return Reply::given(Outcome::not_made(NotSent::Stopped)) };
+        link.requests.report()
     }
 
     /// Opts out from now on. A running attempt is dropped, and no other follows. Reports are still composed and
@@ -86,7 +104,9 @@ impl Telemetry {
     ///
     /// This lasts until telemetry stops. If you start it again, call [`Builder::opt_out`](crate::Builder::opt_out).
     pub fn opt_out(&self) {
-        self.0.choice.opt_out();
+        if let Some(link) = self.link() {
+            link.choice.opt_out();
+        }
     }
 
     /// Replaces the [initial consent](crate::Builder::initial_consent), for a choice that the program's users make.
@@ -95,7 +115,9 @@ impl Telemetry {
     /// Granting it takes back only what this method or the initial consent said: every other opt-out still wins,
     /// including [`Telemetry::opt_out`]. It lasts until telemetry stops, so store the choice and start with it.
     pub fn set_consent(&self, consent: Consent) {
-        self.0.choice.set(consent);
+        if let Some(link) = self.link() {
+            link.choice.set(consent);
+        }
     }
 
     /// Identifiers of this installation in earlier reports. Somebody opted out since, so no later report has them.
@@ -104,25 +126,29 @@ impl Telemetry {
     /// [state directory](crate::Builder::state_dir).
     #[must_use]
     pub fn former_identifiers(&self) -> Vec<Identifier> {
-        self.0.installation.former()
+        self.link().map(|link| link.installation.former()).unwrap_or_default()
     }
 
     /// Forgets the [former identifiers](Telemetry::former_identifiers), such as when the reports are deleted.
     pub fn remove_former_identifiers(&self) {
-        self.0.installation.remove_former();
+        if let Some(link) = self.link() {
+            link.installation.remove_former();
+        }
     }
 
     /// Stops telemetry and waits at most `bound`. Each handle that stops it keeps its own bound.
     #[doc(alias = "shutdown")]
     #[must_use = "telemetry that was abandoned is worth a line in the log"]
     pub fn stop(&self, bound: Duration) -> Stopped {
-        self.0.requests.stop();
+        let Some(link) = self.link() else { return Stopped::InTime };
+        link.requests.stop();
         wait_for_end(self.stopped(), bound)
     }
 
     /// The asynchronous form of [`Telemetry::stop`], for any runtime. It stops telemetry even if you drop the reply.
     pub fn stop_async(&self, bound: Duration) -> Reply<Stopped> {
-        self.0.requests.stop();
+        let Some(link) = self.link() else { return Reply::given(Stopped::InTime) };
+        link.requests.stop();
 
         // Only another thread can wait without a timer of the host's runtime.
         let ended = self.stopped();
@@ -136,7 +162,7 @@ impl Telemetry {
 
     /// Completes when telemetry has ended. Does not stop it.
     pub fn stopped(&self) -> Reply<()> {
-        self.0.ended.clone()
+        self.link().map_or_else(|| Reply::given(()), |link| link.ended.clone())
     }
 
     /// The host's handle, and its other end for telemetry's thread.
@@ -151,8 +177,16 @@ impl Telemetry {
         let ended = Reply::pending();
 
         let end = EndSignal { requests: Arc::clone(&requests), ended: ended.clone() };
-        let link = HostLink { id, requests: Arc::clone(&requests), status: status_sender, _end: end };
-        (Self(Arc::new(Handle { id, requests, choice, installation, status, ended })), link)
+        let to_host = HostLink { id, status: status_sender, _end: end };
+
+        let to_engine = EngineLink { id, requests, choice, installation, status, ended };
+        let handle = Handle { process: process::id(), consent_at_start, link: Some(to_engine) };
+        (Self(Arc::new(handle)), to_host)
+    }
+
+    /// Returns `None` in a fork of the process that started telemetry.
+    fn link(&self) -> Option<&EngineLink> {
+        if self.0.is_in_fork() { None } else { self.0.link.as_ref() }
     }
 }
 
@@ -169,9 +203,20 @@ impl fmt::Debug for Telemetry {
     }
 }
 
+impl Handle {
+    fn is_in_fork(&self) -> bool {
+        self.process != process::id()
+    }
+}
+
 impl Drop for Handle {
     fn drop(&mut self) {
-        self.requests.stop();
+        let Some(link) = self.link.take() else { return };
+        if self.is_in_fork() {
+            mem::forget(link);
+        } else {
+            link.requests.stop();
+        }
     }
 }
 
@@ -179,7 +224,6 @@ impl Drop for Handle {
 /// thread never started.
 pub(super) struct HostLink {
     pub(super) id: TelemetryId,
-    pub(super) requests: Arc<Requests>,
     pub(super) status: watch::Sender<Status>,
     /// This must stay the last field. It is then dropped after `status`, so a host that wakes up sees that telemetry does
     /// not run.

@@ -12,7 +12,8 @@ use super::worker::CALL_TIMEOUT;
 use crate::sink::{DynSink, Opened, Opener};
 use crate::text::joined;
 use crate::{
-    DeliverError, Delivery, Line, Local, LocalReceipt, LogEvent, NotSent, Receipt, Report, ReportEvent, SinkContext,
+    DeliverError, Delivery, Line, Local, LocalReceipt, LogEvent, NotSent, OpenError, Receipt, Report, ReportEvent,
+    SinkContext,
 };
 
 /// The proof that a report is logged. Only [`Log::report`] makes one, and nothing else can be sent.
@@ -43,10 +44,10 @@ impl Engine {
         let mut listeners = Vec::new();
 
         for sink in &self.registry.sinks {
-            let Opener::Local { open, obstacle, is_main_log, .. } = sink.opener else { continue };
+            let Opener::Local { open, obstacle, check, is_main_log } = sink.opener else { continue };
             let thread = SinkThread::start(&self.threads, &sink.in_flight);
             let cx = self.sink_cx.clone();
-            let role = Role::Sink { obstacle, is_main_log };
+            let role = Role::Sink { check, obstacle, is_main_log };
             listeners.push(Listener::open(sink.to_string(), role, thread, move || open(&cx)).await);
         }
 
@@ -133,13 +134,13 @@ impl Log<'_> {
         }
     }
 
-    /// Why no report can be logged now: one sink failed to open, or every sink has an obstacle.
+    /// Why no report can be logged now: one sink failed to open or is unusable, or every sink has an obstacle.
     pub(super) async fn obstacle(&mut self, cx: &SinkContext) -> Option<Line> {
         let mut obstacles = Vec::new();
         let mut has_willing_sink = false;
 
         for listener in &mut self.listeners {
-            let Role::Sink { obstacle, .. } = listener.role else { continue };
+            let Role::Sink { check, obstacle, .. } = listener.role else { continue };
             match &listener.opened {
                 Ok(true) => {}
                 Ok(false) => continue,
@@ -147,9 +148,11 @@ impl Log<'_> {
             }
 
             let cx = cx.clone();
-            match listener.thread.call(CALL_TIMEOUT, async move |_| obstacle(&cx)).await {
-                Ok(Some(obstacle)) => obstacles.push(obstacle),
-                Ok(None) | Err(_) => has_willing_sink = true,
+            match listener.thread.call(CALL_TIMEOUT, async move |_| check(&cx).map(|()| obstacle(&cx))).await {
+                // A sink can open on a file system that is read-only, and fail only when it writes.
+                Ok(Err(why)) => return Some(Line::new(format_args!("{}: {}", listener.name, why.line()))),
+                Ok(Ok(Some(obstacle))) => obstacles.push(obstacle),
+                Ok(Ok(None)) | Err(_) => has_willing_sink = true,
             }
         }
 
@@ -229,6 +232,8 @@ struct Listener {
 #[derive(Clone, Copy)]
 enum Role {
     Sink {
+        /// Asks whether the sink can be used at all.
+        check: fn(&SinkContext) -> Result<(), OpenError>,
         /// Asks why the sink would not take a report now.
         obstacle: fn(&SinkContext) -> Option<Line>,
         is_main_log: bool,
@@ -270,7 +275,9 @@ impl Listener {
         let failure = self.failure.as_ref()?;
         let name = &self.name;
         Some(match self.role {
-            Role::Sink { .. } => Line::new(format_args!("Telemetry sink {name} failed: {failure}")),
+            Role::Sink { .. } => {
+                Line::new(format_args!("Telemetry reports can't be sent while the sink {name} is failing: {failure}"))
+            }
             Role::Observer => Line::new(format_args!("Telemetry {name} failed: {failure}")),
         })
     }

@@ -16,6 +16,7 @@ mod delivery;
 mod excluded;
 mod features;
 mod handle;
+mod handover;
 mod host;
 mod light;
 mod notice;

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::future::pending;
 use std::time::Duration;
 
+use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
 use super::{Schedule, next_multiple};
@@ -27,6 +28,7 @@ pub(crate) struct NextDue {
     spread_after_server: Cell<Duration>,
     /// Since when reports can't be sent, because consent is temporarily unknown.
     postponed_since: Cell<Option<Instant>>,
+    replanned: Notify,
 }
 
 impl NextDue {
@@ -40,6 +42,7 @@ impl NextDue {
             spread_waited_earlier: Cell::new(schedule.spread_waited),
             spread_after_server: Cell::new(schedule.spread_share.saturating_sub(schedule.spread_waited)),
             postponed_since: Cell::default(),
+            replanned: Notify::new(),
         }
     }
 
@@ -52,6 +55,31 @@ impl NextDue {
     pub(crate) async fn reached(&self) {
         sleep_until(self.due.get()).await;
         self.postponed_since.set(None);
+    }
+
+    pub(crate) fn is_reached(&self) -> bool {
+        self.due.get() <= Instant::now()
+    }
+
+    pub(crate) fn is_postponed(&self) -> bool {
+        self.postponed_since.get().is_some()
+    }
+
+    /// Waits a whole interval after a report that another process has made. That report takes the place of a postponed one.
+    pub(crate) fn follow_report(&self, since_report: Duration) {
+        let Some(left) = self.schedule.interval.checked_sub(since_report) else { return };
+
+        let due = Instant::now() + left;
+        if due > self.due.get() {
+            self.set(due);
+        }
+        self.postponed_since.set(None);
+        self.replanned.notify_one();
+    }
+
+    /// Completes after [`NextDue::follow_report`], which a wait that has begun does not notice.
+    pub(crate) async fn replanned(&self) {
+        self.replanned.notified().await;
     }
 
     /// Completes when a postponed report can be tried again, and never if there is none.
@@ -83,10 +111,7 @@ impl NextDue {
                 due += self.schedule.interval;
             }
         }
-        self.due.set(due);
-        self.spread_begins.set(due);
-        self.spread_waited_earlier.set(Duration::ZERO);
-        self.spread_after_server.set(self.schedule.spread_share);
+        self.set(due);
 
         if !is_postponed {
             self.postponed_since.set(None);
@@ -113,5 +138,13 @@ impl NextDue {
         // The extra second is for servers that round their uptime down.
         self.due.set(Instant::now() + left + Duration::from_secs(1));
         true
+    }
+
+    /// Sets the due time of a report that follows another one, so that it has its share of the spread already.
+    fn set(&self, due: Instant) {
+        self.due.set(due);
+        self.spread_begins.set(due);
+        self.spread_waited_earlier.set(Duration::ZERO);
+        self.spread_after_server.set(self.schedule.spread_share);
     }
 }

@@ -1,16 +1,17 @@
-//! The state directory: its file, and the lock that keeps two programs from counting the same use.
+//! The state directory: its file, and the lock that keeps two processes from counting the same use.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
-use std::path::{Path, PathBuf};
+use std::path::{self, Path};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
+use super::fork::Claim;
+use super::lock::{self, Lock};
 use crate::Line;
-use crate::engine::consent::Consent;
 use crate::engine::worker::{InFlight, WorkerThreads};
 
 const FILE: &str = "telemetry.json";
@@ -21,97 +22,138 @@ const FILE_LIMIT: u64 = 4 << 20;
 /// A busy disk may need seconds.
 const DISK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A program that is just ending gets a second to unlock the directory.
-const LOCK_ATTEMPTS: usize = 10;
-const LOCK_PAUSE: Duration = Duration::from_millis(100);
-
-const IN_USE: Consent = Consent::unknown_for_now("since another program uses the same state directory");
-
-/// The state directory. Clones share its lock.
-#[derive(Clone)]
 pub(crate) struct Directory {
     path: Arc<Path>,
-    /// It is set once this process may use the directory, and holds the locked file if there is one.
-    lock: Arc<OnceLock<Option<File>>>,
+    /// `None` for a preview or a single report, which never lock the directory.
+    claim: Option<Claim>,
+    /// It is set once this process may write the file. On a file system without locks, its value is `None`.
+    lock: Arc<OnceLock<Option<Lock>>>,
     /// Threads take turns to access the file, including one whose call was cancelled.
     turn: Arc<Mutex<()>>,
 }
 
+/// How to take the lock.
+#[derive(Clone, Copy)]
+pub(crate) struct LockOptions {
+    pub(crate) creates_directory: bool,
+    /// Whether to give way to a lock on the directory itself, which may be that of an earlier release.
+    pub(crate) yields_to_earlier_release: bool,
+}
+
+/// Why this process can't keep its state in the directory.
+#[derive(Clone)]
+pub(super) enum StateError {
+    InUse,
+    /// An earlier release may be running. It may just as well be the host that has locked the directory.
+    MayBeInUse,
+    /// This process is a fork of one in which telemetry uses the directory.
+    Forked,
+    /// The file system has not said in time whether the directory is in use.
+    Unresponsive(Line),
+    Unusable(Line),
+}
+
 impl Directory {
-    pub(crate) fn new(path: PathBuf) -> Self {
-        Self { path: path.into(), lock: Arc::default(), turn: Arc::default() }
+    /// A directory that is only read. A relative path is resolved now, because the host may change its working directory.
+    pub(crate) fn for_reading(path: &Path) -> Self {
+        let path = path::absolute(Path::new(".").join(path)).unwrap_or_else(|_| path.to_owned());
+        Self { path: path.into(), claim: None, lock: Arc::default(), turn: Arc::default() }
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    /// A directory that this process will lock. Call it on the host's thread, so that no fork can come first.
+    pub(crate) fn for_keeping(path: &Path) -> Self {
+        let directory = Self::for_reading(path);
+        Self { claim: Some(Claim::new(&directory.path)), ..directory }
+    }
+
+    pub(super) fn path(&self) -> &Path {
         &self.path
     }
 
-    pub(crate) fn is_locked(&self) -> bool {
+    pub(super) fn is_locked(&self) -> bool {
         self.lock.get().is_some()
     }
 
-    /// A consent source. It locks the directory, and consent is unknown for as long as another program has locked it.
-    pub(crate) async fn consent(&self) -> Consent {
-        for _ in 0..LOCK_ATTEMPTS {
-            if self.lock() {
-                return Consent::Granted;
+    /// Reads the file without the lock, so another process may still change it. A missing file is empty.
+    pub(super) async fn peek(&self, threads: &WorkerThreads) -> Option<Vec<u8>> {
+        self.access(threads, read).await.ok()?.ok()
+    }
+
+    /// Takes the lock, unless this process has it, and then reads the file. A missing file is empty.
+    pub(super) async fn lock_and_read(
+        &self,
+        options: LockOptions,
+        threads: &WorkerThreads,
+    ) -> Result<Vec<u8>, StateError> {
+        if self.claim.as_ref().is_some_and(Claim::is_inherited) {
+            return Err(StateError::Forked);
+        }
+
+        let slot = Arc::clone(&self.lock);
+        let call = move |directory: &Path| {
+            if slot.get().is_none() {
+                let lock = take_lock(directory, options)?;
+                slot.get_or_init(|| lock);
             }
-            sleep(LOCK_PAUSE).await;
+            read(directory).map_err(unusable)
+        };
+
+        match self.access(threads, call).await {
+            Ok(result) => result,
+            Err(why) if self.is_locked() => Err(StateError::Unusable(why)),
+            Err(why) => Err(StateError::Unresponsive(why)),
         }
-        IN_USE
     }
 
-    /// Locks the directory on another thread. Returns whether that worked.
-    pub(crate) async fn try_lock(&self, threads: &WorkerThreads) -> bool {
-        if !self.is_locked() {
-            let directory = self.clone();
-            let call = async move || directory.lock();
-            let _ = threads.call("state", &InFlight::default(), DISK_TIMEOUT, call).await;
-        }
-        self.is_locked()
+    /// Replaces the file at once, so that a crash leaves the old one or the new one. It never creates the directory.
+    pub(super) async fn write(&self, text: String, threads: &WorkerThreads) -> Result<(), StateError> {
+        const OWNER_ONLY: u32 = 0o600;
+
+        let call = move |directory: &Path| {
+            telemetry_files::replace(&directory.join(FILE), ".new", text.as_bytes(), OWNER_ONLY)
+        };
+        self.access(threads, call).await.map_err(StateError::Unusable)?.map_err(unusable)
     }
 
-    /// Reads the file, which is empty if it is missing.
-    pub(crate) async fn read(&self, threads: &WorkerThreads) -> Result<Vec<u8>, Line> {
-        self.access(threads, read).await
-    }
-
-    pub(crate) async fn write(&self, text: String, threads: &WorkerThreads) -> Result<(), Line> {
-        self.access(threads, move |directory| write(directory, &text)).await
-    }
-
-    fn lock(&self) -> bool {
-        if self.is_locked() {
-            return true;
-        }
-
-        match lock(&self.path) {
-            Ok(Lock::Acquired(file)) => drop(self.lock.set(Some(file))),
-            Ok(Lock::HeldByAnother) => {}
-            // Some file systems have no locks. If the directory is broken, the next write says so.
-            Err(_) => drop(self.lock.set(None)),
-        }
-        // Another thread of this program may have been the one that holds it.
-        self.is_locked()
-    }
-
-    /// Uses the directory on another thread, because a dead file system may block it.
+    /// Uses the directory on another thread, because a dead file system may block it. An error says why it did not return.
     async fn access<T: Send + 'static>(
         &self,
         threads: &WorkerThreads,
-        call: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+        call: impl FnOnce(&Path) -> T + Send + 'static,
     ) -> Result<T, Line> {
         let turn = timeout(DISK_TIMEOUT, Arc::clone(&self.turn).lock_owned()).await;
-        let turn = turn.map_err(|_| Line::from("an earlier access still blocks"))?;
+        let turn = turn.map_err(|_| Line::from("an earlier disk access is still blocked"))?;
 
-        // The thread holds the turn, because it goes on if this future is dropped.
+        // The thread holds the turn and the lock, because it goes on if this future is dropped.
         let path = Arc::clone(&self.path);
+        let lock = Arc::clone(&self.lock);
         let call = async move || {
             let _turn = turn;
+            let _lock = lock;
             call(&path)
         };
-        let answer = threads.call("state", &InFlight::default(), DISK_TIMEOUT, call).await;
-        answer.map_err(Line::new)?.map_err(Line::new)
+        threads.call("state", &InFlight::default(), DISK_TIMEOUT, call).await.map_err(Line::new)
+    }
+}
+
+/// Returns `None` if the directory has to be used without a lock.
+fn take_lock(directory: &Path, options: LockOptions) -> Result<Option<Lock>, StateError> {
+    if options.creates_directory {
+        fs::create_dir_all(directory).map_err(unusable)?;
+    }
+
+    // Earlier releases lock the directory itself, and create no lock file.
+    let is_of_earlier_release = directory.join(FILE).exists() && !directory.join(lock::FILE).exists();
+    if is_of_earlier_release && options.yields_to_earlier_release && lock::is_directory_locked(directory) {
+        return Err(StateError::MayBeInUse);
+    }
+
+    match Lock::try_take(directory) {
+        Ok(Some(lock)) => Ok(Some(lock)),
+        Ok(None) => Err(StateError::InUse),
+        Err(error) if error.kind() == ErrorKind::NotFound => Err(unusable(error)),
+        // Some file systems have no locks. If the directory is broken, the next write says so.
+        Err(_) => Ok(None),
     }
 }
 
@@ -129,50 +171,6 @@ fn read(directory: &Path) -> io::Result<Vec<u8>> {
     Ok(text)
 }
 
-/// Replaces the file at once, so that a crash leaves the old one or the new one.
-fn write(directory: &Path, text: &str) -> io::Result<()> {
-    const OWNER_ONLY: u32 = 0o600;
-
-    fs::create_dir_all(directory)?;
-    telemetry_files::replace(&directory.join(FILE), ".new", text.as_bytes(), OWNER_ONLY)
-}
-
-enum Lock {
-    /// The lock lasts until the file is closed.
-    Acquired(File),
-    HeldByAnother,
-}
-
-#[cfg(unix)]
-fn lock(directory: &Path) -> io::Result<Lock> {
-    use rustix::fs::{FlockOperation, flock};
-
-    fs::create_dir_all(directory)?;
-    let file = File::open(directory)?;
-    match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-        Ok(()) => Ok(Lock::Acquired(file)),
-        Err(rustix::io::Errno::WOULDBLOCK) => Ok(Lock::HeldByAnother),
-        Err(error) => Err(error.into()),
-    }
-}
-
-/// Windows can't lock a directory, so this opens a file in it that no other program may open.
-#[cfg(windows)]
-fn lock(directory: &Path) -> io::Result<Lock> {
-    use std::os::windows::fs::OpenOptionsExt;
-
-    const SHARING_VIOLATION: i32 = 32;
-
-    fs::create_dir_all(directory)?;
-    let path = directory.join("telemetry.lock");
-    match File::options().write(true).create(true).truncate(false).share_mode(0).open(path) {
-        Ok(file) => Ok(Lock::Acquired(file)),
-        Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Ok(Lock::HeldByAnother),
-        Err(error) => Err(error),
-    }
-}
-
-#[cfg(not(any(unix, windows)))]
-fn lock(_directory: &Path) -> io::Result<Lock> {
-    Err(ErrorKind::Unsupported.into())
+fn unusable(error: io::Error) -> StateError {
+    StateError::Unusable(Line::new(error))
 }

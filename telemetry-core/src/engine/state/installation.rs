@@ -126,8 +126,9 @@ impl InstallationId {
         let mut identifiers = self.lock();
 
         let saved: Option<Identifier> = file.get("installation").and_then(|id| id.as_str()?.parse().ok());
+        // The process that had the lock may have forgotten the identifier since this one first read the file.
+        identifiers.current = saved;
         if saved.is_some() {
-            identifiers.current = saved;
             identifiers.obstacle = None;
         }
 

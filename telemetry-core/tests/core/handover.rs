@@ -1,0 +1,293 @@
+//! The state directory passes from one process or handle to the next, and telemetry leaves the host's own use of it alone.
+
+use std::fs;
+use std::future::pending;
+use std::path::Path;
+use std::time::SystemTime;
+
+use serde_json::{Value, json};
+
+use crate::common::gate::Gate;
+use crate::common::*;
+
+/// Declares a section with one counter for one test, because counters are statics.
+macro_rules! counter {
+    ($name:ident) => {
+        static $name: Imports = Imports::new();
+    };
+}
+
+/// How imports are used.
+#[derive(Section)]
+#[section(reason = "Tells a test what it needs")]
+struct Imports {
+    /// Files imported.
+    files: Counter,
+}
+
+/// A section that contains the identifier of the installation.
+#[derive(Section)]
+#[section(reason = "Tells a test what it needs")]
+struct Installation {
+    /// The identifier.
+    id: Identifier,
+}
+
+fn state(directory: &Path) -> Value {
+    serde_json::from_str(&fs::read_to_string(directory.join("telemetry.json")).unwrap()).unwrap()
+}
+
+fn last_posted(transcript: &Transcript) -> Value {
+    serde_json::from_str(posted(&transcript.written()).last().unwrap()).unwrap()
+}
+
+/// Telemetry that has the directory's lock.
+fn running_in(directory: &Path, host: Builder) -> Running {
+    let telemetry = start(host.state_dir(directory));
+    telemetry.previewed();
+    telemetry
+}
+
+/// Starts `host` while `old` has the lock, and stops `old` when `host` first asks for consent.
+fn replace(old: Running, host: Builder) -> Running {
+    let is_asking = Gate::default();
+    let asked = is_asking.clone();
+    let new = start(host.consent(async move |_| {
+        asked.open();
+        Consent::Granted
+    }));
+
+    is_asking.wait();
+    drop(old);
+    new
+}
+
+#[test]
+fn a_process_that_starts_just_before_the_old_one_stops_gets_its_counts() {
+    counter!(OF_OLD);
+    counter!(OF_NEW);
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    let old = running_in(directory.path(), host(&Transcript::new()).counters(&OF_OLD));
+    OF_OLD.files.add(5);
+    OF_NEW.files.add(2);
+
+    replace(old, host(&transcript).counters(&OF_NEW).state_dir(directory.path())).report();
+
+    assert_eq!(last_posted(&transcript)["imports"]["files"], 7);
+}
+
+#[test]
+fn a_report_that_was_collected_without_the_lock_is_not_sent() {
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    let old = running_in(directory.path(), host(&Transcript::new()));
+
+    // The old process stops while the new one collects, just after it has found no identifier.
+    let has_collected = Gate::default();
+    let collected = has_collected.clone();
+    let installation = by(async move |cx| {
+        let id = cx.installation_id();
+        collected.open();
+        Ok(Installation { id: id? })
+    });
+    let new = start(host(&transcript).provider(installation).state_dir(directory.path()));
+    let first_report = new.report_now();
+    has_collected.wait();
+    drop(old);
+
+    assert_eq!(first_report.wait(TIMEOUT).unwrap().status().name(), "consent_unknown");
+    assert!(new.report().is_delivered());
+    assert!(last_posted(&transcript)["installation"]["id"].is_string());
+}
+
+#[test]
+fn a_report_that_has_to_wait_for_the_lock_keeps_its_counts() {
+    counter!(IMPORTS);
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    let old = running_in(directory.path(), host(&Transcript::new()));
+    let new = start(host(&transcript).counters(&IMPORTS).state_dir(directory.path()));
+    IMPORTS.files.add(3);
+
+    assert!(!new.report().is_delivered());
+    drop(old);
+    new.report();
+
+    assert_eq!(last_posted(&transcript)["imports"]["files"], 3);
+}
+
+#[test]
+fn the_schedule_continues_from_a_report_that_the_old_process_made_meanwhile() {
+    let directory = tempfile::tempdir().unwrap();
+    let old = running_in(directory.path(), host(&Transcript::to(nearby())));
+    let new = running_in(directory.path(), host(&Transcript::to(nearby())));
+
+    assert!(old.report().is_delivered());
+    drop(old);
+
+    let due_in = new.previewed().next_due().unwrap() - Instant::now();
+    assert!(due_in > 23 * HOUR, "{due_in:?}");
+}
+
+#[test]
+fn new_fields_are_held_back_after_a_report_that_the_old_process_made_meanwhile() {
+    let directory = tempfile::tempdir().unwrap();
+    let old = running_in(directory.path(), host(&Transcript::to(nearby())));
+    let new = running_in(directory.path(), host(&Transcript::to(elsewhere())).provider(beta()));
+
+    assert!(old.report().is_delivered());
+    drop(old);
+
+    assert_eq!(new.previewed().report().text(), ALPHA);
+    assert!(state(directory.path())["fields"]["beta.count"].is_u64(), "a restart must not extend the wait");
+}
+
+#[test]
+fn a_stop_right_after_the_start_saves_the_counts_and_keeps_the_last_report() {
+    counter!(IMPORTS);
+    let directory = tempfile::tempdir().unwrap();
+    let last_report = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap().as_secs();
+    fs::write(directory.path().join("telemetry.json"), json!({ "lastReport": last_report }).to_string()).unwrap();
+
+    for _ in 0..20 {
+        let telemetry = start(host(&Transcript::to(nearby())).counters(&IMPORTS).state_dir(directory.path()));
+        IMPORTS.files.add(1);
+        drop(telemetry);
+    }
+
+    assert_eq!(state(directory.path())["counts"], json!({ "imports.files": 20 }));
+    assert_eq!(state(directory.path())["lastReport"], last_report);
+}
+
+#[test]
+fn a_stop_before_the_consent_sources_have_answered_discards_the_counts() {
+    counter!(IMPORTS);
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    let host = || host(&transcript).counters(&IMPORTS).state_dir(directory.path());
+
+    let undecided = start(host().consent(async |_| pending().await));
+    IMPORTS.files.add(40);
+    drop(undecided);
+    one_report(host(), &transcript);
+
+    assert_eq!(posted(&transcript.written()), [ALPHA]);
+}
+
+#[test]
+fn counts_from_while_telemetry_was_disabled_are_never_reported() {
+    counter!(IMPORTS);
+    let transcript = Transcript::to(nearby());
+    let host = || host(&transcript).counters(&IMPORTS);
+
+    let disabled = host().disable().start();
+    IMPORTS.files.add(40);
+    drop(disabled);
+
+    let enabled = start(host());
+    enabled.report();
+    assert_eq!(posted(&transcript.written()), [ALPHA]);
+
+    IMPORTS.files.add(2);
+    enabled.report();
+    assert_eq!(last_posted(&transcript)["imports"]["files"], 2);
+}
+
+#[test]
+#[cfg_attr(windows, ignore = "Windows does not delete a directory whose lock file is open")]
+fn a_stop_does_not_create_a_deleted_directory_again() {
+    counter!(IMPORTS);
+    let parent = tempfile::tempdir().unwrap();
+    let directory = parent.path().join("data");
+    let telemetry = running_in(&directory, host(&Transcript::new()).counters(&IMPORTS));
+
+    IMPORTS.files.add(1);
+    fs::remove_dir_all(&directory).unwrap();
+    drop(telemetry);
+
+    assert!(!directory.exists());
+}
+
+#[test]
+fn a_directory_that_can_be_created_later_is_used_then() {
+    let parent = tempfile::tempdir().unwrap();
+    let obstacle = parent.path().join("volume");
+    fs::write(&obstacle, "").unwrap();
+    let directory = obstacle.join("data");
+    let telemetry = running_in(&directory, host(&Transcript::to(nearby())));
+
+    fs::remove_file(obstacle).unwrap();
+    telemetry.report();
+
+    assert!(state(&directory)["lastReport"].is_u64());
+}
+
+#[cfg(unix)]
+mod directory_lock {
+    use std::fs::File;
+
+    use rustix::fs::{FlockOperation, flock};
+
+    use super::*;
+
+    /// Locks the directory itself, as some hosts and earlier releases do.
+    fn lock(directory: &Path) -> File {
+        let file = File::open(directory).unwrap();
+        flock(&file, FlockOperation::NonBlockingLockExclusive).unwrap();
+        file
+    }
+
+    /// A directory whose state an earlier release has written.
+    fn of_an_earlier_release() -> tempfile::TempDir {
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join("telemetry.json"), "{}").unwrap();
+        directory
+    }
+
+    #[test]
+    fn the_host_can_take_it_after_the_start() {
+        let directory = tempfile::tempdir().unwrap();
+        let _telemetry = running_in(directory.path(), host(&Transcript::new()));
+
+        lock(directory.path());
+    }
+
+    #[test]
+    fn reports_are_sent_while_the_host_holds_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let _lock = lock(directory.path());
+
+        for _ in 0..2 {
+            assert!(start(host(&Transcript::to(nearby())).state_dir(directory.path())).report().is_delivered());
+        }
+    }
+
+    #[test]
+    fn an_earlier_release_that_holds_it_is_waited_for() {
+        let directory = of_an_earlier_release();
+        let earlier_release = lock(directory.path());
+        let telemetry = start(host(&Transcript::to(nearby())).state_dir(directory.path()));
+
+        assert!(!telemetry.report().is_delivered());
+        assert_eq!(state(directory.path()), json!({}));
+
+        // A child process of another test may have a copy of the descriptor, so closing it is not enough.
+        flock(&earlier_release, FlockOperation::Unlock).unwrap();
+        assert!(telemetry.report().is_delivered());
+    }
+
+    #[test]
+    fn the_wait_ends_when_the_first_report_is_due() {
+        let directory = of_an_earlier_release();
+        let _held_by_host = lock(directory.path());
+        let transcript = Transcript::to(nearby());
+        let schedule = Schedule::new(Duration::from_millis(1500), 24 * HOUR).unwrap();
+
+        let _telemetry = start(host(&transcript).schedule(schedule).state_dir(directory.path()));
+
+        let written = transcript.after_outcomes(1, TIMEOUT);
+        assert_eq!(posted(&written), [ALPHA]);
+        assert_eq!(warnings(&written), [""; 0]);
+    }
+}

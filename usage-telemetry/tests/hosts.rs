@@ -1,0 +1,293 @@
+//! Servers that fork, change their directory, lock it, can't write it, or filter each log layer separately.
+//!
+//! All of that concerns a whole process, so each server is a child process.
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests")]
+
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+use std::{env, fs, thread};
+
+use telemetry_testkit::Collector;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{Layer, Registry, fmt};
+use usage_telemetry::{Product, Setup, Stopped, Telemetry};
+
+/// Set in the child only. Its value is an empty directory for the child.
+const CHILD: &str = "TELEMETRY_TEST_CHILD";
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+const HOW_TO_OPT_OUT: &str = "You can opt out of sending telemetry by setting the ORBIT_TELEMETRY_OPTOUT ";
+
+mod layers {
+    use super::*;
+
+    /// A layer without a filter that prints no events, like `ErrorLayer`.
+    struct Silent;
+
+    impl Layer<Registry> for Silent {}
+
+    fn start_log(filter: Targets) {
+        tracing_subscriber::registry().with(Silent).with(fmt::layer().with_filter(filter)).init();
+    }
+
+    fn only_the_server() -> Targets {
+        Targets::new().with_target("my_server", LevelFilter::INFO)
+    }
+
+    #[test]
+    fn a_report_that_no_layer_prints_is_not_sent() {
+        in_child(|| {
+            start_log(only_the_server());
+            let collector = Collector::start().unwrap();
+            let telemetry = orbit().endpoint(&collector.url()).builder().start();
+
+            assert_eq!(status_of_report(&telemetry), "not_logged");
+            assert_eq!(collector.connections(), 0);
+        });
+    }
+
+    #[test]
+    fn with_a_report_history_the_notice_goes_to_standard_error() {
+        let Some(printed) = in_child(|| {
+            start_log(only_the_server());
+            assert_eq!(send_with_history(), "sent");
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.errors.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+    }
+
+    #[test]
+    fn a_layer_that_prints_only_warnings_gets_the_notice_as_a_warning() {
+        let Some(printed) = in_child(|| {
+            start_log(only_the_server().with_default(LevelFilter::WARN));
+            assert_eq!(send_with_history(), "sent");
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+        assert_eq!(printed.errors, "");
+    }
+
+    #[test]
+    fn a_layer_that_prints_telemetry_is_enough() {
+        let Some(printed) = in_child(|| {
+            start_log(only_the_server().with_target("telemetry", LevelFilter::INFO));
+            let collector = Collector::start().unwrap();
+            assert_eq!(status_of_report(&orbit().endpoint(&collector.url()).builder().start()), "sent");
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+        assert_eq!(printed.errors, "");
+    }
+
+    fn send_with_history() -> &'static str {
+        let collector = Collector::start().unwrap();
+        status_of_report(&orbit().data_dir(directory()).endpoint(&collector.url()).builder().start())
+    }
+}
+
+mod data_directory {
+    use super::*;
+
+    #[test]
+    fn a_relative_path_is_resolved_at_the_start() {
+        in_child(|| {
+            fmt().init();
+            let [before, at_start, after] = ["before", "at-start", "after"].map(|name| directory().join(name));
+            for path in [&before, &at_start, &after] {
+                fs::create_dir(path).unwrap();
+            }
+
+            env::set_current_dir(&before).unwrap();
+            let builder = orbit().data_dir("data").builder();
+            env::set_current_dir(&at_start).unwrap();
+            let telemetry = builder.start();
+            env::set_current_dir(&after).unwrap();
+            status_of_report(&telemetry);
+            assert_eq!(telemetry.stop(TIMEOUT), Stopped::InTime);
+
+            assert_eq!(fs::read_dir(before).unwrap().count(), 0);
+            assert_eq!(fs::read_dir(after).unwrap().count(), 0);
+            assert!(at_start.join("data/telemetry.json").is_file());
+            assert!(at_start.join("data/telemetry-reports").is_dir());
+        });
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn the_log_says_at_the_start_that_nothing_is_sent_if_it_can_not_be_created() {
+        let Some(printed) = in_child(|| {
+            fmt().init();
+            let collector = Collector::start().unwrap();
+            // Not even root can create a directory there.
+            let telemetry = orbit().data_dir("/proc/orbit").endpoint(&collector.url()).builder().start();
+            wait_for_start(&telemetry);
+
+            println!("The start is over");
+            assert_ne!(status_of_report(&telemetry), "sent");
+            assert_eq!(collector.connections(), 0);
+        }) else {
+            return;
+        };
+
+        let (at_start, _) = printed.log.split_once("The start is over").unwrap();
+        assert!(at_start.contains("Telemetry reports will not be sent: "), "{at_start}");
+        assert!(!at_start.contains("will be sent"), "{at_start}");
+
+        // A log may show nothing but warnings.
+        let mut warnings = at_start.lines().filter(|line| line.contains("WARN"));
+        assert!(warnings.any(|line| line.contains("Telemetry reports can't be sent")), "{at_start}");
+    }
+}
+
+#[cfg(unix)]
+mod forks {
+    use std::panic::{AssertUnwindSafe, catch_unwind};
+    use std::process;
+
+    use fork::Fork;
+    use usage_telemetry::PreviewError;
+
+    use super::*;
+
+    fn started() -> Telemetry {
+        let telemetry = orbit().data_dir(directory().join("data")).builder().start();
+        wait_for_start(&telemetry);
+        telemetry
+    }
+
+    /// Runs `daemon` in a fork of this process, and fails if it does.
+    fn in_fork(daemon: impl FnOnce()) {
+        let Fork::Parent(child) = fork::fork().unwrap() else {
+            let has_failed = catch_unwind(AssertUnwindSafe(daemon)).is_err();
+            process::exit(has_failed.into());
+        };
+
+        assert_eq!(fork::waitpid(child).unwrap(), 0, "the fork's wait status");
+    }
+
+    #[test]
+    fn the_handle_says_that_telemetry_is_not_running() {
+        in_child(|| {
+            let telemetry = started();
+
+            in_fork(|| {
+                assert!(!telemetry.status().is_running());
+                assert_eq!(telemetry.report_now().wait(Duration::ZERO).unwrap().status().name(), "stopped");
+                assert_eq!(telemetry.preview().wait(Duration::ZERO).unwrap().unwrap_err(), PreviewError::Stopped);
+                assert_eq!(telemetry.stop(Duration::ZERO), Stopped::InTime);
+                assert_eq!(telemetry.stop_async(TIMEOUT).wait(Duration::ZERO), Ok(Stopped::InTime));
+                assert_eq!(telemetry.stopped().wait(Duration::ZERO), Ok(()));
+            });
+
+            assert!(telemetry.status().is_running());
+        });
+    }
+
+    /// A daemon closes its descriptors, so one that telemetry had may be a file of the daemon by now.
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn the_handle_writes_to_no_descriptor() {
+        let write_calls = || {
+            let statistics = fs::read_to_string("/proc/self/io").unwrap();
+            statistics.lines().find(|line| line.starts_with("syscw:")).unwrap().to_owned()
+        };
+
+        in_child(|| {
+            let telemetry = started();
+
+            in_fork(move || {
+                let before = write_calls();
+
+                telemetry.set_consent(usage_telemetry::Consent::unknown("for now"));
+                telemetry.opt_out();
+                telemetry.remove_former_identifiers();
+                drop(telemetry);
+
+                assert_eq!(write_calls(), before);
+            });
+        });
+    }
+
+    #[test]
+    fn a_new_start_sends_nothing_and_says_to_start_after_forking() {
+        let Some(printed) = in_child(|| {
+            fmt().init();
+            let _telemetry = started();
+
+            in_fork(|| {
+                // Without the file, the parent's lock is no obstacle, as if the parent had exited.
+                let _ = fs::remove_file(directory().join("data/telemetry.lock"));
+
+                let setup = orbit().data_dir(directory().join("data")).endpoint("http://127.0.0.1:1");
+                assert_eq!(status_of_report(&setup.builder().start()), "consent_unknown");
+            });
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.log.matches("Fix: start telemetry after forking").count(), 1, "{printed:?}");
+    }
+
+    #[test]
+    fn telemetry_that_was_stopped_before_the_fork_can_start_again() {
+        in_child(|| {
+            fmt().init();
+            assert_eq!(started().stop(TIMEOUT), Stopped::InTime);
+
+            in_fork(|| assert!(started().preview().wait(TIMEOUT).unwrap().unwrap().consent().is_granted()));
+        });
+    }
+}
+
+fn orbit() -> Setup {
+    Setup::new(Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry"), "4.2.0")
+}
+
+/// Previews are answered only after the start.
+fn wait_for_start(telemetry: &Telemetry) {
+    telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
+}
+
+fn status_of_report(telemetry: &Telemetry) -> &'static str {
+    telemetry.report_now().wait(TIMEOUT).unwrap().status().name()
+}
+
+/// The child's empty directory.
+fn directory() -> PathBuf {
+    env::var_os(CHILD).unwrap().into()
+}
+
+/// What a child has printed.
+#[derive(Debug)]
+struct Printed {
+    log: String,
+    errors: String,
+}
+
+/// Runs the current test again in a child process, and returns what that printed. In the child, it runs `server` instead.
+fn in_child(server: impl FnOnce()) -> Option<Printed> {
+    if env::var_os(CHILD).is_some() {
+        server();
+        return None;
+    }
+
+    let directory = tempfile::tempdir().unwrap();
+    let mut child = Command::new(env::current_exe().unwrap());
+    child.args(["--exact", thread::current().name().unwrap(), "--nocapture"]);
+    child.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, directory.path());
+    let output = child.output().unwrap();
+
+    let printed =
+        Printed { log: String::from_utf8(output.stdout).unwrap(), errors: String::from_utf8(output.stderr).unwrap() };
+    assert!(output.status.success(), "{printed:?}");
+    assert!(printed.log.contains("1 passed"), "{printed:?}");
+    Some(printed)
+}
