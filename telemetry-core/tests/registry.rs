@@ -70,8 +70,8 @@ fn registered_parts_need_discover() {
 
 #[test]
 fn a_section_registered_and_added_is_a_duplicate() {
-    let error = "the telemetry section `beta` is given twice by telemetry-core 0.1.0: leave out `provider`, `counters` or `discover`, or \
-                 register it only once";
+    let error = "the telemetry section `beta` is added twice by telemetry-core 0.1.0. Fix: remove the call to \
+                 `provider`, `counters` or `discover`, or register the section only once";
     assert_eq!(config_errors(&bare().discover().provider(BetaProvider)), [error]);
 }
 

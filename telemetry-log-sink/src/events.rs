@@ -77,14 +77,12 @@ pub(crate) fn are_reports_hidden() -> bool {
     }
 }
 
-/// Why no log takes an event, and how to change that.
+/// Why no log takes an event.
 pub(crate) fn why_hidden() -> &'static str {
-    if has_subscriber() {
-        "no subscriber has the target `telemetry` enabled at that level: enable INFO for it"
-    } else if logger::is_installed() {
-        "this program's logger hides the target `telemetry` at that level: enable INFO for it, such as by adding telemetry=info to RUST_LOG"
+    if has_subscriber() || logger::is_installed() {
+        "the log filter hides the `telemetry` target. Fix: add telemetry=info to the filter, for example in RUST_LOG"
     } else {
-        logger::HOW_TO_LOG
+        logger::NO_LOG
     }
 }
 

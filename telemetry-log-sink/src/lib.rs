@@ -1,33 +1,38 @@
 //! The local sink that logs the notice, reports and outcomes as `tracing` events with the target `telemetry`.
 //!
-//! The host, which is the program that embeds telemetry, chooses the subscriber. A report counts as logged if a
-//! subscriber enables the target `telemetry` at INFO. Otherwise it is sent only if another local sink takes it, such as
-//! the record. The log then has the notice as one event at WARN, or else at ERROR. If the log hides these, too,
-//! telemetry writes the notice to standard error before it sends the first report.
+//! The host, which is the program that embeds telemetry, chooses the subscriber. A report is treated as logged if the
+//! subscriber enables the `telemetry` target at INFO and one of its layers formats the message. Otherwise the report is
+//! sent only if another local sink accepts it, such as the report history. In that case the notice is logged as a
+//! single event at WARN or, failing that, at ERROR. If the log hides those levels too, the notice is written to
+//! standard error before the first report is sent.
 //!
-//! With the feature `log`, a program without a subscriber logs through the crate `log`, with the same target and levels.
+//! Some layers format events without printing them, such as Sentry's layer and OpenTelemetry's log bridge. The sink can't
+//! distinguish them from a log, so if you use one, add `telemetry=info` to the filter of the layer that prints.
 //!
-//! If writing the log can fail, give a [`WriteErrors`] to the builder and to the log's writer. A report that could not
-//! be written is then not sent.
+//! With the `log` feature, a program without a subscriber logs through the `log` crate, with the same target and
+//! levels.
+//!
+//! If writing to the log can fail, pass the same [`WriteErrors`] to the builder and to the log's writer. A report that
+//! couldn't be written is then not sent.
 //!
 //! # Events
 //!
-//! The message of an event is for people: one line of printable ASCII. A report's message has more lines: a heading, a
-//! line feed, and the exact text that a remote sink sends. The field `kind` tells the events apart:
+//! An event's message is one human-readable line of printable ASCII. A report's message is the exception: it consists
+//! of a heading, a line feed, and the exact text that a remote sink sends. The `kind` field identifies the event:
 //!
-//! | `kind` | level | what it says |
+//! | `kind` | level | meaning |
 //! |---|---|---|
 //! | `notice` | INFO | A line of the notice. If the log hides INFO, the whole notice is one event at WARN or ERROR. |
 //! | `notice` | DEBUG | Which sections and sinks the program has. |
 //! | `warning` | WARN | Something that the operator should fix. |
 //! | `report` | INFO | A report, before it is sent. |
-//! | `attempt` | DEBUG | An attempt to send has failed, and another one follows. |
-//! | `outcome` | INFO | What became of a report. The level is WARN if something has just broken. |
-//! | `detail` | INFO | The rest of an outcome, for people. |
-//! | `delay` | INFO | A report waits until its server has been running for an hour. |
-//! | `consent` | INFO | Users of the host have switched reports on or off. |
+//! | `attempt` | DEBUG | A failed delivery attempt that will be retried. |
+//! | `outcome` | INFO | A report's outcome. The level is WARN for a new failure. |
+//! | `detail` | INFO | Further human-readable details of an outcome. |
+//! | `delay` | INFO | A report is postponed until its server has been running for an hour. |
+//! | `consent` | INFO | A user has turned reports on or off. |
 //!
-//! The other fields are for programs. A field that does not apply is omitted.
+//! The other fields are machine-readable. Fields that don't apply are omitted.
 //!
 //! | field | events | value |
 //! |---|---|---|
@@ -40,16 +45,16 @@
 //! | `reason` | attempt, outcome | why it was not delivered or not sent |
 //! | `idempotency_key` | report, attempt, outcome | the key that is sent with the report |
 //! | `next_due` | outcome, delay | when the next report is due, in seconds since 1970 |
-//! | `record` | outcome | the SHA-256 of the report's line in a record |
+//! | `record` | outcome | the SHA-256 hash of the report's line in the report history |
 //! | `report` | report | the exact text, which is JSON |
-//! | `absent` | report, outcome | what is missing: a JSON object from paths to reasons, as text |
+//! | `absent` | report, outcome | the omitted fields, as a string containing a JSON object that maps paths to reasons |
 //!
-//! Names and values of `kind` and `status` are stable. New ones may be added.
+//! The field names and the values of `kind` and `status` are stable, but new ones may be added.
 //!
-//! # Each text once
+//! # Avoid duplicate output
 //!
-//! Formatters print the message and the fields, which say the same. Give the builder a [`ReportText`]:
-//! [`ReportText::PlainText`] for a log that people read, or [`ReportText::Field`] for JSON.
+//! Formatters print both the message and the fields, which contain the same information. To avoid that, add a
+//! [`ReportText`] setting: [`ReportText::PlainText`] for a plain-text log, or [`ReportText::Field`] for JSON.
 
 mod events;
 mod logger;
@@ -64,24 +69,25 @@ use telemetry_core::{
 
 /// The sink that writes to the host's log.
 ///
-/// It needs no setting. It reads [`ReportText`] and [`WriteErrors`] if the host has set them.
+/// It requires no settings, but uses [`ReportText`] and [`WriteErrors`] if the host has set them.
 #[derive(Debug)]
 pub struct LogSink {
     errors: Option<WriteErrors>,
     report_text: Option<ReportText>,
 }
 
-/// Where an event has the text of a report. Without this setting, the message and the field `report` both have it.
+/// The setting that controls where an event carries the report's text. By default, it is in both the message and the
+/// `report` field.
 ///
 /// Programs that read fields need [`Field`](Self::Field) or [`Message`](Self::Message).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ReportText {
-    /// In the message, and the event has no fields: for a plain-text log, which would print everything twice.
+    /// In the message, with no fields. Use this for a plain-text log, which would otherwise print everything twice.
     PlainText,
     /// In the message only. The event keeps its other fields.
     Message,
-    /// In the field `report` only, for a log that programs read, such as `tracing_subscriber::fmt().json()`.
+    /// In the `report` field only. Use this for a structured log, such as `tracing_subscriber::fmt().json()`.
     Field,
 }
 
@@ -89,10 +95,10 @@ impl Setting for ReportText {
     type Reader = Sinks;
 }
 
-/// Collects write errors of the host's log, so that an unlogged report is not sent.
+/// A setting that passes the log's write errors to the sink, so that an unlogged report is not sent.
 ///
-/// A subscriber's writer can't return errors to the sink. It stores them here, on the thread that wrote. The sink,
-/// which gets the same value as a setting, checks after each event.
+/// A subscriber's writer can't return errors to the sink, so it stores them here instead, on the thread that logged the
+/// event. The sink checks for an error after each event.
 #[derive(Clone, Debug, Default)]
 pub struct WriteErrors(Arc<Mutex<Option<Line>>>);
 
@@ -103,7 +109,7 @@ impl Setting for WriteErrors {
 impl WriteErrors {
     /// Stores a write error.
     pub fn note(&self, error: &io::Error) {
-        let error = Line::new(format_args!("the log can't be written: {error}"));
+        let error = Line::new(format_args!("can't write to the log: {error}"));
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
     }
 

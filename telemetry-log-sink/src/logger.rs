@@ -1,6 +1,6 @@
 //! The crate `log`, for programs without a `tracing` subscriber. It is used only with the feature `log`.
 
-pub(crate) use backend::{HOW_TO_LOG, is_installed, takes, write};
+pub(crate) use backend::{NO_LOG, is_installed, takes, write};
 
 #[cfg(feature = "log")]
 mod backend {
@@ -9,8 +9,7 @@ mod backend {
     use log::LevelFilter;
     use tracing::Level;
 
-    pub(crate) const HOW_TO_LOG: &str =
-        "this program has no log: set up a `tracing` subscriber, or a logger of the crate `log`";
+    pub(crate) const NO_LOG: &str = "this program hasn't set up a `tracing` subscriber or a `log` logger";
 
     /// The target of all events.
     const TARGET: &str = "telemetry";
@@ -49,7 +48,8 @@ mod backend {
 
     use tracing::Level;
 
-    pub(crate) const HOW_TO_LOG: &str = "this program has no `tracing` subscriber: set one up, or turn on the feature `log` of telemetry-log-sink if it logs with `log`";
+    pub(crate) const NO_LOG: &str =
+        "this program hasn't set up a `tracing` subscriber, and telemetry-log-sink was built without its `log` feature";
 
     pub(crate) fn is_installed() -> bool {
         false

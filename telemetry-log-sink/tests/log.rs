@@ -101,7 +101,7 @@ fn a_report_is_only_sent_if_the_log_has_it_whole() {
     // A process sets its subscriber once, so these steps are one test.
     assert_eq!(host(&Transcript::new()).check(), Ok(()), "a host can check before it sets up its log");
     let why = report(None).sent.unwrap_err();
-    assert!(why.contains("this program has no "), "{why}");
+    assert!(why.contains("this program hasn't set up a "), "{why}");
 
     fmt().json().log_internal_errors(false).with_writer(|| Writer).init();
     assert_eq!(host(&Transcript::new()).check(), Ok(()));
@@ -120,7 +120,7 @@ fn a_report_is_only_sent_if_the_log_has_it_whole() {
     // The disk fills up in the notice, and then in the report.
     for full_from in ["Telemetry", "things"] {
         let why = report(Some(full_from)).sent.unwrap_err();
-        assert!(why.ends_with("the log can't be written: no storage space"), "{full_from}: {why}");
+        assert!(why.ends_with("can't write to the log: no storage space"), "{full_from}: {why}");
     }
 
     // If it fills up in the outcome, the report has already left.
@@ -136,8 +136,8 @@ fn a_log_that_hides_reports_is_one_line_on_standard_error() {
         let hidden = Targets::new().with_default(LevelFilter::INFO).with_target("telemetry", LevelFilter::OFF);
         tracing_subscriber::registry().with(hidden).with(fmt::layer().with_writer(io::sink)).init();
 
-        let hidden = "no telemetry log takes reports, and what is not logged is not sent: no subscriber has the target \
-                      `telemetry` enabled at that level: enable INFO for it";
+        let hidden = "telemetry reports must be logged before they are sent, but no log accepts them: the log filter \
+                      hides the `telemetry` target. Fix: add telemetry=info to the filter, for example in RUST_LOG";
         assert_eq!(host(&Transcript::new()).check().unwrap_err().to_string(), hidden);
         let _ = report(None);
         return;

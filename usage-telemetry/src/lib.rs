@@ -6,7 +6,7 @@
 //!
 //! # Print a report
 //!
-//! [`Setup`] takes what every server has to say about itself, and returns a [`Builder`] for everything else.
+//! [`Setup`] holds the basic settings that every server needs, and returns a [`Builder`] for everything else.
 //!
 //! ```
 //! use usage_telemetry::{Product, Setup};
@@ -37,9 +37,9 @@
 //! # }
 //! ```
 //!
-//! # Count use
+//! # Count events
 //!
-//! Use a [`Counter`] to count events. Each report has the count since the last delivered report.
+//! Use a [`Counter`] to count events. Each report contains the count since the last delivered report.
 //!
 //! ```
 //! use usage_telemetry::{Builder, Counter, Section};
@@ -92,13 +92,13 @@
 //!
 //! # Cargo features
 //!
-//! Each feature of a section adds one crate, which is then a module of this one. The server's `version` is always in the
-//! report, and the three sinks [`log`], [`record`] and [`http`] are always there.
+//! Each section's feature adds one crate, which is re-exported as a module. The server's `version` is always reported,
+//! and the three sinks [`log`], [`record`] and [`http`] are always included.
 //!
 //! | feature | default | what it adds |
 //! |---|---|---|
-//! | `environment` | on | the section with the cores, memory, disk and system of the machine |
-//! | `installation` | on | the section with a random identifier, by which a receiver counts each installation once |
+//! | `environment` | on | the section with the machine's cores, memory, disk and operating system |
+//! | `installation` | on | the section with a random identifier, which lets a receiver count each installation once |
 //! | `webpki-roots` | on | Mozilla's root certificates, for systems that have none, such as an image that is built `FROM scratch` |
 //! | `uptime` | off | the field with the time since the server started |
 //! | `cluster` | off | KurrentDB's section with the node's role in its cluster |
@@ -106,17 +106,18 @@
 //! | `database` | off | KurrentDB's section with the age and size of the database |
 //! | `gossip` | off | KurrentDB's section with the states of all nodes |
 //! | `persistent-subscriptions` | off | KurrentDB's section with the number of subscription groups |
-//! | `projections` | off | KurrentDB's section with the numbers of projections |
-//! | `page` | off | the module `page`: a settings page on which your users see reports and switch them off |
+//! | `projections` | off | KurrentDB's section with the projection counts |
+//! | `page` | off | the `page` module: a settings page where your users can view reports and turn them off |
 //! | `reqwest` | off | a way to send reports with your own `reqwest` client |
-//! | `ring` | off | cryptography for processors that the default does not support, such as that of a Raspberry Pi 4 |
+//! | `ring` | off | cryptography for CPUs that the default doesn't support, such as the Raspberry Pi 4's |
 //!
-//! A server gives the values of KurrentDB's sections to [`Builder::values`].
+//! To report KurrentDB's sections from your server, pass their values to [`Builder::values`].
 //!
 //! # Write a provider or a sink
 //!
-//! This crate exports everything of [`telemetry_core`], whose documentation shows how to write both. A crate that only
-//! contributes a provider or a sink depends on `telemetry-core` alone, and your server names it in [`link!`].
+//! This crate re-exports all of [`telemetry_core`], whose documentation shows how to write both. A crate that only
+//! contributes a provider or a sink should depend on `telemetry-core` instead, and your server lists that crate in
+//! [`link!`].
 
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
 
@@ -130,9 +131,9 @@ pub use telemetry_core_derive::{FacadeLabel as Label, FacadeSection as Section};
 
 /// Sends reports to an HTTP endpoint.
 pub use telemetry_http_sink as http;
-/// Logs reports, by `tracing` or `log`.
+/// Logs reports through `tracing` or `log`.
 pub use telemetry_log_sink as log;
-/// The settings page on which users see reports and switch them off.
+/// The settings page where users can view reports and turn them off.
 #[cfg(feature = "page")]
 pub use telemetry_page as page;
 #[cfg(feature = "cluster")]
@@ -153,7 +154,7 @@ pub use telemetry_provider_persistent_subscriptions as persistent_subscriptions;
 pub use telemetry_provider_projections as projections;
 #[cfg(feature = "uptime")]
 pub use telemetry_provider_uptime as uptime;
-/// Keeps every report in files of this machine.
+/// Keeps the report history in local files.
 pub use telemetry_record_sink as record;
 
 /// The examples of the README compile.

@@ -7,13 +7,10 @@ use telemetry_http_sink::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
 use telemetry_log_sink::ReportText;
 use telemetry_record_sink::RecordDirectory;
 
-const NO_DATA_DIRECTORY: &str = "Telemetry has no data directory, so each report is counted as a separate installation: \
-                                 pass a directory to `Setup::data_dir`";
-
-/// What a server says about itself: product, version, data directory and endpoint.
+/// A server's basic settings: product, version, data directory and endpoint.
 ///
-/// Nothing here can fail, so a mistake in the configuration of telemetry never keeps your server from starting. The log
-/// names such a mistake, and [`Builder::check`] returns it.
+/// None of its methods can fail, so a mistake in the telemetry configuration never prevents your server from starting.
+/// Mistakes are logged, and [`Builder::check`] returns them.
 ///
 /// ```
 /// use usage_telemetry::{Product, Setup};
@@ -25,7 +22,7 @@ const NO_DATA_DIRECTORY: &str = "Telemetry has no data directory, so each report
 /// assert!(mistake.to_string().contains("the endpoint is invalid"));
 /// ```
 #[derive(Clone, Debug)]
-#[must_use = "call `builder`"]
+#[must_use = "a setup does nothing until you call `builder`"]
 pub struct Setup {
     product: Product,
     version: String,
@@ -35,28 +32,29 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// Begins with the product, and the version that its reports name, such as `env!("CARGO_PKG_VERSION")`.
+    /// Creates a setup for a product and the version to report, such as `env!("CARGO_PKG_VERSION")`.
     pub fn new(product: Product, version: &str) -> Self {
         Self { product, version: version.to_owned(), data_dir: None, endpoint: None }
     }
 
-    /// Names the directory in which the server keeps its data.
+    /// Sets the directory where the server keeps its data. A relative path is resolved by [`Builder::start`].
     ///
-    /// Telemetry adds the file `telemetry.json` with its [state](Builder::state_dir), and the directory
-    /// `telemetry-reports` with the exact text of each report. Never use a directory that your server serves: anyone
-    /// could download the installation's identifier and its reports.
+    /// Telemetry adds `telemetry.json` and `telemetry.lock` for its [state](Builder::state_dir), and a
+    /// `telemetry-reports` directory with the exact text of each report. If it can't write there, no reports are sent.
+    /// Never use a directory that your server serves, because anyone could download the installation's identifier and
+    /// its reports.
     ///
     /// Without a data directory, telemetry writes no files. Reports then have no `installation.id`, so a receiver
-    /// counts reports instead of installations. If an endpoint is set, the log warns about that at the start.
+    /// counts reports instead of installations. If an endpoint is set, a warning about this is logged at startup.
     pub fn data_dir(mut self, directory: impl Into<PathBuf>) -> Self {
         self.data_dir = Some(directory.into());
         self
     }
 
-    /// Sends reports to this URL: `https://…`, or `http://…` on the same machine.
+    /// Sets the URL that reports are sent to: `https://…`, or `http://…` on the same machine.
     ///
-    /// Without an endpoint, reports are logged, but not sent. An empty text counts as no endpoint, so you can pass an
-    /// option of your server as it is. For a token, a proxy or your own client, give an [`HttpEndpoint`] to
+    /// Without an endpoint, reports are logged but not sent. An empty string means no endpoint, so you can pass a
+    /// configuration value unchanged. To use a token, a proxy or your own client, pass an [`HttpEndpoint`] to
     /// [`Builder::setting`] instead.
     pub fn endpoint(mut self, url: &str) -> Self {
         self.endpoint = if url.trim().is_empty() { None } else { Some(HttpEndpoint::parse(url)) };
@@ -65,13 +63,17 @@ impl Setup {
 
     /// Returns the builder, with all providers and sinks that are linked into the program.
     ///
-    /// [`Builder::setting`] replaces any setting that is made here, such as [`ReportText`] for a log in JSON.
+    /// [`Builder::setting`] overrides any of the defaults set here, such as [`ReportText`] for a JSON log.
     pub fn builder(self) -> Builder {
         let version = self.version.parse::<Version>();
+        let name = self.product.name;
+        let no_data_dir =
+            format!("Each telemetry report will be counted as a separate installation: {name} has no data directory");
+
         let mut builder = Telemetry::builder(self.product)
             .values(move || Ok(Release { version: version.clone()? }))
             .default_setting(ReportText::PlainText)
-            .warn_without_state_dir("installation", NO_DATA_DIRECTORY)
+            .warn_without_state_dir("installation", no_data_dir)
             .discover();
 
         if let Some(directory) = self.data_dir {
@@ -98,7 +100,7 @@ fn with_settings_for(builder: Builder, data_dir: &Path) -> Builder {
     builder.default_setting(RecordDirectory::new(data_dir.join("telemetry-reports")))
 }
 
-/// Does the same as [`Setup`], with the data directory and the endpoint as arguments.
+/// Creates a builder like [`Setup`], with the data directory and the endpoint as arguments.
 ///
 /// # Errors
 ///

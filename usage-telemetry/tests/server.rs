@@ -103,7 +103,9 @@ fn a_record_that_can_not_be_written_is_an_error() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let error = telemetry(file.path(), None).check().unwrap_err().to_string();
     let record = format!("): can't write to the report history in {}/telemetry-reports: ", file.path().display());
-    assert!(error.starts_with("a telemetry log can't be used, and what is not logged is not sent: RecordSink ("));
+    assert!(
+        error.starts_with("telemetry reports must be logged before they are sent, but a log is unusable: RecordSink (")
+    );
     assert!(error.contains(&record), "{error}");
 }
 

@@ -140,8 +140,8 @@ mod missing_data_directory {
     /// Nothing listens there, and no test sends to it.
     const ENDPOINT: &str = "http://127.0.0.1:9/v1/reports";
 
-    const WARNING: &str = "Telemetry has no data directory, so each report is counted as a separate installation: \
-                           pass a directory to `Setup::data_dir`";
+    const WARNING: &str = "Each telemetry report will be counted as a separate installation: Orbit has no data \
+                           directory";
 
     fn server() -> Builder {
         orbit().endpoint(ENDPOINT).builder()

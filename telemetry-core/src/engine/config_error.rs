@@ -5,85 +5,93 @@ use std::fmt;
 use crate::text::joined;
 use crate::{Destination, Line, Origin};
 
-/// A configuration error. Its text includes the fix.
+/// A configuration error. Its message includes the fix.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigError {
-    /// Two crates declare one section, and can't both add fields to it: one of them is a map or at the top level.
+    /// Two crates declare the same section, and their fields can't be merged because one of them is a map or is at the
+    /// top level.
     #[error(
-        "two crates declare the telemetry section `{name}`, {first} and {second}: leave one of them out, or rename its section"
+        "the telemetry section `{name}` is declared by both {first} and {second}. Fix: remove one of the crates or \
+         rename its section"
     )]
     TwiceDeclared {
         /// The section's name.
         name: &'static str,
-        /// The crate that comes first by name.
+        /// The first of the two crates, in alphabetical order.
         first: Origin,
-        /// The other one.
+        /// The second of the two.
         second: Origin,
     },
     /// Two crates add a field with the same name to one section.
     #[error(
-        "the telemetry field `{name}.{field}` is declared twice, by {first} and {second}: leave one of them out, or rename its field"
+        "the telemetry field `{name}.{field}` is declared by both {first} and {second}. Fix: remove one of the crates \
+         or rename its field"
     )]
     TwiceDeclaredField {
         /// The section's name.
         name: &'static str,
         /// The field's name.
         field: &'static str,
-        /// The crate that comes first by name.
+        /// The first of the two crates, in alphabetical order.
         first: Origin,
-        /// The other one.
+        /// The second of the two.
         second: Origin,
     },
-    /// A crate adds a section twice: for example registered, and also added by hand.
+    /// A crate adds a section twice, for example by registering it and also adding it manually.
     #[error(
-        "the telemetry section `{name}` is given twice by {origin}: leave out `provider`, `counters` or `discover`, or register it only once"
+        "the telemetry section `{name}` is added twice by {origin}. Fix: remove the call to `provider`, `counters` or \
+         `discover`, or register the section only once"
     )]
     GivenTwice {
         /// The section's name.
         name: &'static str,
-        /// The crate that gives it.
+        /// The crate that adds the section.
         origin: Origin,
     },
-    /// Two structs of one crate have the same section name, and a field in common.
+    /// Two structs in one crate have the same section name and share a field.
     #[error(
-        "the structs `{first}` and `{second}` are both the telemetry section `{name}`, and both have the field `{field}`: rename one of \
-         them, or leave it out"
+        "the structs `{first}` and `{second}` both declare the field `{field}` of the telemetry section `{name}`. \
+         Fix: rename or remove one of them"
     )]
     TwoStructs {
         /// The section's name.
         name: &'static str,
-        /// The first field that both have.
+        /// The first field that they share.
         field: &'static str,
-        /// The type that comes first by its path.
+        /// The first of the two types, in alphabetical order of their paths.
         first: &'static str,
-        /// The other one.
+        /// The second of the two.
         second: &'static str,
     },
-    /// A top-level field has the name of a section. The section stays.
-    #[error("`{name}`, a top-level field of {claimant}, is the name of a section of {section}: rename the field")]
+    /// A top-level field has the same name as a section. The section is still reported.
+    #[error(
+        "the top-level field `{name}` in {claimant} has the same name as a section in {section}. Fix: rename the \
+         field"
+    )]
     ClaimedName {
-        /// The name in question.
+        /// The conflicting name.
         name: &'static str,
         /// The crate that declares the field.
         claimant: Origin,
-        /// The crate whose section has the name.
+        /// The crate that declares the section.
         section: Origin,
     },
     /// Two top-level fields have the same name.
-    #[error("`{name}`, declared by {second}, is a top-level field of {first}: rename it")]
+    #[error("the top-level field `{name}` is declared twice, by {first} and {second}. Fix: rename one of them")]
     TakenName {
-        /// The name in question.
+        /// The conflicting name.
         name: &'static str,
-        /// The crate that comes first by name.
+        /// The first of the two crates, in alphabetical order.
         first: Origin,
-        /// The other one.
+        /// The second of the two.
         second: Origin,
     },
     /// A hand-written [`Label`](crate::Label) has an invalid name.
     #[deprecated(note = "the engine no longer checks them")]
     #[error(
-        "{origin} declares a telemetry section with an invalid label. Labels are printable ASCII: rename it, or derive `Label`"
+        "{origin} declares a telemetry section with an invalid label: expected printable ASCII. Fix: rename the label \
+         or derive `Label`"
     )]
     InvalidName {
         /// The crate that declares it.
@@ -92,7 +100,8 @@ pub enum ConfigError {
     /// A map is declared at the top level.
     #[deprecated(note = "`Section` can't be derived for such a map")]
     #[error(
-        "{origin} declares the map `{name}` at the top level of the report, where its keys could be names of sections: use `Placement::Object`"
+        "{origin} declares the map `{name}` at the top level of the report, where its keys could clash with section \
+         names. Fix: use `Placement::Object`"
     )]
     TopLevelMap {
         /// The section's name.
@@ -102,8 +111,8 @@ pub enum ConfigError {
     },
     /// The host supplies a section that no provider collects.
     #[error(
-        "the host supplies the telemetry section `{name}`, but nothing collects it: write `register_provider!(Supplied<...>)` beside the \
-         section. If it is there, name its crate {} in `link!`", .origin.name()
+        "the telemetry section `{name}` is supplied, but no provider collects it. Fix: add \
+         `register_provider!(Supplied<...>)` next to the section, and list its crate {} in `link!`", .origin.name()
     )]
     NotCollected {
         /// The section's name.
@@ -112,66 +121,70 @@ pub enum ConfigError {
         origin: Origin,
     },
     /// The host supplies a section twice. The first source is used.
-    #[error("the host supplies the telemetry section `{name}` twice: leave one of them out")]
+    #[error("the telemetry section `{name}` is supplied twice. Fix: remove one of the sources")]
     SuppliedTwice {
         /// The section's name.
         name: &'static str,
     },
     /// The host adds two settings of the same type. The first is used.
-    #[error("the host gives the telemetry setting {setting} twice: leave one of them out")]
+    #[error("the telemetry setting {setting} is set twice. Fix: remove one of the values")]
     SetTwice {
         /// The type of the setting.
         setting: &'static str,
     },
-    /// The operator excludes an unknown path. Nothing is sent, because the intended field might still be in the
-    /// report.
+    /// An excluded path doesn't exist. Nothing is sent, because the intended field might still be in the report.
     #[error(
-        "`{path}` can't be left out: this program has no such section or field, such as `cluster` or `cluster.nodeId`; nothing is sent until that is corrected"
+        "can't exclude `{path}`: no such section or field, so no reports will be sent. Fix: use a path from the \
+         catalogue, such as `cluster` or `cluster.nodeId`"
     )]
     UnknownPath {
         /// The path.
         path: Line,
     },
     /// Similar to `UnknownPath`, but the path closely resembles a path of this program.
-    #[error("`{path}` can't be left out: did you mean `{meant}`? Nothing is sent until that is corrected")]
+    #[error("can't exclude `{path}`: no such section or field, so no reports will be sent. Did you mean `{meant}`?")]
     MistypedPath {
         /// The path.
         path: Line,
         /// The path that was probably meant.
         meant: Line,
     },
-    /// The program has no section.
-    #[error("no telemetry section is linked into this program: name a provider crate in `link!` and call `discover()`")]
+    /// The program has no sections.
+    #[error(
+        "no telemetry section is linked into this program. Fix: list a provider crate in `link!` and call \
+         `discover()`"
+    )]
     NothingLinked,
     /// The program has no local sink, so nothing can be sent.
     #[error(
-        "no local telemetry sink is linked into this program, and what is not logged is not sent: \
-         name the crate of a log sink in `link!` and call `discover()`, or pass one to `sink`"
+        "reports must be logged before they are sent, but no local telemetry sink is linked into this program. Fix: \
+         list a log sink crate in `link!` and call `discover()`, or add one with `sink`"
     )]
     NoLocalChannel,
-    /// No local sink would take a report now, so nothing would be sent.
-    #[error("no telemetry log takes reports, and what is not logged is not sent: {why}")]
+    /// No local sink currently accepts reports, so nothing would be sent.
+    #[error("telemetry reports must be logged before they are sent, but no log accepts them: {why}")]
     HiddenLog {
-        /// The obstacle of each sink.
+        /// Each sink's reason.
         why: Line,
     },
     /// A local sink can't be used, so nothing would be sent.
-    #[error("a telemetry log can't be used, and what is not logged is not sent: {why}")]
+    #[error("telemetry reports must be logged before they are sent, but a log is unusable: {why}")]
     UnusableLog {
-        /// The sink with its crate, and its reason.
+        /// The sink's name and crate, followed by its reason.
         why: Line,
     },
-    /// A remote sink can't be used. The others still get reports.
+    /// A remote sink can't be used. The other sinks still receive reports.
     #[error("Telemetry sink {channel} can't be used: {why}")]
     UnusableChannel {
-        /// The sink with its crate.
+        /// The sink's name and crate.
         channel: Line,
         /// The sink's reason.
         why: Line,
     },
-    /// A first report or interval under an hour, with a receiver on another machine.
+    /// The interval or the delay before the first report is under an hour, and a receiver is on another machine.
     #[error(
-        "a first report or an interval of less than an hour is for this machine only, not for {destination}: choose longer times"
+        "can't report to {destination} on this schedule: for a remote receiver, the interval and the delay before the \
+         first report must be at least an hour. Fix: increase them"
     )]
     TooFrequent {
         /// The receiver.
@@ -179,12 +192,12 @@ pub enum ConfigError {
     },
 }
 
-/// All configuration errors. `Display` writes one line.
+/// A list of configuration errors. `Display` writes them on one line.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ConfigErrors(pub(crate) Vec<ConfigError>);
 
 impl ConfigErrors {
-    /// The errors.
+    /// Returns an iterator over the errors.
     pub fn iter(&self) -> impl Iterator<Item = &ConfigError> {
         self.0.iter()
     }
@@ -198,7 +211,7 @@ impl fmt::Display for ConfigErrors {
     }
 }
 
-/// The text, because `main` and `unwrap` show errors with `Debug`.
+/// Writes the message, because `main` and `unwrap` print errors with `Debug`.
 impl fmt::Debug for ConfigErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)

@@ -19,10 +19,12 @@ use crate::{Identifier, NotSent, Outcome};
 /// A handle to running telemetry. Clones refer to the same instance. Dropping the last one stops telemetry without
 /// waiting.
 ///
-/// A source, a consent source or an observer that holds a clone keeps telemetry alive. Only [`Telemetry::stop`] ends
-/// it then.
+/// A source, consent source or observer that holds a clone keeps telemetry running until you call [`Telemetry::stop`].
+///
+/// Telemetry's thread doesn't survive a fork. In the child process, the handle does nothing and reports that telemetry is
+/// not running.
 #[derive(Clone)]
-#[must_use = "telemetry stops when its last handle is dropped: keep it, such as in `let _telemetry`"]
+#[must_use = "telemetry stops when its last handle is dropped, so keep it, for example with `let _telemetry = …`"]
 pub struct Telemetry(Arc<Handle>);
 
 /// What the clones of a [`Telemetry`] share. Dropping it stops telemetry.
@@ -47,17 +49,17 @@ struct EngineLink {
     ended: Reply<()>,
 }
 
-/// How telemetry stopped.
+/// The result of stopping telemetry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stopped {
-    /// The thread has ended.
+    /// Telemetry's thread has exited.
     InTime,
-    /// The thread still runs. It does not delay the end of the process.
+    /// The thread is still running. It won't prevent the process from exiting.
     Abandoned,
 }
 
 impl Telemetry {
-    /// The current state.
+    /// Returns the current status.
     #[must_use]
     pub fn status(&self) -> Status {
         let Some(link) = self.link() else {
@@ -72,14 +74,14 @@ impl Telemetry {
         Status { consent: status.consent.and(link.choice.get()), is_running, ..status }
     }
 
-    /// Composes the report that would be sent now. Writes and sends nothing.
+    /// Returns the report that would be sent now, without logging or sending it.
     ///
-    /// It waits for a running collection, but never for a delivery. Concurrent previews share one result.
+    /// It waits for a collection in progress, but never for a delivery. Concurrent previews share one result.
     ///
     /// # Errors
     ///
-    /// [`PreviewError::Reentrant`] if called in a provider, source, consent source, sink or observer of this
-    /// telemetry. [`PreviewError::Stopped`] after telemetry has ended.
+    /// Returns [`PreviewError::Reentrant`] if called from a provider, source, consent source, sink or observer of this
+    /// instance, and [`PreviewError::Stopped`] if telemetry has stopped.
     pub fn preview(&self) -> Reply<Result<Preview, PreviewError>> {
         let Some(link) = self.link() else { return Reply::given(Err(PreviewError::Stopped)) };
         if link.id.is_entered() {
@@ -88,10 +90,10 @@ impl Telemetry {
         link.requests.preview()
     }
 
-    /// Makes a report now, in addition to the schedule. If a report is in progress, it follows afterwards. Concurrent
-    /// requests share one report, which is made even if you drop the reply.
+    /// Requests a report now, in addition to the scheduled ones. If a report is in progress, the new one starts after
+    /// it. Concurrent requests share one report, which goes ahead even if you drop the reply.
     ///
-    /// With a receiver on another machine, a request within an hour of the start or the last report collects nothing
+    /// If a receiver is on another machine, a request within an hour of startup or of the last report collects nothing
     /// and returns [`NotSent::TooFrequent`](crate::NotSent::TooFrequent).
     #[doc(alias = "flush", alias = "send")]
     pub fn report_now(&self) -> Reply<Outcome> {
@@ -99,7 +101,7 @@ impl Telemetry {
         link.requests.report()
     }
 
-    /// Opts out from now on. A running attempt is dropped, and no other follows. Reports are still composed and
+    /// Opts out immediately. A delivery in progress is cancelled and not retried. Reports are still collected and
     /// logged.
     ///
     /// This lasts until telemetry stops. If you start it again, call [`Builder::opt_out`](crate::Builder::opt_out).
@@ -109,43 +111,47 @@ impl Telemetry {
         }
     }
 
-    /// Replaces the [initial consent](crate::Builder::initial_consent), for a choice that the program's users make.
+    /// Replaces the [initial consent](crate::Builder::initial_consent), for example when a user changes a setting.
     ///
-    /// Withdrawing consent drops the report in progress and the counts so far, even if you grant it again at once.
-    /// Granting it takes back only what this method or the initial consent said: every other opt-out still wins,
-    /// including [`Telemetry::opt_out`]. It lasts until telemetry stops, so store the choice and start with it.
+    /// Withdrawing consent cancels the report in progress and discards the counts so far, even if you grant it again
+    /// immediately. Granting consent overrides only the initial consent and earlier calls to this method. Any other
+    /// opt-out still applies, including [`Telemetry::opt_out`]. The value lasts until telemetry stops, so store it and
+    /// pass it as the initial consent next time.
     pub fn set_consent(&self, consent: Consent) {
         if let Some(link) = self.link() {
             link.choice.set(consent);
         }
     }
 
-    /// Identifiers of this installation in earlier reports. Somebody opted out since, so no later report has them.
+    /// Returns the identifiers that this installation sent before an opt-out, and no longer uses.
     ///
-    /// With one of them, the vendor can find these reports and delete them. Telemetry remembers each for 90 days in the
-    /// [state directory](crate::Builder::state_dir).
+    /// The vendor can use them to find and delete those reports. Each is kept for 90 days in the [state
+    /// directory](crate::Builder::state_dir).
     #[must_use]
     pub fn former_identifiers(&self) -> Vec<Identifier> {
         self.link().map(|link| link.installation.former()).unwrap_or_default()
     }
 
-    /// Forgets the [former identifiers](Telemetry::former_identifiers), such as when the reports are deleted.
+    /// Deletes the [former identifiers](Telemetry::former_identifiers), for example once the vendor has deleted their
+    /// reports.
     pub fn remove_former_identifiers(&self) {
         if let Some(link) = self.link() {
             link.installation.remove_former();
         }
     }
 
-    /// Stops telemetry and waits at most `bound`. Each handle that stops it keeps its own bound.
+    /// Stops telemetry and waits at most `bound` for it to save its counts and exit. If several handles call this, each
+    /// waits for its own `bound`.
     #[doc(alias = "shutdown")]
-    #[must_use = "telemetry that was abandoned is worth a line in the log"]
+    #[must_use = "consider logging a warning if telemetry didn't stop in time"]
     pub fn stop(&self, bound: Duration) -> Stopped {
         let Some(link) = self.link() else { return Stopped::InTime };
         link.requests.stop();
         wait_for_end(self.stopped(), bound)
     }
 
-    /// The asynchronous form of [`Telemetry::stop`], for any runtime. It stops telemetry even if you drop the reply.
+    /// Stops telemetry like [`Telemetry::stop`], but returns a reply that you can await on any runtime. Telemetry stops
+    /// even if you drop the reply.
     pub fn stop_async(&self, bound: Duration) -> Reply<Stopped> {
         let Some(link) = self.link() else { return Reply::given(Stopped::InTime) };
         link.requests.stop();
@@ -160,7 +166,7 @@ impl Telemetry {
         }
     }
 
-    /// Completes when telemetry has ended. Does not stop it.
+    /// Returns a reply that completes when telemetry has stopped. It doesn't request a stop.
     pub fn stopped(&self) -> Reply<()> {
         self.link().map_or_else(|| Reply::given(()), |link| link.ended.clone())
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-/// The product, its vendor and how to opt out. The notice is made from it.
+/// The product, its vendor and its opt-out variable, as shown in the startup notice.
 ///
 /// ```
 /// use telemetry_core::Product;
@@ -15,27 +15,27 @@ use std::sync::{Mutex, PoisonError};
 /// let product = Product { older_opt_outs: &["ANVIL_TELEMETRY_OPTOUT"], ..product };
 /// ```
 ///
-/// Use printable ASCII: the notice escapes everything else for terminals and logs (`Ärzte GmbH` becomes `\u{c4}rzte
-/// GmbH`).
+/// Use printable ASCII. The notice escapes all other characters to protect terminals and logs, so `Ärzte GmbH` becomes
+/// `\u{c4}rzte GmbH`.
 #[derive(Clone, Copy, Debug)]
 pub struct Product {
     /// The product whose usage is reported.
     pub name: &'static str,
-    /// The company that collects the data. If it is empty, the notice names the receivers' hosts instead.
+    /// The company that collects the data. If it is empty, the notice shows the receivers' host names instead.
     pub company: &'static str,
-    /// The company's page with more information. If it is empty, the notice names none.
+    /// The URL of the company's privacy page. If it is empty, the notice has no link.
     pub page: &'static str,
-    /// The environment variable that opts out if it is `true`, `1`, `yes` or `on`.
+    /// The environment variable that opts out when set to `true`, `1`, `yes` or `on`.
     pub opt_out: &'static str,
-    /// Older names of that variable, which still work.
+    /// Former names of that variable, which are still honoured.
     pub older_opt_outs: &'static [&'static str],
 }
 
 impl Product {
-    /// A product whose opt-out variable has its name: `ORBIT_TELEMETRY_OPTOUT` for "Orbit".
+    /// Creates a product whose opt-out variable is derived from its name: `ORBIT_TELEMETRY_OPTOUT` for "Orbit".
     ///
-    /// `company` collects the data, and `page` has more information. To choose the variable yourself, set the field
-    /// `opt_out`.
+    /// `company` is who collects the data, and `page` is the URL of its privacy page. To choose the variable yourself,
+    /// set the `opt_out` field.
     #[must_use]
     pub fn new(name: &'static str, company: &'static str, page: &'static str) -> Self {
         Self { name, company, page, opt_out: intern(opt_out_variable(name)), older_opt_outs: &[] }

@@ -7,8 +7,8 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-/// A reply from running telemetry. Await it on any executor, or call [`wait`](Reply::wait). Dropping it cancels
-/// nothing.
+/// A reply from running telemetry. Await it on any executor, or call [`wait`](Reply::wait). Dropping it doesn't cancel
+/// the request.
 #[must_use = "the request is made even if you ignore the reply; `drop` it if you don't need it"]
 pub struct Reply<T> {
     shared: Arc<Shared<T>>,
@@ -16,9 +16,9 @@ pub struct Reply<T> {
     clone_number: u64,
 }
 
-/// There was no reply in time. The request continues.
+/// The error returned when waiting for a reply times out. The request is not cancelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("telemetry gave no answer within {} ms", bound.as_millis())]
+#[error("telemetry didn't respond within {} ms", bound.as_millis())]
 pub struct NoReplyError {
     bound: Duration,
 }
@@ -37,11 +37,11 @@ struct Slot<T> {
 }
 
 impl<T: Clone> Reply<T> {
-    /// Blocks the thread for at most `bound`.
+    /// Blocks the current thread until the reply arrives, for at most `bound`.
     ///
     /// # Errors
     ///
-    /// [`NoReplyError`] if there is no reply by then.
+    /// Returns [`NoReplyError`] if the wait times out.
     pub fn wait(self, bound: Duration) -> Result<T, NoReplyError> {
         let waited = self.shared.completed.wait_timeout_while(self.slot(), bound, |slot| slot.value.is_none());
         let (slot, _) = waited.unwrap_or_else(PoisonError::into_inner);

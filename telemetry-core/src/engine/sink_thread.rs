@@ -37,7 +37,7 @@ impl<C: Channel + 'static> SinkThread<C> {
     ) -> Result<Result<Receipt, DeliverError>, AbsenceCause> {
         let call = async move |slot: &mut SinkSlot<C>| match slot {
             Some(sink) => sink.deliver(delivery).await,
-            None => Err(DeliverError::Refused("it is not open".into())),
+            None => Err(DeliverError::Refused("the sink is not open".into())),
         };
         self.call(CALL_TIMEOUT, call).await
     }
@@ -46,7 +46,7 @@ impl<C: Channel + 'static> SinkThread<C> {
 /// The text for the log if a sink gave no answer.
 pub(super) fn why_unanswered(cause: &AbsenceCause) -> Line {
     match cause {
-        AbsenceCause::Late { deadline } => Line::new(format_args!("no answer within {} s", deadline.as_secs())),
+        AbsenceCause::Late { deadline } => Line::new(format_args!("no response within {} s", deadline.as_secs())),
         cause => Line::new(cause),
     }
 }

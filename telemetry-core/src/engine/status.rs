@@ -9,7 +9,7 @@ use super::consent::Consent;
 use crate::outcome::rfc3339;
 use crate::{Destination, Outcome, Report};
 
-/// The report that would be sent now, with consent and destinations.
+/// The report that would be sent now, together with the current consent and destinations.
 #[derive(Clone, Debug)]
 pub struct Preview {
     pub(crate) report: Report,
@@ -19,55 +19,56 @@ pub struct Preview {
 }
 
 impl Preview {
-    /// Returns only the report.
+    /// Converts the preview into its report.
     #[must_use]
     pub fn into_report(self) -> Report {
         self.report
     }
 
-    /// The report.
+    /// Returns the report.
     #[must_use]
     pub fn report(&self) -> &Report {
         &self.report
     }
 
-    /// Whether it may be sent.
+    /// Returns the current consent.
     #[must_use]
     pub fn consent(&self) -> Consent {
         self.consent
     }
 
-    /// Where it would be sent if consent is granted. Empty if no remote sink is usable.
+    /// Returns the destinations that the report would be sent to if consent is granted. The list is empty if no remote
+    /// sink is usable.
     #[must_use]
     pub fn destinations(&self) -> &[Destination] {
         &self.destinations
     }
 
-    /// When the next report is due; `None` if telemetry does not run.
+    /// Returns when the next report is due, or `None` if telemetry is not running.
     #[must_use]
     pub fn next_due(&self) -> Option<Instant> {
         self.next_due
     }
 }
 
-/// Why there is no preview.
+/// The error returned when a preview fails.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PreviewError {
-    /// Called in a provider, source, sink or observer that the preview would wait for.
+    /// The preview was requested from a provider, source, sink or observer that it would have to wait for.
     #[error(
-        "a preview can't be made within a provider, a source, a sink or an observer of the same telemetry: ask elsewhere"
+        "can't preview a report from within a provider, source, sink or observer of the same telemetry instance. Fix: request the preview from other code"
     )]
     Reentrant,
-    /// Telemetry has ended.
-    #[error("telemetry has ended")]
+    /// Telemetry has stopped.
+    #[error("telemetry has stopped")]
     Stopped,
-    /// The process has no threads or file descriptors left.
-    #[error("this process has no thread or no file descriptors left to collect with")]
+    /// The process has run out of threads or file descriptors.
+    #[error("the process has run out of threads or file descriptors")]
     NoThread,
 }
 
-/// The text, because `main` and `unwrap` show errors with `Debug`.
+/// Writes the message, because `main` and `unwrap` print errors with `Debug`.
 impl fmt::Debug for PreviewError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -89,48 +90,48 @@ impl Status {
         Self { consent, is_running: true, next_due: None, last: None, stuck_providers: 0 }
     }
 
-    /// The consent known without the host's consent sources, which run before each report.
+    /// Returns the current consent, ignoring the consent sources, which run before each report.
     #[must_use]
     pub fn consent(&self) -> Consent {
         self.consent
     }
 
-    /// Whether telemetry's thread runs.
+    /// Returns `true` if telemetry's thread is running.
     #[must_use]
     pub fn is_running(&self) -> bool {
         self.is_running
     }
 
-    /// When the next report is due.
+    /// Returns when the next report is due.
     #[must_use]
     pub fn next_due(&self) -> Option<Instant> {
         self.next_due
     }
 
-    /// How many providers are still blocked by an earlier report.
+    /// Returns the number of providers that are still blocked in an earlier call.
     #[must_use]
     pub fn stuck_providers(&self) -> usize {
         self.stuck_providers
     }
 
-    /// When the next report is due, by the wall clock.
+    /// Returns the wall-clock time at which the next report is due.
     #[must_use]
     pub fn next_due_at(&self) -> Option<SystemTime> {
         SystemTime::now().checked_add(self.next_due?.saturating_duration_since(Instant::now()))
     }
 
-    /// The outcome of the last report and its time. Observers get it first.
+    /// Returns the time and outcome of the last report. Observers see an outcome before it appears here.
     #[must_use]
     pub fn last(&self) -> Option<&(SystemTime, Outcome)> {
         self.last.as_ref()
     }
 }
 
-/// One line for people, such as `telemetry is on; next report at 2026-11-29T18:51:04Z`.
+/// Writes one human-readable line, such as `telemetry is on; next report at 2026-11-29T18:51:04Z`.
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.consent {
-            _ if !self.is_running => f.write_str("telemetry does not run")?,
+            _ if !self.is_running => f.write_str("telemetry is not running")?,
             Consent::Granted => f.write_str("telemetry is on")?,
             consent => write!(f, "telemetry is off: {consent}")?,
         }
@@ -146,7 +147,8 @@ impl fmt::Display for Status {
     }
 }
 
-/// Times are text such as `2026-11-29T18:51:04Z`, and `last_outcome` is text for people. Missing values are `null`.
+/// Serializes times as strings such as `2026-11-29T18:51:04Z`, `last_outcome` as human-readable text, and missing
+/// values as `null`.
 impl Serialize for Status {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_struct("Status", 6)?;

@@ -12,10 +12,10 @@ const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 
 #[test]
 fn a_remote_sink_that_blocks_is_abandoned_after_10_s() {
-    let late = "no answer within 10 s; it may have arrived";
+    let late = "no response within 10 s; the report may have arrived";
     let stuck = "still blocked in an earlier call";
     let rows =
-        [(Act::Block, DELIVERIES, &[late, stuck]), (Act::Block, &[Call::Open], &["no answer within 10 s", stuck])];
+        [(Act::Block, DELIVERIES, &[late, stuck]), (Act::Block, &[Call::Open], &["no response within 10 s", stuck])];
     let begun = rows.map(|(act, at, results)| {
         let host = host(&Transcript::to(nearby())).setting(Fault::new(act, at)).sink::<Faulty<Remote>>();
         let telemetry = start(host);
@@ -62,7 +62,7 @@ fn a_blocked_local_sink_prevents_sending_and_a_silent_one_is_one_warning() {
     assert_eq!([running[0].report().to_string(), running[1].report().to_string()], [stuck, SENT]);
 
     for transcript in transcripts {
-        let line = "Telemetry sink Faulty (core) failed: no answer within 10 s";
+        let line = "Telemetry reports can't be sent while the sink Faulty (core) is failing: no response within 10 s";
         assert_eq!(warnings(&transcript.written()), [line]);
     }
 }

@@ -25,7 +25,7 @@ fn check(to: Destination, change: impl Fn(Builder) -> Builder, errors: &[&str]) 
 #[test]
 fn a_program_without_sections_gets_one_warning() {
     let transcript = Transcript::to(nearby());
-    let error = "no telemetry section is linked into this program: name a provider crate in `link!` and call \
+    let error = "no telemetry section is linked into this program. Fix: list a provider crate in `link!` and call \
                  `discover()`";
     assert_eq!(config_errors(&with_sinks(&transcript)), [error]);
 
@@ -43,24 +43,24 @@ fn a_program_without_sections_gets_one_warning() {
 
 #[test]
 fn a_missing_local_sink_is_an_error() {
-    let error = "no local telemetry sink is linked into this program, and what is not logged is not sent: name the \
-                 crate of a log sink in `link!` and call `discover()`, or pass one to `sink`";
+    let error = "reports must be logged before they are sent, but no local telemetry sink is linked into this \
+                 program. Fix: list a log sink crate in `link!` and call `discover()`, or add one with `sink`";
     assert_eq!(config_errors(&bare().provider(alpha())), [error]);
     assert_eq!(format!("{:?}", bare().provider(alpha()).check().unwrap_err()), error, "`unwrap` shows the text");
 }
 
 #[test]
 fn an_unused_source_is_an_error() {
-    let error = "the host supplies the telemetry section `beta`, but nothing collects it: write \
-                 `register_provider!(Supplied<...>)` beside the section. If it is there, name its crate telemetry-core in \
+    let error = "the telemetry section `beta` is supplied, but no provider collects it. Fix: add \
+                 `register_provider!(Supplied<...>)` next to the section, and list its crate telemetry-core in \
                  `link!`";
     check(nearby(), |host| host.supply::<Beta>(async |_| Err(CollectError::NotSupplied)), &[error]);
 }
 
 #[test]
 fn reports_more_often_than_every_hour_are_for_this_machine_only() {
-    let error = "a first report or an interval of less than an hour is for this machine only, not for \
-                 https://telemetry.example.com:443: choose longer times";
+    let error = "can't report to https://telemetry.example.com:443 on this schedule: for a remote receiver, the \
+                 interval and the delay before the first report must be at least an hour. Fix: increase them";
     let unusable = format!("Telemetry report not sent: no usable sink: RemoteTranscript (telemetry_core): {error}");
     let second = Duration::from_secs(1);
 
@@ -94,9 +94,9 @@ fn duplicates_are_errors_and_the_first_counts() {
         .supply(async |_| Ok(Alpha { count: 1 }))
         .supply(async |_| Ok(Alpha { count: 2 }));
     let expected = [
-        "the host gives the telemetry setting core::config_errors::duplicates_are_errors_and_the_first_counts::Cards twice: \
-         leave one of them out",
-        "the host supplies the telemetry section `alpha` twice: leave one of them out",
+        "the telemetry setting core::config_errors::duplicates_are_errors_and_the_first_counts::Cards is set twice. \
+         Fix: remove one of the values",
+        "the telemetry section `alpha` is supplied twice. Fix: remove one of the sources",
     ];
     assert_eq!(config_errors(&twice), expected);
 
@@ -118,8 +118,9 @@ fn an_unused_setting_is_one_warning() {
 
     assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]);
 
-    let line = "no provider or sink reads the telemetry setting core::config_errors::Unread<telemetry_core::context::\
-                settings::Providers>: link the crate that does, or remove the setting";
+    let line = "Ignoring the telemetry setting \
+                core::config_errors::Unread<telemetry_core::context::settings::Providers>: no provider or sink in \
+                this program uses it";
     assert_eq!(warnings(&written), [line]);
 
     // Sinks read their settings only when a report is sent.
@@ -138,28 +139,30 @@ fn an_unused_setting_is_one_warning() {
 
 #[test]
 fn sections_and_fields_with_the_same_name_are_errors() {
-    let sections = "the telemetry field `gpu.count` is declared twice, by acme-one 1.0.0 and acme-two 2.0.0: leave one of them \
-                    out, or rename its field";
+    let sections = "the telemetry field `gpu.count` is declared by both acme-one 1.0.0 and acme-two 2.0.0. Fix: \
+                    remove one of the crates or rename its field";
     let outcomes = check(nearby(), |host| host.provider(by_hand::<Gpu>()).provider(by_hand::<OtherGpu>()), &[sections]);
 
     assert!(outcomes[0].ends_with(&format!("; omitted: gpu ({sections})")), "{outcomes:?}");
     check(nearby(), |host| host.provider(by_hand::<OtherGpu>()).provider(by_hand::<Gpu>()), &[sections]);
 
-    let map = "two crates declare the telemetry section `gpu`, acme-map 1.0.0 and acme-one 1.0.0: leave one of them out, or \
-               rename its section";
+    let map = "the telemetry section `gpu` is declared by both acme-map 1.0.0 and acme-one 1.0.0. Fix: remove one of \
+               the crates or rename its section";
     check(nearby(), |host| host.provider(by_hand::<GpuMap>()).provider(by_hand::<Gpu>()), &[map]);
 
-    let fields = "`gpu`, declared by acme-top 2.0.0, is a top-level field of acme-top 1.0.0: rename it";
+    let fields = "the top-level field `gpu` is declared twice, by acme-top 1.0.0 and acme-top 2.0.0. Fix: rename one \
+                  of them";
     check(nearby(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<OtherTopGpu>()), &[fields]);
     check(nearby(), |host| host.provider(by_hand::<OtherTopGpu>()).provider(by_hand::<TopGpu>()), &[fields]);
 
-    let of_one_crate = "`gpu`, declared by acme-top 1.0.0, is a top-level field of acme-top 1.0.0: rename it";
+    let of_one_crate = "the top-level field `gpu` is declared twice, by acme-top 1.0.0 and acme-top 1.0.0. Fix: \
+                        rename one of them";
     check(nearby(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<SecondTopGpu>()), &[of_one_crate]);
 
     // A section keeps its name.
     let both = bare().sink::<LocalTranscript>().provider(by_hand::<TopGpu>()).provider(by_hand::<Gpu>());
-    let field =
-        "`gpu`, a top-level field of acme-top 1.0.0, is the name of a section of acme-one 1.0.0: rename the field";
+    let field = "the top-level field `gpu` in acme-top 1.0.0 has the same name as a section in acme-one 1.0.0. Fix: rename \
+         the field";
     assert_eq!(config_errors(&both), [field]);
     assert_eq!(both.catalogue().fields().map(|field| field.path).collect::<Vec<_>>(), ["gpu.count"]);
     check_report(both, "{\n  \"gpu\": {\n    \"count\": 1\n  }\n}", &format!("gpu ({field})"));
@@ -180,9 +183,9 @@ fn two_structs_with_one_name_are_named_in_the_error() {
         .values(|| Ok(Gamma { count: 1, flag: true.into() }))
         .values(|| Ok(Other { count: 2 }));
 
-    let error = "the structs `core::common::Gamma` and `core::config_errors::two_structs_with_one_name_are_named_in_the_error::\
-                 Other` are both the telemetry section `gamma`, and both have the field `count`: rename one of them, or \
-                 leave it out";
+    let error = "the structs `core::common::Gamma` and \
+                 `core::config_errors::two_structs_with_one_name_are_named_in_the_error::Other` both declare the \
+                 field `count` of the telemetry section `gamma`. Fix: rename or remove one of them";
     assert_eq!(config_errors(&host), [error]);
 }
 

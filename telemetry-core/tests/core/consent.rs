@@ -9,7 +9,7 @@ use crate::common::*;
 
 const OPTED_OUT: &str = "opted out";
 const UNKNOWN: &str = "consent unknown";
-const UNANSWERED: &str = "since the host did not say whether it may be sent";
+const UNANSWERED: &str = "since the consent check failed or timed out";
 
 /// Makes a report that is logged, but not sent. The heading and the outcome have the reason. Returns the notice.
 #[track_caller]
@@ -50,7 +50,8 @@ fn an_invalid_variable_is_warned_of_once_without_its_value() {
 
     let transcript = Transcript::to(nearby());
     let written = reports(host(&transcript).env_vars(variables()), &transcript, 2);
-    let line = "ACME_TELEMETRY_OPTOUT is neither true nor false, so no telemetry is sent; set it to one of them";
+    let line = "Telemetry will not be sent: ACME_TELEMETRY_OPTOUT is neither true nor false. Fix: set it to true or \
+                false";
     assert_eq!(steps(&written), [Notice, Warning, Report, Outcome, Report, Outcome]);
     assert_eq!(warnings(&written), [line]);
     assert!(!format!("{written:?}").contains("hunter2"));
@@ -59,7 +60,7 @@ fn an_invalid_variable_is_warned_of_once_without_its_value() {
 #[test]
 fn the_builder_opts_out_despite_the_environment() {
     let host_says = |host: Builder| host.env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).opt_out();
-    check(host_says, OPTED_OUT, "in the configuration of this program");
+    check(host_says, OPTED_OUT, "in this program's configuration");
 }
 
 #[test]
@@ -137,7 +138,7 @@ fn consent_is_asked_before_each_sink() {
     let host = host(&transcript).setting(Fault::new(Act::Refuse, &[])).sink::<Faulty<Remote>>().consent(consent);
     let outcome = start(host).report();
     let sent = "Telemetry report sent to http://127.0.0.9:80: taken";
-    let not_sent = "Telemetry report not delivered to http://localhost:8080: not tried";
+    let not_sent = "Telemetry report not delivered to http://localhost:8080: not attempted";
     assert_eq!(outcome.to_string(), format!("{sent}; {not_sent}; consent unknown, since the server restarts"));
     assert!(!outcome.is_postponed(), "one receiver has the report");
 }
@@ -225,6 +226,6 @@ fn opting_out_during_collection_prevents_sending() {
     release.open();
     let outcome = report.wait(TIMEOUT).unwrap().to_string();
 
-    assert_eq!(outcome, "Telemetry report not sent: opted out while this program was running");
+    assert_eq!(outcome, "Telemetry report not sent: opted out at run time");
     assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome]);
 }

@@ -63,7 +63,7 @@ fn check_local(act: Act, at: &'static [Call], why: &str, expected_steps: &[Step]
     let unsent = format!("Telemetry report not sent: the report must be logged first, but logging failed{answer}");
     assert_eq!(outcomes(&written), [if expected_steps.contains(&Posted) { SENT } else { &unsent }; 2]);
 
-    let warning = format!("Telemetry sink Faulty (core) failed: {why}");
+    let warning = format!("Telemetry reports can't be sent while the sink Faulty (core) is failing: {why}");
     assert!(warnings(&written).iter().all(|line| *line == warning), "{written:#?}");
 }
 
@@ -119,7 +119,7 @@ fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
 fn a_faulty_remote_sink_is_a_failed_delivery() {
     let not_delivered = |why| format!("Telemetry report not delivered to http://127.0.0.9:80: {why}; ");
     check_remote(Act::Refuse, DELIVERIES, &not_delivered("refused"));
-    check_remote(Act::Refuse, &[Call::Open], &not_delivered("it named this destination, but did not open"));
+    check_remote(Act::Refuse, &[Call::Open], &not_delivered("the sink reported this destination but didn't open"));
     check_remote(Act::Fail, &[Call::Open], &not_delivered("no certificates"));
     check_remote(Act::Panic, &[Call::Open], &not_delivered("it panicked"));
     check_remote(Act::Panic, DELIVERIES, &not_delivered("it panicked"));
@@ -132,7 +132,7 @@ fn a_faulty_remote_sink_is_a_failed_delivery() {
 
 const FAULTY: &str = "Telemetry report not delivered to http://127.0.0.9:80";
 const NOT_DELIVERED: &str = "Telemetry report not delivered to http://localhost:8080";
-const OPTED_OUT: &str = "opted out while this program was running";
+const OPTED_OUT: &str = "opted out at run time";
 
 /// Ends the wait after a failed attempt.
 #[track_caller]
@@ -177,8 +177,9 @@ fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, event::Outco
 #[test]
 fn a_cancelled_attempt_may_have_arrived() {
     let (_telemetry, outcome) = opted_out_during(Act::Wait, &Transcript::to(nearby()));
-    let cut_off =
-        format!("{FAULTY}: cut off while sending; it may have arrived; {NOT_DELIVERED}: not tried; {OPTED_OUT}");
+    let cut_off = format!(
+        "{FAULTY}: interrupted while sending; the report may have arrived; {NOT_DELIVERED}: not attempted; {OPTED_OUT}"
+    );
     assert_eq!(outcome.to_string(), cut_off);
 
     let DeliveryStatus::CutOff { results, why: NotSent::OptedOut(_) } = outcome.status() else { panic!("{outcome:?}") };

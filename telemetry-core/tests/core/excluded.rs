@@ -129,15 +129,14 @@ fn the_notice_describes_held_back_fields() {
 #[test]
 fn an_unknown_excluded_path_prevents_sending() {
     let unknown = ["topLevel", "", "*", "alp"].map(|path| {
-        let fix = "this program has no such section or field, such as `cluster` or `cluster.nodeId`; nothing is sent until that is corrected";
+        let fix = "Fix: use a path from the catalogue, such as `cluster` or `cluster.nodeId`";
         (path, fix.to_owned())
     });
     let mistyped = [("alhpa", "alpha"), ("alpha.", "alpha"), ("ALPHA", "alpha"), ("Count", "alpha.count")];
-    let mistyped = mistyped
-        .map(|(path, meant)| (path, format!("did you mean `{meant}`? Nothing is sent until that is corrected")));
+    let mistyped = mistyped.map(|(path, meant)| (path, format!("Did you mean `{meant}`?")));
 
     for (path, fix) in unknown.into_iter().chain(mistyped) {
-        let error = format!("`{path}` can't be left out: {fix}");
+        let error = format!("can't exclude `{path}`: no such section or field, so no reports will be sent. {fix}");
         let transcript = Transcript::to(nearby());
         let host = || host(&transcript).without(path);
 
@@ -148,7 +147,7 @@ fn an_unknown_excluded_path_prevents_sending() {
         assert_eq!(steps(&written), [Notice, Warning, Report, Outcome]);
         assert_eq!(warnings(&written), [error.as_str()]);
 
-        let unsent = "Telemetry report not sent: consent unknown, since an excluded path is unknown";
+        let unsent = "Telemetry report not sent: consent unknown, since an excluded section or field doesn't exist";
         assert_eq!(logged(&written), [ALPHA]);
         assert_eq!(outcomes(&written), [unsent]);
     }

@@ -113,5 +113,5 @@ fn a_blocked_observer_is_skipped_until_it_returns() {
         telemetry.report();
         observed.all().ends_with(&in_turn(&[Outcome]))
     });
-    assert_eq!(warnings(&transcript.written()), ["Telemetry observer 1 failed: no answer within 10 s"]);
+    assert_eq!(warnings(&transcript.written()), ["Telemetry observer 1 failed: no response within 10 s"]);
 }

@@ -78,7 +78,7 @@ fn it_says_who_opted_out() {
     );
     assert_eq!(
         notice_with(Builder::opt_out),
-        "Acme Server will not send usage reports: you have opted out in the configuration of this program."
+        "Acme Server will not send usage reports: you have opted out in this program's configuration."
     );
 }
 
@@ -99,7 +99,7 @@ fn it_says_that_the_endpoint_is_unusable() {
 
     let written = one_report(server(&transcript).schedule(too_often), &transcript);
     assert_eq!(notices(&written), ["Acme Server will not send usage reports: the endpoint is misconfigured."]);
-    assert!(warnings(&written)[0].ends_with("choose longer times"), "{written:#?}");
+    assert!(warnings(&written)[0].ends_with("Fix: increase them"), "{written:#?}");
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn a_preview_waits_for_a_collection_but_not_for_a_delivery() {
     let preview = telemetry.preview();
     let error = preview.clone().wait(Duration::from_millis(30)).map(drop).unwrap_err();
 
-    assert_eq!(error.to_string(), "telemetry gave no answer within 30 ms");
+    assert_eq!(error.to_string(), "telemetry didn't respond within 30 ms");
 
     release.open();
     assert_eq!(preview.wait(TIMEOUT).unwrap().unwrap().report().text(), ALPHA);

@@ -104,8 +104,8 @@ fn a_test_of_a_provider_gets_its_panic() {
 
 #[test]
 fn a_panic_in_drop_is_harmless() {
-    let twice = "beta (the telemetry section `beta` is given twice by telemetry-core 0.1.0: leave out `provider`, `counters` or `discover`, \
-                 or register it only once)";
+    let twice = "beta (the telemetry section `beta` is added twice by telemetry-core 0.1.0. Fix: remove the call to \
+                 `provider`, `counters` or `discover`, or register the section only once)";
     let host = || {
         let held = PanicOnDrop;
         panicking_on_drop(bare()).provider(by(async move |cx| {

@@ -33,7 +33,7 @@ fn only_a_busy_or_unreachable_receiver_gets_up_to_three_attempts() {
     );
     check([busy(301)], &one_attempt, &not_delivered("HTTP 503"));
 
-    let sizes = "HTTP 413; of its 85 bytes, beta has 32, alpha has 16";
+    let sizes = "HTTP 413; the report is 85 bytes (beta: 32, alpha: 16)";
     check([DeliverError::TooLarge("HTTP 413".into())], &one_attempt, &not_delivered(sizes));
 
     let forged = "HTTP 400\n\u{1b}[1mTelemetry report sent\u{2028}";

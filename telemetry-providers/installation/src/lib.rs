@@ -46,7 +46,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
 
         assert!(collect_in(Telemetry::builder(PRODUCT).state_dir(directory.path()), &InstallationProvider).is_ok());
-        assert_eq!(collect(&InstallationProvider), Err(CollectError::NotThere("the host names no state directory")));
+        assert_eq!(collect(&InstallationProvider), Err(CollectError::NotThere("no state directory is configured")));
     }
 
     #[test]

@@ -10,14 +10,14 @@ use crate::{Destination, Line, SinkContext};
 
 /// # Check
 impl Builder {
-    /// Finds configuration errors. Call it after you have set up the log.
+    /// Checks the configuration. Call it after you have set up logging.
     ///
-    /// It asks remote sinks where they send, and local ones whether they can be used, which takes at most 10 s. The
-    /// check is optional: [`Builder::start`] never fails, but omits the affected parts and logs one warning for each.
+    /// It gets the destination of each remote sink and checks that each local sink is usable, which takes at most 10 s.
+    /// The check is optional: [`Builder::start`] never fails, but skips the affected parts and logs a warning for each.
     ///
     /// # Errors
     ///
-    /// All errors that were found.
+    /// Returns all the errors that were found.
     pub fn check(&self) -> Result<(), ConfigErrors> {
         let checks = self.ask_sinks(|_| true);
         let errors = [self.config_errors(&checks), self.log_errors(&checks)].concat();

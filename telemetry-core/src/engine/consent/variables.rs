@@ -11,7 +11,7 @@ use crate::{Line, Product};
 const TRUE_VALUES: [&str; 4] = ["true", "1", "yes", "on"];
 const FALSE_VALUES: [&str; 5] = ["false", "0", "no", "off", ""];
 
-/// The environment variables that telemetry reads: this process's, or given ones.
+/// The environment variables that telemetry reads: either those of this process or a fixed set.
 ///
 /// ```
 /// use telemetry_core::host::EnvVars;
@@ -27,13 +27,13 @@ pub struct EnvVars {
 }
 
 impl EnvVars {
-    /// The environment of this process.
+    /// Returns the environment of this process.
     #[must_use]
     pub fn of_process() -> Self {
         Self { given: None }
     }
 
-    /// The value of a variable. It may not be valid UTF-8.
+    /// Returns the value of a variable, which may not be valid UTF-8.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<OsString> {
         match &self.given {
@@ -57,7 +57,7 @@ impl<K: Into<OsString>, V: Into<OsString>, const N: usize> From<[(K, V); N]> for
     }
 }
 
-/// A variable that can opt out, or one whose name looks like a mistyped opt-out.
+/// An opt-out environment variable, or one that looks like a misspelling of one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OptOutVariable {
     name: Line,
@@ -66,35 +66,35 @@ pub struct OptOutVariable {
 }
 
 impl OptOutVariable {
-    /// The variable's name.
+    /// Returns the variable's name.
     #[must_use]
     pub fn name(&self) -> &Line {
         &self.name
     }
 
-    /// Its value; `None` if it is not set.
+    /// Returns the variable's value, or `None` if it is not set.
     #[must_use]
     pub fn value(&self) -> Option<&Line> {
         self.value.as_ref()
     }
 
-    /// The consent that this variable expresses. An unset variable grants it.
+    /// Returns the consent that this variable expresses. An unset variable grants consent.
     #[must_use]
     pub fn consent(&self) -> Consent {
         self.consent
     }
 
-    /// The warning for an invalid value, as running telemetry logs it.
+    /// Returns the warning that telemetry logs if the value is invalid or the name is misspelled.
     #[must_use]
     pub fn warning(&self) -> Option<Line> {
         let name = &self.name;
         match self.consent {
             Consent::Granted | Consent::OptedOut(_) => None,
             Consent::Unknown(Doubt::Mistyped { meant }) => Some(Line::new(format_args!(
-                "{name} looks like a mistyped {meant}, so no telemetry is sent; set {meant}, and unset the other"
+                "Telemetry will not be sent: {name} looks like a misspelling of {meant}. Fix: set {meant} instead"
             ))),
             Consent::Unknown(_) => Some(Line::new(format_args!(
-                "{name} is neither true nor false, so no telemetry is sent; set it to one of them"
+                "Telemetry will not be sent: {name} is neither true nor false. Fix: set it to true or false"
             ))),
         }
     }
@@ -257,8 +257,8 @@ mod tests {
         ];
         assert_eq!(listed, expected);
 
-        let warning = "TELEMETRY_OPTOUT looks like a mistyped ACME_TELEMETRY_OPTOUT, so no telemetry is sent; set \
-                       ACME_TELEMETRY_OPTOUT, and unset the other";
+        let warning = "Telemetry will not be sent: TELEMETRY_OPTOUT looks like a misspelling of ACME_TELEMETRY_OPTOUT. \
+                       Fix: set ACME_TELEMETRY_OPTOUT instead";
         assert_eq!(variables[3].warning(), Some(Line::from(warning)));
     }
 }

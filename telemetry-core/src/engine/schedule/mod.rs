@@ -18,12 +18,13 @@ pub(crate) use self::next_due::NextDue;
 use crate::Destination;
 use crate::text::HumanDuration;
 
-/// When reports are due: after `first`, then every `interval`. Times count from the start, so they never drift.
+/// The report schedule: first after `first`, then every `interval`. Times are measured from startup, so they never
+/// drift.
 ///
-/// Each start waits for `first` again, so that a server that runs for less than an hour is never reported.
+/// Every restart waits for `first` again, so a server that runs for less than an hour is never reported.
 ///
-/// Time while the machine sleeps does not count. A process that was suspended past several due times makes one report
-/// when it continues, and the next at the next due time that is at least an hour later.
+/// Time that the machine spends asleep is not counted. A process that was suspended past several due times collects one
+/// report when it resumes, and the next at the first due time that is at least an hour later.
 #[doc(alias = "interval")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Schedule {
@@ -51,13 +52,13 @@ impl Schedule {
 
     /// Creates a schedule.
     ///
-    /// A `first` or an `interval` under [`Schedule::SHORTEST_TO_REMOTE`] works only with receivers on this machine.
-    /// Otherwise [`Builder::check`](crate::Builder::check) returns an error and nothing is sent. This includes
-    /// `first`, because a process that restarts in a loop makes only first reports.
+    /// A `first` or `interval` below [`Schedule::SHORTEST_TO_REMOTE`] is allowed only for receivers on this machine.
+    /// Otherwise [`Builder::check`](crate::Builder::check) returns an error and nothing is sent. The limit also applies
+    /// to `first`, because a process in a restart loop would send a first report every time.
     ///
     /// # Errors
     ///
-    /// If the interval is under a second, or either time is over 366 days.
+    /// Returns an error if the interval is under a second, or if either duration is over 366 days.
     pub fn new(first: Duration, interval: Duration) -> Result<Self, ScheduleError> {
         if interval < Self::SHORTEST_INTERVAL {
             return Err(ScheduleError::TooShort);
@@ -68,7 +69,7 @@ impl Schedule {
         Ok(Self { first, interval, ..Self::default() })
     }
 
-    /// Delays all reports by a fixed part of `within`, which depends on `instance`.
+    /// Delays all reports by a fixed offset of up to `within`, which is derived from `instance`.
     ///
     /// Hosts that start together then report at different times. `instance` can be anything that identifies the host,
     /// such as its name and address. It is never reported.
@@ -94,14 +95,14 @@ impl Schedule {
         Self { spread: within, spread_share: share.min(Self::LONGEST_INTERVAL), ..self }
     }
 
-    /// Continues after a restart, if an earlier process made its last report `since_last` ago. The next report is due
-    /// one interval after that one, but not before this schedule's first report.
+    /// Resumes the schedule of an earlier process, whose last report was `since_last` ago. The next report is due one
+    /// interval after that report, but no earlier than this schedule's first report.
     #[must_use]
     pub fn resumed(self, since_last: Duration) -> Self {
         Self { since_last: Some(since_last), ..self }
     }
 
-    /// Makes the first report due earlier, if an earlier process logged the same notice `since_notice` ago.
+    /// Brings the first report forward, because an earlier process logged the same notice `since_notice` ago.
     ///
     /// A host that restarts every ten minutes then still reports once a day. Without this, it never reports.
     #[must_use]
@@ -109,7 +110,7 @@ impl Schedule {
         Self { since_notice, ..self }
     }
 
-    /// The time from the start to the first report, including its share of the spread.
+    /// Returns the time from startup to the first report, including the offset from [`Schedule::spread`].
     #[must_use]
     pub fn delay(&self) -> Duration {
         let spread_left = self.spread_share.saturating_sub(self.spread_waited);
@@ -127,7 +128,7 @@ impl Schedule {
         if delay.is_zero() { spread_left } else { delay.min(Self::LONGEST_INTERVAL) }
     }
 
-    /// When the next report after `elapsed` is due. Both times count from the start of telemetry.
+    /// Returns when the next report after `elapsed` is due. Both times are measured from the start of telemetry.
     ///
     /// ```
     /// use std::time::Duration;
@@ -179,7 +180,7 @@ fn next_multiple(interval: Duration, elapsed: Duration) -> Duration {
     interval.saturating_mul(u32::try_from(missed + 1).unwrap_or(u32::MAX))
 }
 
-/// One hour after start, then every 24 hours.
+/// One hour after startup, then every 24 hours.
 impl Default for Schedule {
     fn default() -> Self {
         Self {
@@ -195,21 +196,21 @@ impl Default for Schedule {
     }
 }
 
-/// For example `1 h after startup, then every 24 h`.
+/// Writes text such as `1 h after startup, then every 24 h`.
 impl fmt::Display for Schedule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} after startup, then every {}", HumanDuration(self.delay()), HumanDuration(self.interval))
     }
 }
 
-/// An invalid schedule.
+/// The error returned for an invalid schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ScheduleError {
     /// The interval is under a second.
-    #[error("the interval is under a second: choose a longer one, such as 24h")]
+    #[error("the interval is too short: expected at least 1 second, such as 24h")]
     TooShort,
-    /// The first report or the interval is more than 366 days away.
-    #[error("the first report or the interval is over 366 days: choose a shorter time, such as 24h")]
+    /// The interval or the delay before the first report is over 366 days.
+    #[error("the interval or the delay before the first report is too long: expected at most 366 days, such as 24h")]
     TooLong,
 }

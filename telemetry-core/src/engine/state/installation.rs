@@ -14,12 +14,13 @@ use crate::{CollectError, Identifier};
 const KEPT_BY_RECEIVERS: Duration = Duration::from_secs(90 * 24 * 3600);
 
 // The reasons why a report has no identifier.
-const NO_DIRECTORY: CollectError = CollectError::NotThere("the host names no state directory");
-pub(crate) const NOT_STARTED: CollectError = CollectError::NotThere("telemetry draws it when it starts");
-const OPTED_OUT: CollectError = CollectError::NotThere("reports are off");
-pub(super) const NOT_USABLE: CollectError = CollectError::Unavailable("the state directory can't be used");
-pub(super) const IN_USE: CollectError = CollectError::Unavailable("another program uses the state directory");
-const NO_RANDOM_NUMBERS: CollectError = CollectError::Unavailable("the system has no random numbers");
+const NO_DIRECTORY: CollectError = CollectError::NotThere("no state directory is configured");
+pub(crate) const NOT_STARTED: CollectError = CollectError::NotThere("generated when telemetry starts");
+const OPTED_OUT: CollectError = CollectError::NotThere("telemetry is turned off");
+pub(super) const NOT_USABLE: CollectError = CollectError::Unavailable("the state directory is unusable");
+pub(super) const IN_USE: CollectError = CollectError::Unavailable("another process is using the state directory");
+const NO_RANDOM_NUMBERS: CollectError =
+    CollectError::Unavailable("the system's random number generator is unavailable");
 
 /// The identifiers of an installation. Providers, the host's handle and telemetry's thread share them.
 pub(crate) struct InstallationId {
