@@ -88,22 +88,22 @@ impl Answer {
         }
     }
 
-    /// A colon and how to fix it, unless the receiver gave a reason. No message shows the endpoint's query and headers.
+    /// The end of the message with the fix, unless the receiver gave a reason. No message shows the endpoint's query and headers.
     fn fix(&self, request: AnsweredRequest<'_>) -> String {
         let status = self.status.as_u16();
 
         if self.headers.contains_key(DASHBOARD) {
-            " from the dashboard of a telemetry-receiver: set the receiver's address for reports".to_owned()
+            " from a telemetry-receiver dashboard. Fix: use the receiver's URL for reports".to_owned()
         } else if matches!(status, 404 | 405) {
-            format!(": correct the path of the endpoint, which is {}", request.url.path())
+            format!(". Fix: correct the endpoint's path (currently {})", request.url.path())
         } else if self.remarks.has_error() {
             String::new()
         } else if request.wants_certificate {
             format!("; {CLIENT_CERTIFICATE}")
         } else if matches!(status, 401 | 403) {
-            ": the endpoint's header file may need a valid token".to_owned()
+            ". Fix: put a valid token in the endpoint's header file".to_owned()
         } else {
-            ": look at the server's log".to_owned()
+            ". Fix: check the server's log".to_owned()
         }
     }
 }
@@ -133,12 +133,15 @@ fn redirection(text: &str, headers: &HeaderMap, request: &Url) -> Line {
 
     // Only the origin or the path is shown, because the rest of a URL can hold a secret. `javascript:…` has no origin.
     let target = match target.filter(|target| target.origin().is_tuple()) {
-        Some(target) if target.origin() == request.origin() => format!("the path {} there", target.path()),
+        Some(target) if target.origin() == request.origin() => format!("the path {}", target.path()),
         Some(target) => target.origin().ascii_serialization(),
-        None => "elsewhere".to_owned(),
+        None => "an unknown location".to_owned(),
     };
 
-    Line::new(format_args!("{text} redirects to {target}, which is not followed: set that endpoint if it is right"))
+    Line::new(format_args!(
+        "{text}: redirected to {target}, but redirects are not followed. Fix: change the endpoint \
+                            if you trust that location"
+    ))
 }
 
 /// Returns the longest wait, if there are several headers.
@@ -199,9 +202,9 @@ mod tests {
                 410 => "gone".to_owned(),
                 413 => "too large".to_owned(),
                 408 | 429 | 500..=599 => "busy".to_owned(),
-                401 | 403 => format!("refused: HTTP {status}: the endpoint's header file may need a valid token"),
-                404 | 405 => format!("refused: HTTP {status}: correct the path of the endpoint, which is /v1"),
-                _ => format!("refused: HTTP {status}: look at the server's log"),
+                401 | 403 => format!("refused: HTTP {status}. Fix: put a valid token in the endpoint's header file"),
+                404 | 405 => format!("refused: HTTP {status}. Fix: correct the endpoint's path (currently /v1)"),
+                _ => format!("refused: HTTP {status}. Fix: check the server's log"),
             };
             check(status, &[], &expected);
         }
@@ -215,15 +218,15 @@ mod tests {
             (b"https://b.example/x?s3cret", "https://b.example"),
             (b"http://user:s3cret@b.example:8080/x", "http://b.example:8080"),
             (b"//b.example/x", "https://b.example"),
-            (b"/v2?s3cret", "the path /v2 there"),
-            (b"javascript:s3cret", "elsewhere"),
-            (b"https://\xff\xfe/", "elsewhere"),
-            (b"https://", "elsewhere"),
+            (b"/v2?s3cret", "the path /v2"),
+            (b"javascript:s3cret", "an unknown location"),
+            (b"https://\xff\xfe/", "an unknown location"),
+            (b"https://", "an unknown location"),
         ];
 
         for (status, (location, target)) in (300..=399).zip(locations.into_iter().cycle()) {
-            let refused = "which is not followed: set that endpoint if it is right";
-            let expected = format!("refused: HTTP {status} redirects to {target}, {refused}");
+            let refused = "but redirects are not followed. Fix: change the endpoint if you trust that location";
+            let expected = format!("refused: HTTP {status}: redirected to {target}, {refused}");
             check(status, &[("location", location)], &expected);
         }
     }

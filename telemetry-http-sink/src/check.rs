@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hyper::header::HeaderValue;
 use telemetry_core::{Line, OpenError};
-use telemetry_http_client::UNKNOWN_AUTHORITY;
+use telemetry_http_client::{Explanation, UNKNOWN_AUTHORITY};
 use tokio::io::AsyncWrite;
 use tokio::runtime::Builder;
 use tokio::time::{timeout, timeout_at};
@@ -26,30 +26,31 @@ use crate::transport::Response;
 /// The stack of the checking thread, in bytes. The default would depend on the host's `RUST_MIN_STACK`.
 const STACK_SIZE: usize = 2 << 20;
 
-/// How the endpoint was reached.
+/// The result of a successful [`HttpEndpoint::reach`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Reached {
-    /// It accepts connections, and its certificate is valid.
+    /// The endpoint accepts connections and has a valid certificate.
     Encrypted,
-    /// The same, but it asks for a client certificate, which telemetry does not have. If it requires one, it rejects reports.
+    /// The endpoint has a valid certificate, but asks for a client certificate, which telemetry doesn't support. If it requires
+    /// one, it will reject reports.
     WantsCertificate,
-    /// Unknown, because only the host's own client connects to it. Nothing was checked.
+    /// Nothing was checked, because only the host's own client connects to the endpoint.
     HostClient,
-    /// It accepts connections without encryption, from this machine.
+    /// The endpoint is on the local machine and accepts unencrypted connections.
     Unencrypted,
-    /// Its proxy accepts connections. Without a request to the proxy, the endpoint itself stays unknown.
+    /// The proxy accepts connections. The endpoint itself was not checked, because that would require a request to the proxy.
     Proxy,
 }
 
-/// Why the endpoint can't be reached.
+/// The reason why the endpoint can't be reached.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReachError {
     /// The CA file, the header file or TLS is unusable.
     #[error(transparent)]
     NoClient(#[from] OpenError),
-    /// There is no connection through the proxy.
+    /// The connection through the proxy failed.
     #[error("through the proxy {proxy}: {reason}")]
     NoProxy {
         /// The configured proxy.
@@ -57,22 +58,22 @@ pub enum ReachError {
         /// The cause.
         reason: Box<Self>,
     },
-    /// Its name can't be resolved.
+    /// The host name can't be resolved.
     #[error("{0}")]
     Unresolved(Line),
-    /// None of its addresses accepts a connection.
+    /// None of the host's IP addresses accepts a connection.
     #[error("{0}")]
     Unconnected(Line),
-    /// Its certificate is invalid.
+    /// The endpoint's certificate is invalid.
     #[error("{0}")]
     Untrusted(Line),
-    /// It accepts connections, but the TLS handshake fails.
+    /// The endpoint accepts connections, but the TLS handshake fails.
     #[error("{0}")]
     Unencrypted(Line),
 }
 
 impl ReachError {
-    /// Whether the certificate is signed by an unknown authority. A [CA file](HttpEndpoint::ca_file) makes it known.
+    /// Returns `true` if the certificate is signed by an unknown CA. Set a [CA file](HttpEndpoint::ca_file) to trust that CA.
     #[must_use]
     pub fn is_unknown_authority(&self) -> bool {
         matches!(self, Self::Untrusted(reason) if reason.as_str().starts_with(UNKNOWN_AUTHORITY))
@@ -82,11 +83,12 @@ impl ReachError {
 impl Failure {
     /// Translates the failure into the result of a check.
     fn into_reach_error(self, endpoint: &HttpEndpoint) -> ReachError {
+        let text = Line::new(self.explanation);
         let error = match self.step {
-            Step::Lookup => ReachError::Unresolved(self.text),
-            Step::Connect | Step::Tunnel | Step::Request => ReachError::Unconnected(self.text),
-            Step::Handshake => ReachError::Unencrypted(self.text),
-            Step::Certificate => ReachError::Untrusted(self.text),
+            Step::Lookup => ReachError::Unresolved(text),
+            Step::Connect | Step::Tunnel | Step::Request => ReachError::Unconnected(text),
+            Step::Handshake => ReachError::Unencrypted(text),
+            Step::Certificate => ReachError::Untrusted(text),
         };
 
         match endpoint.proxy_in_use() {
@@ -96,26 +98,56 @@ impl Failure {
     }
 }
 
+/// The results of [`HttpEndpoint::diagnose`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The result of [`HttpEndpoint::reach`].
+    pub reached: Reached,
+    /// The result of [`HttpEndpoint::ask_as`].
+    pub answer: ReceiverAnswer,
+    /// The result of [`HttpEndpoint::header_names`].
+    pub header_names: Vec<String>,
+}
+
 impl HttpEndpoint {
-    /// Reads the files, connects and checks the certificate as a report does. It sends no request, so an endpoint behind a proxy
-    /// is not reached itself.
-    ///
-    /// This blocks for at most 3 s, as long as a report waits for a connection.
+    /// Runs [`reach`](Self::reach) and [`ask_as`](Self::ask_as), for a command that checks the configuration.
     ///
     /// # Errors
     ///
-    /// If a report could not be sent.
+    /// If reports can't be sent. Unlike [`ReachError`], the error has the cause and the fix as separate values. The cause
+    /// may quote the server's certificate, so escape it with [`Line`] before displaying it.
+    pub fn diagnose(&self, product: &str) -> Result<Diagnosis, Explanation> {
+        let explain = |failure: Failure| failure.explanation_through(self.proxy_in_use());
+
+        let reached = self.reach_with(Client::new(self)?).map_err(explain)?;
+        let answer = self.ask_with(self.client_of(product)?).map_err(explain)?;
+        let header_names = self.header_names().map_err(Explanation::without_fix)?;
+        Ok(Diagnosis { reached, answer, header_names })
+    }
+
+    /// Reads the files, connects and verifies the certificate, as the sink does for a report. No request is sent, so if there
+    /// is a proxy, only the proxy is checked.
+    ///
+    /// Blocks for up to 3 s, the sink's connect timeout.
+    ///
+    /// # Errors
+    ///
+    /// If reports can't be sent.
     pub fn reach(&self) -> Result<Reached, ReachError> {
-        let client = Client::new(self)?;
+        let client = Client::new(self).map_err(OpenError::new)?;
+        self.reach_with(client).map_err(|failure| failure.into_reach_error(self))
+    }
+
+    fn reach_with(&self, client: Client) -> Result<Reached, Failure> {
         if self.http_client.is_of_host() {
             return Ok(Reached::HostClient);
         }
 
-        let result = match on_own_thread(move || async move { client.connector.reach().await }) {
+        match on_own_thread(move || async move { client.connector.reach().await }) {
             Ok(result) => result,
             Err(no_thread) => Err(Failure::new(Step::Connect, &no_thread, None)),
-        };
-        result.map_err(|failure| failure.into_reach_error(self))
+        }
     }
 }
 
@@ -130,7 +162,7 @@ fn on_own_thread<T: Send + 'static, F: Future<Output = T>>(work: impl FnOnce() -
         Ok(result)
     })?;
 
-    thread.join().unwrap_or_else(|_| Err(io::Error::other("no thread")))
+    thread.join().unwrap_or_else(|_| Err(io::Error::other("the connection check panicked")))
 }
 
 impl Connector {
@@ -158,54 +190,61 @@ const RECEIVER: &str = "telemetry-receiver";
 /// How long [`HttpEndpoint::ask`] waits for each response, including its connection.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How a receiver would answer a report.
+/// How the endpoint would respond to a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ReceiverAnswer {
-    /// It is a `telemetry-receiver`, and takes reports.
+    /// The endpoint is a `telemetry-receiver` and is accepting reports.
     Ready,
-    /// It is a `telemetry-receiver`, and would refuse a report with this status.
+    /// The endpoint is a `telemetry-receiver`, but would reject a report with this status code.
     Refuses(u16),
-    /// It is the dashboard of a `telemetry-receiver`, which takes no reports.
+    /// The endpoint is a `telemetry-receiver` dashboard, which doesn't accept reports.
     Dashboard,
-    /// It speaks TLS, but the URL begins with `http`.
+    /// The server uses TLS, but the URL starts with `http`.
     Encrypted,
-    /// It is another server, or does not answer in time.
+    /// The endpoint is some other server, or didn't respond in time.
     Unknown,
 }
 
 impl HttpEndpoint {
-    /// Like [`ask_as`](Self::ask_as), but does not find out whether the receiver takes reports of this product.
+    /// Like [`ask_as`](Self::ask_as), but doesn't check whether the receiver accepts reports for a particular product.
     ///
     /// # Errors
     ///
-    /// If a report could not be sent.
+    /// If reports can't be sent.
     pub fn ask(&self) -> Result<ReceiverAnswer, ReachError> {
-        self.ask_with(Client::new(self)?)
+        let client = Client::new(self).map_err(OpenError::new)?;
+        self.ask_with(client).map_err(|failure| failure.into_reach_error(self))
     }
 
-    /// Sends a `GET` request with the headers of a report, which a `telemetry-receiver` answers as it would answer the report.
-    /// `product` is the name of the host's product.
+    /// Sends a `GET` request with a report's headers. A `telemetry-receiver` responds as it would to the report itself.
+    /// `product` is the host's product name.
     ///
-    /// This blocks for at most 20 s.
+    /// Blocks for up to 20 s.
     ///
     /// # Errors
     ///
-    /// If a report could not be sent.
+    /// If reports can't be sent.
     pub fn ask_as(&self, product: &str) -> Result<ReceiverAnswer, ReachError> {
-        let mut client = Client::new(self)?;
-        let source = HeaderValue::from_str(&encoded(&source(product))).map_err(OpenError::new)?;
-        client.headers.insert(SOURCE, source);
-        self.ask_with(client)
+        let client = self.client_of(product).map_err(OpenError::new)?;
+        self.ask_with(client).map_err(|failure| failure.into_reach_error(self))
     }
 
-    fn ask_with(&self, client: Client) -> Result<ReceiverAnswer, ReachError> {
+    /// Returns a client whose requests name this product.
+    fn client_of(&self, product: &str) -> Result<Client, Explanation> {
+        let mut client = Client::new(self)?;
+        let source = HeaderValue::from_str(&encoded(&source(product))).map_err(Explanation::without_fix)?;
+        client.headers.insert(SOURCE, source);
+        Ok(client)
+    }
+
+    fn ask_with(&self, client: Client) -> Result<ReceiverAnswer, Failure> {
         if self.http_client.is_of_host() {
             return Ok(ReceiverAnswer::Unknown);
         }
 
         match on_own_thread(move || async move { client.ask().await }) {
-            Ok(result) => result.map_err(|failure| failure.into_reach_error(self)),
+            Ok(result) => result,
             Err(_no_thread) => Ok(ReceiverAnswer::Unknown),
         }
     }

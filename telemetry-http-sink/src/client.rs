@@ -2,7 +2,7 @@
 
 use hyper::Method;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
-use telemetry_core::OpenError;
+use telemetry_http_client::Explanation;
 use tokio::time::Instant;
 use url::Url;
 
@@ -23,11 +23,13 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    pub(crate) fn new(endpoint: &HttpEndpoint) -> Result<Self, OpenError> {
+    pub(crate) fn new(endpoint: &HttpEndpoint) -> Result<Self, Explanation> {
         #[cfg(feature = "reqwest")]
         endpoint.check_host_client()?;
 
-        Ok(Self { connector: Connector::new(endpoint)?, headers: common_headers(endpoint)? })
+        let connector = Connector::new(endpoint)?;
+        let headers = common_headers(endpoint).map_err(Explanation::without_fix)?;
+        Ok(Self { connector, headers })
     }
 
     pub(crate) fn endpoint(&self) -> &HttpEndpoint {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rustls::RootCertStore;
 use telemetry_core::OpenError;
-use telemetry_http_client::{RootsError, Stream, Tls, roots_of_file, roots_of_system, speaks_tls, tcp};
+use telemetry_http_client::{Explanation, RootsError, Stream, Tls, roots_of_file, roots_of_system, speaks_tls, tcp};
 use tokio::time::{Instant, timeout_at};
 
 use crate::endpoint::{CONNECT_TIMEOUT, HttpEndpoint};
@@ -31,14 +31,14 @@ pub(crate) struct Connector {
 }
 
 impl HttpEndpoint {
-    /// Reads the CA file and the header file as a report does.
+    /// Reads and validates the CA file and the header file, as the sink does for each report.
     ///
     /// # Errors
     ///
-    /// If one of them is unreadable or invalid. The error shows no values.
+    /// If either file is unreadable or invalid. The error never includes header values.
     pub fn check_files(&self) -> Result<(), OpenError> {
         if let Some(path) = &self.ca_file {
-            roots(path)?;
+            roots(path).map_err(OpenError::new)?;
         }
         self.headers_from_file()?;
         Ok(())
@@ -46,7 +46,7 @@ impl HttpEndpoint {
 }
 
 impl Connector {
-    pub(crate) fn new(endpoint: &HttpEndpoint) -> Result<Self, OpenError> {
+    pub(crate) fn new(endpoint: &HttpEndpoint) -> Result<Self, Explanation> {
         let tls = if endpoint.needs_own_tls() { Some(tls(endpoint)?) } else { None };
         Ok(Self {
             endpoint: endpoint.clone(),
@@ -73,9 +73,10 @@ impl Connector {
         match &self.tls {
             Some(tls) => self.step(Step::Handshake, deadline, tls.over(stream)).await,
             // Nothing meant for `https` may ever leave without encryption.
-            None if self.endpoint.is_encrypted() => {
-                Err(self.failure(Step::Handshake, &io::Error::other("only the host's client has TLS")))
-            }
+            None if self.endpoint.is_encrypted() => Err(self.failure(
+                Step::Handshake,
+                &io::Error::other("TLS is available only through the application's HTTP client"),
+            )),
             None => Ok(stream),
         }
     }
@@ -128,12 +129,12 @@ impl Connector {
 }
 
 /// Trusts the CA file, or else the default authorities.
-fn tls(endpoint: &HttpEndpoint) -> Result<Tls, OpenError> {
+fn tls(endpoint: &HttpEndpoint) -> Result<Tls, Explanation> {
     let roots = match &endpoint.ca_file {
         Some(path) => roots(path)?,
-        None => default_roots().map_err(OpenError::new)?,
+        None => default_roots()?,
     };
-    Tls::new(&endpoint.url, roots).map_err(OpenError::new)
+    Ok(Tls::new(&endpoint.url, roots)?)
 }
 
 /// The roots of the system, or else the bundled ones.
@@ -150,7 +151,7 @@ fn default_roots() -> Result<Arc<RootCertStore>, RootsError> {
     roots
 }
 
-fn roots(ca_file: &Path) -> Result<Arc<RootCertStore>, OpenError> {
+fn roots(ca_file: &Path) -> Result<Arc<RootCertStore>, Explanation> {
     let unusable = |error: RootsError| format!("the CA file {} {}", ca_file.display(), error.problem(ca_file));
-    roots_of_file(ca_file).map_err(|error| OpenError::new(unusable(error)))
+    roots_of_file(ca_file).map_err(|error| Explanation::without_fix(unusable(error)))
 }

@@ -13,13 +13,13 @@ use crate::proxy::{HttpProxy, UrlError, has_credentials};
 #[cfg(feature = "reqwest")]
 use crate::reqwest_client::HostClient;
 
-/// The endpoint that receives reports: `https`, or `http` on this machine.
+/// The endpoint that receives reports. It must use `https` unless it is on the local machine.
 ///
-/// The query can contain a secret. So messages show only scheme, host and port, and the path if the server does not know it.
-/// Providers can't read this setting.
+/// Because the query string may contain a secret, messages show only the scheme, host and port. They also show the path if
+/// the server doesn't recognize it. Providers can't read this setting.
 ///
-/// The endpoint needs a valid certificate from an authority of the system, of `SSL_CERT_FILE` and `SSL_CERT_DIR`, or of the
-/// [CA file](Self::ca_file). The sink ignores all other environment variables.
+/// The endpoint's certificate must be signed by a CA from the system's store, from `SSL_CERT_FILE` and `SSL_CERT_DIR`, or from
+/// the [CA file](Self::ca_file). The sink ignores all other environment variables.
 ///
 /// ```
 /// use telemetry_http_sink::{HttpEndpoint, HttpProxy};
@@ -47,10 +47,10 @@ impl Setting for HttpEndpoint {
     type Reader = Sinks;
 }
 
-/// An endpoint from a configuration that [`HttpEndpoint::parse`] rejects. Without another endpoint, nothing is sent, and the log
-/// says why.
+/// A configured endpoint that [`HttpEndpoint::parse`] rejected. Unless a valid endpoint is also set, nothing is sent and the
+/// log explains why.
 ///
-/// A server with a mistyped endpoint then starts as usual:
+/// This lets a server start normally even if its endpoint is mistyped:
 ///
 /// ```
 /// use telemetry_core::Builder;
@@ -75,7 +75,7 @@ impl HttpEndpoint {
     ///
     /// # Errors
     ///
-    /// If it can't receive reports. The error says how to fix it, and shows nothing of the URL.
+    /// If the text is not a valid endpoint URL. The error never includes any part of the URL.
     pub fn parse(text: &str) -> Result<Self, ParseEndpointError> {
         let text = text::trim(text);
         // The parser would silently remove line ends and tabs, and so turn a broken URL into another one.
@@ -102,16 +102,16 @@ impl HttpEndpoint {
         }
     }
 
-    /// Trusts the authorities in this PEM file instead of the system's.
+    /// Sets a PEM file with the CA certificates to trust instead of the system's.
     ///
-    /// Each report reads the file again. If that fails, the report is not sent, and its outcome says why.
+    /// The file is reread for each report. If that fails, the report is not sent and its outcome explains why.
     #[must_use]
     pub fn ca_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.ca_file = Some(path.into());
         self
     }
 
-    /// Connects through a proxy. An `http` endpoint ignores it, because it is on this machine.
+    /// Sets a proxy to connect through. It is ignored for `http` endpoints, which are always on the local machine.
     #[must_use]
     pub fn proxy(mut self, proxy: HttpProxy) -> Self {
         self.proxy = Some(proxy);
@@ -123,21 +123,21 @@ impl HttpEndpoint {
         self
     }
 
-    /// Adds the headers in this file, such as `Authorization: Bearer TOKEN`. No message shows their values.
+    /// Sets a file with additional request headers, such as `Authorization: Bearer TOKEN`. Their values are never logged.
     ///
-    /// Each report reads the file again. If that fails, or if the file sets a header of the sink, the report is not sent, and its
-    /// outcome says why.
+    /// The file is reread for each report. If that fails, or if the file sets a reserved header, the report is not sent and
+    /// its outcome explains why.
     #[must_use]
     pub fn header_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.header_file = Some(path.into());
         self
     }
 
-    /// Posts through a client with the host's settings, such as a company's proxy, a client certificate or tracing.
+    /// Sets a `reqwest` client with the host's own settings, such as a corporate proxy, a client certificate or tracing.
     ///
-    /// Redirects and retries are off, because a redirect would take the headers to another server. A connection may take 3 s,
-    /// and none stays open. Set the CA file and the proxy in the builder, and not here. If the client can't be built, no report
-    /// is sent, and its outcome says why.
+    /// The sink disables retries, and also redirects, which would forward the headers to another server. It sets a 3 s connect
+    /// timeout and doesn't keep connections open. Configure CA certificates and proxies on `builder`, not on the endpoint. If
+    /// the client can't be built, no reports are sent and their outcomes explain why.
     #[cfg(feature = "reqwest")]
     #[must_use]
     pub fn client(mut self, builder: reqwest::ClientBuilder) -> Self {
@@ -150,7 +150,7 @@ impl HttpEndpoint {
         self
     }
 
-    /// Returns scheme, host and port.
+    /// Returns the endpoint's scheme, host and port.
     #[must_use]
     pub fn destination(&self) -> Destination {
         let scheme = if self.is_encrypted() { "https" } else { "http" };
@@ -159,7 +159,7 @@ impl HttpEndpoint {
     }
 
     /// Returns `true`.
-    #[deprecated = "`DeliverError::Unanswered` says that a receiver may have got the report"]
+    #[deprecated = "`DeliverError::Unanswered` indicates that the receiver may have received the report"]
     #[must_use]
     pub fn take_connection(&self) -> bool {
         true
@@ -176,13 +176,16 @@ impl HttpEndpoint {
 
     /// Checks that the host's client, if there is one, could be built and fits the other settings.
     #[cfg(feature = "reqwest")]
-    pub(crate) fn check_host_client(&self) -> Result<(), telemetry_core::OpenError> {
+    pub(crate) fn check_host_client(&self) -> Result<(), telemetry_http_client::Explanation> {
+        use telemetry_http_client::Explanation;
+
         let HttpClient::OfHost(client) = &self.http_client else { return Ok(()) };
-        client.get().map_err(telemetry_core::OpenError::new)?;
+        client.get().map_err(Explanation::without_fix)?;
 
         if self.ca_file.is_some() || self.proxy_in_use().is_some() {
-            return Err(telemetry_core::OpenError::new(
-                "the host's HTTP client has its own CA file and proxy: set them there",
+            return Err(Explanation::new(
+                "the endpoint's CA file and proxy don't apply to the application's HTTP client",
+                "configure them on that client",
             ));
         }
         Ok(())
@@ -199,26 +202,26 @@ impl fmt::Debug for HttpEndpoint {
     }
 }
 
-/// Why a URL can't receive reports.
+/// The reason why an endpoint URL is invalid.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ParseEndpointError {
-    /// It is not a URL.
-    #[error("not an address such as https://telemetry.example.com/v1: {0}")]
+    /// The text is not a URL.
+    #[error("expected a URL, such as https://telemetry.example.com/v1 ({0})")]
     Unreadable(UrlError),
-    /// It contains a blank or a control character.
-    #[error("the address contains a blank or a control character: remove it, or write %20")]
+    /// The URL contains a space or a control character.
+    #[error("the URL contains a space or a control character. Fix: remove it, or encode a space as %20")]
     Blank,
-    /// It begins with another scheme than `https` or `http`, or with none.
+    /// The scheme is missing, or is neither `https` nor `http`.
     #[error(
-        "begin the address with https://, as in https://telemetry.example.com/v1, or with http:// for this machine"
+        "expected a URL that starts with https://, such as https://telemetry.example.com/v1 (or http:// for this machine)"
     )]
     Scheme,
-    /// It is `http` to another machine.
-    #[error("the address is not encrypted: use https://, or http:// to this machine only")]
+    /// The URL uses `http` for a remote host.
+    #[error("http:// is allowed only for this machine. Fix: use https://")]
     Unencrypted,
-    /// It contains a user name or a password.
-    #[error("the address contains a user name or a password: remove it")]
+    /// The URL contains a user name or a password.
+    #[error("expected a URL without a user name or password")]
     Credentials,
 }
 
@@ -258,7 +261,7 @@ mod tests {
     fn main_says_what_is_wrong_with_an_address() {
         let main =
             || -> Result<(), Box<dyn std::error::Error>> { Ok(HttpEndpoint::parse("htps://a.example").map(drop)?) };
-        assert!(format!("{:?}", main().unwrap_err()).starts_with("begin the address with https://"));
+        assert!(format!("{:?}", main().unwrap_err()).starts_with("expected a URL that starts with https://"));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::error::Error;
 use std::io;
 
 use telemetry_core::{DeliverError, Line};
-use telemetry_http_client::{CLIENT_CERTIFICATE, Tls, cause, explain};
+use telemetry_http_client::{Explanation, Tls, cause};
 
 use crate::proxy::HttpProxy;
 
@@ -12,8 +12,7 @@ use crate::proxy::HttpProxy;
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) step: Step,
-    /// Why the step failed, and how to fix it.
-    pub(crate) text: Line,
+    pub(crate) explanation: Explanation,
     pub(crate) can_retry: bool,
 }
 
@@ -43,19 +42,31 @@ impl Failure {
             return Self::of_tls(step, tls_error, tls);
         }
 
-        // With TLS 1.3, a server rejects a missing client certificate only after the handshake, by closing the connection.
-        let lacks_certificate = step == Step::Request && tls.is_some_and(Tls::wants_client_certificate);
-        let text = if lacks_certificate { CLIENT_CERTIFICATE.to_owned() } else { with_fix(step, &describe(error)) };
+        let explanation = if let Some(refusal) = cause::find::<Explanation>(error) {
+            // The proxy has refused a tunnel.
+            refusal.clone()
+        } else if step == Step::Request && tls.is_some_and(Tls::wants_client_certificate) {
+            // With TLS 1.3, a server rejects a missing client certificate only after the handshake, by closing the connection.
+            Explanation::client_certificate()
+        } else {
+            with_fix(step, &describe(error))
+        };
 
-        Self { step, text: Line::from(text), can_retry: !is_permanent(error) }
+        Self { step, explanation, can_retry: !is_permanent(error) }
+    }
+
+    /// Returns the explanation, with the proxy that the attempt used.
+    pub(crate) fn explanation_through(&self, proxy: Option<&HttpProxy>) -> Explanation {
+        let mut explanation = self.explanation.clone();
+        if let Some(proxy) = proxy {
+            explanation.cause = format!("through the proxy {proxy}: {}", explanation.cause);
+        }
+        explanation
     }
 
     /// Translates the failure into the result of a delivery. `proxy` is the one that the attempt used.
     pub(crate) fn into_deliver_error(self, proxy: Option<&HttpProxy>) -> DeliverError {
-        let text = match proxy {
-            Some(proxy) => Line::new(format_args!("through the proxy {proxy}: {}", self.text)),
-            None => self.text,
-        };
+        let text = Line::new(self.explanation_through(proxy));
 
         if !self.can_retry {
             DeliverError::Refused(text)
@@ -69,27 +80,25 @@ impl Failure {
 
     fn of_tls(step: Step, error: &rustls::Error, tls: Option<&Tls>) -> Self {
         let step = if matches!(error, rustls::Error::InvalidCertificate(_)) { Step::Certificate } else { step };
-        let text = match tls {
-            Some(tls) => tls.explain(error),
-            None => explain(error),
+        let explanation = match tls {
+            Some(tls) => tls.explanation(error),
+            None => Explanation::of_tls(error),
         };
 
         // An invalid certificate or another protocol won't change within a minute.
-        Self { step, text: Line::from(text), can_retry: false }
+        Self { step, explanation, can_retry: false }
     }
 }
 
-/// Adds a colon and how to fix it.
-fn with_fix(step: Step, cause: &str) -> String {
+fn with_fix(step: Step, cause: &str) -> Explanation {
     match step {
-        Step::Lookup => {
-            format!("its name can't be resolved ({cause}): correct the name, the DNS of this machine, or the proxy")
-        }
-        Step::Connect => format!("{cause}: start the server, open the firewall, or correct the address"),
-        // The refusal of a proxy has its fix already.
-        Step::Tunnel if cause.contains(": ") => cause.to_owned(),
-        Step::Tunnel => format!("{cause}: look at the proxy's log"),
-        Step::Handshake | Step::Certificate | Step::Request => format!("{cause}: look at the server's log"),
+        Step::Lookup => Explanation::new(
+            format_args!("can't resolve the host name ({cause})"),
+            "check the host name and this machine's DNS and proxy settings",
+        ),
+        Step::Connect => Explanation::new(cause, "start the server, open the firewall or correct the URL"),
+        Step::Tunnel => Explanation::new(cause, "check the proxy's log"),
+        Step::Handshake | Step::Certificate | Step::Request => Explanation::new(cause, "check the server's log"),
     }
 }
 
@@ -98,7 +107,7 @@ fn describe(error: &(dyn Error + 'static)) -> String {
     const CLOSED: &str = "the server closed the connection";
 
     if is_io(error, io::ErrorKind::TimedOut) {
-        return "no answer in time".to_owned();
+        return "timed out".to_owned();
     }
     if is_io(error, io::ErrorKind::UnexpectedEof) {
         return CLOSED.to_owned();
@@ -106,7 +115,7 @@ fn describe(error: &(dyn Error + 'static)) -> String {
 
     if let Some(error) = cause::find::<hyper::Error>(error) {
         if error.is_parse() {
-            return "the response is not HTTP/1.1, or its head is too large".to_owned();
+            return "the response is not valid HTTP/1.1, or its headers are too large".to_owned();
         }
         if error.is_incomplete_message() || error.is_canceled() || error.is_closed() {
             return CLOSED.to_owned();

@@ -26,18 +26,18 @@ const RESERVED: [&str; 17] = [
 pub(crate) fn read(path: &Path) -> Result<HeaderMap, OpenError> {
     let name = path.display();
     let text = file::read(path, LARGEST_FILE)
-        .map_err(|cause| OpenError::new(format_args!("the header file {name} can't be read: {cause}")))?;
-    parse(&text).map_err(|error| OpenError::new(format_args!("the header file {name} {error}")))
+        .map_err(|cause| OpenError::new(format_args!("can't read the header file {name}: {cause}")))?;
+    parse(&text).map_err(|error| OpenError::new(format_args!("invalid header file {name}: {error}")))
 }
 
 /// Why a header file is invalid.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum HeaderFileError {
-    #[error("has no line such as Authorization: Bearer TOKEN")]
+    #[error("expected at least one header, such as `Authorization: Bearer TOKEN`")]
     Empty,
-    #[error("has an invalid line {0}: write it like Authorization: Bearer TOKEN")]
+    #[error("expected a header on line {0}, such as `Authorization: Bearer TOKEN`")]
     NoHeader(usize),
-    #[error("has {name} in line {line}, which telemetry sets itself: remove the line")]
+    #[error("line {line} sets the reserved header {name}")]
     Reserved { line: usize, name: &'static str },
 }
 

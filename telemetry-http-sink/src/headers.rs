@@ -12,12 +12,12 @@ use crate::proxy::AGENT;
 const SINK_HEADERS: [&str; 3] = ["content-type", "user-agent", "idempotency-key"];
 
 impl HttpEndpoint {
-    /// Lists the headers of each report in lower case. Headers of the sink come before headers of the file. Headers of HTTP
-    /// itself, such as `Host`, are omitted.
+    /// Returns the lower-case names of the headers sent with each report: first the sink's own, then those from the header
+    /// file. Standard HTTP headers, such as `Host`, are omitted.
     ///
     /// # Errors
     ///
-    /// If the header file is unreadable or invalid. The error shows no values.
+    /// If the header file is unreadable or invalid. The error never includes header values.
     pub fn header_names(&self) -> Result<Vec<String>, OpenError> {
         let from_file = self.headers_from_file()?;
 

@@ -1,34 +1,34 @@
-//! The remote sink: sends reports to an HTTP endpoint, one POST per attempt.
+//! A remote sink that sends reports to an HTTP endpoint, with one POST request per attempt.
 //!
-//! Add an [`HttpEndpoint`] to the builder of the host, the program that embeds telemetry. Without it, this sink sends nothing.
+//! Add an [`HttpEndpoint`] to the builder of the host, the program that embeds telemetry. Without one, the sink sends nothing.
 //!
 //! # The HTTP client
 //!
-//! The sink posts with `reqwest`, or with `hyper`, which is the layer below it. The request is the same.
+//! The sink uses either `reqwest` or `hyper`, the library that `reqwest` is built on. Both send the same request.
 //!
 //! | feature | client |
 //! |---|---|
-//! | none | `hyper`, so that linking the sink never changes the TLS of the host |
+//! | none | `hyper`, so that linking the sink never affects the host's own TLS |
 //! | `reqwest` | the host's `reqwest` client, if the host passes it to `HttpEndpoint::client` |
 //! | `own-reqwest` | a `reqwest` client that the sink builds; `hyper` behind a [proxy](HttpEndpoint::proxy), or if that client can't be built |
 //!
-//! `own-reqwest` is for programs such as `telemetry-agent`, and not for libraries. It turns on `rustls-no-provider` for every
-//! `reqwest` client in the program, so `reqwest::Client::new()` panics until a `CryptoProvider` of `rustls` is installed.
+//! `own-reqwest` is meant for binaries such as `telemetry-agent`, not for libraries. It enables `rustls-no-provider` for every
+//! `reqwest` client in the program, so `reqwest::Client::new()` panics until a `rustls` `CryptoProvider` is installed.
 //!
 //! # Certificates
 //!
 //! The sink trusts the first of these that is set: the [CA file](HttpEndpoint::ca_file), the environment variables
-//! `SSL_CERT_FILE` and `SSL_CERT_DIR`, or the system's root certificates. On a system without any, the feature `webpki-roots`
-//! supplies Mozilla's. If the sink has no usable certificates, the log warns at the start.
+//! `SSL_CERT_FILE` and `SSL_CERT_DIR`, or the system's root certificates. If the system has no certificate file, the
+//! `webpki-roots` feature provides Mozilla's roots. If there are no usable certificates, a warning is logged at startup.
 //!
 //! # The request
 //!
-//! The body of a request is the text that was logged. Its headers are `Content-Type: application/json`, a `User-Agent` with the
-//! name and version of this crate, and an `Idempotency-Key`. All attempts to send one report have the same key, because a report
-//! can arrive twice if its response was lost. The sink follows no redirects, and uses no proxy except the configured one.
+//! The request body is exactly the text that was logged. The headers are `Content-Type: application/json`, a `User-Agent` with the
+//! name and version of this crate, and an `Idempotency-Key`. All attempts for a report use the same key, because a report
+//! can arrive twice if a response is lost. The sink doesn't follow redirects, and uses a proxy only if one is configured.
 //!
-//! A request is also a [CloudEvents](https://cloudevents.io) event in binary mode, so that a receiver knows the catalogue of the
-//! report. The same build with the same omitted fields always sends the same headers, except the key:
+//! A request is also a [CloudEvents](https://cloudevents.io) event in binary mode, which tells the receiver which catalogue
+//! the report uses. Apart from the key, these headers depend only on the build and on the excluded fields:
 //!
 //! | header | value |
 //! |---|---|
@@ -36,18 +36,18 @@
 //! | `ce-type` | `telemetry.report` |
 //! | `ce-source` | the product's name, such as `urn:telemetry-product:KurrentDB` |
 //! | `ce-id` | the idempotency key |
-//! | `ce-dataschema` | the `$id` of the JSON Schema of the host's reports |
+//! | `ce-dataschema` | the `$id` of the host's report schema |
 //!
 //! There is no `ce-time`: the receiver knows when a report arrived.
 //!
 //! # The response
 //!
-//! The status decides whether the report was taken, and whether another attempt follows. A JSON body can explain it, such as
-//! `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`. The outcome then has the error, and names the
-//! dropped fields.
+//! The status code determines whether the report was accepted and whether to retry. A JSON body can add details, such as
+//! `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`. The outcome then includes the error
+//! and the dropped fields.
 //!
-//! A receiver can confirm what it received: a successful response has the header `Telemetry-Receipt: sha256=` with the body's
-//! SHA-256 in 64 hexadecimal digits. The outcome then says whether it matches. Other values are ignored.
+//! To confirm what it received, a receiver can add the header `Telemetry-Receipt: sha256=` to a successful response, followed
+//! by the body's SHA-256 as 64 hexadecimal digits. The outcome then shows whether it matches. Other values are ignored.
 
 mod answer;
 mod check;
@@ -67,9 +67,10 @@ mod reqwest_client;
 mod tests;
 mod transport;
 
-pub use check::{ReachError, Reached, ReceiverAnswer};
+pub use check::{Diagnosis, ReachError, Reached, ReceiverAnswer};
 pub use endpoint::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
 pub use proxy::{HttpProxy, ParseProxyError, UrlError};
+pub use telemetry_http_client::Explanation;
 
 use std::{fmt, mem};
 
@@ -97,7 +98,7 @@ impl Sink for HttpSink {
         let Some(endpoint) = cx.setting::<HttpEndpoint>() else {
             return Ok(None);
         };
-        Ok(Some(Self::new(Client::new(endpoint)?)))
+        Ok(Some(Self::new(Client::new(endpoint).map_err(OpenError::new)?)))
     }
 }
 
@@ -115,15 +116,14 @@ impl RemoteSink for HttpSink {
         };
 
         if endpoint.needs_own_tls() {
-            check_tls().map_err(OpenError::new)?;
+            check_tls().map_err(|error| OpenError::new(Explanation::from(error)))?;
         }
         Ok(())
     }
 
     fn obstacle(cx: &SinkContext) -> Option<Line> {
         // A new client reads the certificates and the headers, but makes no connection.
-        let error = Client::new(cx.setting()?).err()?;
-        Some(error.line().clone())
+        Client::new(cx.setting()?).err().map(Line::new)
     }
 
     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
@@ -137,7 +137,9 @@ impl RemoteSink for HttpSink {
             Err(failure) => failure.step == Step::Request,
         };
         if may_need_tls && self.client.connector.speaks_tls().await {
-            return Err(DeliverError::Refused(Line::new("this port speaks TLS: begin the endpoint with https://")));
+            return Err(DeliverError::Refused(Line::new(
+                "the server uses TLS on this port. Fix: use https:// in the endpoint URL",
+            )));
         }
 
         self.verdict(answer, attempt)

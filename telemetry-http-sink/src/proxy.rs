@@ -9,15 +9,15 @@ use hyper::header::{HOST, HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
-use telemetry_http_client::{Connection, Stream, text};
+use telemetry_http_client::{Connection, Explanation, Stream, text};
 use url::{ParseError, Url};
 
-/// An HTTP proxy through which reports leave, such as `http://proxy.example.com:3128`.
+/// An HTTP proxy for sending reports, such as `http://proxy.example.com:3128`.
 ///
 /// The URL can contain a user name and a password. Messages show only its host and port.
 ///
-/// The connection through the proxy is encrypted up to the endpoint. The proxy sees the endpoint's host and port, a `User-Agent`
-/// with the name and version of this crate, and its own user name and password. It sees neither the report nor the endpoint's
+/// The connection is encrypted all the way to the endpoint. The proxy sees the endpoint's host and port, a `User-Agent`
+/// with the name and version of this crate, and the proxy credentials. It sees neither the report nor the endpoint's
 /// headers.
 ///
 /// ```
@@ -35,7 +35,7 @@ impl HttpProxy {
     ///
     /// # Errors
     ///
-    /// If it is not the URL of a proxy. The error says how to fix it, and shows nothing of the URL.
+    /// If the text is not a valid proxy URL. The error never includes any part of the URL.
     pub fn parse(text: &str) -> Result<Self, ParseProxyError> {
         let text = text::http_address(text);
         if text.chars().any(|character| character.is_ascii_control() || character == ' ') {
@@ -71,21 +71,21 @@ impl fmt::Debug for HttpProxy {
     }
 }
 
-/// The URL of a proxy is invalid.
+/// The reason why a proxy URL is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ParseProxyError {
-    /// It is not a URL.
-    #[error("not a proxy such as http://proxy.example.com:3128: {0}")]
+    /// The text is not a URL.
+    #[error("expected a proxy URL, such as http://proxy.example.com:3128 ({0})")]
     Unreadable(UrlError),
-    /// It contains a blank or a control character.
-    #[error("the proxy's address contains a blank or a control character: remove it, or write %20")]
+    /// The URL contains a space or a control character.
+    #[error("the proxy URL contains a space or a control character. Fix: remove it, or encode a space as %20")]
     Blank,
-    /// It begins with another scheme than `http`.
-    #[error("a proxy's address begins with http://; reports are encrypted on their way through it")]
+    /// The scheme is not `http`.
+    #[error("expected a proxy URL that starts with http:// (reports are still encrypted end to end)")]
     Scheme,
-    /// Something follows the port.
-    #[error("a proxy's address ends after the port: remove the path")]
+    /// The URL has a path, query or fragment.
+    #[error("expected a proxy URL without a path, query or fragment")]
     Path,
 }
 
@@ -116,20 +116,20 @@ fn refusal(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
     let target = host_and_port(target);
     let can_retry = status.is_server_error() || matches!(status.as_u16(), 408 | 429);
 
-    let (reason, fix) = match status.as_u16() {
+    let (cause, fix) = match status.as_u16() {
         // Tinyproxy answers 401.
         401 | 407 if has_credentials(proxy.url()) => {
-            ("rejects the user name or the password in its address".to_owned(), "correct them")
+            ("rejected the credentials".to_owned(), "correct the user name and password in the proxy URL")
         }
-        401 | 407 => ("requires a login".to_owned(), "set its address to http://USER:PASSWORD@HOST:PORT"),
-        403 => (format!("does not allow connections to {target}"), "allow them there"),
-        _ if can_retry => (format!("can't reach {target}"), "look at the proxy's log"),
-        _ => (format!("opens no connection to {target}"), "correct its address, because it may not be a proxy"),
+        401 | 407 => ("requires authentication".to_owned(), "set the proxy URL to http://USER:PASSWORD@HOST:PORT"),
+        403 => (format!("doesn't allow connections to {target}"), "add the endpoint to the proxy's allowlist"),
+        _ if can_retry => (format!("can't reach {target}"), "check the proxy's log"),
+        _ => (format!("refused to open a tunnel to {target}"), "check that the proxy URL points to an HTTP proxy"),
     };
 
     // `Failure::new` takes `InvalidData` to mean that another attempt is useless.
     let kind = if can_retry { io::ErrorKind::Other } else { io::ErrorKind::InvalidData };
-    io::Error::new(kind, format!("it {reason} (HTTP {}): {fix}", status.as_u16()))
+    io::Error::new(kind, Explanation::new(format_args!("the proxy {cause} (HTTP {})", status.as_u16()), fix))
 }
 
 fn request(proxy: &HttpProxy, target: &Url) -> hyper::http::Result<telemetry_http_client::Request> {
@@ -159,7 +159,7 @@ fn credentials(proxy: &Url) -> hyper::http::Result<HeaderValue> {
     Ok(header)
 }
 
-/// Why a text is not a URL. The error shows nothing of the text.
+/// The reason why a URL can't be parsed. The error never includes any part of the URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct UrlError(pub(crate) ParseError);

@@ -66,7 +66,7 @@ impl Remarks {
     }
 }
 
-/// What follows the status in a message, such as `: no valid field (it dropped 1 field: users: not a count)`.
+/// What follows the status in a message, such as `: no valid field (the receiver dropped 1 field: users: not a count)`.
 impl fmt::Display for Remarks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(error) = &self.error {
@@ -75,8 +75,8 @@ impl fmt::Display for Remarks {
 
         match self.dropped_count {
             0 => return Ok(()),
-            1 => write!(f, " (it dropped 1 field")?,
-            count => write!(f, " (it dropped {count} fields")?,
+            1 => write!(f, " (the receiver dropped 1 field")?,
+            count => write!(f, " (the receiver dropped {count} fields")?,
         }
 
         if !self.dropped.is_empty() {
@@ -124,16 +124,16 @@ mod tests {
         assert_eq!(shown(r#"{"dropped": [], "droppedCount": 0}"#), "");
 
         let one = r#"{"dropped": [{"field": "acme.users", "reason": "not in the catalogue"}], "droppedCount": 1}"#;
-        assert_eq!(shown(one), " (it dropped 1 field: acme.users: not in the catalogue)");
+        assert_eq!(shown(one), " (the receiver dropped 1 field: acme.users: not in the catalogue)");
 
         let nine = format!(r#"{{"dropped": [{}]}}"#, [r#"{"field": "a"}"#; 9].join(","));
-        assert_eq!(shown(&nine), " (it dropped 9 fields: a; a; a; a; a; and 4 more)");
+        assert_eq!(shown(&nine), " (the receiver dropped 9 fields: a; a; a; a; a; and 4 more)");
     }
 
     #[test]
     fn an_error_is_short_and_on_one_line() {
         let with_controls = r#"{"error": "too\nbad\u001b", "droppedCount": 7}"#;
-        assert_eq!(shown(with_controls), r": too\nbad\u{1b} (it dropped 7 fields)");
+        assert_eq!(shown(with_controls), r": too\nbad\u{1b} (the receiver dropped 7 fields)");
 
         let long = format!(r#"{{"error": "{}"}}"#, "x".repeat(1000));
         assert_eq!(shown(&long), format!(": {}", "x".repeat(LONGEST_ERROR)));

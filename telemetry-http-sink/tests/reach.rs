@@ -31,8 +31,8 @@ fn an_unreachable_server_is_an_error() {
         (closed.url(), refused.as_str()),
         (encrypted(closed.url()), refused.as_str()),
         // No resolver is asked for a name whose first label is longer than 63 letters.
-        (format!("https://{}.invalid/v1", "a".repeat(64)), "its name can't be resolved ("),
-        (encrypted(plain.url()), "this port does not speak TLS"),
+        (format!("https://{}.invalid/v1", "a".repeat(64)), "can't resolve the host name ("),
+        (encrypted(plain.url()), "the server doesn't use TLS on this port"),
     ] {
         let error = reach(&url).unwrap_err().to_string();
         assert!(error.starts_with(expected), "{url}: {error}");
@@ -57,7 +57,7 @@ fn the_check_trusts_the_same_authority_as_a_report() {
     assert!(!error.is_unknown_authority(), "{error}");
 
     let error = endpoint.ca_file(known.file()).header_file("/nowhere").reach().unwrap_err().to_string();
-    assert!(error.starts_with("the header file /nowhere can't be read"), "{error}");
+    assert!(error.starts_with("can't read the header file /nowhere"), "{error}");
 
     assert!(collector.received().is_empty());
 }
@@ -76,7 +76,19 @@ fn a_proxy_gets_no_request() {
     assert_eq!(proxy.first_bytes(), [b""]);
 
     let error = through(closed.url()).unwrap_err().to_string();
-    let fix = "start the server, open the firewall, or correct the address";
+    let fix = "start the server, open the firewall or correct the URL";
     let refused = connection_refused();
-    assert_eq!(error, format!("through the proxy {}: {refused}: {fix}", closed.url()));
+    assert_eq!(error, format!("through the proxy {}: {refused}. Fix: {fix}", closed.url()));
+}
+
+#[test]
+fn a_diagnosis_keeps_the_cause_and_the_fix_apart() {
+    let authority = Authority::new().unwrap();
+    let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
+    let endpoint = HttpEndpoint::parse(&expired.url()).unwrap().ca_file(authority.file());
+
+    let explanation = endpoint.diagnose("Acme").unwrap_err();
+
+    assert_eq!(explanation.cause, "the certificate has expired");
+    assert_eq!(explanation.fix, Some("renew it"));
 }

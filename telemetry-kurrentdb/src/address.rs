@@ -154,25 +154,25 @@ impl fmt::Debug for NodeAddress {
 #[non_exhaustive]
 pub enum NodeAddressError {
     /// It is not a URL.
-    #[error("not an address such as http://127.0.0.1:2113")]
+    #[error("expected a URL, such as http://127.0.0.1:2113")]
     Unreadable,
     /// It begins with another scheme.
-    #[error("a node's address begins with http://, https:// or unix:/, as in http://127.0.0.1:2113")]
+    #[error("expected a URL that starts with http://, https:// or unix:/, such as http://127.0.0.1:2113")]
     Scheme,
     /// It contains only a user or only a password, or they are not UTF-8.
-    #[error("the address needs both a user and a password, or neither")]
+    #[error("expected a URL with both a user name and a password, or neither")]
     Credentials,
     /// Something follows the port.
-    #[error("a node's address ends after the port: remove the path")]
+    #[error("expected a URL without a path, query or fragment")]
     Path,
     /// The path of the socket is relative.
-    #[error("a socket's path begins with a slash, as in unix:/var/lib/kurrentdb/kurrent.sock")]
+    #[error("expected an absolute socket path, such as unix:/var/lib/kurrentdb/kurrent.sock")]
     Relative,
     /// The host is a cloud's metadata service, which gives credentials to its clients.
-    #[error("this is the address of a cloud's metadata service, and not of a node")]
+    #[error("the URL points to a cloud metadata service, not a node")]
     MetadataService,
     /// The address names a Unix socket, and this system is not Unix.
-    #[error("a node has no Unix socket on Windows: give its URL, such as http://127.0.0.1:2113")]
+    #[error("Unix sockets are not supported on Windows. Fix: use the node's URL, such as http://127.0.0.1:2113")]
     SocketUnsupported,
 }
 

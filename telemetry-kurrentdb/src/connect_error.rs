@@ -5,9 +5,11 @@ use std::{fmt, io};
 
 use rustls::CertificateError;
 use telemetry_core::{CollectError, Line};
-use telemetry_http_client::{cause, certificate_names, explain, is_other_authority};
+use telemetry_http_client::{Explanation, cause, certificate_names, is_other_authority};
 
-/// Why there is no connection to a node. Its text is one line that names details, such as files and names.
+/// The reason why a connection to a node failed.
+///
+/// Its text is one line with the cause. The fix depends on the program's options, so the program adds it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ConnectError {
@@ -93,16 +95,13 @@ impl fmt::Display for ConnectError {
             | Self::HandshakeRefused(detail)
             | Self::Certificate(detail) => detail.fmt(f),
             Self::NameNotFound(detail) | Self::Unreachable(detail) => write!(f, "{cause}: {detail}"),
-            Self::NoSocket => {
-                write!(f, "{cause}: the node creates it only with `EnableUnixSocket: true`, and not in memory")
-            }
-            Self::SocketDenied => write!(f, "{cause}: only the node's own user and root can connect"),
+            Self::Refused => f.write_str("connection refused"),
+            Self::NoSocket => write!(f, "{cause}; it requires `EnableUnixSocket: true` and an on-disk database"),
+            Self::SocketDenied => write!(f, "{cause}; only the node's user and root can connect"),
             Self::OtherName { expected, presented } => {
-                write!(f, "the node's certificate is for {presented}, and not for {expected}")
+                write!(f, "the node's certificate is for {presented}, not {expected}")
             }
-            Self::OtherAuthority { file } => {
-                write!(f, "the node's certificate is not signed by an authority in {file}")
-            }
+            Self::OtherAuthority { file } => write!(f, "the node's certificate is not signed by a CA in {file}"),
             _ => cause.fmt(f),
         }
     }
@@ -120,41 +119,35 @@ impl ConnectError {
         use CollectError::{Invalid, Unauthenticated, Unavailable};
 
         match self {
-            Self::NoCertificates => Unavailable(
-                "this machine has no root certificates: install ca-certificates, or set the CA file of the node",
-            ),
+            Self::NoCertificates => Unavailable("this system has no root certificates"),
             Self::VariableWithoutCertificates(_) | Self::CertificatesOutOfBounds => {
-                Unavailable("SSL_CERT_FILE or SSL_CERT_DIR names no usable certificates")
+                Unavailable("SSL_CERT_FILE or SSL_CERT_DIR doesn't point to any usable certificates")
             }
             Self::SystemCertificates(_) => Unavailable("can't load the system's root certificates"),
-            Self::NoTls(_) => {
-                Unavailable("this program has no TLS for this processor: build it with the feature `ring`")
-            }
-            Self::Authority(_) => Unavailable("the CA file of the node has no usable certificates"),
-            Self::Password(_) => Unavailable("the password file can't be read"),
-            Self::MetadataService => Invalid("the node's name resolves to the address of a cloud metadata service"),
-            Self::NameNotFound(_) => Unavailable("the node's name can't be resolved"),
-            Self::Refused => Unavailable("nothing listens at the node's address"),
-            Self::NoSocket => Unavailable("the node's socket does not exist"),
-            Self::NotASocket => Unavailable("the path of the node's socket is not a socket"),
-            Self::SocketDenied => Unavailable("no permission to connect to the node's socket"),
-            Self::Unreachable(_) => Unavailable("the node can't be reached"),
-            Self::Encrypted => Unavailable("the node speaks TLS: give its address with https://"),
-            Self::NotEncrypted => Unavailable("the node does not speak TLS: give its address with http://"),
-            Self::HandshakeRefused(_) => Unavailable("no TLS connection to the node"),
-            Self::BrokenOff => Unavailable("the node closed the connection before its answer was complete"),
-            Self::NotHttp => Invalid("the server at the node's address does not speak HTTP"),
-            Self::OtherName { .. } => Unauthenticated("the node's certificate is for another name"),
+            Self::NoTls(_) => Unavailable("this build doesn't support TLS on this processor"),
+            Self::Authority(_) => Unavailable("the node's CA file has no usable certificates"),
+            Self::Password(_) => Unavailable("can't read the password file"),
+            Self::MetadataService => Invalid("the node's host name resolves to a cloud metadata service"),
+            Self::NameNotFound(_) => Unavailable("can't resolve the node's host name"),
+            Self::Refused => Unavailable("the connection to the node was refused"),
+            Self::NoSocket => Unavailable("the node's socket doesn't exist"),
+            Self::NotASocket => Unavailable("the node's socket path is not a socket"),
+            Self::SocketDenied => Unavailable("permission denied for the node's socket"),
+            Self::Unreachable(_) => Unavailable("can't reach the node"),
+            Self::Encrypted => Unavailable("the node uses TLS, but its URL starts with http://"),
+            Self::NotEncrypted => Unavailable("the node doesn't use TLS, but its URL starts with https://"),
+            Self::HandshakeRefused(_) => Unavailable("the TLS handshake with the node failed"),
+            Self::BrokenOff => Unavailable("the node closed the connection before the response was complete"),
+            Self::NotHttp => Invalid("the server at the node's URL is not an HTTP server"),
+            Self::OtherName { .. } => Unauthenticated("the node's certificate doesn't match its host name"),
             Self::OtherAuthority { .. } | Self::MissingIssuer { .. } => {
-                Unauthenticated("the node's certificate is not signed by an authority in its CA file")
+                Unauthenticated("the node's certificate is not signed by a CA in the CA file")
             }
-            Self::UnknownAuthority => Unauthenticated(
-                "the node's certificate is not signed by an authority of this machine: if it is your own, set the CA file",
-            ),
-            Self::Expired => Unauthenticated("the node's certificate has expired: renew it"),
-            Self::NotYetValid => {
-                Unauthenticated("the node's certificate is not valid yet: compare the clocks of the two machines")
+            Self::UnknownAuthority => {
+                Unauthenticated("the node's certificate is not signed by a CA that this system trusts")
             }
+            Self::Expired => Unauthenticated("the node's certificate has expired"),
+            Self::NotYetValid => Unauthenticated("the node's certificate is not valid yet"),
             Self::Certificate(_) => Unauthenticated("the node's certificate is invalid"),
         }
     }
@@ -171,7 +164,7 @@ impl ConnectError {
         match cause::find::<rustls::Error>(error) {
             Some(rustls::Error::InvalidCertificate(error)) => Self::from_certificate(error, file),
             Some(rustls::Error::InvalidMessage(_)) => Self::NotEncrypted,
-            Some(error) => Self::HandshakeRefused(Line::new(explain(error))),
+            Some(error) => Self::HandshakeRefused(Line::new(Explanation::of_tls(error).cause)),
             None => Self::BrokenOff,
         }
     }
@@ -186,7 +179,7 @@ impl ConnectError {
             CertificateError::NotValidForNameContext { expected, presented } => {
                 Self::OtherName { expected: shown(&expected.to_str()), presented: shown(&certificate_names(presented)) }
             }
-            error => Self::Certificate(Line::new(explain(&error.clone().into()))),
+            error => Self::Certificate(Line::new(Explanation::of_tls(&error.clone().into()).cause)),
         }
     }
 }

@@ -14,10 +14,10 @@ impl Node {
     pub async fn presence(&self, cx: &Context) -> Consent {
         match self.reader(cx).get::<Info>(INFO.path).await {
             Ok(_) => Consent::Granted,
-            Err(CollectError::Unavailable(_)) => {
-                Consent::unknown_for_now("since the node did not answer: the report is made as soon as it does")
-            }
-            Err(_) => Consent::unknown("since nothing can be read of the node"),
+            Err(CollectError::Unavailable(_)) => Consent::unknown_for_now(
+                "since the node is not responding; the report will be collected as soon as it responds",
+            ),
+            Err(_) => Consent::unknown("since the node can't be queried"),
         }
     }
 

@@ -27,14 +27,14 @@ enum Password {
 const MAX_PASSWORD_BYTES: u64 = 4 * 1024;
 
 impl Credentials {
-    /// Takes a user and a password.
+    /// Creates credentials from a user name and a password.
     #[must_use]
     pub fn new(user: impl Into<String>, password: impl Into<String>) -> Self {
         Self { user: user.into(), password: Password::Known(password.into()) }
     }
 
-    /// Takes a user, and a file with the password. Each report reads the file again. A byte order mark and line ends after the
-    /// password don't count.
+    /// Creates credentials from a user name and a password file, which is reread for each report. A byte order mark and
+    /// trailing line endings are ignored.
     ///
     /// # Errors
     ///
@@ -81,7 +81,7 @@ impl fmt::Debug for Credentials {
 #[non_exhaustive]
 pub enum PasswordError {
     /// It can't be read.
-    #[error("the password file {} can't be read: {cause}", path.display())]
+    #[error("can't read the password file {}: {cause}", path.display())]
     Unreadable {
         /// The file.
         path: PathBuf,
@@ -89,10 +89,10 @@ pub enum PasswordError {
         cause: io::Error,
     },
     /// User and password together are too long for a header.
-    #[error("user and password are too long for an HTTP header: use shorter ones")]
+    #[error("the user name and password are too long for an HTTP header")]
     TooLong,
     /// It is empty.
-    #[error("the password file {} is empty: write the password into it", path.display())]
+    #[error("the password file {} is empty", path.display())]
     Empty {
         /// The file.
         path: PathBuf,
@@ -104,7 +104,7 @@ pub enum PasswordError {
 pub struct Authority(PathBuf);
 
 impl Authority {
-    /// Takes a PEM file. Each report reads it again.
+    /// Uses the CA certificates in a PEM file, which is reread for each report.
     ///
     /// # Errors
     ///
@@ -132,7 +132,7 @@ impl Authority {
 #[non_exhaustive]
 pub enum AuthorityError {
     /// It can't be read.
-    #[error("the CA file {} can't be read: {cause}", path.display())]
+    #[error("can't read the CA file {}: {cause}", path.display())]
     Unreadable {
         /// The file.
         path: PathBuf,
@@ -144,11 +144,11 @@ pub enum AuthorityError {
     Unusable {
         /// The file.
         path: PathBuf,
-        /// The problem, and how to fix it.
+        /// The problem.
         problem: String,
     },
     /// It has no certificates. This crate reports that as [`Unusable`](Self::Unusable).
-    #[error("the CA file {} has no certificates in PEM form", path.display())]
+    #[error("the CA file {} contains no PEM certificates", path.display())]
     Invalid {
         /// The file.
         path: PathBuf,
@@ -177,10 +177,10 @@ mod tests {
     #[test]
     fn a_file_has_one_password() {
         check(b"\xef\xbb\xbf change it \r\n", Ok(" change it "));
-        check(b"\r\n", Err("the password file FILE is empty: write the password into it"));
-        check(&[b'x'; 4097], Err("the password file FILE can't be read: it is larger than 4 KiB"));
+        check(b"\r\n", Err("the password file FILE is empty"));
+        check(&[b'x'; 4097], Err("can't read the password file FILE: the file is larger than 4 KiB"));
 
-        let lines = "the password file FILE can't be read: it has more than one line: remove the others";
+        let lines = "can't read the password file FILE: expected a single line";
         check(b"pass\nword\n", Err(lines));
     }
 

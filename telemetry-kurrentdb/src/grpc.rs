@@ -46,18 +46,14 @@ const UNAVAILABLE: u8 = 14;
 const UNAUTHENTICATED: u8 = 16;
 
 const NO_GRPC: CollectError =
-    NotThere("gRPC does not reach the node: let the proxy in front of it pass HTTP/2, or connect to the node directly");
-const WRONG_CREDENTIALS: CollectError =
-    Unauthenticated("the node refused the user name or the password over gRPC: correct them, also in a proxy");
-const NOT_READY: CollectError = Unavailable("the node is not ready for gRPC: wait until it has started");
-const LATE: CollectError = Unavailable("gRPC gave no answer in time: look at the log of the node, and of any proxy");
-const BROKEN_OFF: CollectError =
-    Unavailable("the gRPC call was broken off twice: look at the log of the node, and of any proxy");
-const CUT_SHORT: CollectError =
-    Unavailable("the answer over gRPC was cut short: look at the log of the node, and of any proxy");
-const TOO_LARGE: CollectError =
-    Invalid("the answer over gRPC has more than 64 KiB, which no epoch has: connect to the node directly");
-const UNEXPECTED: CollectError = Invalid("the answer over gRPC is not an epoch: connect to the node directly");
+    NotThere("can't reach the node over gRPC; configure its proxy to pass HTTP/2, or connect to the node directly");
+const WRONG_CREDENTIALS: CollectError = Unauthenticated("the node or its proxy rejected the credentials for gRPC");
+const NOT_READY: CollectError = Unavailable("the node is not ready for gRPC calls yet");
+const LATE: CollectError = Unavailable("the gRPC call timed out; check the node and proxy logs");
+const BROKEN_OFF: CollectError = Unavailable("the gRPC call was interrupted twice; check the node and proxy logs");
+const CUT_SHORT: CollectError = Unavailable("the gRPC response was truncated; check the node and proxy logs");
+const TOO_LARGE: CollectError = Invalid("the gRPC response is larger than 64 KiB; connect to the node directly");
+const UNEXPECTED: CollectError = Invalid("the gRPC response doesn't contain an epoch; connect to the node directly");
 
 /// Returns the data of the event, which is the same JSON as AtomPub gives. The call has its own connection.
 pub(crate) async fn first_epoch(route: &Route, deadline: Instant) -> Result<Response, EndpointError> {
@@ -158,8 +154,7 @@ async fn send(
 fn check_http_status(status: StatusCode) -> Result<(), Failure> {
     let status = status.as_u16();
     let of_proxy = || {
-        let fix = "look at the log of the proxy, and of the node";
-        Unavailable(intern(format!("a proxy answered the gRPC call with status {status}: {fix}")))
+        Unavailable(intern(format!("a proxy returned HTTP {status} for the gRPC call; check the node and proxy logs")))
     };
 
     match status {
@@ -185,7 +180,7 @@ fn check_grpc_status(status: u8) -> Result<(), EndpointError> {
         UNAUTHENTICATED => WRONG_CREDENTIALS,
         UNIMPLEMENTED => NO_GRPC,
         UNAVAILABLE => NOT_READY,
-        _ => Unavailable(intern(format!("gRPC answered with status {status}: look at the log of the node"))),
+        _ => Unavailable(intern(format!("the call failed with gRPC status {status}; check the node's log"))),
     };
     Err(cause.into())
 }

@@ -48,16 +48,16 @@ impl fmt::Display for NodeMessage {
         match self {
             Self::Refused { path, right, feeds } => write!(
                 f,
-                "The node refuses {path} to this user: it needs {right}. Absent without it: {}",
+                "Access denied to {path}, which requires {right}. Omitted from reports: {}",
                 feeds.join(", ")
             ),
             Self::Unrecognized(unrecognized) => unrecognized.fmt(f),
             Self::NotInThisRelease { field } => {
-                write!(f, "Ignoring the value for {field}: reports of this release have no such field")
+                write!(f, "Ignoring the value for {field}: this field is not reported for the node's version")
             }
-            Self::SocketNeedsNoUser => f.write_str("Ignoring the user: the node's socket grants all rights"),
+            Self::SocketNeedsNoUser => f.write_str("Ignoring the credentials: the node's socket grants full access"),
             Self::InsecureNeedsNoUser => f.write_str(
-                "The node is insecure, and ignores user and password. Only a proxy in front of it needs them",
+                "The node runs in insecure mode and ignores credentials, so they are needed only if a proxy requires them",
             ),
         }
     }
@@ -110,11 +110,11 @@ impl Unrecognized {
 impl fmt::Display for Unrecognized {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::State(text) => write!(f, "Ignoring an unknown state of the node: {text}"),
-            Self::Version(text) => write!(f, "Ignoring an invalid version of the node: {text}"),
+            Self::State(text) => write!(f, "Ignoring an unknown node state: {text}"),
+            Self::Version(text) => write!(f, "Ignoring an invalid node version: {text}"),
             Self::Release(version) => write!(
                 f,
-                "The node has release {version}. Telemetry supports {SUPPORTED_IN_WORDS}, and omits unknown values"
+                "Node version {version} is not supported (expected {SUPPORTED_IN_WORDS}), so unrecognized values will be omitted"
             ),
         }
     }

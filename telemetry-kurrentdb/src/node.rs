@@ -191,10 +191,10 @@ impl Node {
     pub(crate) fn why_elsewhere(&self) -> Option<&'static str> {
         match self.locality {
             Locality::ThisMachine => None,
-            Locality::AnotherMachine => Some("the node is not on this machine, as its operator says"),
+            Locality::AnotherMachine => Some("the node is configured as running on another machine"),
             Locality::ByAddress if self.address.is_on_this_machine() => None,
             Locality::ByAddress => {
-                Some("the node is not on this machine by its address; if it is, its operator can say so")
+                Some("the node's URL is not local, and the node is not configured as running on this machine")
             }
         }
     }

@@ -71,13 +71,13 @@ impl Node {
 impl fmt::Display for Probe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.version {
-            Some(version) => write!(f, "of release {version}")?,
-            None => f.write_str("of an unknown release")?,
+            Some(version) => write!(f, "running version {version}")?,
+            None => f.write_str("running an unknown version")?,
         }
         match self.state {
-            Some(state) => write!(f, ", in the state {}", state.name())?,
-            None => f.write_str(", in an unknown state")?,
+            Some(state) => write!(f, " (state: {}", state.name())?,
+            None => f.write_str(" (state: unknown")?,
         }
-        write!(f, "; {}", self.options)
+        write!(f, "; {})", self.options)
     }
 }

@@ -3,7 +3,9 @@
 use crate::connect_error::ConnectError;
 use crate::endpoint::EndpointError;
 
-/// Why a node can't be read at all: the error of its first endpoint, `/info`. Its text is one line.
+/// Why a node can't be read at all: the error of its first endpoint, `/info`.
+///
+/// Its text is one line with the cause. The fix depends on the program's options, so the program adds it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadError {
@@ -11,34 +13,32 @@ pub enum ReadError {
     #[error(transparent)]
     Connect(ConnectError),
     /// The response took too long.
-    #[error("it gave no answer within 4 s")]
+    #[error("no response within 4 s")]
     Late,
     /// This process has no free file descriptors or threads.
-    #[error("this process has no free file descriptors or threads")]
+    #[error("this process has run out of file descriptors or threads")]
     NoDescriptor,
     /// The user or the password is wrong.
-    #[error("it refused the user name or the password")]
+    #[error("the node rejected the credentials")]
     WrongCredentials,
     /// The node has just started, and loads its users.
-    #[error("it is starting, and loads its users")]
+    #[error("the node is still starting and loading its users")]
     Starting,
     /// The response has an error status.
-    #[error("it answered /info with status {0}{hint}", hint = hint(*.0))]
+    #[error("/info returned HTTP {0}{hint}", hint = hint(*.0))]
     Status(u16),
     /// The response is not from a node.
-    #[error("its answer to /info is not that of a node: {CHECK_ADDRESS}")]
+    #[error("/info returned an unexpected response, so this doesn't appear to be a node")]
     Invalid,
 }
 
-const CHECK_ADDRESS: &str = "check the address";
-
 /// Says what a status of `/info` means. A node can be busy or fail, but most other statuses come from another server.
-fn hint(status: u16) -> String {
+fn hint(status: u16) -> &'static str {
     match status {
-        401 => ", as a proxy in front of the node does: it wants a user and a password".to_owned(),
-        403 | 408 | 429 => String::new(),
-        300..=499 => format!(", which no node returns: {CHECK_ADDRESS}"),
-        _ => String::new(),
+        401 => "; a proxy in front of the node requires credentials",
+        403 | 408 | 429 => "",
+        300..=499 => ", so this doesn't appear to be a node",
+        _ => "",
     }
 }
 

@@ -21,13 +21,14 @@ use crate::node::Node;
 use crate::read_error::ReadError;
 use crate::sections::SWITCHED_OFF;
 
-const INVALID_PATH: CollectError =
-    CollectError::Invalid("the section asks for an invalid path: write it like /streams/%24all");
+const INVALID_PATH: CollectError = CollectError::Invalid(
+    "the section requested an invalid path; expected a percent-encoded path, such as /streams/%24all",
+);
 
 /// Some releases never write this stream, so waiting for an election would not help.
 #[cfg(feature = "database")]
 const NO_EPOCH_STREAM: CollectError =
-    CollectError::NotThere("this node has no stream $epoch-information, so its database has no identifier");
+    CollectError::NotThere("the node has no $epoch-information stream, so its database has no identifier");
 
 /// A response, or why the fields that need it are absent.
 type Fetched = Result<Arc<Response>, CollectError>;

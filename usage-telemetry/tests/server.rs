@@ -87,7 +87,7 @@ fn a_mistyped_endpoint_is_an_error_of_the_configuration_and_not_of_the_server() 
     let _counters = COUNTERS.lock();
     let place = tempfile::tempdir().unwrap();
     let error = telemetry(place.path(), Some("htps://telemetry.example.com")).check().unwrap_err().to_string();
-    let mistake = "the endpoint is invalid: begin the address with https://";
+    let mistake = "the endpoint is invalid: expected a URL that starts with https://";
     assert!(error.starts_with("Telemetry sink HttpSink (") && error.contains(mistake), "{error}");
     let running = telemetry(place.path(), Some("htps://telemetry.example.com")).start();
     let outcome = running.report_now().wait(Duration::from_secs(60)).unwrap().to_string();

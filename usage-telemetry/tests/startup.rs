@@ -274,7 +274,7 @@ mod empty_root_directory {
         let Some(log) = log_with(&[]) else { return };
 
         let warning =
-            "this system has no root certificates: install them (package ca-certificates), or set SSL_CERT_FILE";
+            "this system has no root certificates. Fix: install the ca-certificates package or set SSL_CERT_FILE";
         assert_eq!(startup_warning(&log), Some(warning), "{log}");
     }
 
@@ -299,8 +299,10 @@ mod empty_root_directory {
         for variable in ["SSL_CERT_FILE", "SSL_CERT_DIR"] {
             let Some(log) = log_with(&[(variable, "/missing")]) else { return };
 
-            let error =
-                format!("{variable} names /missing, which can't be read: No such file or directory (os error 2)");
+            let error = format!(
+                "{variable} points to /missing, which can't be read: No such file or directory (os error 2). \
+                         Fix: correct or unset the variable"
+            );
             assert_eq!(startup_warning(&log), Some(error.as_str()), "{log}");
             assert!(!log.contains("trusted authority"), "{log}");
         }

@@ -1,8 +1,10 @@
 //! Whether the endpoint can be reached, and would take a report.
 
+#[cfg(feature = "http-sink")]
+use telemetry_core::Line;
 use telemetry_core::{Consent, Product};
 #[cfg(feature = "http-sink")]
-use telemetry_http_sink::{HttpEndpoint, ReachError, Reached, ReceiverAnswer};
+use telemetry_http_sink::{HttpEndpoint, Reached, ReceiverAnswer};
 
 use crate::findings::Problem;
 use crate::options::Options;
@@ -36,7 +38,7 @@ impl Receiver {
     }
 
     fn of_other_sink(address: &str) -> Self {
-        Self::left_alone(address, Some(format!("No connection was made to {address}, because only its sink knows how")))
+        Self::left_alone(address, Some(format!("Did not connect to {address}: third-party sinks can't be checked")))
     }
 
     #[cfg(not(feature = "http-sink"))]
@@ -52,74 +54,65 @@ impl Receiver {
         let receiver = Self { is_endpoint: true, ..Self::left_alone(&address, None) };
 
         if !consent.is_granted() {
-            return Some(Self { description: Some(format!("No connection was made to {address}")), ..receiver });
+            let why = if matches!(consent, Consent::OptedOut(_)) { "opted out" } else { "consent is unknown" };
+            return Some(Self { description: Some(format!("Did not connect to {address}: {why}")), ..receiver });
         }
 
-        Some(match ask(&endpoint, product) {
+        Some(match ask(&endpoint, product, &address) {
             Ok((result, headers)) => {
                 let description = Some(format!("{address} {result}"));
                 Self { state: "reached", description, headers: Some(headers), ..receiver }
             }
-            Err(Problem { reason, fix }) => {
-                let problem = Some(Problem::new(format!("{address} {reason}"), fix));
-                Self { state: "unreachable", problem, ..receiver }
-            }
+            Err(problem) => Self { state: "unreachable", problem: Some(problem), ..receiver },
         })
     }
 }
 
-/// Returns the result and the names of the headers. The result, and the reason of a problem, continue a sentence that
-/// begins with the endpoint.
+/// Returns the result and the names of the headers. The result continues a sentence that begins with the address.
 #[cfg(feature = "http-sink")]
-fn ask(endpoint: &HttpEndpoint, product: &Product) -> Result<(&'static str, Vec<String>), Problem> {
-    let reached = endpoint.reach().map_err(|error| unreachable(&error))?;
-    let answer = endpoint.ask_as(product.name).map_err(|error| unreachable(&error))?;
+fn ask(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(&'static str, Vec<String>), Problem> {
+    let diagnosis = endpoint.diagnose(product.name).map_err(|explanation| {
+        let reason = format!("can't reach {address}: {}", Line::new(explanation.cause));
+        Problem::new(reason, explanation.fix.unwrap_or("correct the endpoint's settings"))
+    })?;
 
-    let result = match (answer, reached) {
-        (ReceiverAnswer::Ready, _) => "is a telemetry-receiver, and accepts reports",
+    let result = match (diagnosis.answer, diagnosis.reached) {
+        (ReceiverAnswer::Ready, _) => "is a telemetry-receiver and is accepting reports",
         (ReceiverAnswer::Dashboard, _) => {
-            let fix = "set --endpoint to the address for reports, which the receiver logs when it starts";
-            return Err(Problem::new("is the dashboard of a telemetry-receiver, which takes no reports", fix));
+            let reason = format!("{address} is a telemetry-receiver dashboard, which doesn't accept reports");
+            return Err(Problem::new(
+                reason,
+                "set --endpoint to the URL for reports that the receiver logs at startup",
+            ));
         }
-        (ReceiverAnswer::Refuses(status), _) => return Err(refusal(status)),
+        (ReceiverAnswer::Refuses(status), _) => return Err(refusal(address, status)),
         (ReceiverAnswer::Encrypted, _) => {
-            return Err(Problem::new("speaks TLS", "begin the address in --endpoint with https://"));
+            return Err(Problem::new(format!("{address} uses TLS"), "use https:// in --endpoint"));
         }
-        (_, Reached::Encrypted) => "accepts connections, and its certificate is valid",
+        (_, Reached::Encrypted) => "is accepting connections and has a valid certificate",
         (_, Reached::WantsCertificate) => {
-            "accepts connections, but asks for a client certificate, which telemetry does not have"
+            "is accepting connections, but asks for a client certificate, which telemetry doesn't support"
         }
-        (_, Reached::Proxy) => "accepts connections through the proxy, and its certificate is valid",
-        _ => "accepts connections, which are not encrypted",
+        (_, Reached::Proxy) => "is accepting connections through the proxy and has a valid certificate",
+        _ => "is accepting unencrypted connections",
     };
-
-    let headers = endpoint.header_names().map_err(|error| unreachable(&error.into()))?;
-    Ok((result, headers))
+    Ok((result, diagnosis.header_names))
 }
 
 /// Explains the status with which a `telemetry-receiver` refuses reports.
 #[cfg(feature = "http-sink")]
-fn refusal(status: u16) -> Problem {
+fn refusal(address: &str, status: u16) -> Problem {
     let (reason, fix) = match status {
         401 => (
-            "wants a valid token".to_owned(),
-            "write `Authorization: Bearer TOKEN` into a file, and set --endpoint-header-file (for the service: the drop-in headers.conf)",
+            "requires a valid token".to_owned(),
+            "put `Authorization: Bearer TOKEN` in a file and set --endpoint-header-file (for the service, use the \
+             headers.conf drop-in)",
         ),
-        422 => {
-            ("accepts only reports of another product".to_owned(), "correct --endpoint, or --product of the receiver")
-        }
-        status => (format!("answers with status {status}"), "look at the receiver's log"),
+        422 => (
+            "only accepts reports for a different product".to_owned(),
+            "correct --endpoint or the receiver's --product",
+        ),
+        status => (format!("returned HTTP {status}"), "check the receiver's log"),
     };
-    Problem::new(format!("is a telemetry-receiver, and {reason}"), fix)
-}
-
-/// Splits the error, which ends with a colon and the fix.
-#[cfg(feature = "http-sink")]
-fn unreachable(error: &ReachError) -> Problem {
-    let text = error.to_string();
-    let (reason, fix) = match error {
-        ReachError::NoClient(_) => (&*text, "correct that file or variable"),
-        _ => text.rsplit_once(": ").unwrap_or((&text, "look at the receiver's log")),
-    };
-    Problem::new(format!("can't be reached: {reason}"), fix)
+    Problem::new(format!("the telemetry-receiver at {address} {reason}"), fix)
 }

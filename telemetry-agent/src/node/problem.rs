@@ -29,8 +29,8 @@ enum Kind {
 }
 
 /// The service can't read a file of root, so it gets its password from systemd through a drop-in.
-const PASSWORD: &str = "set --user and --password-file (for the service: the drop-in password.conf)";
-const WAIT: &str = "look at the node's log, and wait until it answers";
+const PASSWORD: &str = "set --user and --password-file (for the service, use the password.conf drop-in)";
+const WAIT: &str = "check the node's log and wait for it to respond";
 
 impl NodeProblem {
     /// Returns the problem that this state of the node's opt-out means, or `None` if reports may be sent.
@@ -41,36 +41,36 @@ impl NodeProblem {
             (OptionsProbe::NotOptedOut, _) => None,
             (OptionsProbe::OptedOut, _) => problem(
                 Kind::OptOut,
-                "the node's option TelemetryOptout is true",
+                "the node's TelemetryOptout option is true",
                 "set --node-optout=ignore to send anyway",
             ),
             (OptionsProbe::Doubtful, _) => problem(
                 Kind::Doubt,
-                "the node's option TelemetryOptout is neither true nor false",
-                "correct it, or set --node-optout=ignore",
+                "the node's TelemetryOptout option is neither true nor false",
+                "correct the option or set --node-optout=ignore",
             ),
             (OptionsProbe::Refused, _) if has_user => problem(
                 Kind::Doubt,
-                "this user may not read whether the node opted out",
-                "add the user to $ops, or set --node-optout=ignore",
+                "this user can't read the node's opt-out setting",
+                "add the user to $ops or set --node-optout=ignore",
             ),
             (OptionsProbe::Refused, _) => problem(
                 Kind::Doubt,
-                "the node tells only users in $ops whether it opted out",
-                &format!("{PASSWORD}, or --node-optout=ignore"),
+                "reading the node's opt-out setting requires a user in $ops",
+                &format!("{PASSWORD}, or set --node-optout=ignore"),
             ),
             (OptionsProbe::NotThere, _) => problem(
                 Kind::Doubt,
                 &unknown_optout(node),
-                "let the proxy in front of the node pass /info/options, or set --node-optout=ignore",
+                "allow /info/options in the node's proxy or set --node-optout=ignore",
             ),
             // In the remaining cases, an error of the whole node is the better explanation.
             (_, Some(error)) => Some(Self::unread(node, &error)),
             (OptionsProbe::WrongCredentials, _) => {
-                problem(Kind::WrongPassword, "the node refused the user name or the password", WRONG_PASSWORD)
+                problem(Kind::WrongPassword, "the node rejected the credentials", WRONG_PASSWORD)
             }
             (OptionsProbe::LoginNeeded, _) => {
-                problem(Kind::Doubt, "a proxy in front of the node wants a user and a password", PASSWORD)
+                problem(Kind::Doubt, "a proxy in front of the node requires credentials", PASSWORD)
             }
             _ => problem(Kind::TemporaryDoubt, &unknown_optout(node), WAIT),
         }
@@ -86,23 +86,14 @@ impl NodeProblem {
 
     /// Returns the problem of a node that can't be read at all.
     pub(crate) fn unread(node: &Node, error: &ReadError) -> Self {
-        let text = error.to_string();
-        let own_fix = fix(error);
-
-        // Many errors end with advice after a colon. The agent's own fix replaces it, because that names its options.
-        let ends_with_advice = own_fix.is_none() || has_advice_for_others(error);
-        let (cause, advice) = match text.rsplit_once(": ") {
-            Some(parts) if ends_with_advice => parts,
-            _ => (text.as_str(), ""),
-        };
-        let reason = format!("the node at {} can't be read: {cause}", node.address());
+        let reason = format!("can't query the node at {} ({error})", node.address());
 
         let kind = match error {
             ReadError::WrongCredentials => Kind::WrongPassword,
             ReadError::Status(401) => Kind::Doubt,
             _ => Kind::TemporaryDoubt,
         };
-        Self { problem: Problem::new(reason, own_fix.unwrap_or(advice)), kind }
+        Self { problem: Problem::new(reason, fix(error)), kind }
     }
 
     /// Returns the consent that telemetry gets.
@@ -110,7 +101,7 @@ impl NodeProblem {
     /// For a single report, its outcome warns the operator. For scheduled ones, the
     /// [monitor](super::monitor::NodeMonitor) does, so telemetry must not warn as well.
     pub(crate) fn consent(&self, reports: Reports) -> Consent {
-        let text = intern(format!("since {}: {}", self.problem.reason, self.problem.fix));
+        let text = intern(format!("since {}", self.problem));
 
         match (self.kind, reports) {
             (Kind::OptOut, _) => Consent::opted_out(text),
@@ -143,11 +134,11 @@ impl NodeProblem {
 
 /// Returns the reason to show if the node has not said whether it is opted out.
 fn unknown_optout(node: &Node) -> String {
-    let reason = "the node did not say whether it opted out";
+    let reason = "the node's opt-out setting can't be read";
     let options = node.findings().into_iter().find(|finding| finding.path == "/info/options");
 
     match options.map(|finding| finding.found) {
-        Some(Found::Not(cause)) if !matches!(cause, CollectError::Denied(_)) => format!("{reason}: {cause}"),
+        Some(Found::Not(cause)) if !matches!(cause, CollectError::Denied(_)) => format!("{reason} ({cause})"),
         _ => reason.to_owned(),
     }
 }
@@ -162,7 +153,7 @@ fn intern(text: String) -> &'static str {
     let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
     match texts.get(text.as_str()).copied() {
         Some(known) => known,
-        None if texts.len() >= MAX_TEXTS => "since the node can't be asked: run `telemetry-agent check`",
+        None if texts.len() >= MAX_TEXTS => "since the node can't be queried. Fix: run `telemetry-agent check`",
         None => {
             let text: &'static str = text.leak();
             texts.insert(text);
@@ -171,56 +162,42 @@ fn intern(text: String) -> &'static str {
     }
 }
 
-/// Whether the text of the error ends with advice for programs that have other options.
-fn has_advice_for_others(error: &ReadError) -> bool {
-    use ConnectError::{Encrypted, Expired, NoCertificates, NotEncrypted, NotYetValid, UnknownAuthority};
+fn fix(error: &ReadError) -> &'static str {
     match error {
-        ReadError::Invalid => true,
-        ReadError::Status(status) => *status != 401,
-        ReadError::Connect(error) => {
-            matches!(error, Encrypted | Expired | NoCertificates | NotEncrypted | NotYetValid | UnknownAuthority)
-        }
-        _ => false,
-    }
-}
-
-/// Returns how to fix the error, or `None` if its own text already ends with the best advice.
-fn fix(error: &ReadError) -> Option<&'static str> {
-    use ConnectError::{Certificate, HandshakeRefused, NoTls};
-    Some(match error {
-        ReadError::Connect(Certificate(_) | HandshakeRefused(_) | NoTls(_)) => return None,
         ReadError::Connect(error) => fix_connection(error),
         ReadError::WrongCredentials => WRONG_PASSWORD,
         ReadError::Status(401) => PASSWORD,
-        ReadError::NoDescriptor => "raise the limits of open files and processes",
+        ReadError::NoDescriptor => "raise the open file and process limits",
         ReadError::Status(300..=499) | ReadError::Invalid => "correct --node",
         _ => WAIT,
-    })
+    }
 }
 
 fn fix_connection(error: &ConnectError) -> &'static str {
     match error {
-        ConnectError::NameNotFound(_) => "correct the name in --node, or the DNS of this machine",
-        ConnectError::Refused => "start the node, or correct --node",
-        ConnectError::NoSocket => "set that in the node's configuration and restart the node, or correct --node",
-        ConnectError::Encrypted => "begin the address in --node with https://",
-        ConnectError::NotEncrypted => "begin the address in --node with http://",
+        ConnectError::NameNotFound(_) => "correct the host name in --node or check this machine's DNS settings",
+        ConnectError::Refused => "start the node or correct --node",
+        ConnectError::NoSocket => "enable the socket and restart the node, or correct --node",
+        ConnectError::Encrypted => "use https:// in --node",
+        ConnectError::NotEncrypted => "use http:// in --node",
         ConnectError::SocketDenied => "run telemetry-agent as the node's user",
         ConnectError::UnknownAuthority | ConnectError::NoCertificates | ConnectError::SystemCertificates(_) => {
-            "set --ca-file with the certificate of the node's authority"
+            "set --ca-file to the node's CA certificate"
         }
-        ConnectError::VariableWithoutCertificates(_) => "correct or unset this variable",
+        ConnectError::VariableWithoutCertificates(_) => "correct or unset the variable",
         ConnectError::OtherAuthority { .. } => {
-            "correct --ca-file, or let the node send its whole chain of certificates"
+            "correct --ca-file or configure the node to send its full certificate chain"
         }
         ConnectError::Authority(_) => "correct --ca-file",
         ConnectError::Password(_) => "correct --password-file",
         ConnectError::OtherName { .. } => {
-            "use a name from the certificate in --node, or add this one to the certificate"
+            "use one of the certificate's host names in --node, or add this name to the certificate"
         }
-        ConnectError::Expired => "replace the node's certificate",
-        ConnectError::NotYetValid => "correct the clock of this machine, or replace the node's certificate",
-        _ => "correct --node, or the network between",
+        ConnectError::Expired | ConnectError::Certificate(_) => "replace the node's certificate",
+        ConnectError::NotYetValid => "correct this machine's clock or replace the node's certificate",
+        ConnectError::HandshakeRefused(_) => "check the node's TLS settings and its log",
+        ConnectError::NoTls(_) => "use a build with the `ring` feature",
+        _ => "correct --node or check the network connection",
     }
 }
 
@@ -277,12 +254,12 @@ mod tests {
 
     #[test]
     fn a_handshake_that_fails_is_fixed_at_the_node() {
-        let old = Line::new("the server speaks only old versions of TLS: enable TLS 1.2 or 1.3 there");
+        let old = Line::new("the server supports neither TLS 1.2 nor TLS 1.3");
         let error = ReadError::Connect(ConnectError::HandshakeRefused(old));
         let NodeProblem { problem, .. } = NodeProblem::unread(&node(), &error);
 
-        assert!(problem.reason.ends_with("the server speaks only old versions of TLS"), "{problem}");
-        assert_eq!(problem.fix, "enable TLS 1.2 or 1.3 there");
+        assert!(problem.reason.ends_with("(the server supports neither TLS 1.2 nor TLS 1.3)"), "{problem}");
+        assert_eq!(problem.fix, "check the node's TLS settings and its log");
     }
 
     #[test]

@@ -172,7 +172,7 @@ mod tests {
     fn a_node_without_any_answer_is_unread() {
         let node = Node::at(NodeAddress::parse("http://127.0.0.1:2113").unwrap());
 
-        let reason = "the node at http://127.0.0.1:2113 can't be read: it gave no answer within 4 s";
+        let reason = "can't query the node at http://127.0.0.1:2113 (no response within 4 s)";
         assert_eq!(unread(&node).unwrap().problem.reason, reason);
     }
 }

@@ -70,7 +70,7 @@ fn a_node_that_starts_later_is_found_without_a_warning() {
     agent.wait_for("Telemetry reports will be collected").unwrap();
 
     let _node = leader(Release::V25_0).at_port(&port).start().unwrap();
-    let log = agent.wait_for(" is of release 25.0.0").unwrap();
+    let log = agent.wait_for(" is running version 25.0.0").unwrap();
     assert!(!log.contains(" WARN "), "{log}");
 }
 

@@ -8,30 +8,31 @@ use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
+use crate::explanations::Explanation;
 use crate::file;
 use crate::text::{self, TextError};
 
 /// The largest file, in bytes. The bundle of a system has about 200 KiB.
 const LARGEST_FILE: u64 = 1024 * 1024;
 
-/// Why there are no roots.
+/// The reason why there are no root certificates. Convert it to an [`Explanation`] for the fix.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RootsError {
-    /// The system has none.
-    #[error("this system has no root certificates: install them (package ca-certificates), or set SSL_CERT_FILE")]
+    /// The system has no certificate file.
+    #[error("this system has no root certificates")]
     NotInstalled,
-    /// A variable names too much.
+    /// An environment variable refers to too many files.
     #[deprecated = "`SSL_CERT_DIR` can name any number of files"]
-    #[error("{variable} names {found}")]
+    #[error("{variable} points to {found}")]
     OutOfBounds {
         /// `SSL_CERT_FILE` or `SSL_CERT_DIR`.
         variable: &'static str,
         /// The first problem.
         found: &'static str,
     },
-    /// A variable names no certificates.
-    #[error("{variable} names {}, which {}", path.display(), cause.problem(path))]
+    /// An environment variable doesn't point to any usable certificates.
+    #[error("{variable} points to {}, which {}", path.display(), cause.problem(path))]
     InVariable {
         /// `SSL_CERT_FILE` or `SSL_CERT_DIR`.
         variable: &'static str,
@@ -49,51 +50,69 @@ pub enum RootsError {
         cause: Box<Self>,
     },
     /// An environment variable is empty, which hides the system's roots on macOS and Windows.
-    #[error("{0} is set but empty: unset it")]
+    #[error("{0} is set to an empty value")]
     EmptyVariable(&'static str),
     /// The file can't be read.
     #[error("{0}")]
     Unreadable(io::Error),
     /// The file has no certificates.
-    #[error("not certificates in PEM form")]
+    #[error("expected PEM certificates")]
     Invalid,
-    /// One certificate of the file is unreadable.
+    /// A certificate in the file is damaged.
     #[error("certificate {number} is damaged")]
     Damaged {
-        /// Counted from 1.
+        /// Its position in the file, starting at 1.
         number: usize,
     },
     /// The file has certificates in another format.
     #[error("{}, not PEM", .0.conversion().format)]
     OtherFormat(CertificateFormat),
-    /// The file has something else in PEM form, such as a private key.
-    #[error("{0} instead of a certificate")]
+    /// The file contains other PEM data, such as a private key.
+    #[error("expected a certificate, found {0}")]
     OtherContent(&'static str),
 }
 
+impl From<RootsError> for Explanation {
+    fn from(error: RootsError) -> Self {
+        match error {
+            RootsError::NotInstalled => Self::new(error, "install the ca-certificates package or set SSL_CERT_FILE"),
+            RootsError::InVariable { .. } | RootsError::EmptyVariable(_) => {
+                Self::new(error, "correct or unset the variable")
+            }
+            RootsError::InSystem { .. } => {
+                Self::new(error, "check its permissions, or reinstall the ca-certificates package")
+            }
+            _ => Self::without_fix(error),
+        }
+    }
+}
+
 impl RootsError {
-    /// Describes the problem with this file, and how to fix it. The text continues a sentence that begins with the file.
+    /// Describes the problem with this file. The text continues a sentence whose subject is the file.
     #[must_use]
     pub fn problem(&self, path: &Path) -> String {
         match self {
             Self::Unreadable(cause) => format!("can't be read: {cause}"),
-            Self::Damaged { number } => format!("has a damaged certificate, number {number}: copy it again"),
+            Self::Damaged { number } => format!("contains a damaged certificate (number {number})"),
             Self::OtherFormat(format) => {
                 let Conversion { format, command } = format.conversion();
-                format!("is {format}, not PEM: run `{}`", command.replace("FILE", &path.display().to_string()))
+                format!(
+                    "is {format}, not PEM (convert it with `{}`)",
+                    command.replace("FILE", &path.display().to_string())
+                )
             }
-            Self::OtherContent(content) => format!("has {content}, but no certificate of an authority"),
-            Self::Invalid => "has no certificates in PEM form".to_owned(),
+            Self::OtherContent(content) => format!("contains {content} but no CA certificate"),
+            Self::Invalid => "contains no PEM certificates".to_owned(),
             other => other.to_string(),
         }
     }
 }
 
-/// Reads the certificates of a PEM file, all of which have to be usable.
+/// Reads the certificates in a PEM file. All of them must be valid.
 ///
 /// # Errors
 ///
-/// If the file is unreadable, has no certificates, or has a damaged one. [`RootsError::problem`] says how to fix it.
+/// If the file is unreadable, has no certificates, or has a damaged one. [`RootsError::problem`] describes the problem.
 pub fn roots_of_file(path: &Path) -> Result<Arc<RootCertStore>, RootsError> {
     let bytes = read_bytes(path)?;
 
@@ -128,7 +147,7 @@ pub(crate) fn without_certificates(file: &[u8]) -> RootsError {
     }
 }
 
-/// Other formats of certificates than PEM.
+/// A certificate format other than PEM.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CertificateFormat {
@@ -142,11 +161,11 @@ pub enum CertificateFormat {
     Pkcs12,
     /// OpenSSL's certificates with trust settings.
     Trusted,
-    /// A keystore of older Java releases.
+    /// A legacy Java keystore.
     Java,
-    /// A PEM file in base64, as in a secret of Kubernetes.
+    /// A PEM file in base64, as in a Kubernetes secret.
     EncodedPem,
-    /// The base64 text of a certificate without the lines around it.
+    /// The base64 text of a certificate without its `BEGIN` and `END` lines.
     EncodedDer,
 }
 
@@ -235,7 +254,7 @@ impl CertificateFormat {
     /// The name of the format, and the command that converts a file to PEM.
     fn conversion(self) -> Conversion {
         let (format, command) = match self {
-            Self::Der => ("a certificate in DER form", "openssl x509 -inform der -in FILE -out ca.pem"),
+            Self::Der => ("a DER certificate", "openssl x509 -inform der -in FILE -out ca.pem"),
             Self::Pkcs7 => ("PKCS#7", "openssl pkcs7 -inform der -in FILE -print_certs -out ca.pem"),
             Self::Pkcs7Text => ("PKCS#7", "openssl pkcs7 -in FILE -print_certs -out ca.pem"),
             Self::Pkcs12 => ("PKCS#12", "openssl pkcs12 -in FILE -nokeys -out ca.pem"),
@@ -298,7 +317,7 @@ mod tests {
         let [one, other] = pem();
         let short = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         for damaged in [&other[..other.len() / 2], short, "-----BEGIN CERTIFICATE-----\n"] {
-            let problem = "has a damaged certificate, number 2: copy it again";
+            let problem = "contains a damaged certificate (number 2)";
             assert_eq!(found(format!("{one}{damaged}{one}").as_bytes()), Err(problem.to_owned()), "{damaged}");
         }
     }
@@ -310,7 +329,7 @@ mod tests {
         let lines: String = one.lines().filter(|line| !line.starts_with('-')).collect();
         let trusted = format!("{one}{}", one.replace(" CERTIFICATE", " TRUSTED CERTIFICATE"));
         let files: [(&[u8], &str, &str); 7] = [
-            (&der, "a certificate in DER form", "openssl x509 -inform der -in FILE -out ca.pem"),
+            (&der, "a DER certificate", "openssl x509 -inform der -in FILE -out ca.pem"),
             (b"\x30\x82\x09\x58\x02\x01\x03\x30", "PKCS#12", "openssl pkcs12 -in FILE -nokeys -out ca.pem"),
             (b"\x30\x82\x09\x58\x06\x09", "PKCS#7", "openssl pkcs7 -inform der -in FILE -print_certs -out ca.pem"),
             (b"-----BEGIN PKCS7-----\nAAAA\n", "PKCS#7", "openssl pkcs7 -in FILE -print_certs -out ca.pem"),
@@ -320,17 +339,17 @@ mod tests {
         ];
 
         for (file, format, command) in files {
-            assert_eq!(found(file), Err(format!("is {format}, not PEM: run `{command}`")));
+            assert_eq!(found(file), Err(format!("is {format}, not PEM (convert it with `{command}`)")));
         }
 
         let utf16: Vec<u8> = one.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(found(&utf16), Err("can't be read: it is UTF-16: save it as UTF-8".to_owned()));
+        assert_eq!(found(&utf16), Err("can't be read: expected UTF-8, found UTF-16".to_owned()));
 
         for (text, problem) in [
-            ("-----BEGIN EC PRIVATE KEY-----\nAAAA\n", "has a private key, but no certificate of an authority"),
-            ("-----BEGIN PGP MESSAGE-----\nAAAA\n", "has no certificates in PEM form"),
-            ("0 is no sequence", "has no certificates in PEM form"),
-            ("", "has no certificates in PEM form"),
+            ("-----BEGIN EC PRIVATE KEY-----\nAAAA\n", "contains a private key but no CA certificate"),
+            ("-----BEGIN PGP MESSAGE-----\nAAAA\n", "contains no PEM certificates"),
+            ("0 is no sequence", "contains no PEM certificates"),
+            ("", "contains no PEM certificates"),
         ] {
             assert_eq!(found(text.as_bytes()), Err(problem.to_owned()), "{text}");
         }

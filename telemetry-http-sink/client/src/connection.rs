@@ -22,14 +22,14 @@ pub const MOST_HEADERS: usize = 512;
 /// A request whose body is in memory.
 pub type Request = hyper::Request<Full<Bytes>>;
 
-/// The bytes below HTTP: TCP, a Unix socket, TLS or a tunnel.
+/// The byte stream underneath HTTP: TCP, a Unix socket, TLS or a tunnel.
 ///
 /// Functions take it in a box, so that a program contains HTTP and TLS only once.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// An HTTP/1.1 connection, which takes one request after the other. Dropping it closes it.
+/// An HTTP/1.1 connection, which carries one request at a time. Dropping it closes it.
 #[derive(Debug)]
 pub struct Connection {
     sender: SendRequest<Full<Bytes>>,
@@ -37,11 +37,11 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Speaks HTTP over this stream. It needs a Tokio runtime.
+    /// Starts an HTTP connection over this stream. Requires a Tokio runtime.
     ///
     /// # Errors
     ///
-    /// If the stream fails at once.
+    /// If the stream fails immediately.
     pub async fn over(stream: Box<dyn Stream>) -> hyper::Result<Self> {
         let interim_responses = Arc::new(AtomicUsize::new(0));
         let stream = TokioIo::new(LimitedStream { stream, interim_responses: interim_responses.clone() });
@@ -52,7 +52,7 @@ impl Connection {
         Ok(Self { sender, interim_responses })
     }
 
-    /// Whether the connection takes another request, which it does once the response before was read to its end.
+    /// Returns `true` if the connection can carry another request. The previous response must have been read completely.
     pub async fn is_ready(&mut self) -> bool {
         self.sender.ready().await.is_ok()
     }
@@ -61,7 +61,7 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// If the connection breaks, or the server answers with something else than HTTP.
+    /// If the connection breaks, or the response is not HTTP.
     pub async fn send(&mut self, mut request: Request) -> hyper::Result<Response<Incoming>> {
         let interim_responses = self.interim_responses.clone();
         interim_responses.store(0, Ordering::Relaxed);
@@ -85,7 +85,7 @@ struct LimitedStream {
 impl AsyncRead for LimitedStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if self.interim_responses.load(Ordering::Relaxed) > MOST_INTERIM {
-            let endless = "the server sends interim responses (HTTP 1xx) without end";
+            let endless = "the server sent too many interim responses (HTTP 1xx)";
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, endless)));
         }
         Pin::new(&mut self.stream).poll_read(cx, buffer)

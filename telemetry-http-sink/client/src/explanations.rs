@@ -1,85 +1,142 @@
-//! Why a TLS handshake failed, in words for an operator.
+//! Why a connection or its TLS handshake failed, in words for an operator.
+
+use std::error::Error;
+use std::fmt;
 
 use rustls::{AlertDescription, CertificateError, PeerIncompatible};
 
 /// The beginning of each explanation for a certificate from an unknown authority.
 pub const UNKNOWN_AUTHORITY: &str = "the certificate is not signed by a trusted authority";
 
-/// The explanation if a server rejects a connection without a client certificate.
+/// The text of [`Explanation::client_certificate`].
 pub const CLIENT_CERTIFICATE: &str =
-    "the server asks for a client certificate, which telemetry does not have: let the server make it optional";
+    "the server asks for a client certificate, which telemetry doesn't support. Fix: make client certificates optional";
 
-/// Says why a TLS handshake failed, then a colon and how to fix it. [`Tls::explain`](crate::Tls::explain) knows more about its own handshakes.
+/// The cause of a failure and its fix, displayed as `cause. Fix: fix`.
+///
+/// They are separate values, so that a program can add context to the cause, or suggest a fix in terms of its own options.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Explanation {
+    /// What went wrong, as a lower-case clause.
+    pub cause: String,
+    /// What the operator can do, starting with a verb.
+    pub fix: Option<&'static str>,
+}
+
+impl Explanation {
+    /// Creates an explanation with a fix.
+    #[must_use]
+    pub fn new(cause: impl fmt::Display, fix: &'static str) -> Self {
+        Self { cause: cause.to_string(), fix: Some(fix) }
+    }
+
+    /// Creates an explanation whose cause needs no fix.
+    #[must_use]
+    pub fn without_fix(cause: impl fmt::Display) -> Self {
+        Self { cause: cause.to_string(), fix: None }
+    }
+
+    /// Explains why a server rejected a connection without a client certificate.
+    #[must_use]
+    pub fn client_certificate() -> Self {
+        Self::new(
+            "the server asks for a client certificate, which telemetry doesn't support",
+            "make client certificates optional",
+        )
+    }
+
+    /// Explains a failed TLS handshake. [`Tls::explanation`](crate::Tls::explanation) is more precise for its own handshakes.
+    #[must_use]
+    pub fn of_tls(error: &rustls::Error) -> Self {
+        match error {
+            rustls::Error::InvalidCertificate(error) => Self::of_certificate(error),
+            rustls::Error::InvalidMessage(_) => {
+                Self::new("the server doesn't use TLS on this port", "correct the port or enable TLS on the server")
+            }
+            rustls::Error::AlertReceived(AlertDescription::CertificateRequired) => Self::client_certificate(),
+            rustls::Error::AlertReceived(AlertDescription::UnrecognisedName) => {
+                Self::new("the server doesn't recognize the host name", "correct the host name in the URL")
+            }
+            rustls::Error::AlertReceived(AlertDescription::ProtocolVersion)
+            | rustls::Error::PeerIncompatible(
+                PeerIncompatible::ServerDoesNotSupportTls12Or13
+                | PeerIncompatible::ServerTlsVersionIsDisabledByOurConfig,
+            ) => Self::new("the server supports neither TLS 1.2 nor TLS 1.3", "enable one of them on the server"),
+            // Servers send this alert without a common cipher, and if clients don't support the key of the certificate.
+            rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) | rustls::Error::PeerIncompatible(_) => {
+                Self::new(
+                    "the server offers no supported cipher or key type (expected ECDHE with an RSA, P-256 or P-384 key)",
+                    "change the server's TLS settings",
+                )
+            }
+            rustls::Error::AlertReceived(_) => Self::new("the server rejected the TLS handshake", CHECK_LOG),
+            _ => Self::new("the TLS handshake failed", CHECK_LOG),
+        }
+    }
+
+    fn of_certificate(error: &CertificateError) -> Self {
+        use CertificateError as Cause;
+
+        const OTHER_NAME: &str = "correct the URL or add the host name to the certificate";
+        const REISSUE: &str = "issue a new server certificate";
+
+        match error {
+            Cause::Expired | Cause::ExpiredContext { .. } => Self::new("the certificate has expired", "renew it"),
+            Cause::NotValidYet | Cause::NotValidYetContext { .. } => {
+                Self::new("the certificate is not valid yet", "check the clocks on both machines")
+            }
+            Cause::NotValidForNameContext { expected, presented } => Self::new(
+                format_args!("the certificate is for {}, not {}", certificate_names(presented), expected.to_str()),
+                OTHER_NAME,
+            ),
+            Cause::NotValidForName => Self::new("the certificate doesn't match the host name", OTHER_NAME),
+            error if is_other_authority(error) => Self::new(
+                format_args!("{UNKNOWN_AUTHORITY}, but by a different one with the same name"),
+                "add the issuer's certificate to the endpoint's CA file",
+            ),
+            Cause::UnknownIssuer => Self::new(
+                UNKNOWN_AUTHORITY,
+                "add your private CA to the endpoint's CA file, or configure the server to send its full chain",
+            ),
+            Cause::InvalidPurpose | Cause::InvalidPurposeContext { .. } => {
+                Self::new("the certificate is not valid for servers (expected extendedKeyUsage=serverAuth)", REISSUE)
+            }
+            Cause::Revoked => Self::new("the certificate has been revoked", REISSUE),
+            Cause::UnsupportedSignatureAlgorithmContext { .. }
+            | Cause::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => Self::new(
+                "the certificate's signature algorithm is not supported (expected SHA-256 with an RSA, P-256 or P-384 key)",
+                REISSUE,
+            ),
+            // An error of `rustls-webpki`, which `rustls` does not export.
+            Cause::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
+                Self::new("the certificate is a CA certificate (expected basicConstraints=CA:FALSE)", REISSUE)
+            }
+            _ => Self::new("the certificate or its chain is invalid", REISSUE),
+        }
+    }
+}
+
+const CHECK_LOG: &str = "check the server's log";
+
+impl fmt::Display for Explanation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.fix {
+            Some(fix) => write!(f, "{}. Fix: {fix}", self.cause),
+            None => f.write_str(&self.cause),
+        }
+    }
+}
+
+impl Error for Explanation {}
+
+/// Returns the text of [`Explanation::of_tls`].
 #[must_use]
 pub fn explain(error: &rustls::Error) -> String {
-    let reason = match error {
-        rustls::Error::InvalidCertificate(error) => return explain_certificate(error),
-        rustls::Error::InvalidMessage(_) => "this port does not speak TLS: correct the port, or turn on TLS there",
-        rustls::Error::AlertReceived(AlertDescription::CertificateRequired) => CLIENT_CERTIFICATE,
-        rustls::Error::AlertReceived(AlertDescription::UnrecognisedName) => {
-            "the server does not know this host name: correct it"
-        }
-        rustls::Error::AlertReceived(AlertDescription::ProtocolVersion)
-        | rustls::Error::PeerIncompatible(
-            PeerIncompatible::ServerDoesNotSupportTls12Or13 | PeerIncompatible::ServerTlsVersionIsDisabledByOurConfig,
-        ) => "the server speaks only old versions of TLS: enable TLS 1.2 or 1.3 there",
-        // Servers send this alert without a common cipher, and if clients don't support the key of the certificate.
-        rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) | rustls::Error::PeerIncompatible(_) => {
-            "the server has no cipher or key that telemetry supports: enable ECDHE ciphers there, with an RSA, P-256 or P-384 key"
-        }
-        rustls::Error::AlertReceived(_) => "the server rejected the TLS handshake: look at its log",
-        _ => "the TLS handshake failed: look at the server's log",
-    };
-    reason.to_owned()
+    Explanation::of_tls(error).to_string()
 }
 
-fn explain_certificate(error: &CertificateError) -> String {
-    use CertificateError as Cause;
-
-    let reason = match error {
-        Cause::Expired | Cause::ExpiredContext { .. } => "the certificate has expired: renew it",
-        Cause::NotValidYet | Cause::NotValidYetContext { .. } => {
-            "the certificate is not valid yet: compare the clocks of the two machines"
-        }
-        Cause::NotValidForNameContext { expected, presented } => {
-            return format!(
-                "the certificate is for {}, and not for {}: correct the address, or create a certificate for it",
-                certificate_names(presented),
-                expected.to_str()
-            );
-        }
-        Cause::NotValidForName => {
-            "the certificate is for another name: correct the address, or create a certificate for it"
-        }
-        error if is_other_authority(error) => {
-            return format!(
-                "{UNKNOWN_AUTHORITY}, but by another one with the same name: add its certificate to the endpoint's CA file"
-            );
-        }
-        Cause::UnknownIssuer => {
-            return format!(
-                "{UNKNOWN_AUTHORITY}: if the authority is your own, add its certificate to the endpoint's CA file, or let the \
-                 server send its whole chain"
-            );
-        }
-        Cause::InvalidPurpose | Cause::InvalidPurposeContext { .. } => {
-            "the certificate is not for servers: create one with extendedKeyUsage=serverAuth"
-        }
-        Cause::Revoked => "the certificate was revoked: renew it",
-        Cause::UnsupportedSignatureAlgorithmContext { .. }
-        | Cause::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            "telemetry does not support the signature of the certificate: sign it with SHA-256 by an RSA, P-256 or P-384 key"
-        }
-        // An error of `rustls-webpki`, which `rustls` does not export.
-        Cause::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
-            "the certificate is that of an authority: create one for the server, with basicConstraints=CA:FALSE"
-        }
-        _ => "the certificate or its chain is invalid: create a new one",
-    };
-    reason.to_owned()
-}
-
-/// Whether the certificate names a trusted authority, but was signed with another key. This happens after an authority was created
+/// Returns `true` if the certificate names a trusted authority, but was signed with another key. This happens after an authority was created
 /// again under the same name.
 #[must_use]
 pub fn is_other_authority(error: &CertificateError) -> bool {
@@ -102,7 +159,7 @@ pub fn is_other_authority(error: &CertificateError) -> bool {
 pub fn certificate_names(presented: &[String]) -> String {
     let name = |text: &String| text.trim_end_matches(['"', ')']).rsplit(['"', '(']).next().map(str::to_owned);
     let names: Vec<_> = presented.iter().filter_map(name).collect();
-    if names.is_empty() { "no name".to_owned() } else { names.join(", ") }
+    if names.is_empty() { "no host name".to_owned() } else { names.join(", ") }
 }
 
 #[cfg(test)]
@@ -110,18 +167,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_constant_is_the_text_of_its_explanation() {
+        assert_eq!(Explanation::client_certificate().to_string(), CLIENT_CERTIFICATE);
+    }
+
+    #[test]
     fn a_key_of_another_kind_is_that_of_another_authority() {
         let ecdsa = b"\x06\x08\x2a\x86\x48\xce\x3d\x04\x03\x02";
         let elliptic_key = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01";
         let rsa_key = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01";
         let explained = |key: &[u8]| {
-            explain_certificate(&CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext {
+            Explanation::of_certificate(&CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext {
                 signature_algorithm_id: ecdsa.to_vec(),
                 public_key_algorithm_id: key.to_vec(),
             })
         };
 
-        assert!(explained(rsa_key).starts_with(UNKNOWN_AUTHORITY));
-        assert!(explained(elliptic_key).starts_with("telemetry does not support the signature"));
+        assert!(explained(rsa_key).cause.starts_with(UNKNOWN_AUTHORITY));
+        assert!(explained(elliptic_key).cause.starts_with("the certificate's signature algorithm is not supported"));
     }
 }

@@ -1,4 +1,4 @@
-//! Small files that an operator names. Reading never blocks, and has a size limit.
+//! Reads small configuration files, without blocking and with a size limit.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -6,11 +6,11 @@ use std::path::Path;
 
 use crate::text;
 
-/// Reads a text file without its byte order mark and without line ends after its last line.
+/// Reads a text file without its byte order mark and without trailing line endings.
 ///
 /// # Errors
 ///
-/// If the file is missing, larger than `largest` or not text, or if the path is something else.
+/// If the file is missing, larger than `largest` or not text, or if the path is not a regular file.
 pub fn read(path: &Path, largest: u64) -> io::Result<String> {
     text::lines(&read_bytes(path, largest)?).map(str::to_owned).map_err(io::Error::other)
 }
@@ -28,7 +28,7 @@ pub fn read_value(path: &Path, largest: u64) -> io::Result<String> {
 ///
 /// # Errors
 ///
-/// If the file is missing or larger than `largest`, or if the path is something else.
+/// If the file is missing or larger than `largest`, or if the path is not a regular file.
 pub fn read_bytes(path: &Path, largest: u64) -> io::Result<Vec<u8>> {
     let file = open(path, largest)?;
 
@@ -41,7 +41,7 @@ pub fn read_bytes(path: &Path, largest: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Whether every user of this machine can read the file, and its owner can change that.
+/// Returns `true` if every user on this machine can read the file, and its owner can change that.
 ///
 /// Kubernetes and service managers mount secrets read-only, so their mode can't change.
 #[cfg(unix)]
@@ -55,7 +55,7 @@ pub fn is_exposed(path: &Path) -> bool {
     is_readable && !statvfs(path).is_ok_and(|mount| mount.f_flag.contains(StatVfsMountFlags::RDONLY))
 }
 
-/// Always false on this system, where files have no mode.
+/// Returns `false` on this platform, where files have no mode.
 #[cfg(not(unix))]
 #[must_use]
 pub fn is_exposed(_path: &Path) -> bool {
@@ -66,11 +66,11 @@ pub fn is_exposed(_path: &Path) -> bool {
 ///
 /// # Errors
 ///
-/// If the file is missing or larger than `largest`, or if the path is something else.
+/// If the file is missing or larger than `largest`, or if the path is not a regular file.
 pub fn open(path: &Path, largest: u64) -> io::Result<File> {
     // Opening a pipe can block, and opening a device can have side effects.
     if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::other("it is not a regular file"));
+        return Err(io::Error::other("not a regular file"));
     }
 
     let file = File::open(path)?;
@@ -80,7 +80,7 @@ pub fn open(path: &Path, largest: u64) -> io::Result<File> {
 
 fn check_size(bytes: u64, largest: u64) -> io::Result<()> {
     if bytes > largest {
-        return Err(io::Error::other(format!("it is larger than {}", size(largest))));
+        return Err(io::Error::other(format!("the file is larger than {}", size(largest))));
     }
     Ok(())
 }
@@ -113,9 +113,9 @@ mod tests {
         fs::write(&bytes, b"\xff\xfe").unwrap();
 
         check(&text, 5, Ok("a: b"));
-        check(&text, 4, Err("it is larger than 4 bytes"));
-        check(&bytes, 4096, Err("it is UTF-16: save it as UTF-8"));
-        check(temp.path(), 4096, Err("it is not a regular file"));
+        check(&text, 4, Err("the file is larger than 4 bytes"));
+        check(&bytes, 4096, Err("expected UTF-8, found UTF-16"));
+        check(temp.path(), 4096, Err("not a regular file"));
         assert_eq!(read(&gone, 4096).unwrap_err().kind(), io::ErrorKind::NotFound);
     }
 
@@ -126,9 +126,9 @@ mod tests {
         let large = tempfile::NamedTempFile::new().unwrap();
         large.as_file().set_len(1 << 42).unwrap();
 
-        check(large.path(), 4096, Err("it is larger than 4 KiB"));
-        check(large.path(), 1 << 20, Err("it is larger than 1 MiB"));
-        check(large.path(), 4 << 30, Err("it is larger than 4 GiB"));
+        check(large.path(), 4096, Err("the file is larger than 4 KiB"));
+        check(large.path(), 1 << 20, Err("the file is larger than 1 MiB"));
+        check(large.path(), 4 << 30, Err("the file is larger than 4 GiB"));
     }
 
     #[cfg(unix)]
@@ -139,7 +139,7 @@ mod tests {
         assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
 
         for path in [&pipe, Path::new("/dev/zero"), Path::new("/dev/null")] {
-            check(path, 4096, Err("it is not a regular file"));
+            check(path, 4096, Err("not a regular file"));
         }
     }
 }

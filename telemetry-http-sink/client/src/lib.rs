@@ -1,9 +1,9 @@
 //! HTTP connections for usage telemetry: names, certificates, TLS and HTTP/1.1.
 //!
-//! A connection goes to the server that was named. Nothing here follows a redirect, reads a proxy from the environment, or
-//! retries.
+//! Connections go directly to the given server. This crate never follows redirects, reads proxy settings from the
+//! environment, or retries.
 //!
-//! Linking this crate never changes the TLS of the program around it: see [`Tls`].
+//! Linking this crate never affects the rest of the program's TLS: see [`Tls`].
 
 pub mod cause;
 mod certificates;
@@ -21,7 +21,9 @@ mod tls;
 pub use certificates::{CertificateFormat, RootsError, roots_of_file};
 pub use connection::{Connection, MOST_HEADERS, Request, Stream};
 pub use cryptography::install_provider;
-pub use explanations::{CLIENT_CERTIFICATE, UNKNOWN_AUTHORITY, certificate_names, explain, is_other_authority};
+pub use explanations::{
+    CLIENT_CERTIFICATE, Explanation, UNKNOWN_AUTHORITY, certificate_names, explain, is_other_authority,
+};
 #[cfg(feature = "reqwest")]
 #[expect(deprecated, reason = "programs written for the first release use them")]
 pub use released::{client, tls};

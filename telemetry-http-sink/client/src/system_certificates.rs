@@ -19,9 +19,9 @@ const FILE_VARIABLE: &str = "SSL_CERT_FILE";
 /// The variable that names directories to trust instead of the system's roots.
 const DIRECTORY_VARIABLE: &str = "SSL_CERT_DIR";
 
-/// Returns the roots of this system, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`.
+/// Returns the system's root certificates, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`.
 ///
-/// Decoding them takes milliseconds, so they stay in memory until one of their files changes.
+/// Decoding them takes milliseconds, so they are cached until one of their files changes.
 ///
 /// # Errors
 ///
@@ -290,13 +290,11 @@ mod tests {
         assert_ne!(check(1), second);
 
         let damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
-        for (text, problem) in
-            [("hello", "no certificates in PEM form"), (damaged, "a damaged certificate, number 1: copy it again")]
-        {
+        for (text, problem) in [("hello", "no PEM certificates"), (damaged, "a damaged certificate (number 1)")] {
             fs::write(&other, text).unwrap();
             let places = Places { file: Some(other.clone()), directories: None };
             let error = current(&mut last, places).unwrap_err().to_string();
-            assert_eq!(error, format!("SSL_CERT_FILE names {}, which has {problem}", other.display()));
+            assert_eq!(error, format!("SSL_CERT_FILE points to {}, which contains {problem}", other.display()));
         }
     }
 
@@ -311,7 +309,7 @@ mod tests {
         let error = load(&places).unwrap_err();
 
         let expected = expected.replace("PATH", &path.display().to_string());
-        assert!(error.to_string().starts_with(&format!("{variable} names {expected}")), "{error}");
+        assert!(error.to_string().starts_with(&format!("{variable} points to {expected}")), "{error}");
     }
 
     #[test]
@@ -324,15 +322,15 @@ mod tests {
 
         check(file, Path::new("/no/such.pem"), "PATH, which can't be read: No such file");
         check(directory, Path::new("/no/such"), "PATH, which can't be read: No such file");
-        check(directory, temp.path(), "PATH, which has no certificates in PEM form");
+        check(directory, temp.path(), "PATH, which contains no PEM certificates");
 
         fs::File::create(&sparse).unwrap().set_len(8 << 30).unwrap();
         assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-        check(file, &sparse, "PATH, which can't be read: it is larger than 1 MiB");
+        check(file, &sparse, "PATH, which can't be read: the file is larger than 1 MiB");
         for path in [pipe.as_path(), Path::new("/dev/zero"), temp.path()] {
-            check(file, path, "PATH, which can't be read: it is not a regular file");
+            check(file, path, "PATH, which can't be read: not a regular file");
         }
-        check(directory, temp.path(), "PATH, which has no certificates in PEM form");
+        check(directory, temp.path(), "PATH, which contains no PEM certificates");
     }
 
     #[test]

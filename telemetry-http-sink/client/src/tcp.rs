@@ -17,7 +17,7 @@ use crate::Stream;
 pub const LOOPBACK: [SocketAddr; 2] =
     [SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0), SocketAddr::new(IpAddr::V6(Ipv6Addr::LOCALHOST), 0)];
 
-/// Finds the addresses of the host of this URL. Only a name other than `localhost` needs `lookup`.
+/// Resolves the host of a URL. `lookup` is called only for names other than `localhost`.
 ///
 /// # Errors
 ///
@@ -36,14 +36,14 @@ where
         None => Vec::new(),
     };
     if addresses.is_empty() {
-        return Err(io::Error::other("it has no address"));
+        return Err(io::Error::other("the host name has no IP address"));
     }
 
     let port = url.port_or_known_default().unwrap_or_default();
     Ok(addresses.into_iter().map(|address| SocketAddr::new(address, port)).collect())
 }
 
-/// Asks the system's resolver.
+/// Looks up a name with the system's resolver.
 ///
 /// # Errors
 ///
@@ -62,7 +62,7 @@ pub async fn lookup(name: String) -> io::Result<Vec<IpAddr>> {
 ///
 /// # Errors
 ///
-/// Why the first address failed, if all did.
+/// If all addresses fail. The error is that of the first one.
 pub async fn connect(addresses: &[SocketAddr], deadline: Instant) -> io::Result<TcpStream> {
     let mut first_error = None;
 
@@ -73,12 +73,12 @@ pub async fn connect(addresses: &[SocketAddr], deadline: Instant) -> io::Result<
         let error = match timeout(share, open(*address)).await {
             Ok(Ok(stream)) => return Ok(stream),
             Ok(Err(error)) => error,
-            Err(_elapsed) => io::Error::new(io::ErrorKind::TimedOut, "no answer in time"),
+            Err(_elapsed) => io::Error::new(io::ErrorKind::TimedOut, "timed out"),
         };
         first_error.get_or_insert(error);
     }
 
-    Err(first_error.unwrap_or_else(|| io::Error::other("it has no address")))
+    Err(first_error.unwrap_or_else(|| io::Error::other("the host name has no IP address")))
 }
 
 /// The same as [`connect`].

@@ -1,42 +1,42 @@
-//! Reads text as people save and paste it in files and variables.
+//! Parses text from files and environment variables, tolerating byte order marks and line endings.
 
 use std::borrow::Cow;
 
-/// Why a file or a variable holds no usable text.
+/// The reason why a file or an environment variable has no usable text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TextError {
-    /// It is UTF-16, as Windows tools save it.
-    #[error("it is UTF-16: save it as UTF-8")]
+    /// The text is UTF-16, which some Windows tools write.
+    #[error("expected UTF-8, found UTF-16")]
     Utf16,
-    /// It has another encoding, or is no text.
-    #[error("it is not UTF-8: save it as UTF-8")]
+    /// The data has another encoding, or is not text.
+    #[error("expected UTF-8 text")]
     NotUtf8,
     /// A value has more than one line.
-    #[error("it has more than one line: remove the others")]
+    #[error("expected a single line")]
     SeveralLines,
-    /// It has an invisible character.
-    #[error("it has a control character in line {line}: remove it")]
+    /// The text contains a control character.
+    #[error("unexpected control character on line {line}")]
     ControlCharacter {
-        /// Counted from 1.
+        /// The line number, starting at 1.
         line: usize,
     },
 }
 
-/// Returns text of any number of lines, without a byte order mark and without line ends after the last line.
+/// Returns text of any number of lines, without a byte order mark and without line endings after the last line.
 ///
 /// # Errors
 ///
-/// If it is not UTF-8, or has control characters besides tabs and line ends.
+/// If it is not UTF-8, or has control characters besides tabs and line endings.
 pub fn lines(bytes: &[u8]) -> Result<&str, TextError> {
     without_control_characters(decode(bytes)?, |character| matches!(character, '\t' | '\r' | '\n'))
 }
 
-/// Returns one value, such as a password, without a byte order mark and without line ends after it.
+/// Returns one value, such as a password, without a byte order mark and without line endings after it.
 ///
 /// # Errors
 ///
-/// If it is not UTF-8, or has control characters, which include tabs and line ends.
+/// If it is not UTF-8, or has control characters, which include tabs and line endings.
 pub fn value(bytes: &[u8]) -> Result<&str, TextError> {
     let value = decode(bytes)?;
     if value.contains('\n') {
@@ -45,7 +45,7 @@ pub fn value(bytes: &[u8]) -> Result<&str, TextError> {
     without_control_characters(value, |_| false)
 }
 
-/// Reads a URL as people write it. `HOST:PORT` means `http://HOST:PORT`; blanks and line ends around it don't count.
+/// Normalizes a URL. `HOST:PORT` means `http://HOST:PORT`; surrounding whitespace is ignored.
 #[must_use]
 pub fn http_address(text: &str) -> Cow<'_, str> {
     let text = trim(text);
@@ -57,7 +57,7 @@ pub fn http_address(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Removes a byte order mark, blanks and line ends around a URL.
+/// Removes a byte order mark and surrounding whitespace from a URL.
 #[must_use]
 pub fn trim(text: &str) -> &str {
     text.trim_matches(|character: char| character.is_whitespace() || character == '\u{feff}')

@@ -14,13 +14,13 @@ use tokio_rustls::TlsConnector;
 use url::{Host, Url};
 
 use crate::connection::Stream;
-use crate::explanations::{CLIENT_CERTIFICATE, explain};
+use crate::explanations::Explanation;
 use crate::{cause, cryptography, tcp};
 
-/// TLS 1.2 or 1.3 to the host of one URL, whose certificate is always checked.
+/// A TLS 1.2 or 1.3 client for one host. It always verifies the host's certificate.
 ///
-/// Its cryptography is the one that the program installed for `rustls`, or else the one that the program's `rustls` was built
-/// with, or else Graviola. So this crate turns on none of the features of `rustls` that choose it, and installs nothing.
+/// It uses the `rustls` crypto provider that the program installed, or else the one that `rustls` was built with, or else
+/// Graviola. This crate therefore doesn't enable any provider feature of `rustls`, and installs nothing.
 pub struct Tls {
     config: Arc<ClientConfig>,
     /// `None` if the URL has no host that a certificate can name.
@@ -28,36 +28,44 @@ pub struct Tls {
     requests: Arc<CertificateRequests>,
 }
 
-/// Checks that this program has TLS for this processor.
+/// Checks that this program supports TLS on this processor.
 ///
 /// # Errors
 ///
-/// If it has not. Each later connection with TLS would fail.
+/// If it doesn't, in which case every TLS connection would fail.
 pub fn check_tls() -> Result<(), TlsError> {
     config(RootCertStore::empty().into()).map(drop)
 }
 
-/// Why there is no TLS.
+/// The reason why TLS is unavailable. Convert it to an [`Explanation`] for the fix.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TlsError {
-    /// The program has no cryptography that runs on this processor.
-    #[error(
-        "this program has no TLS for this processor: build it with the feature `ring` of its telemetry crates, or install a \
-         `CryptoProvider` of `rustls` before telemetry starts"
-    )]
+    /// The program has no crypto provider that runs on this processor.
+    #[error("this build doesn't support TLS on this processor")]
     NoCryptography,
-    /// The cryptography that the program installed does not fit.
-    #[error("the TLS cryptography that this program installed can't be used: {0}")]
+    /// The crypto provider that the program installed is unusable.
+    #[error("can't use this program's TLS crypto provider: {0}")]
     Unusable(#[from] rustls::Error),
 }
 
+impl From<TlsError> for Explanation {
+    fn from(error: TlsError) -> Self {
+        match error {
+            TlsError::NoCryptography => {
+                Self::new(error, "use a build with the `ring` feature, or one that installs a `rustls` crypto provider")
+            }
+            TlsError::Unusable(_) => Self::without_fix(error),
+        }
+    }
+}
+
 impl Tls {
-    /// Trusts certificates that these roots have signed, for the host of this URL.
+    /// Creates a client for the URL's host that trusts these root certificates.
     ///
     /// # Errors
     ///
-    /// If the program has no usable cryptography.
+    /// If the program has no usable crypto provider.
     pub fn new(url: &Url, roots: Arc<RootCertStore>) -> Result<Self, TlsError> {
         let requests = Arc::new(CertificateRequests::default());
         let mut config = config(roots)?;
@@ -83,8 +91,8 @@ impl Tls {
         ClientConfig::clone(&self.config)
     }
 
-    /// Whether the server has asked for a client certificate, which telemetry does not have. A server that requires one can close
-    /// the connection, or respond with an HTTP error.
+    /// Returns `true` if the server has asked for a client certificate, which telemetry doesn't support. A server that requires
+    /// one may close the connection or respond with an HTTP error.
     #[must_use]
     pub fn wants_client_certificate(&self) -> bool {
         self.requests.0.load(Ordering::Relaxed)
@@ -97,21 +105,28 @@ impl Tls {
         None
     }
 
-    /// Says why a handshake failed, then a colon and how to fix it.
+    /// Explains why a handshake failed.
     #[must_use]
-    pub fn explain(&self, error: &rustls::Error) -> String {
-        match error {
-            rustls::Error::InvalidCertificate(_) => explain(error),
-            _ if self.wants_client_certificate() => CLIENT_CERTIFICATE.to_owned(),
-            _ => explain(error),
+    pub fn explanation(&self, error: &rustls::Error) -> Explanation {
+        let is_of_certificate = matches!(error, rustls::Error::InvalidCertificate(_));
+        if self.wants_client_certificate() && !is_of_certificate {
+            return Explanation::client_certificate();
         }
+        Explanation::of_tls(error)
     }
 
-    /// Does the handshake over this stream, and returns the encrypted stream.
+    /// Returns the text of [`explanation`](Self::explanation).
+    #[must_use]
+    pub fn explain(&self, error: &rustls::Error) -> String {
+        self.explanation(error).to_string()
+    }
+
+    /// Performs the handshake over this stream, and returns the encrypted stream.
     ///
     /// # Errors
     ///
-    /// If the stream breaks, or the other side shows a wrong certificate or speaks no TLS: then the cause is a [`rustls::Error`].
+    /// If the stream fails, or the server has an invalid certificate or doesn't use TLS. In the last two cases, the cause is
+    /// a [`rustls::Error`].
     pub async fn over(&self, stream: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
         let name = self.name.clone().ok_or_else(|| io::Error::other(InvalidDnsNameError))?;
         let connector = TlsConnector::from(Arc::clone(&self.config));
@@ -119,7 +134,7 @@ impl Tls {
     }
 }
 
-/// Whether the server at the other end of this stream speaks TLS, with any certificate. It gets no request.
+/// Returns `true` if the server at the other end of the stream uses TLS, with any certificate. No request is sent.
 pub async fn speaks_tls(url: &Url, stream: Box<dyn Stream>, deadline: Instant) -> bool {
     // Without roots no certificate is valid, so each handshake ends with an error.
     let Ok(tls) = Tls::new(url, Arc::new(RootCertStore::empty())) else { return false };

@@ -46,14 +46,14 @@ fn statuses_mean_the_same() {
     let cases = [
         (Answer::status(200), "sent: HTTP 200"),
         (Answer::status(204), "sent: HTTP 204"),
-        (Answer::status(400), "refused: HTTP 400: look at the server's log"),
-        (Answer::status(401), "refused: HTTP 401: the endpoint's header file may need a valid token"),
-        (Answer::status(404), "refused: HTTP 404: correct the path of the endpoint, which is /"),
+        (Answer::status(400), "refused: HTTP 400. Fix: check the server's log"),
+        (Answer::status(401), "refused: HTTP 401. Fix: put a valid token in the endpoint's header file"),
+        (Answer::status(404), "refused: HTTP 404. Fix: correct the endpoint's path (currently /)"),
         (Answer::status(410), "gone: HTTP 410"),
         (Answer::status(413), "too large: HTTP 413"),
         (Answer::json(r#"{"error": "no valid field"}"#).with_status(422), "refused: HTTP 422: no valid field"),
-        (Answer::status(429).with_header("retry-after", "7"), "busy for 7 s: HTTP 429: look at the server's log"),
-        (Answer::status(503), "busy: HTTP 503: look at the server's log"),
+        (Answer::status(429).with_header("retry-after", "7"), "busy for 7 s: HTTP 429. Fix: check the server's log"),
+        (Answer::status(503), "busy: HTTP 503. Fix: check the server's log"),
     ];
 
     for client in CLIENTS {
@@ -80,7 +80,8 @@ fn no_redirect_is_followed() {
             collector.answering_with(vec![Answer::status(status).with_header("location", &elsewhere.url())]);
 
             let expected = format!(
-                "refused: HTTP {status} redirects to {}, which is not followed: set that endpoint if it is right",
+                "refused: HTTP {status}: redirected to {}, but redirects are not followed. Fix: change the endpoint \
+                 if you trust that location",
                 elsewhere.url()
             );
             assert_eq!(attempt(&endpoint), expected, "{client:?}");
@@ -101,7 +102,7 @@ fn connecting_has_a_time_limit() {
 
         // The fix differs, because `reqwest` does not say which step of connecting took too long.
         let result = attempt_within(SHORT_CONNECTION, &endpoint);
-        assert!(result.starts_with("unreachable: no answer in time: "), "{client:?}: {result}");
+        assert!(result.starts_with("unreachable: timed out. Fix: "), "{client:?}: {result}");
     }
 }
 

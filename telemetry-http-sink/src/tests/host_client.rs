@@ -62,7 +62,7 @@ fn failures_of_the_hosts_client_have_the_same_reasons() {
     let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
     let trusted = reqwest::Certificate::from_pem(&fs::read(authority.file()).unwrap()).unwrap();
     let outcome = report(endpoint(&expired.url(), reqwest::Client::builder().tls_certs_only([trusted]))).outcome;
-    assert!(outcome.ends_with(": the certificate has expired: renew it"), "{outcome}");
+    assert!(outcome.ends_with(": the certificate has expired. Fix: renew it"), "{outcome}");
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn only_the_hosts_client_connects() {
     assert_eq!(endpoint.ask().unwrap(), ReceiverAnswer::Unknown);
 
     let proxied = endpoint.proxy(HttpProxy::parse(&listener.url()).unwrap());
-    assert!(report(proxied).outcome.ends_with("has its own CA file and proxy: set them there"));
+    assert!(report(proxied).outcome.ends_with("the application's HTTP client. Fix: configure them on that client"));
     assert_eq!(listener.connections(), 0);
 }
 
@@ -92,5 +92,5 @@ fn the_hosts_client_says_that_a_lookup_failed() {
     let builder = reqwest::Client::builder().dns_resolver(std::sync::Arc::new(Unknown));
 
     let result = attempt(&endpoint("https://telemetry.example.com", builder));
-    assert!(result.starts_with("unreachable: its name can't be resolved (no such name): "), "{result}");
+    assert!(result.starts_with("unreachable: can't resolve the host name (no such name). "), "{result}");
 }

@@ -32,7 +32,7 @@ mod with_reqwest {
 
 use std::time::Duration;
 
-use telemetry_core::{DeliverError, Identifier, OpenError};
+use telemetry_core::{DeliverError, Identifier};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
@@ -40,7 +40,7 @@ use crate::answer::Attempt;
 use crate::client::Client;
 use crate::cloud_event::CloudEvent;
 use crate::http_client::HttpClient;
-use crate::{HttpEndpoint, HttpSink};
+use crate::{Explanation, HttpEndpoint, HttpSink};
 
 const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
 
@@ -62,10 +62,10 @@ const LONG_DEADLINES: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt:
 const SHORT_CONNECTION: Deadlines = Deadlines { connection: SHORT_TIMEOUT, attempt: LONG_TIMEOUT };
 const SHORT_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: SHORT_TIMEOUT };
 
-const NOT_HTTP: &str = "the response is not HTTP/1.1, or its head is too large";
+const NOT_HTTP: &str = "the response is not valid HTTP/1.1, or its headers are too large";
 
 /// How to fix a failed connection.
-const START: &str = ": start the server, open the firewall, or correct the address";
+const START: &str = ". Fix: start the server, open the firewall or correct the URL";
 
 /// The result of an attempt that the core cancels.
 const CUT_OFF: &str = "cut off";
@@ -89,7 +89,7 @@ fn attempt_within(deadlines: Deadlines, endpoint: &HttpEndpoint) -> String {
     attempt_by(client, deadlines.attempt, BODY)
 }
 
-fn attempt_by(client: Result<Client, OpenError>, deadline: Duration, body: &str) -> String {
+fn attempt_by(client: Result<Client, Explanation>, deadline: Duration, body: &str) -> String {
     let client = match client {
         Ok(client) => client,
         Err(error) => return format!("not opened: {error}"),

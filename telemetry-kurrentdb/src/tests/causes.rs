@@ -7,7 +7,7 @@ use telemetry_testkit::{Authority, Certificate, Flaw, Listener, ReservedPort, St
 
 use super::*;
 
-const OTHER_AUTHORITY: &str = "the node's certificate is not signed by an authority in its CA file";
+const OTHER_AUTHORITY: &str = "the node's certificate is not signed by a CA in the CA file";
 
 /// Asserts that a node can't be read. Its fields are absent with `cause`, and its error is `detailed`.
 #[track_caller]
@@ -30,25 +30,21 @@ fn trusting(authority: &Authority, node: &SimulatedNode) -> Node {
 #[test]
 fn a_node_with_an_invalid_certificate_gets_no_request() {
     let authority = Authority::new().unwrap();
-    let unsigned = format!("the node's certificate is not signed by an authority in {}", authority.file().display());
-    let expired = "the node's certificate has expired: renew it";
-    let early = "the node's certificate is not valid yet: compare the clocks of the two machines";
-    let other_name = "the node's certificate is for another name";
+    let unsigned = format!("the node's certificate is not signed by a CA in {}", authority.file().display());
+    let expired = "the node's certificate has expired";
+    let early = "the node's certificate is not valid yet";
+    let other_name = "the node's certificate doesn't match its host name";
     let invalid = "the node's certificate is invalid";
 
     for (flaw, cause, detailed) in [
-        (Flaw::WrongName, other_name, "the node's certificate is for elsewhere.example, and not for 127.0.0.1"),
-        (Flaw::NoName, other_name, "the node's certificate is for no name, and not for 127.0.0.1"),
+        (Flaw::WrongName, other_name, "the node's certificate is for elsewhere.example, not 127.0.0.1"),
+        (Flaw::NoName, other_name, "the node's certificate is for no host name, not 127.0.0.1"),
         (Flaw::Expired, expired, expired),
         (Flaw::NotYetValid, early, early),
         (Flaw::SelfSigned, OTHER_AUTHORITY, &unsigned),
         (Flaw::MissingIntermediate, OTHER_AUTHORITY, &unsigned),
-        (Flaw::TooLongChain, invalid, "the certificate or its chain is invalid: create a new one"),
-        (
-            Flaw::OfAuthority,
-            invalid,
-            "the certificate is that of an authority: create one for the server, with basicConstraints=CA:FALSE",
-        ),
+        (Flaw::TooLongChain, invalid, "the certificate or its chain is invalid"),
+        (Flaw::OfAuthority, invalid, "the certificate is a CA certificate (expected basicConstraints=CA:FALSE)"),
     ] {
         let node = encrypted(authority.certificate(flaw).unwrap());
 
@@ -62,7 +58,7 @@ fn another_authority_with_the_same_name_is_not_trusted() {
     let authority = Authority::new().unwrap();
     let node = encrypted(authority.again().unwrap().certificate(Flaw::None).unwrap());
 
-    let detailed = format!("the node's certificate is not signed by an authority in {}", authority.file().display());
+    let detailed = format!("the node's certificate is not signed by a CA in {}", authority.file().display());
     check_unreadable(trusting(&authority, &node), OTHER_AUTHORITY, &detailed);
 }
 
@@ -70,8 +66,7 @@ fn another_authority_with_the_same_name_is_not_trusted() {
 fn a_private_authority_needs_the_ca_file() {
     let node = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
 
-    let cause =
-        "the node's certificate is not signed by an authority of this machine: if it is your own, set the CA file";
+    let cause = "the node's certificate is not signed by a CA that this system trusts";
     check_unreadable(as_admin(&node), cause, cause);
 }
 
@@ -87,22 +82,22 @@ fn each_report_reads_the_ca_file() {
     check(&report_again(&node), &[("version", "\"23.10.0.0\"")]);
 
     fs::write(trusted.file(), "").unwrap();
-    check(&report_again(&node), &[("version", "absent: the CA file of the node has no usable certificates")]);
+    check(&report_again(&node), &[("version", "absent: the node's CA file has no usable certificates")]);
 }
 
 #[test]
 fn an_unusable_ca_file_is_an_error_at_once() {
     let empty = tempfile::NamedTempFile::new().unwrap();
     let error = crate::Authority::of_file(empty.path()).unwrap_err().to_string();
-    assert!(error.ends_with("has no certificates in PEM form"), "{error}");
+    assert!(error.ends_with("contains no PEM certificates"), "{error}");
 
     let error = crate::Authority::of_file("/none".as_ref()).unwrap_err().to_string();
-    assert_eq!(error, format!("the CA file /none can't be read: {}", file_not_found()));
+    assert_eq!(error, format!("can't read the CA file /none: {}", file_not_found()));
 }
 
 #[test]
-fn the_wrong_scheme_has_a_fix() {
-    let use_https = "the node speaks TLS: give its address with https://";
+fn the_wrong_scheme_is_named() {
+    let use_https = "the node uses TLS, but its URL starts with http://";
     let with_tls = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
     check_unreadable(at(&with_tls.url().replace("https", "http")), use_https, use_https);
 
@@ -115,7 +110,7 @@ fn the_wrong_scheme_has_a_fix() {
     ]);
     check_unreadable(at(&web_server.unwrap().url()), use_https, use_https);
 
-    let use_http = "the node does not speak TLS: give its address with http://";
+    let use_http = "the node doesn't use TLS, but its URL starts with https://";
     let without_tls = loaded().start().unwrap();
     check_unreadable(at(&without_tls.url().replace("http", "https")), use_http, use_http);
 }
@@ -127,23 +122,23 @@ fn missing_sockets_have_precise_causes() {
     let path = directory.path().join("eventstore.sock");
     let url = format!("unix:{}", path.display());
 
-    let missing = "the node's socket does not exist";
-    let fix = "the node creates it only with `EnableUnixSocket: true`, and not in memory";
-    check_unreadable(at(&url), missing, &format!("{missing}: {fix}"));
+    let missing = "the node's socket doesn't exist";
+    let fix = "it requires `EnableUnixSocket: true` and an on-disk database";
+    check_unreadable(at(&url), missing, &format!("{missing}; {fix}"));
 
     fs::write(&path, "").unwrap();
-    let no_socket = "the path of the node's socket is not a socket";
+    let no_socket = "the node's socket path is not a socket";
     check_unreadable(at(&url), no_socket, no_socket);
 }
 
 #[test]
 fn missing_nodes_have_precise_causes() {
-    let refused = "nothing listens at the node's address";
-    check_unreadable(at(&ReservedPort::new().unwrap().url()), refused, refused);
+    let refused = "the connection to the node was refused";
+    check_unreadable(at(&ReservedPort::new().unwrap().url()), refused, "connection refused");
 
     // No resolver is asked for a name whose first label is longer than 63 letters.
     let unknown = report(at(&format!("http://{}.invalid:1", "a".repeat(64))));
-    check(&unknown, &[("version", "absent: the node's name can't be resolved")]);
+    check(&unknown, &[("version", "absent: can't resolve the node's host name")]);
 }
 
 #[test]
@@ -157,11 +152,11 @@ fn wrong_credentials_are_sent_once_for_each_report() {
     let requests_before = simulated.requests().len();
 
     fs::write(&path, "wrong").unwrap();
-    check(&report_again(&node), &[("version", "absent: the node refused the user name or the password")]);
+    check(&report_again(&node), &[("version", "absent: the node rejected the credentials")]);
     assert_eq!(simulated.requests().len(), requests_before + 1);
 
     fs::remove_file(&path).unwrap();
-    check(&report_again(&node), &[("version", "absent: the password file can't be read")]);
+    check(&report_again(&node), &[("version", "absent: can't read the password file")]);
     assert_eq!(simulated.requests().len(), requests_before + 1);
 
     let error = node.read_error().unwrap().to_string();
@@ -178,15 +173,15 @@ fn unexpected_responses_to_the_first_request_are_named() {
         node.read_error().map(|error| error.to_string())
     };
 
-    assert_eq!(read_error(PATIENT, Answer::status(500)).unwrap(), "it answered /info with status 500");
+    assert_eq!(read_error(PATIENT, Answer::status(500)).unwrap(), "/info returned HTTP 500");
     assert_eq!(
         read_error(PATIENT, Answer::status(302)).unwrap(),
-        "it answered /info with status 302, which no node returns: check the address"
+        "/info returned HTTP 302, so this doesn't appear to be a node"
     );
     assert_eq!(
         read_error(PATIENT, Answer::json("[")).unwrap(),
-        "its answer to /info is not that of a node: check the address"
+        "/info returned an unexpected response, so this doesn't appear to be a node"
     );
-    assert_eq!(read_error(IMPATIENT, Answer::never()).unwrap(), "it gave no answer within 4 s");
+    assert_eq!(read_error(IMPATIENT, Answer::never()).unwrap(), "no response within 4 s");
     assert_eq!(read_error(PATIENT, Answer::json("{}")), None);
 }

@@ -15,15 +15,15 @@ const FIELD: &str = "database.firstEpochId";
 /// The value in the own report of [`default_node`].
 const OWN_ID: &str = "\"2be19932-4e99-4674-8b7e-a8694c54b46e\"";
 
-const REFUSED: &str = "absent: the node refused /event_store.client.streams.Streams/Read, which needs a user in $admins, \
-                       or one who may read the stream $epoch-information";
-const NO_EPOCH: &str = "absent: the node has no epoch yet: wait until its cluster has elected a leader";
-const NO_STREAM: &str = "absent: this node has no stream $epoch-information, so its database has no identifier";
-const BROKEN_OFF: &str = "absent: the gRPC call was broken off twice: look at the log of the node, and of any proxy";
+const REFUSED: &str = "absent: access denied to /event_store.client.streams.Streams/Read, which requires a user in \
+                       $admins or read access to the $epoch-information stream";
+const NO_EPOCH: &str = "absent: the node has no epoch until its cluster elects a leader";
+const NO_STREAM: &str = "absent: the node has no $epoch-information stream, so its database has no identifier";
+const BROKEN_OFF: &str = "absent: the gRPC call was interrupted twice; check the node and proxy logs";
 const NO_GRPC: &str =
-    "absent: gRPC does not reach the node: let the proxy in front of it pass HTTP/2, or connect to the node directly";
-const CUT_SHORT: &str = "absent: the answer over gRPC was cut short: look at the log of the node, and of any proxy";
-const UNEXPECTED: &str = "absent: the answer over gRPC is not an epoch: connect to the node directly";
+    "absent: can't reach the node over gRPC; configure its proxy to pass HTTP/2, or connect to the node directly";
+const CUT_SHORT: &str = "absent: the gRPC response was truncated; check the node and proxy logs";
+const UNEXPECTED: &str = "absent: the gRPC response doesn't contain an epoch; connect to the node directly";
 
 fn default_node() -> NodeBuilder {
     SimulatedNode::recorded("25.0/defaults")
@@ -87,8 +87,7 @@ fn a_default_node_gets_the_recorded_request_once() {
 
 #[test]
 fn each_recorded_response_gives_the_nodes_own_value_or_a_cause() {
-    let wrong_password =
-        "absent: the node refused the user name or the password over gRPC: correct them, also in a proxy";
+    let wrong_password = "absent: the node or its proxy rejected the credentials for gRPC";
 
     for release in ["23.10", "26.1"] {
         let calls = GrpcCall::all(release).unwrap();
@@ -132,9 +131,9 @@ fn a_missing_right_is_one_message() {
     check_field(&report_again(&node), REFUSED);
     report_again(&node);
 
-    let expected = "The node refuses /event_store.client.streams.Streams/Read to this user: it needs a user in $admins, or \
-                    one who may read the stream $epoch-information. Absent without it: database.firstEpochId";
-    let refusals: Vec<_> = messages.try_iter().filter(|message| message.contains("refuses")).collect();
+    let expected = "Access denied to /event_store.client.streams.Streams/Read, which requires a user in $admins or \
+                    read access to the $epoch-information stream. Omitted from reports: database.firstEpochId";
+    let refusals: Vec<_> = messages.try_iter().filter(|message| message.contains("Access denied")).collect();
     assert_eq!(refusals, [expected]);
 }
 
@@ -157,7 +156,7 @@ fn the_call_follows_if_atom_pub_turns_out_to_be_missing() {
     let node = Arc::new(at(&simulated.url()));
     report_again(&node);
 
-    let hidden = CollectError::NotThere("/streams/%24epoch-information is still empty, or behind a proxy");
+    let hidden = CollectError::NotThere("/streams/%24epoch-information is still empty or is blocked by a proxy");
     assert_eq!(found(&node, EPOCH), [Found::Not(hidden)]);
     assert_eq!(found(&node, READ_STREAM), [Found::Read]);
 }
@@ -182,9 +181,7 @@ fn transient_failures() -> Vec<(Answer, String)> {
 }
 
 fn status_of_proxy(status: u16) -> String {
-    format!(
-        "absent: a proxy answered the gRPC call with status {status}: look at the log of the proxy, and of the node"
-    )
+    format!("absent: a proxy returned HTTP {status} for the gRPC call; check the node and proxy logs")
 }
 
 #[test]
@@ -292,7 +289,7 @@ fn only_a_node_without_a_leader_is_told_to_wait_for_one() {
 fn a_call_without_a_response_ends_in_time() {
     let node = default_node().hanging(READ_STREAM).start().unwrap();
 
-    let late = "absent: gRPC gave no answer in time: look at the log of the node, and of any proxy";
+    let late = "absent: the gRPC call timed out; check the node and proxy logs";
     check_field(&report(within(SHORT, at(&node.url()))), late);
     node.wait_until_left(MINUTE).unwrap();
 }
@@ -308,8 +305,7 @@ fn a_response_that_is_cut_short_gives_no_value() {
 
 #[test]
 fn a_large_response_is_cut_off() {
-    let too_large =
-        "absent: the answer over gRPC has more than 64 KiB, which no epoch has: connect to the node directly";
+    let too_large = "absent: the gRPC response is larger than 64 KiB; connect to the node directly";
     check_answer(successful(vec![0; 1024 * 1024]), too_large);
 }
 
@@ -319,9 +315,9 @@ fn other_responses_have_a_cause_without_text_of_the_node() {
     let compressed = [&[1], &body[1..]].concat();
     let failed_at_its_end = Answer::status(200).with_body(body).with_trailer("grpc-status", "13");
 
-    check_answer(failed("14"), "absent: the node is not ready for gRPC: wait until it has started");
-    check_answer(failed("2"), "absent: gRPC answered with status 2: look at the log of the node");
-    check_answer(failed_at_its_end, "absent: gRPC answered with status 13: look at the log of the node");
+    check_answer(failed("14"), "absent: the node is not ready for gRPC calls yet");
+    check_answer(failed("2"), "absent: the call failed with gRPC status 2; check the node's log");
+    check_answer(failed_at_its_end, "absent: the call failed with gRPC status 13; check the node's log");
     check_answer(Answer::status(403), REFUSED);
     check_answer(successful(compressed), UNEXPECTED);
     check_answer(successful([0, 0, 0, 0, 2, 0xff, 0xff]), UNEXPECTED);

@@ -6,15 +6,15 @@ use telemetry_testkit::{Authority, Flaw, ReservedPort};
 use super::*;
 
 const DENIED: Consent = Consent::unknown(
-    "since this user can't read whether the node is opted out: set one in $ops, or ignore the node's opt-out",
+    "since this user can't read the node's opt-out setting. Fix: connect as a user in $ops, or ignore the node's opt-out",
 );
 const HIDDEN: Consent = Consent::unknown(
-    "since the node did not say whether it is opted out: restore access to its /info/options, or ignore the node's opt-out",
+    "since the node's opt-out setting can't be read. Fix: restore access to /info/options, or ignore the node's opt-out",
 );
 const UNREADABLE: Consent =
-    Consent::unknown("since the node did not say whether it is opted out: restore access to its /info/options");
+    Consent::unknown("since the node's opt-out setting can't be read. Fix: restore access to /info/options");
 const UNKNOWN_FOR_NOW: Consent = Consent::unknown_for_now(
-    "since the node did not say whether it is opted out: the report is made as soon as it does",
+    "since the node's opt-out setting can't be read yet; the report will be collected as soon as it can",
 );
 
 /// Returns the consent of a host that honours the opt-out of this node.
@@ -69,11 +69,12 @@ fn an_unreadable_node_does_not_grant_consent() {
     let other_server = loaded().answering(OPTIONS, Answer::status(404)).answering("/info", Answer::status(404));
     assert_eq!(consent(as_admin(&other_server.start().unwrap())), UNREADABLE, "another server");
 
-    let wrong = Consent::unknown("since the node refused the user name or the password: correct them, and restart");
+    let wrong = Consent::unknown("since the node rejected the credentials. Fix: correct them and restart");
     assert_eq!(consent(as_user(&loaded().secured().start().unwrap(), "admin", "wrong")), wrong);
 
     let proxy = loaded().answering("/info", Answer::status(401)).start().unwrap();
-    let login = Consent::unknown("since a proxy in front of the node wants a user and a password: set them");
+    let login =
+        Consent::unknown("since a proxy in front of the node requires credentials. Fix: set a user name and password");
     assert_eq!(consent(at(&proxy.url())), login);
     assert_eq!(proxy.requests().len(), 1);
 

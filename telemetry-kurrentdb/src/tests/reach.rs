@@ -25,7 +25,7 @@ fn a_socket_grants_all_rights_without_a_user() {
     assert!(!node.requests().iter().any(Request::has_credentials));
 
     drop(node);
-    check(&report(at(&address)), &[("version", "absent: nothing listens at the node's address")]);
+    check(&report(at(&address)), &[("version", "absent: the connection to the node was refused")]);
 }
 
 /// Lets a process run on one core only. `None` is this thread. Returns the number of cores before.
@@ -58,7 +58,7 @@ fn an_unknown_core_count_has_the_cause_of_the_unreadable_statistics() {
 
     let cores = value(&report(at(&node.url())), "environment.coreCount");
 
-    let refused = "absent: the node refused /stats?group=false, which needs a user";
+    let refused = "absent: access denied to /stats?group=false, which requires an authenticated user";
     // Outside of containers, this machine's cores count.
     assert!(cores == refused || cores.parse::<u32>().is_ok(), "{cores}");
 }
@@ -94,11 +94,11 @@ fn a_node_shares_this_machine_by_its_address_or_as_its_operator_says() {
     let elsewhere = || at(&node.url().replace("127.0.0.1", "0.0.0.0"));
     let processor = |node| value(&report(node), "environment.processorArchitecture");
 
-    let not_here = "absent: the node is not on this machine by its address; if it is, its operator can say so";
+    let not_here = "absent: the node's URL is not local, and the node is not configured as running on this machine";
     assert_eq!(processor(elsewhere()), not_here);
     assert!(!processor(elsewhere().on_this_machine()).starts_with("absent"));
 
     assert!(!processor(at(&node.url())).starts_with("absent"));
-    let denied = "absent: the node is not on this machine, as its operator says";
+    let denied = "absent: the node is configured as running on another machine";
     assert_eq!(processor(at(&node.url()).on_another_machine()), denied);
 }

@@ -9,22 +9,28 @@ use super::*;
 
 #[test]
 fn each_response_has_its_own_cause() {
-    let no_drive = "absent: the node's statistics list no drive because its database is in memory or its data path contains a space";
+    let no_drive = "absent: the node's statistics list no drive because its database is in memory or its data path \
+                    contains a space";
     let started = Answer::json(r#"{"proc-startTime": "2016-01-01T00:00:00.0000000Z"}"#);
 
     for (path, answer, field, expected) in [
-        (STATS, Answer::status(401), "uptime", "absent: the node refused /stats?group=false, which needs a user"),
-        (STATS, Answer::status(403), "uptime", "absent: the node refused /stats?group=false, which needs a user"),
-        (STATS, Answer::status(404), "uptime", "absent: /stats?group=false is switched off, or behind a proxy"),
-        (STATS, Answer::status(406), "uptime", "absent: /stats?group=false answered with status 406"),
         (
             STATS,
-            Answer::status(500),
-            "environment.totalDiskSpace",
-            "absent: /stats?group=false answered with status 500",
+            Answer::status(401),
+            "uptime",
+            "absent: access denied to /stats?group=false, which requires an authenticated user",
         ),
+        (
+            STATS,
+            Answer::status(403),
+            "uptime",
+            "absent: access denied to /stats?group=false, which requires an authenticated user",
+        ),
+        (STATS, Answer::status(404), "uptime", "absent: /stats?group=false is disabled or is blocked by a proxy"),
+        (STATS, Answer::status(406), "uptime", "absent: /stats?group=false returned HTTP 406"),
+        (STATS, Answer::status(500), "environment.totalDiskSpace", "absent: /stats?group=false returned HTTP 500"),
         (STATS, Answer::status(503), "environment.totalMemory", "absent: /stats?group=false is not ready"),
-        (STATS, Answer::json("{}"), "uptime", "absent: the node does not say when it started"),
+        (STATS, Answer::json("{}"), "uptime", "absent: the node didn't report its start time"),
         (STATS, Answer::json("{}"), "environment.totalDiskSpace", no_drive),
         (STATS, Answer::json("{}"), "environment.totalMemory", "absent: not reported by the node"),
         (STATS, Answer::json(r#"{"sys-totalMem": 15165537484}"#), "environment.totalMemory", "15165537484"),
@@ -34,7 +40,7 @@ fn each_response_has_its_own_cause() {
             "/info",
             Answer::status(503).with_header("retry-after", "5"),
             "version",
-            "absent: /info is not ready: the node is starting, and loads its users",
+            "absent: /info is not ready: the node is still starting and loading its users",
         ),
     ] {
         check(&report_of(loaded().answering(path, answer)), &[(field, expected)]);
@@ -45,8 +51,8 @@ fn each_response_has_its_own_cause() {
 fn invalid_responses_make_sections_absent() {
     let gzip = Answer::json(*b"\x1f\x8b\x08\0\0\0\0\0\0\x03\x03\0").with_header("content-encoding", "gzip");
 
-    let no_json = "absent: /stats?group=false answered something else than expected";
-    let no_object = "absent: /stats?group=false answered with an unexpected type or value at line 1";
+    let no_json = "absent: /stats?group=false returned an unexpected response";
+    let no_object = "absent: /stats?group=false returned an unexpected type or value at line 1";
 
     for answer in wrong_answers().into_iter().chain([gzip, Answer::json("[]")]) {
         let uptime = value(&report_of(loaded().answering(STATS, answer)), "uptime");
@@ -94,12 +100,12 @@ fn each_missing_value_has_its_own_cause() {
 
 #[test]
 fn a_disabled_endpoint_names_the_option() {
-    let stats = "absent: the node's option DisableStatsOnHttp switches its statistics over HTTP off";
+    let stats = "absent: statistics over HTTP are disabled by the node's DisableStatsOnHttp option";
 
     let expected = [
         ("uptime", stats),
         ("environment.totalDiskSpace", stats),
-        ("gossip", "absent: the node's option DisableGossipOnHttp switches its gossip over HTTP off"),
+        ("gossip", "absent: gossip over HTTP is disabled by the node's DisableGossipOnHttp option"),
         ("projections", NO_CAUSE),
         ("cluster.nodeState", "\"Leader\""),
         ("configuration.runProjections", "\"None\""),
@@ -127,7 +133,7 @@ fn long_lists_are_counted_up_to_8_mib() {
 
     let group = format!(r#"{{"a": "{}"}}"#, "x".repeat(32 * 1024));
     let node = loaded().answering(SUBSCRIPTIONS, Answer::list("[", &group, 260, "]"));
-    let too_large = "absent: /subscriptions answered with more than 8 MiB";
+    let too_large = "absent: /subscriptions returned more than 8 MiB";
     check(&report_of(node), &[("persistentSubscriptions", too_large), ("projections.totalCount", "6")]);
 }
 
@@ -140,12 +146,12 @@ fn endless_responses_are_cut_off() {
     };
 
     let expected = [
-        ("version", "absent: /info answered with more than 1 MiB"),
-        ("uptime", "absent: /stats?group=false answered with more than 1 MiB"),
+        ("version", "absent: /info returned more than 1 MiB"),
+        ("uptime", "absent: /stats?group=false returned more than 1 MiB"),
     ];
     check(&endless(PATIENT, vec![Step::Send(b" ".repeat(64 * 1024))]), &expected);
 
-    let late = [("version", "absent: /info gave no answer in time")];
+    let late = [("version", "absent: /info timed out")];
     check(&endless(IMPATIENT, vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))]), &late);
     check(&report(within(IMPATIENT, at(&Listener::start().unwrap().url()))), &late);
 }

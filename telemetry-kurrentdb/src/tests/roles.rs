@@ -12,7 +12,7 @@ fn a_starting_or_stopping_node_reports_no_zeros() {
     for (recording, state) in [("23.10/shutting-down", "ShuttingDown"), ("23.10/initializing", "Initializing")] {
         let report = report(within(SHORT, as_admin(&SimulatedNode::recorded(recording).start().unwrap())));
 
-        let uncounted = format!("absent: a node that is {state} counts nothing");
+        let uncounted = format!("absent: not available while the node's state is {state}");
         check(&report, &[("cluster.nodeState", &format!("\"{state}\""))]);
         check(&report, &[("projections", &uncounted), ("persistentSubscriptions", &uncounted)]);
     }
@@ -47,7 +47,7 @@ fn info_in_state(state: &str) -> Answer {
 fn lists_are_not_counted_if_the_node_loses_the_leadership() {
     let node = loaded().answering("/info", vec![info_in_state("leader"), info_in_state("follower")]);
 
-    let lost = "absent: the node lost the leadership while it was read";
+    let lost = "absent: the node lost leadership while it was being queried";
     check(&report_of(node), &[("persistentSubscriptions", lost), ("projections", lost)]);
 }
 
@@ -58,7 +58,7 @@ fn a_failed_second_read_of_info_drops_only_the_lists() {
 
     let report = report_again(&node);
 
-    let unconfirmed = "absent: the node did not confirm that it is still the leader";
+    let unconfirmed = "absent: the node didn't confirm that it is still the leader";
     check(&report, &[("persistentSubscriptions", unconfirmed), ("projections", unconfirmed)]);
     check(&report, &[("version", "\"23.10.0.0\"")]);
     assert_eq!(node.read_error(), None);

@@ -54,11 +54,12 @@ fn a_section_reads_a_path_that_the_client_does_not_know() {
 
 #[test]
 fn a_section_with_a_wrong_path_fails_alone() {
-    let invalid = "absent: the section asks for an invalid path: write it like /streams/%24all";
+    let invalid =
+        "absent: the section requested an invalid path; expected a percent-encoded path, such as /streams/%24all";
     let simulated = loaded().start().unwrap();
 
     for (path, cause) in [
-        ("/nothing", "absent: /nothing does not exist on this node"),
+        ("/nothing", "absent: /nothing doesn't exist on this node"),
         ("stats", invalid),
         ("", invalid),
         ("/two words", invalid),
@@ -78,7 +79,7 @@ fn a_section_with_a_wrong_type_fails_alone() {
 
     let report = report_with(CountNumbersAt(SUBSCRIPTIONS), &node);
 
-    let cause = "/subscriptions answered with an unexpected type or value at line 2, column 2";
+    let cause = "/subscriptions returned an unexpected type or value at line 2, column 2";
     check(&report, &[("acme", &format!("absent: {cause}"))]);
     check(&report, &BUILT_IN);
 
@@ -96,7 +97,7 @@ fn a_wrong_type_does_not_reveal_the_response() {
     let report = report_with(CountNumbersAt("/numbers"), &node);
 
     let everything_shown = format!("{report} {} {:?}", report.absences(), node.findings());
-    assert!(everything_shown.contains("/numbers answered with an unexpected type"), "{everything_shown}");
+    assert!(everything_shown.contains("/numbers returned an unexpected type"), "{everything_shown}");
     assert!(!everything_shown.contains(secret), "{everything_shown}");
 }
 
@@ -108,7 +109,7 @@ fn a_missing_right_names_the_section() {
 
     report_with(CountNumbersAt("/numbers"), &Arc::new(node));
 
-    let refused = NodeMessage::Refused { path: "/numbers", right: "a user with more rights", feeds: vec!["acme"] };
+    let refused = NodeMessage::Refused { path: "/numbers", right: "a user with more permissions", feeds: vec!["acme"] };
     assert!(messages.try_iter().any(|message| message == refused));
 }
 

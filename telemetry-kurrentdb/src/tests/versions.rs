@@ -18,7 +18,7 @@ fn a_future_release_is_reported() {
 #[test]
 fn without_a_version_the_other_fields_are_there() {
     let expected = [
-        ("version", "absent: the node returned no valid version"),
+        ("version", "absent: the node didn't return a valid version"),
         ("configuration.clusterSize", "3"),
         ("configuration.disableTls", NO_CAUSE),
         ("environment.os", NO_CAUSE),

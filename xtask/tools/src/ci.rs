@@ -132,7 +132,7 @@ fn check_dependencies() -> Result<()> {
 fn start_without_bundled_roots() -> Result<()> {
     let shell = workspace::shell()?;
     let tests = ["--no-default-features", "--test", "startup", "empty_root_directory"];
-    Ok(cmd!(shell, "cargo test --quiet --package usage-telemetry {tests...}").quiet().run()?)
+    Ok(cmd!(shell, "cargo test --quiet --package usage-telemetry --package workspace-hack {tests...}").quiet().run()?)
 }
 
 fn open_pages() -> Result<()> {

@@ -7,8 +7,8 @@ use telemetry_testkit::{Authority, Flaw};
 use super::*;
 use crate::Reached;
 
-const UNKNOWN: &str = "refused: the certificate is not signed by a trusted authority: if the authority is your own, add its \
-                       certificate to the endpoint's CA file, or let the server send its whole chain";
+const UNKNOWN: &str = "refused: the certificate is not signed by a trusted authority. Fix: add your private CA to the \
+                       endpoint's CA file, or configure the server to send its full chain";
 
 /// Sends a report to a collector. The sink trusts this authority.
 #[track_caller]
@@ -23,22 +23,23 @@ fn check_trusting(authority: &Authority, collector: &Collector, expected: &str) 
 
 #[test]
 fn a_collector_with_an_invalid_certificate_gets_no_report() {
-    let fix = "correct the address, or create a certificate for it";
-    let other_name = |names| format!("refused: the certificate is for {names}, and not for 127.0.0.1: {fix}");
+    let fix = "correct the URL or add the host name to the certificate";
+    let other_name = |names| format!("refused: the certificate is for {names}, not 127.0.0.1. Fix: {fix}");
     let authority = Authority::new().unwrap();
 
     for (flaw, expected) in [
         (Flaw::None, "sent: HTTP 200"),
-        (Flaw::Expired, "refused: the certificate has expired: renew it"),
-        (Flaw::NotYetValid, "refused: the certificate is not valid yet: compare the clocks of the two machines"),
+        (Flaw::Expired, "refused: the certificate has expired. Fix: renew it"),
+        (Flaw::NotYetValid, "refused: the certificate is not valid yet. Fix: check the clocks on both machines"),
         (Flaw::WrongName, &other_name("elsewhere.example")),
-        (Flaw::NoName, &other_name("no name")),
+        (Flaw::NoName, &other_name("no host name")),
         (Flaw::SelfSigned, UNKNOWN),
         (Flaw::MissingIntermediate, UNKNOWN),
-        (Flaw::TooLongChain, "refused: the certificate or its chain is invalid: create a new one"),
+        (Flaw::TooLongChain, "refused: the certificate or its chain is invalid. Fix: issue a new server certificate"),
         (
             Flaw::OfAuthority,
-            "refused: the certificate is that of an authority: create one for the server, with basicConstraints=CA:FALSE",
+            "refused: the certificate is a CA certificate (expected basicConstraints=CA:FALSE). Fix: issue a new \
+             server certificate",
         ),
     ] {
         let collector = Collector::encrypted(authority.certificate(flaw).unwrap()).unwrap();
@@ -52,7 +53,10 @@ fn an_authority_that_was_created_again_is_unknown() {
     let collector = Collector::encrypted(old.again().unwrap().certificate(Flaw::None).unwrap()).unwrap();
     let endpoint = endpoint(&collector.url()).ca_file(old.file());
     let result = attempt(&endpoint);
-    assert!(result.contains("not signed by a trusted authority, but by another one with the same name: "), "{result}");
+    assert!(
+        result.contains("not signed by a trusted authority, but by a different one with the same name. "),
+        "{result}"
+    );
     assert!(endpoint.reach().unwrap_err().is_unknown_authority());
 }
 
@@ -65,7 +69,7 @@ fn a_server_that_wants_a_client_certificate_is_named_as_the_cause() {
 
     assert_eq!(endpoint.reach().unwrap(), Reached::WantsCertificate);
     let result = attempt(&endpoint);
-    assert!(result.contains("a client certificate, which telemetry does not have"), "{result}");
+    assert!(result.contains("a client certificate, which telemetry doesn't support"), "{result}");
     assert!(collector.received().is_empty());
 }
 
@@ -84,7 +88,7 @@ fn each_report_reads_the_ca_file() {
 
     fs::write(old.file(), "hello").unwrap();
     let name = old.file().display();
-    check_trusting(&old, &collector, &format!("not opened: the CA file {name} has no certificates in PEM form"));
+    check_trusting(&old, &collector, &format!("not opened: the CA file {name} contains no PEM certificates"));
 }
 
 #[test]
@@ -101,14 +105,14 @@ fn a_collector_without_tls_gets_no_report() {
     check(
         vec![Step::ReadSome, http],
         LONG_DEADLINES,
-        "refused: this port does not speak TLS: correct the port, or turn on TLS there",
+        "refused: the server doesn't use TLS on this port. Fix: correct the port or enable TLS on the server",
     );
 
     let alert = Step::Send(b"\x15\x03\x03\0\x02\x02\x28".to_vec());
-    let refused = "refused: the server has no cipher or key that telemetry supports: enable ECDHE ciphers there, with an RSA, \
-                   P-256 or P-384 key";
+    let refused = "refused: the server offers no supported cipher or key type (expected ECDHE with an RSA, P-256 or P-384 \
+                   key). Fix: change the server's TLS settings";
     check(vec![Step::ReadSome, alert], LONG_DEADLINES, refused);
 
     check(vec![Step::ReadSome], LONG_DEADLINES, &broken_handshake("the server closed the connection"));
-    check(vec![Step::ReadSome, Step::Wait], SHORT_CONNECTION, &broken_handshake("no answer in time"));
+    check(vec![Step::ReadSome, Step::Wait], SHORT_CONNECTION, &broken_handshake("timed out"));
 }

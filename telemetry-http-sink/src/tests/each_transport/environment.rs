@@ -77,7 +77,8 @@ fn each_report_reads_ssl_cert_file() {
     let mut reporter = Reporter::with([("SSL_CERT_FILE", file.clone().into_os_string())]);
 
     let missing = format!(
-        "Telemetry report not delivered to {}: SSL_CERT_FILE names {}, which can't be read: {}",
+        "Telemetry report not delivered to {}: SSL_CERT_FILE points to {}, which can't be read: {}. Fix: correct or \
+         unset the variable",
         collector.url(),
         file.display(),
         telemetry_testkit::system_errors::file_not_found()

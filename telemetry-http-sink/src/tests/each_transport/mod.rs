@@ -24,7 +24,7 @@ fn endpoint(url: &str) -> HttpEndpoint {
 
 /// The result of a handshake that breaks off for this cause. `reqwest` does not say whether TCP or TLS failed.
 fn broken_handshake(cause: &str) -> String {
-    let fix = if TRANSPORT == HttpClient::Hyper { ": look at the server's log" } else { START };
+    let fix = if TRANSPORT == HttpClient::Hyper { ". Fix: check the server's log" } else { START };
     format!("unreachable: {cause}{fix}")
 }
 
@@ -50,7 +50,7 @@ fn check(steps: Vec<Step>, expected: &str) {
 
 #[test]
 fn broken_connections_can_be_retried_and_invalid_http_can_not() {
-    const ENDLESS_INTERIM: &str = "refused: the server sends interim responses (HTTP 1xx) without end";
+    const ENDLESS_INTERIM: &str = "refused: the server sent too many interim responses (HTTP 1xx)";
     let check_peer = |peer: HostilePeer| {
         let expected = match peer.expected {
             // `reqwest` does not show interim responses, so only the deadline ends them.
@@ -123,26 +123,29 @@ fn check_result(result: &str) {
 fn servers_that_do_not_answer_end_in_a_connection_timeout() {
     let full = SilentPort::new().unwrap();
     let result = attempt_within(SHORT_CONNECTION, &endpoint(&full.url()));
-    assert_eq!(result, format!("unreachable: no answer in time{START}"));
+    assert_eq!(result, format!("unreachable: timed out{START}"));
 
     let silent = Listener::start().unwrap();
     let authority = telemetry_testkit::Authority::new().unwrap();
     let encrypted = endpoint(&silent.url().replace("http:", "https:")).ca_file(authority.file());
     let result = attempt_within(SHORT_CONNECTION, &encrypted);
-    assert_eq!(result, broken_handshake("no answer in time"));
+    assert_eq!(result, broken_handshake("timed out"));
 }
 
 #[test]
 fn a_failed_lookup_can_be_retried() {
-    let unresolved =
-        |why| format!("its name can't be resolved ({why}): correct the name, the DNS of this machine, or the proxy");
+    let unresolved = |why| {
+        format!(
+            "can't resolve the host name ({why}). Fix: check the host name and this machine's DNS and proxy settings"
+        )
+    };
     let silent: fn(String) -> Found = |_| Box::pin(pending());
     let unknown: fn(String) -> Found = |_| Box::pin(async { Err(io::Error::other("no such name")) });
     let closed = ReservedPort::new().unwrap();
     let localhost = closed.url().replace("127.0.0.1", "localhost");
 
     for (url, lookup, connect_timeout, expected) in [
-        ("https://telemetry.example.com:1", silent, SHORT_TIMEOUT, unresolved("no answer in time")),
+        ("https://telemetry.example.com:1", silent, SHORT_TIMEOUT, unresolved("timed out")),
         ("https://telemetry.example.com:1", unknown, LONG_TIMEOUT, unresolved("no such name")),
         // No resolver is asked for this name.
         (&localhost, silent, LONG_TIMEOUT, format!("{}{START}", system_errors::connection_refused())),

@@ -47,11 +47,11 @@ fn errors_of_a_proxy_hide_its_password() {
     check(
         vec![Step::Read, Step::Wait],
         SHORT_CONNECTION,
-        "unreachable: through the proxy PROXY: no answer in time: look at the proxy's log",
+        "unreachable: through the proxy PROXY: timed out. Fix: check the proxy's log",
     );
 
     let closing = [hostile::answer("HTTP/1.1 200 OK\r\n\r\n"), vec![Step::ReadSome]].concat();
-    let closed = "unreachable: through the proxy PROXY: the server closed the connection: look at the";
+    let closed = "unreachable: through the proxy PROXY: the server closed the connection. Fix: check the";
     check(closing, LONG_DEADLINES, &format!("{closed} server's log"));
     check(vec![Step::Read], LONG_DEADLINES, &format!("{closed} proxy's log"));
 }
@@ -59,13 +59,22 @@ fn errors_of_a_proxy_hide_its_password() {
 #[test]
 fn a_refusal_of_the_proxy_is_final_and_not_the_endpoints() {
     for (status, expected) in [
-        ("407", "refused: PROXY: it rejects the user name or the password in its address (HTTP 407): correct them"),
-        ("403", "refused: PROXY: it does not allow connections to ENDPOINT (HTTP 403): allow them there"),
+        (
+            "407",
+            "refused: PROXY: the proxy rejected the credentials (HTTP 407). Fix: correct the user name and password \
+             in the proxy URL",
+        ),
+        (
+            "403",
+            "refused: PROXY: the proxy doesn't allow connections to ENDPOINT (HTTP 403). Fix: add the endpoint to the \
+             proxy's allowlist",
+        ),
         (
             "405",
-            "refused: PROXY: it opens no connection to ENDPOINT (HTTP 405): correct its address, because it may not be a proxy",
+            "refused: PROXY: the proxy refused to open a tunnel to ENDPOINT (HTTP 405). Fix: check that the proxy URL \
+             points to an HTTP proxy",
         ),
-        ("503", "unreachable: PROXY: it can't reach ENDPOINT (HTTP 503): look at the proxy's log"),
+        ("503", "unreachable: PROXY: the proxy can't reach ENDPOINT (HTTP 503). Fix: check the proxy's log"),
     ] {
         check(hostile::status(status, ""), LONG_DEADLINES, &expected.replace("PROXY", "through the proxy PROXY"));
     }
@@ -106,8 +115,8 @@ fn each_report_reads_the_header_file() {
     }
 
     fs::write(&file, "s3cret").unwrap();
-    let invalid = "has an invalid line 1: write it like Authorization: Bearer TOKEN";
-    assert_eq!(attempt(&endpoint), format!("not opened: the header file {} {invalid}", file.path().display()));
+    let invalid = "expected a header on line 1, such as `Authorization: Bearer TOKEN`";
+    assert_eq!(attempt(&endpoint), format!("not opened: invalid header file {}: {invalid}", file.path().display()));
     assert_eq!(collector.received().len(), 2);
 }
 

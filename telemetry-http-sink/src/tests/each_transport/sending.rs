@@ -59,11 +59,11 @@ fn an_outcome_has_the_reason_and_the_dropped_fields() {
     let dropped = r#""dropped": [{"field": "sales.licenceCount", "reason": "not a flag"}], "droppedCount": 1"#;
 
     for (status, error, expected) in [
-        (202, "", "HTTP 202 (it dropped 1 field: sales.licenceCount: not a flag)"),
+        (202, "", "HTTP 202 (the receiver dropped 1 field: sales.licenceCount: not a flag)"),
         (
             422,
             r#""error": "no valid field", "#,
-            "HTTP 422: no valid field (it dropped 1 field: sales.licenceCount: not a flag)",
+            "HTTP 422: no valid field (the receiver dropped 1 field: sales.licenceCount: not a flag)",
         ),
     ] {
         collector.answering_with(vec![Answer::json(format!("{{{error}{dropped}}}")).with_status(status)]);
@@ -85,7 +85,7 @@ fn a_conflict_is_a_reason_to_wait_after_the_first_attempt_only() {
     let collector = Collector::start().unwrap();
     collector.answering_with(vec![Answer::status(409)]);
     let Reported { outcome, .. } = report(endpoint(&collector.url()));
-    assert!(outcome.ends_with("HTTP 409: look at the server's log"), "{outcome}");
+    assert!(outcome.ends_with("HTTP 409. Fix: check the server's log"), "{outcome}");
 }
 
 #[test]
@@ -93,11 +93,14 @@ fn a_port_with_tls_is_named() {
     let authority = Authority::new().unwrap();
     let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
     let Reported { outcome, .. } = report(endpoint(&collector.url().replace("https:", "http:")));
-    assert!(outcome.ends_with(": this port speaks TLS: begin the endpoint with https://"), "{outcome}");
+    assert!(
+        outcome.ends_with(": the server uses TLS on this port. Fix: use https:// in the endpoint URL"),
+        "{outcome}"
+    );
 
     let plain = Collector::start().unwrap();
     plain.answering_with(vec![Answer::status(400)]);
-    assert!(report(endpoint(&plain.url())).outcome.ends_with(": HTTP 400: look at the server's log"));
+    assert!(report(endpoint(&plain.url())).outcome.ends_with(": HTTP 400. Fix: check the server's log"));
 }
 
 #[test]

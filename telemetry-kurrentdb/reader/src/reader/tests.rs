@@ -44,7 +44,7 @@ fn only_the_leader_counts() {
 fn a_node_that_neither_leads_nor_follows_counts_nothing() {
     let starting = ("/info", r#"{"state": "initializing"}"#);
 
-    let cause = CollectError::Unavailable("a node that is Initializing counts nothing");
+    let cause = CollectError::Unavailable("not available while the node's state is Initializing");
     assert_eq!(jobs(host(&[starting, THREE_JOBS])), Err(cause));
 }
 
@@ -71,7 +71,7 @@ fn without_info_gossip_tells_who_leads() {
 fn the_error_for_a_wrong_type_has_its_position_but_does_not_quote_the_response() {
     let names = ("/jobs", "[\n  1,\n  \"orders-of-alice\"\n]");
 
-    let cause = CollectError::Invalid("/jobs answered with an unexpected type or value at line 3, column 19");
+    let cause = CollectError::Invalid("/jobs returned an unexpected type or value at line 3, column 19");
     assert_eq!(jobs(host(&[LEADER, names])), Err(cause));
 }
 
@@ -83,14 +83,14 @@ fn error_for(response: &str) -> String {
 
 #[test]
 fn the_error_names_a_missing_field() {
-    assert_eq!(error_for(r#"{"nanos": 7}"#), "/stats answered without the field `secs`");
+    assert_eq!(error_for(r#"{"nanos": 7}"#), "/stats returned a response without the field `secs`");
 }
 
 #[test]
 fn a_response_that_looks_like_an_error_is_not_quoted() {
     for response in [r#"{"missing field `alice`": 7}"#, r#"{"secs": "missing field `alice`"}"#] {
         let error = error_for(response);
-        assert!(error.starts_with("/stats answered with an unexpected type or value at line 1, column "), "{error}");
+        assert!(error.starts_with("/stats returned an unexpected type or value at line 1, column "), "{error}");
     }
 }
 

@@ -136,7 +136,7 @@ pub(super) fn a_renamed_agent_shows_its_notice_and_checks_under_its_name() -> Re
     ensure!(log.matches("Acme Agent collects usage data").count() == 1, "the notice is not shown once:\n{log}");
 
     let check = String::from_utf8(check.stdout)?;
-    ensure!(check.contains("and accepts reports"), "`check` has asked for another product:\n{check}");
+    ensure!(check.contains("and is accepting reports"), "`check` has asked for another product:\n{check}");
     Ok(())
 }
 

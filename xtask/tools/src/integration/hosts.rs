@@ -112,7 +112,7 @@ pub(super) fn a_server_without_tls_says_so_at_its_start() -> Result<()> {
 
     let log = String::from_utf8_lossy(&output.stderr);
     let notice = log.lines().find(|line| line.contains("Telemetry reports will not be sent")).unwrap_or_default();
-    ensure!(notice.contains("this program has no TLS for this processor"), "{log}");
+    ensure!(notice.contains("this build doesn't support TLS on this processor"), "{log}");
     Ok(())
 }
 
