@@ -2,8 +2,8 @@
 groups:
   - name: telemetry-agent
     rules:
-      # No receiver accepted the last two reports, or the agent stopped sending: it can't write its log, or the receiver answered 410.
-      # `telemetry-agent status` shows the cause.
+      # No receiver accepted the last two reports, or the agent stopped sending because it can't write its log or the receiver
+      # returned HTTP 410. `telemetry-agent status` shows the cause.
       - alert: TelemetryReportsDoNotArrive
         expr: >-
           telemetry_failures_in_row >= 2
@@ -13,9 +13,9 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: The telemetry reports of {{ $labels.instance }} do not arrive
-      # The next report is overdue, because the agent hangs or crashed. Or its metrics have been missing for a day: systemd deletes them
-      # when the service stops.
+          summary: Telemetry reports from {{ $labels.instance }} aren't being delivered
+      # The next report is overdue, because the agent has hung or crashed, or its metrics have been missing for a day (systemd deletes
+      # them when the service stops).
       - alert: TelemetryAgentIsSilent
         expr: >-
           time() - telemetry_next_report_timestamp_seconds > 2 * 3600
@@ -24,8 +24,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: The telemetry agent on {{ $labels.instance }} does not run
-      # The agent can't find out whether the node is opted out, so it sends nothing. `telemetry-agent check` shows the fix.
+          summary: The telemetry agent on {{ $labels.instance }} isn't running
+      # The agent can't determine whether the node is opted out, so it sends nothing. `telemetry-agent check` shows the fix.
       - alert: TelemetryConsentIsUnknown
         expr: >-
           last_over_time(telemetry_sending{reason="consent_unknown"}[25h]) == 0
@@ -34,4 +34,4 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: It is not known whether {{ $labels.instance }} may send telemetry reports
+          summary: The telemetry agent on {{ $labels.instance }} can't determine whether it is opted out

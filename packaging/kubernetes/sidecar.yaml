@@ -1,5 +1,5 @@
-# The agent runs in the node's pod and reads the node through the loopback address. It needs Kubernetes 1.29, but no rights in the
-# cluster.
+# The agent runs in the node's pod and reads the node through the loopback address. It needs Kubernetes 1.29, but no access to the
+# Kubernetes API.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,8 +7,8 @@ metadata:
 spec:
   template:
     spec:
-      # An init container with `restartPolicy: Always` is a sidecar: it starts before the node and ends after it. The node does not start
-      # before the sidecar, so a missing image or a wrong option can delay the node.
+      # An init container with `restartPolicy: Always` is a sidecar: it starts before the node and stops after it. The node waits for
+      # the sidecar, so a missing image or an invalid option can delay the node's startup.
       initContainers:
         - name: telemetry-agent
           image: telemetry-agent:0.1.0
@@ -16,8 +16,8 @@ spec:
           env:
             - name: TELEMETRY_AGENT_NODE
               value: https://127.0.0.1:2113
-            # The secret `telemetry-agent` has `user`, a user of the node in $ops, and `password`. Without it, the agent can't find out
-            # whether the node is opted out, and sends nothing.
+            # The `telemetry-agent` secret holds the `user` and `password` of a node user in $ops. Without it, the agent can't
+            # determine whether the node is opted out, and sends nothing.
             - name: TELEMETRY_AGENT_USER
               valueFrom:
                 secretKeyRef:
@@ -27,7 +27,7 @@ spec:
             # The agent looks for the file `password` in this directory.
             - name: CREDENTIALS_DIRECTORY
               value: /run/secrets/telemetry-agent
-            # Adds the number of cores to the reports. `containerName` is the node's container. With a wrong name, the pod does not start.
+            # Adds the core count to reports. `containerName` must be the node's container, or the pod won't start.
             # - name: TELEMETRY_AGENT_CORE_COUNT
             #   valueFrom:
             #     resourceFieldRef:
@@ -73,5 +73,5 @@ spec:
         - name: telemetry-secret
           secret:
             secretName: telemetry-agent
-            # The node must start without the secret, too.
+            # The node must be able to start without the secret.
             optional: true

@@ -53,24 +53,24 @@ wait_until setpriv --reuid=65534 --clear-groups grep --quiet 'outcome="sent"} 1'
 telemetry-agent status --state-dir /var/lib/telemetry-agent
 # The journal has the report as text. No value of this machine is missing.
 [ "$(journalctl --unit telemetry-agent --output cat | grep --count totalMemory)" = 1 ]
-fails sh -c "journalctl --unit telemetry-agent --output cat | grep 'absent: .*environment'"
+fails sh -c "journalctl --unit telemetry-agent --output cat | grep 'Omitted from the report: .*environment'"
 
 # The running agent keeps its configuration until a restart.
 telemetry-agent check | grep "Reports will be sent to"
 echo KURRENTDB_TELEMETRY_OPTOUT=true >> $options
-telemetry-agent check 2>&1 | grep 'the running agent still uses its earlier KURRENTDB_TELEMETRY_OPTOUT'
+telemetry-agent check 2>&1 | grep "the running agent hasn't picked up the changes to KURRENTDB_TELEMETRY_OPTOUT"
 systemctl restart telemetry-agent
 telemetry-agent check | grep 'Reports will not be sent: KURRENTDB_TELEMETRY_OPTOUT is true'
 
 # A changed password also needs a restart.
 echo wrong > /etc/telemetry-agent/password
-telemetry-agent check 2>&1 | grep 'the running agent still uses its earlier credential `password`'
+telemetry-agent check 2>&1 | grep 'picked up the changes to the `password` credential'
 echo changeit > /etc/telemetry-agent/password
 
 # Without the file of a credential, systemd can't start the service.
 mv /etc/telemetry-agent/password password
 fails systemctl restart telemetry-agent
-telemetry-agent check 2>&1 | grep "can't start without /etc/telemetry-agent/password"
+telemetry-agent check 2>&1 | grep "the credential file /etc/telemetry-agent/password is missing"
 mv password /etc/telemetry-agent/password
 
 # systemd ignores such an opt-out, so the agent does not start.
@@ -78,7 +78,7 @@ sed --in-place 's/^KURRENTDB/export KURRENTDB/' $options
 systemctl restart telemetry-agent
 fails systemctl is-active telemetry-agent
 journalctl --unit telemetry-agent --priority warning | grep 'looks like an opt-out'
-telemetry-agent check | grep 'Reports will not be sent: the service does not start, since line'
+telemetry-agent check | grep "Reports will not be sent: the service won't start: line"
 sed --in-place '/^export/d' $options
 systemctl start telemetry-agent
 

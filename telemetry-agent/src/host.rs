@@ -26,7 +26,7 @@ pub(crate) fn read_only(builder: Builder, options: &Options) -> Result<Builder, 
 /// Composes the report that would be sent now. Writes and sends nothing.
 pub(crate) fn preview(builder: Builder) -> Result<Preview, Box<dyn Error>> {
     builder.check()?;
-    Ok(builder.preview().map_err(|error| format!("can't compose a report: {error}"))?)
+    Ok(builder.preview().map_err(|error| format!("can't collect a report: {error}"))?)
 }
 
 /// The host without a node.
@@ -45,7 +45,7 @@ fn schedule(options: &Options) -> Result<Schedule, Box<dyn Error>> {
     if spread > interval {
         let spread = output::span(spread);
         let interval = output::span(interval);
-        return Err(format!("--spread {spread} is longer than --interval {interval}: give a shorter one").into());
+        return Err(format!("--spread {spread} is longer than --interval {interval}. Fix: reduce --spread").into());
     }
 
     let schedule = Schedule::new(first_report, interval)?;
@@ -123,7 +123,10 @@ fn check_owner(options: &Options) -> Result<(), Box<dyn Error>> {
     for path in [state::folder(options)?, log].into_iter().flatten() {
         if let Some(user) = system::other_owner(&path) {
             let path = path.display();
-            return Err(format!("{path} belongs to the agent of user {user}: {USE_ALL_RIGHTS}").into());
+            return Err(format!(
+                "can't use {path}: it belongs to an agent that runs as user {user}. Fix: {USE_ALL_RIGHTS}"
+            )
+            .into());
         }
     }
     Ok(())
@@ -159,14 +162,14 @@ impl Prepared {
         log::log_with_timeout(move || {
             tracing::info!(target: "telemetry", "{headline}");
             for warning in warnings {
-                tracing::warn!(target: "telemetry", "{warning}");
+                tracing::warn!(target: "telemetry", "{}", output::capitalized(&warning));
             }
         });
         self.builder
     }
 }
 
-const UNLOGGED: &str = "no report will be sent: --log-level is off, and unlogged reports are not sent";
+const UNLOGGED: &str = "reports will not be sent: they must be logged first, but --log-level is off";
 
 /// Checks the configuration. Reads the endpoint's files only if the operator has not opted out.
 fn check(options: &Options, builder: &Builder) -> Result<(), Box<dyn Error>> {
@@ -225,7 +228,7 @@ fn headline(options: &Options, sending: &Sending) -> String {
     let shown = |path: Option<&Path>| path.map_or_else(|| "none".to_owned(), |path| path.display().to_string());
     let endpoint = if sending.destinations.is_empty() { "none".to_owned() } else { sending.destinations.join(", ") };
     format!(
-        "{} runs as user {}; node: {}; endpoint: {endpoint}; state directory: {}; log directory: {}",
+        "Starting {} as user {} (node: {}; endpoint: {endpoint}; state directory: {}; log directory: {})",
         output::program_with_version(),
         system::user(),
         options.node.described(),
@@ -239,7 +242,8 @@ pub(crate) fn send(builder: Builder, options: &Options, mut warnings: Vec<String
     let signals = StopSignals::catch()?;
     check_owner(options)?;
     let prepared = prepare(builder, options, Reports::One)?;
-    if options.times.state_dir.is_none() {
+    let is_rate_limited = prepared.builder.destinations().iter().any(|destination| !destination.is_loopback());
+    if is_rate_limited && options.times.state_dir.is_none() {
         warnings.push(NO_STATE.to_owned());
     }
 
@@ -252,7 +256,7 @@ pub(crate) fn send(builder: Builder, options: &Options, mut warnings: Vec<String
 }
 
 const NO_STATE: &str =
-    "without --state-dir, `send` does not know when the last report was sent: send at most one report an hour";
+    "can't enforce the limit of one report per hour: there is no state directory. Fix: set --state-dir DIR";
 
 /// A report that never started has no key and is not in the log.
 fn is_in_log(outcome: &Outcome) -> bool {

@@ -1,22 +1,22 @@
-//! Usage telemetry beside a KurrentDB or EventStoreDB node.
+//! Usage telemetry for a KurrentDB or EventStoreDB node.
 //!
-//! With this library, you build your own agent. It has all commands of `telemetry-agent`, and also the sections and sinks of
-//! the crates that you name:
+//! Use this library to build a custom agent. It has the same commands as `telemetry-agent`, plus the sections and sinks
+//! from any crates that you link:
 //!
 //! ```no_run
 //! # extern crate telemetry_core as acme_gpu;
-//! use acme_gpu as _; // brings a section
+//! use acme_gpu as _; // registers a section
 //!
 //! fn main() -> std::process::ExitCode {
 //!     telemetry_agent::main()
 //! }
 //! ```
 //!
-//! If one of them needs a setting, call [`main_with`] instead. Each section and sink of the agent is a Cargo feature.
+//! If a plugin needs a setting, call [`main_with`] instead. Each built-in section and sink is a Cargo feature.
 //!
-//! The default feature `reqwest` turns on `rustls` for every `reqwest` client in your program, and both functions install a
-//! `CryptoProvider` of `rustls` if there is none. So install your own provider before you call them, and build your own
-//! clients in the closure of [`main_with`] or in a sink.
+//! The default `reqwest` feature enables `rustls` for every `reqwest` client in your program, and both functions install a
+//! `rustls` `CryptoProvider` if there isn't one yet. To use a different provider, install it before calling them. Create
+//! your own clients in a sink, or in the closure that you pass to [`main_with`].
 
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
 
@@ -35,6 +35,7 @@ mod service;
 mod signals;
 mod state;
 mod status;
+mod stored;
 mod system;
 mod threads;
 
@@ -56,15 +57,16 @@ telemetry_core::link!(telemetry_providers);
 /// The longest time between a signal and the end, even if the log and the state directory hang.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Runs the command on the command line of this process.
-#[must_use = "return it from `main`, because it tells whether the command succeeded"]
+/// Parses the command line, runs the command and returns its exit code.
+#[must_use = "return this exit code from `main`"]
 pub fn main() -> ExitCode {
     main_with(|builder| builder)
 }
 
-/// Like [`main`], but lets the program change the [`Builder`] for all commands, for example to give a sink its setting.
+/// Like [`main`], but lets you configure the [`Builder`] that every command uses, for example to pass a setting to a sink.
 ///
-/// The builder has all linked sections and sinks. The operator's options are applied afterwards, so they decide the schedule.
+/// The builder already contains all linked sections and sinks. The operator's options are applied afterwards, so they
+/// override any schedule that you set.
 ///
 /// ```no_run
 /// # pub struct JournalFile(std::path::PathBuf);
@@ -73,7 +75,7 @@ pub fn main() -> ExitCode {
 ///     telemetry_agent::main_with(|builder| builder.setting(JournalFile("/var/log/acme/journal".into())))
 /// }
 /// ```
-#[must_use = "return it from `main`, because it tells whether the command succeeded"]
+#[must_use = "return this exit code from `main`"]
 pub fn main_with(configure: impl FnOnce(Builder) -> Builder) -> ExitCode {
     if let Some(exit_code) = variables::run() {
         return exit_code;
@@ -135,7 +137,7 @@ fn run(builder: Builder, options: &Options, warnings: Vec<String>) -> Result<Exi
         log::log_with_timeout(|| {
             tracing::warn!(
                 target: "telemetry",
-                "Telemetry is off until a restart: this process has no thread or no file descriptors left"
+                "Can't start telemetry: the process is out of threads or file descriptors. Fix: raise its limits and restart the agent"
             );
         });
     }
@@ -160,7 +162,7 @@ fn stop(telemetry: &Telemetry) {
 
     if telemetry.stop(limit) == Stopped::Abandoned {
         log::log_with_timeout(
-            || tracing::warn!(target: "telemetry", "Telemetry did not stop within {} s", STOP_TIMEOUT.as_secs()),
+            || tracing::warn!(target: "telemetry", "Telemetry didn't stop within {} s", STOP_TIMEOUT.as_secs()),
         );
     }
 }
@@ -175,7 +177,7 @@ fn preview(builder: Builder, options: &Options) -> Result<ExitCode, Box<dyn Erro
     let report = preview.report();
 
     for absent in report.absent_by_cause() {
-        output::print_error(format_args!("absent: {absent}"));
+        output::print_error(format_args!("omitted: {absent}"));
     }
     let why_unread = node.unread();
     if let Some(problem) = &why_unread {

@@ -53,6 +53,12 @@ pub(crate) fn escaped(text: &str) -> String {
     escaped
 }
 
+/// Starts the text with a capital, as a log line does.
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut characters = text.chars();
+    characters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(characters).collect()
+}
+
 /// Prints a line. Ignores errors, because there is no other place to report them.
 pub(crate) fn print_error(line: impl fmt::Display) {
     let level = if system::writes_to_journal() { ERROR } else { "" };
@@ -124,15 +130,6 @@ pub(crate) fn parse(text: &str) -> Option<SystemTime> {
 /// A time span in whole seconds, such as `1h 30m`.
 pub(crate) fn span(span: Duration) -> String {
     format!("{:#}", SignedDuration::from_secs(span.as_secs().try_into().unwrap_or(i64::MAX)))
-}
-
-/// The result, without missing fields and the record's hash.
-pub(crate) fn brief(outcome: &str) -> &str {
-    let whole = outcome.strip_prefix("Telemetry report ").unwrap_or(outcome);
-    // Status files from earlier releases have the last two.
-    let ends =
-        ["; omitted: ", "; history hash ", "; absent: ", "; record "].into_iter().filter_map(|end| whole.find(end));
-    whole.get(..ends.min().unwrap_or(whole.len())).unwrap_or(whole)
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
+use crate::log;
 use crate::system::Signals;
-use crate::{log, output};
 
 /// The signals, caught from now on.
 pub(crate) struct StopSignals(Signals);
@@ -17,7 +17,7 @@ const WAKE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 impl StopSignals {
     pub(crate) fn catch() -> Result<Self, String> {
-        Signals::catch(WAKE_INTERVAL).map(Self).map_err(|error| format!("can't handle signals: {error}"))
+        Signals::catch(WAKE_INTERVAL).map(Self).map_err(|error| format!("can't install signal handlers: {error}"))
     }
 
     /// Waits for a signal to stop, and logs it. Calls `regularly` after every other signal and every 15 minutes.
@@ -29,9 +29,7 @@ impl StopSignals {
             }
         };
 
-        log::log_with_timeout(
-            move || tracing::info!(target: "telemetry", "Received {signal}, {} stops", output::program()),
-        );
+        log::log_with_timeout(move || tracing::info!(target: "telemetry", "Received {signal}, shutting down"));
     }
 
     /// Completes after a signal to stop. Never completes if there is no thread to wait for it.

@@ -15,7 +15,7 @@ tests:
         alertname: TelemetryReportsDoNotArrive
         exp_alerts:
           - exp_labels: { severity: info, instance: a, job: node }
-            exp_annotations: { summary: The telemetry reports of a do not arrive }
+            exp_annotations: { summary: Telemetry reports from a aren't being delivered }
   - name: an agent restarts every day, and its reports never arrive
     interval: 1h
     input_series:
@@ -31,7 +31,7 @@ tests:
         alertname: TelemetryReportsDoNotArrive
         exp_alerts:
           - exp_labels: { severity: info, instance: a, job: node }
-            exp_annotations: { summary: The telemetry reports of a do not arrive }
+            exp_annotations: { summary: Telemetry reports from a aren't being delivered }
   - name: one of two agents on a machine does not reach its receiver
     interval: 1h
     input_series:
@@ -48,7 +48,7 @@ tests:
         alertname: TelemetryReportsDoNotArrive
         exp_alerts:
           - exp_labels: { severity: info, instance: a, job: node, node_address: "http://127.0.0.1:2113" }
-            exp_annotations: { summary: The telemetry reports of a do not arrive }
+            exp_annotations: { summary: Telemetry reports from a aren't being delivered }
       - { eval_time: 50h, alertname: TelemetryConsentIsUnknown }
   - name: the disk with the log is full
     interval: 1h
@@ -65,7 +65,7 @@ tests:
         alertname: TelemetryReportsDoNotArrive
         exp_alerts: &does_not_arrive
           - exp_labels: { severity: info, instance: a, job: node }
-            exp_annotations: { summary: The telemetry reports of a do not arrive }
+            exp_annotations: { summary: Telemetry reports from a aren't being delivered }
       - eval_time: 90h
         alertname: TelemetryReportsDoNotArrive
         exp_alerts: *does_not_arrive
@@ -97,7 +97,7 @@ tests:
         alertname: TelemetryConsentIsUnknown
         exp_alerts:
           - exp_labels: { severity: info, instance: a, job: node, reason: consent_unknown, node_address: "http://127.0.0.1:2113" }
-            exp_annotations: { summary: It is not known whether a may send telemetry reports }
+            exp_annotations: { summary: The telemetry agent on a can't determine whether it is opted out }
   - name: a healthy agent with weekly reports
     interval: 1h
     input_series:
@@ -134,7 +134,7 @@ tests:
         alertname: TelemetryConsentIsUnknown
         exp_alerts:
           - exp_labels: { severity: info, instance: a, job: node, reason: consent_unknown }
-            exp_annotations: { summary: It is not known whether a may send telemetry reports }
+            exp_annotations: { summary: The telemetry agent on a can't determine whether it is opted out }
   - name: consent was unknown until yesterday
     interval: 1h
     input_series:
@@ -155,7 +155,7 @@ tests:
         alertname: TelemetryAgentIsSilent
         exp_alerts:
           - exp_labels: { severity: info, instance: a, job: node }
-            exp_annotations: { summary: The telemetry agent on a does not run }
+            exp_annotations: { summary: The telemetry agent on a isn't running }
   - name: the agent was removed
     interval: 1h
     input_series:
@@ -169,7 +169,7 @@ tests:
         alertname: TelemetryAgentIsSilent
         exp_alerts: &silent
           - exp_labels: { severity: info, instance: a, job: node, version: 1.0.0 }
-            exp_annotations: { summary: The telemetry agent on a does not run }
+            exp_annotations: { summary: The telemetry agent on a isn't running }
       - eval_time: 76h
         alertname: TelemetryAgentIsSilent
         exp_alerts: *silent

@@ -34,7 +34,7 @@ pub(crate) enum Command {
     Run(Options),
     /// Print the report that would be sent now, without sending it. This also works after opting out.
     ///
-    /// Exits with 0 if the node responded, 1 if it can't be read, and 2 for invalid input.
+    /// Exits with 0 if the node responded, 1 if it can't be queried, and 2 for invalid input.
     Preview(Options),
     /// Send one report now and show the result, to test the connection to a receiver.
     ///
@@ -44,11 +44,11 @@ pub(crate) enum Command {
     Send(Options),
     /// Show whether reports will be sent and, if not, why and how to fix it. Doesn't send a report.
     ///
-    /// Accepts the same options as `run`. Unless you have opted out, it connects to the endpoint, verifies its
-    /// certificate, and asks whether it accepts reports if it is a `telemetry-receiver`. If an agent is running with
-    /// the same state directory, the first line describes that agent. Exits with 0 if reports will be sent, you have
-    /// opted out or no endpoint is set, and with 2 for invalid input. Otherwise it exits with 1, including when the
-    /// running agent hasn't picked up your opt-out.
+    /// Accepts the same options as `run`. Unless you have opted out, it connects to the endpoint and verifies its
+    /// certificate. If the endpoint is a `telemetry-receiver`, it also checks that reports would be accepted. If an
+    /// agent is running with the same state directory, the first line describes that agent. Exits with 0 if reports
+    /// will be sent, you have opted out or no endpoint is set, and with 2 for invalid input. Otherwise it exits with 1,
+    /// including when the running agent hasn't picked up your opt-out.
     Check(CheckOptions),
     #[cfg(feature = "kurrentdb")]
     /// Compare the node's built-in report with the agent's, field by field.
@@ -126,12 +126,14 @@ impl Command {
 
         let matches = read?;
         if let Some((name, matches)) = matches.subcommand() {
-            let run = command.find_subcommand("run").ok_or_else(|| Usage::Mistake("no command `run`".to_owned()))?;
+            let run = command
+                .find_subcommand("run")
+                .ok_or_else(|| Usage::Mistake("the `run` command is missing".to_owned()))?;
             service::apply(name, matches, run).map_err(|error| Usage::Mistake(error.to_string()))?;
         }
 
         let read = Self::from_arg_matches(&matches).map_err(|error| Usage::new(error, &command))?;
-        Ok((read, unknown.iter().map(|name| format!("ignoring unknown variable {name}")).collect()))
+        Ok((read, unknown.iter().map(|name| format!("ignoring unknown environment variable {name}")).collect()))
     }
 }
 
@@ -210,7 +212,7 @@ mod tests {
 
         let password = "The password, if you don't use a password file. A file is safer";
         let password = commented(PASSWORD_VARIABLE, "", password);
-        let opt_out = "Set this to true to send nothing. Reports are still logged";
+        let opt_out = "Set this to true to opt out. Reports are still logged";
         let opt_out = commented(PRODUCT.opt_out, "true", opt_out);
 
         let head = "# The options of `telemetry-agent run`. Uncomment a line to set it. Empty values are ignored.\n\

@@ -60,7 +60,7 @@ fn one_line(error: &clap::Error, command: &Command) -> String {
     match (error.kind(), option) {
         (ErrorKind::ValueValidation | ErrorKind::InvalidValue, Some(option)) => explain_value(error, option),
         (ErrorKind::UnknownArgument, _) if env::args_os().nth(1).is_some_and(|word| is_option(&word)) => {
-            "no command before the options: begin with `run`, `check` or another one".to_owned()
+            "expected a command, such as `run` or `check`, before the options".to_owned()
         }
         _ => first_paragraph(error) + &suggestion(error),
     }
@@ -77,14 +77,14 @@ fn explain_value(error: &clap::Error, option: &Arg) -> String {
 
     let reason = match (error.source(), error.get(ContextKind::ValidValue)) {
         // Docker and Kubernetes keep the quotes in a variable.
-        _ if is_quoted(value) => "remove the quotes around it, which are part of the value".to_owned(),
+        _ if is_quoted(value) => "expected a value without surrounding quotes".to_owned(),
         (Some(reason), _) => match reason.to_string().as_str() {
-            "invalid digit found in string" => "it is not a whole number".to_owned(),
-            "value was not a boolean" => "it is neither true nor false".to_owned(),
+            "invalid digit found in string" => "expected a whole number".to_owned(),
+            "value was not a boolean" => "expected true or false".to_owned(),
             reason => reason.to_owned(),
         },
-        (None, Some(ContextValue::Strings(words))) => format!("it is one of {}", words.join(", ")),
-        (None, _) => "it is invalid".to_owned(),
+        (None, Some(ContextValue::Strings(words))) => format!("expected one of {}", words.join(", ")),
+        (None, _) => "unrecognized value".to_owned(),
     };
 
     let suggestion = suggestion(error);
@@ -176,7 +176,7 @@ static FEATURES: [Feature; 5] = [
 
 /// The error for an unknown word such as `--node`, `TELEMETRY_AGENT_NODE` or `compare`, if another build knows it.
 pub(crate) fn explain_missing(word: &str) -> Option<String> {
-    Some(format!("{word} is unknown: {}", fix_missing(word)?))
+    Some(format!("{word} isn't available in this build. Fix: {}", fix_missing(word)?))
 }
 
 /// How to get an option, if this build lacks it.
@@ -185,7 +185,7 @@ pub(crate) fn fix_missing(word: &str) -> Option<String> {
     if feature.is_built {
         return None;
     }
-    Some(format!("this build lacks the feature `{}`, so install one that has it", feature.name))
+    Some(format!("install a build with the `{}` feature", feature.name))
 }
 
 /// The feature that brings a flag, a variable or a command.

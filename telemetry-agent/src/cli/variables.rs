@@ -28,7 +28,7 @@ pub(crate) fn unknown(mut names: Vec<String>, known: &[String]) -> Result<Vec<St
         // An opt-out that is ignored would send reports against the operator's will, however far its name is from the right one.
         let meant = if is_opt_out(name) { Some(PRODUCT.opt_out) } else { closest(name, known) };
         if let Some(meant) = meant {
-            return Err(format!("the variable {name} is unknown: did you mean {meant}?"));
+            return Err(format!("unknown environment variable {name} (did you mean {meant}?)"));
         }
     }
     Ok(names)
@@ -90,13 +90,12 @@ pub(crate) fn ignored_opt_out(path: &Path, is_set: impl Fn(&str) -> bool) -> Opt
 
     let path = path.display();
     let name = PRODUCT.opt_out;
-    let reason = format!(
-        "the service does not start, since line {line} of {path} looks like an opt-out, but systemd ignores it"
-    );
+    let reason =
+        format!("the service won't start: line {line} of {path} looks like an opt-out, but systemd ignores it");
     Some(Problem::new(
         reason,
         format!(
-            "write {name}=true on its own line, without `export`, in UTF-8 without a byte order mark, and restart the service"
+            "put {name}=true on its own line without `export`, save the file as UTF-8 without a byte order mark, and restart the service"
         ),
     ))
 }
@@ -105,8 +104,9 @@ pub(crate) fn ignored_opt_out(path: &Path, is_set: impl Fn(&str) -> bool) -> Opt
 pub(crate) fn ignored_options(path: &Path) -> Vec<String> {
     let is_option = |name: &str, _: &str| name.contains(PREFIX) && !is_opt_out(name) && !is_name(name.trim());
     let lines = lines_with(&fs::read(path).unwrap_or_default(), is_option);
-    let warning =
-        |line| format!("systemd ignores line {line} of {}: write NAME=value, without `export`", path.display());
+    let warning = |line| {
+        format!("systemd ignores line {line} of {}. Fix: use the form NAME=value, without `export`", path.display())
+    };
     lines.into_iter().map(warning).collect()
 }
 

@@ -79,7 +79,7 @@ impl DailyFile {
 
 /// Reports an error on the console, because the log can't have it.
 fn warn(path: &Path, cause: &io::Error) {
-    output::print_error(format_args!("warning: the log file {} can't be written: {cause}", path.display()));
+    output::print_error(format_args!("warning: can't write to the log file {}: {cause}", path.display()));
 }
 
 impl Write for &DailyFile {

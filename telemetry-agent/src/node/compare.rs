@@ -97,11 +97,11 @@ fn table(rows: &[Row]) -> String {
         let (in_report, remark) = match &row.comparison {
             Comparison::Equal => ("equal", ""),
             Comparison::Explained(reason) => (row.in_report.as_str(), reason.as_str()),
-            Comparison::Unexplained => (row.in_report.as_str(), "NOT EXPLAINED"),
+            Comparison::Unexplained => (row.in_report.as_str(), "UNEXPLAINED"),
         };
         [row.path.as_str(), row.in_message.as_str(), in_report, remark].map(str::to_owned)
     });
-    aligned(["FIELD", "NODE'S OWN MESSAGE", "THIS AGENT'S REPORT", ""], cells)
+    aligned(["FIELD", "NODE'S REPORT", "AGENT'S REPORT", ""], cells)
 }
 
 fn summary(rows: &[Row], message: &Message) -> String {
@@ -111,31 +111,31 @@ fn summary(rows: &[Row], message: &Message) -> String {
 
     let when = match message.written.and_then(|written| SystemTime::now().duration_since(written).ok()) {
         Some(age) => format!("{} ago", output::span(age)),
-        None => "an unknown time".to_owned(),
+        None => "at an unknown time".to_owned(),
     };
-    format!("{equal} equal, {explained} explained, {unexplained} not explained; the node's message is from {when}")
+    format!("{equal} equal, {explained} explained, {unexplained} unexplained; the node logged its report {when}")
 }
 
-const RESTARTS: &str = "it changes with restarts and elections";
-const NO_ELECTION: &str = "the node has taken part in no election, so its own message names no leader";
-const OTHER_WORD: &str = "the agent reports a word from a fixed list instead of free text";
-const READ_HERE: &str = "read from this machine, because the node does not supply it";
-const COUNTS: &str = "the value can have changed since, and only the leader counts";
+const RESTARTS: &str = "changes after a restart or an election";
+const NO_ELECTION: &str = "the node hasn't taken part in an election, so its report has no leader";
+const OTHER_WORD: &str = "the agent reports a label from a fixed list instead of free text";
+const READ_HERE: &str = "read from this machine, because the node's API doesn't expose it";
+const COUNTS: &str = "may have changed since the node's report; only the leader reports these counts";
 
 /// What a node has as its leader until its first election. A read-only replica of release 23.10 never has one.
 const NO_LEADER: &str = "00000000-0000-0000-0000-000000000000";
 
 /// A field or `section.*`, and why its values can differ.
 const EXPECTED: [(&str, &str); 16] = [
-    ("uptime", "the node was read at another time"),
+    ("uptime", "measured at a different time"),
     ("cluster.*", RESTARTS),
     ("gossip.*", RESTARTS),
     ("configuration.authenticationType", OTHER_WORD),
     ("configuration.authorizationType", OTHER_WORD),
-    ("database.activeChunkNumber", "the database has grown since"),
+    ("database.activeChunkNumber", "the database has grown since the node's report"),
     ("database.epochNumber", "the node reports the last election that it took part in"),
     ("environment.os", OTHER_WORD),
-    ("environment.osVersion", "the node's message has it in `os`"),
+    ("environment.osVersion", "the node includes this in `os`"),
     ("environment.coreCount", READ_HERE),
     ("environment.isContainer", READ_HERE),
     ("environment.isKubernetes", READ_HERE),
@@ -158,10 +158,10 @@ fn expected_difference(path: &str, in_message: Option<&Value>, in_report: Option
 
     match (in_message, in_report) {
         (Some(leader), _) if path == "cluster.leaderId" && leader == NO_LEADER => Some(NO_ELECTION),
-        (Some(section), None) if *section == json!({}) => Some("a plug-in's section, which this agent does not report"),
-        (None, Some(_)) if listed.is_none() && !is_of_nodes => {
-            Some("a section of this agent, which nodes do not report")
+        (Some(section), None) if *section == json!({}) => {
+            Some("a section from a node plugin, which the agent doesn't report")
         }
+        (None, Some(_)) if listed.is_none() && !is_of_nodes => Some("a section that only the agent reports"),
         _ => listed,
     }
 }

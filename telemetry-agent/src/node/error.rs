@@ -11,33 +11,37 @@ use crate::cli::variables::PASSWORD_VARIABLE;
 /// Why a node can't be read or compared.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NodeError {
-    #[error("no node is set: add --node URL, or --no-node to report on this machine only")]
+    #[error("no node is configured. Fix: set --node URL, or use --no-node to report on this machine only")]
     NotGiven,
-    #[error("--node and --no-node are both set: remove one of them")]
+    #[error("--node and --no-node can't be used together. Fix: remove one of them")]
     Contradicted,
     #[error(transparent)]
     Password(#[from] PasswordError),
-    #[error("this user can't read the password file {}: change its owner, or for the service use the drop-in password.conf", .0.display())]
+    #[error("can't read the password file {}: permission denied. Fix: change its owner, or use the password.conf drop-in for the service", .0.display())]
     PasswordDenied(PathBuf),
-    #[error("the variable {PASSWORD_VARIABLE} is unusable: {0}")]
+    #[error("invalid value for {PASSWORD_VARIABLE}: {0}")]
     PasswordVariable(TextError),
-    #[error("--user needs a password: set --password-file, or the variable {PASSWORD_VARIABLE}")]
+    #[error("--user requires a password. Fix: set --password-file or {PASSWORD_VARIABLE}")]
     PasswordMissing,
-    #[error("the file {} and the variable {PASSWORD_VARIABLE} both have a password: remove one of them", .0.display())]
+    #[error("a password is set in both the file {} and {PASSWORD_VARIABLE}. Fix: remove one of them", .0.display())]
     TwoPasswords(PathBuf),
-    #[error("there is a password but no user: set --user, or remove the password")]
+    #[error("a password is set without a user. Fix: set --user or remove the password")]
     UserMissing,
-    #[error("--user has a colon, which HTTP does not allow in a user name: set another user")]
+    #[error(
+        "invalid value for --user: HTTP Basic authentication doesn't allow a colon in the user name. Fix: choose a different user"
+    )]
     Colon,
-    #[error("the password would be sent unencrypted to another machine: use https:// in --node, or remove the user")]
+    #[error(
+        "the password would be sent to another machine unencrypted. Fix: use an https:// URL for --node, or remove the credentials"
+    )]
     Unencrypted,
     #[error(transparent)]
     Authority(#[from] AuthorityError),
-    #[error("the node's log {} can't be read: {cause}", path.display())]
+    #[error("can't read the node log {}: {cause}", path.display())]
     Log { path: PathBuf, cause: io::Error },
     #[error(
-        "the node's log {} has no telemetry message: the node logs one an hour after its start and then every 24 hours; use the \
-         log of such a day, and of a journal the output of `journalctl --output=cat`", path.display()
+        "no telemetry report found in {}: a node logs one an hour after startup, then every 24 hours. Fix: use a log that \
+         covers such a time (for the journal, the output of `journalctl --output=cat`)", path.display()
     )]
     NoMessage { path: PathBuf },
 }

@@ -65,7 +65,7 @@ fn supply(
     decide: impl Fn(Option<&NodeProblem>) -> Consent + Send + Sync + 'static,
 ) -> Builder {
     let Some(node) = node else {
-        return telemetry_kurrentdb::supply_absence(builder, CollectError::NotThere("--no-node is given"));
+        return telemetry_kurrentdb::supply_absence(builder, CollectError::NotThere("--no-node is set"));
     };
     let builder = telemetry_kurrentdb::supply(builder, node);
 

@@ -114,7 +114,7 @@ impl NodeMonitor {
     /// Logs the state of the node. If it is opted out, the same line has the fix. If that is unknown, a warning follows.
     fn log_probe(&self, probe: &Probe, problem: Option<NodeProblem>) {
         let fix = match &problem {
-            Some(optout) if !optout.is_doubt() => format!(": {}", optout.problem.fix),
+            Some(optout) if !optout.is_doubt() => format!(". Fix: {}", optout.problem.fix),
             _ => String::new(),
         };
         tracing::info!(target: "telemetry", "The node at {} is {probe}{fix}", self.node.address());
@@ -146,7 +146,8 @@ impl NodeMonitor {
 
         let is_warning_due = self.record_failure(unsent, Instant::now());
         if is_warning_due {
-            let consequence = if self.is_sending { "No report is sent" } else { "Reports have no values of the node" };
+            let consequence =
+                if self.is_sending { "Reports will not be sent" } else { "Reports will omit the node's values" };
             tracing::warn!(target: "telemetry", kind = "warning", "{consequence}: {problem}");
         }
     }
@@ -173,7 +174,7 @@ impl NodeMonitor {
         let failure = self.failure().take();
         if let Some(Failure { unsent, .. }) = failure {
             let address = self.node.address();
-            tracing::info!(target: "telemetry", "The node at {address} can be read again; unsent reports: {unsent}");
+            tracing::info!(target: "telemetry", "The node at {address} is available again (reports not sent: {unsent})");
         }
     }
 }

@@ -59,7 +59,7 @@ fn settings(node: &Node, options: &NodeOptions, unread: Option<&NodeProblem>) ->
     // If the node can't be read at all, the row of `--node` already has that problem.
     let is_honoured = options.node_optout == NodeOptout::Honour;
     let problem = if is_honoured && unread.is_none() { NodeProblem::of_report(node, options.has_user()) } else { None };
-    let value = if is_honoured { describe_optout(node.last_optout()) } else { "not asked for" };
+    let value = if is_honoured { describe_optout(node.last_optout()) } else { "not checked" };
     settings.push(with_problem(Setting::new("the node's option TelemetryOptout", value), problem.as_ref()));
 
     settings
@@ -77,8 +77,8 @@ fn describe_optout(optout: Option<OptionsProbe>) -> &'static str {
         Some(OptionsProbe::NotOptedOut) => "false",
         Some(OptionsProbe::OptedOut) => "true",
         Some(OptionsProbe::Doubtful) => "neither true nor false",
-        Some(OptionsProbe::Refused) => "this user may not read it",
-        _ => "unknown, the node did not say it",
+        Some(OptionsProbe::Refused) => "unknown (access denied)",
+        _ => "unknown (not reported by the node)",
     }
 }
 
@@ -93,7 +93,7 @@ fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> 
     let not_asked = findings.iter().filter(|finding| matches!(finding.found, Found::NotAsked(_)));
     let reasons: BTreeSet<_> = not_asked.filter_map(|finding| reason(finding.found)).collect();
     for reason in reasons {
-        notes.push(format!("Some endpoints were not asked: {reason}"));
+        notes.push(format!("Some node endpoints were skipped: {reason}"));
     }
 
     notes
@@ -107,7 +107,7 @@ fn own_report(node: &Node) -> Option<String> {
     }
 
     let exception = if is_before(&[24]) {
-        ", unless it was started with EVENTSTORE_TELEMETRYOPTOUT=true: the agent can't see this spelling in release 23.10"
+        ", unless it was started with EVENTSTORE_TELEMETRYOPTOUT=true (a spelling that the agent can't detect on 23.10)"
     } else {
         ""
     };
@@ -115,7 +115,7 @@ fn own_report(node: &Node) -> Option<String> {
     let variable = node.opt_out_variable();
     Some(format!(
         "The node also sends its own report to its vendor{exception}. To stop that report, set {variable}=true for the node. \
-         Then the agent sends nothing either, except with --node-optout=ignore"
+         That also stops the agent's reports, unless you set --node-optout=ignore"
     ))
 }
 
@@ -145,9 +145,9 @@ fn reason(found: Found) -> Option<String> {
     match found {
         Found::Read => None,
         Found::NotAsked(state) if state.is_follower() => {
-            Some(format!("a node in state {} reports zeros", state.name()))
+            Some(format!("a node in the {} state reports these counts as zero", state.name()))
         }
-        Found::NotAsked(state) => Some(format!("a node in state {} counts nothing", state.name())),
+        Found::NotAsked(state) => Some(format!("these counts aren't available in the {} state", state.name())),
         Found::Not(error) => Some(error.to_string()),
     }
 }

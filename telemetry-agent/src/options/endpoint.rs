@@ -101,7 +101,7 @@ fn log_missing_option(event: &LogEvent) {
     if let LogEvent::Outcome(outcome) = event
         && matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::NoEndpoint))
     {
-        tracing::info!(target: "telemetry", "Reports are sent only with an endpoint: set --endpoint URL");
+        tracing::info!(target: "telemetry", "To send reports, set --endpoint URL");
     }
 }
 
@@ -116,7 +116,11 @@ fn is_kurrent(host: &str) -> bool {
 fn company(name: &str) -> Result<String, &'static str> {
     let name = name.trim();
     let is_printable = name.bytes().all(|byte| matches!(byte, b' '..=b'~'));
-    if is_printable && !name.is_empty() { Ok(name.to_owned()) } else { Err("write it in ASCII, such as Acme GmbH") }
+    if is_printable && !name.is_empty() {
+        Ok(name.to_owned())
+    } else {
+        Err("expected a name in printable ASCII, such as Acme GmbH")
+    }
 }
 
 fn page(url: &str) -> Result<String, &'static str> {
@@ -124,7 +128,7 @@ fn page(url: &str) -> Result<String, &'static str> {
     let is_web = ["https://", "http://"].iter().any(|scheme| url.len() > scheme.len() && url.starts_with(scheme));
     let is_whole = url.bytes().all(|byte| byte.is_ascii_graphic());
 
-    if is_web && is_whole { Ok(url.to_owned()) } else { Err("not a URL such as https://acme.example/telemetry") }
+    if is_web && is_whole { Ok(url.to_owned()) } else { Err("expected a URL, such as https://acme.example/telemetry") }
 }
 
 #[cfg(test)]

@@ -87,7 +87,7 @@ impl MachineOptions {
         // The file system may never answer.
         match threads::with_timeout(LOOK_TIMEOUT, move || directory.is_dir()) {
             Some(false) => {
-                vec![format!("the data directory {shown} does not exist; the agent looks again for each report")]
+                vec![format!("the data directory {shown} doesn't exist; the agent will check again before each report")]
             }
             Some(true) | None => Vec::new(),
         }
@@ -114,7 +114,7 @@ impl MachineOptions {
 
 #[cfg(feature = "environment")]
 fn core_count(text: &str) -> Result<NonZeroU32, &'static str> {
-    text.parse().map_err(|_| "give a whole number of cores, at least 1")
+    text.parse().map_err(|_| "expected a whole number greater than 0")
 }
 
 #[derive(Args, Debug)]
@@ -152,7 +152,7 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
         // The text as it is comes first, because `M` is a month, and `m` a minute.
         _ => humantime::parse_duration(text.trim())
             .or_else(|_| humantime::parse_duration(&lower))
-            .map_err(|_| "not a time such as 24h or 30min"),
+            .map_err(|_| "expected a duration, such as 24h or 30min"),
     }
 }
 
@@ -189,7 +189,11 @@ pub(crate) struct LogOptions {
 
 /// In other programs, `-` is standard output.
 fn file(path: PathBuf) -> Result<PathBuf, &'static str> {
-    if path == Path::new("-") { Err("metrics need a file, and are not printed") } else { Ok(path) }
+    if path == Path::new("-") {
+        Err("expected a file path (metrics can't be written to standard output)")
+    } else {
+        Ok(path)
+    }
 }
 
 /// The value's name on the command line.
@@ -245,7 +249,7 @@ pub(crate) struct StateDirOption {
 
 impl StateDirOption {
     pub(crate) fn path(&self) -> Result<&Path, &'static str> {
-        let missing = "no state directory is set, and no installed service was found: set --state-dir DIR";
+        let missing = "no state directory is configured, and no installed service was found. Fix: set --state-dir DIR";
         self.state_dir.as_deref().ok_or(missing)
     }
 }

@@ -62,7 +62,7 @@ pub(crate) struct NodeOptions {
 impl NodeOptions {
     pub(crate) fn warnings(&self) -> Vec<String> {
         let in_address = self.address.as_ref().and_then(NodeAddress::credentials).map(|_| {
-            "the node's URL shows a user and a password to others: give --user and --password-file".to_owned()
+            "the credentials in the node URL may be visible to other users. Fix: use --user and --password-file instead".to_owned()
         });
         let file = self.password_file.as_deref().and_then(|file| files::exposure("password file", file));
         [in_address, file].into_iter().flatten().collect()
@@ -72,8 +72,8 @@ impl NodeOptions {
     pub(crate) fn described(&self) -> String {
         match (&self.address, self.has_user()) {
             (None, _) => self.address(),
-            (Some(address), true) => format!("{address}, read as a user"),
-            (Some(address), false) => format!("{address}, read without a user"),
+            (Some(address), true) => format!("{address} (with credentials)"),
+            (Some(address), false) => format!("{address} (no credentials)"),
         }
     }
 
@@ -131,7 +131,7 @@ pub(crate) enum SameMachine {
 
 fn node_address(text: &str) -> Result<NodeAddress, String> {
     NodeAddress::parse(text).map_err(|error| match error {
-        NodeAddressError::Credentials => format!("{error}: give them with --user and --password-file"),
+        NodeAddressError::Credentials => format!("{error}. Fix: use --user and --password-file instead"),
         other => other.to_string(),
     })
 }
@@ -142,7 +142,7 @@ fn user(value: &str) -> Result<String, TextError> {
 }
 
 fn no_password(_: &str) -> Result<Infallible, &'static str> {
-    Err("other users can see the command line: set --password-file, or the variable TELEMETRY_AGENT_PASSWORD")
+    Err("command lines are visible to other users. Fix: use --password-file or TELEMETRY_AGENT_PASSWORD instead")
 }
 
 /// The options for values that a node can't supply.
@@ -167,13 +167,13 @@ mod operator {
 
     impl OperatorOptions {
         pub(crate) fn values(&self) -> OperatorValues {
-            let tag = self.tag.clone().ok_or(CollectError::NotThere("no --tag is given"));
-            let edition = self.edition.ok_or(CollectError::NotThere("no --edition is given"));
+            let tag = self.tag.clone().ok_or(CollectError::NotThere("--tag is not set"));
+            let edition = self.edition.ok_or(CollectError::NotThere("--edition is not set"));
             OperatorValues::default().tag(tag).edition(edition)
         }
     }
 
     fn edition(text: &str) -> Result<Edition, String> {
-        Edition::parse(&text.to_lowercase()).ok_or_else(|| format!("it is one of {}", Edition::NAMES.join(", ")))
+        Edition::parse(&text.to_lowercase()).ok_or_else(|| format!("expected one of {}", Edition::NAMES.join(", ")))
     }
 }

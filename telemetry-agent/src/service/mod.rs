@@ -39,7 +39,7 @@ pub(crate) fn in_use() -> Option<Unit> {
 /// How to make the running service use settings that have changed since its start, if there are any.
 pub(crate) fn pending_restart() -> Option<String> {
     let changes = env::var_os(SERVICE_VARIABLE).filter(|changes| !changes.is_empty())?;
-    Some(format!("{RESTART}, since the running agent still uses its earlier {}", changes.display()))
+    Some(format!("{RESTART} to apply the changes to {}", changes.display()))
 }
 
 /// Lets a command use the configuration of the installed service. Returns if none is installed, or if the user set an option
@@ -71,7 +71,7 @@ pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) ->
 
     let file = unit.environment_file();
     output::print_error(format_args!(
-        "using the configuration of {UNIT}. In {file}, --node is TELEMETRY_AGENT_NODE. After a change, run `systemctl restart {UNIT}`"
+        "using the configuration of {UNIT}. To change an option, set its variable (such as TELEMETRY_AGENT_NODE for --node) in {file} and run `systemctl restart {UNIT}`"
     ));
     output::warn(&unit.ignored_options());
 
@@ -105,7 +105,7 @@ fn run_like_process(
 ) -> io::Error {
     let changes = unit.changes(&process, configured);
     if !changes.is_empty() {
-        output::warn(&[format!("the running agent still uses its earlier {changes}: {RESTART}")]);
+        output::warn(&[format!("the running agent hasn't picked up the changes to {changes}. Fix: {RESTART}")]);
     }
 
     let mut variables = process.variables;

@@ -59,8 +59,8 @@ impl Unit {
             return Some(problem);
         }
 
-        let reason = format!("{UNIT} has ended with {}", self.failure()?);
-        Some(Problem::new(reason, format!("correct that, and {RESTART}")))
+        let reason = format!("{UNIT} failed with {}", self.failure()?);
+        Some(Problem::new(reason, format!("resolve the error, then {RESTART}")))
     }
 
     /// Without the file of a credential, the service can't start. systemd does not say which one is missing.
@@ -71,8 +71,8 @@ impl Unit {
         let paths = units.lines().filter_map(|line| Some(line.strip_prefix("LoadCredential=")?.split_once(':')?.1));
         let missing = paths.map(str::trim).find(|path| !Path::new(path).exists())?;
 
-        let reason = format!("{UNIT} can't start without {missing}, which it loads as a credential");
-        Some(Problem::new(reason, format!("create that file, and {RESTART}")))
+        let reason = format!("{UNIT} can't start: the credential file {missing} is missing");
+        Some(Problem::new(reason, format!("create the file, then {RESTART}")))
     }
 
     /// The last error in the journal since this start, or else the exit status. `None` if the service did not fail.
@@ -90,7 +90,7 @@ impl Unit {
         let line = output("journalctl", &last).unwrap_or_default();
 
         Some(match line.trim().trim_start_matches("telemetry-agent: ") {
-            "" => format!("the result `{result}` and the status {status}"),
+            "" => format!("result `{result}` and status {status}"),
             error => format!("the error \"{error}\""),
         })
     }
@@ -100,8 +100,8 @@ impl Unit {
         let place = if assigns(LOGIN_ENVIRONMENT, name) { LOGIN_ENVIRONMENT } else { "this shell" };
         let file = self.environment_file();
         format!(
-            "{name} is set in {place}, which services don't read: to opt out {UNIT}, add {name}=true to {file}, and {RESTART}. To use its \
-             configuration as it is, run `env --unset={name} telemetry-agent {command}`"
+            "{name} is set in {place}, which doesn't affect {UNIT}. Fix: to opt out the service, add {name}=true to {file}, then \
+             {RESTART}. To use the service's current configuration instead, run `env --unset={name} telemetry-agent {command}`"
         )
     }
 
@@ -111,7 +111,7 @@ impl Unit {
         if let Some(file) = self.environment_files().filter(|path| assigns(path, name)).last() {
             Some(file.to_owned())
         } else if self.own_variables().any(|(variable, _)| variable == name) {
-            Some(format!("the unit's Environment=, which `systemctl cat {UNIT}` shows"))
+            Some(format!("the unit's Environment= setting (see `systemctl cat {UNIT}`)"))
         } else if manager_variables().any(|(variable, _)| variable == name) {
             Some("DefaultEnvironment= in /etc/systemd/system.conf or system.conf.d".to_owned())
         } else {
@@ -200,7 +200,7 @@ impl Unit {
         // systemd prints the configured command line as `argv[]=PROGRAM ARGUMENTS ;`.
         let running_command = format!("argv[]={} ;", process.arguments.join(" "));
         if !self.value("ExecStart").contains(&running_command) || self.has_changed() {
-            names.push("unit files".to_owned());
+            names.push("the unit files".to_owned());
         }
 
         names.extend(changed_credentials(&process.variables));
@@ -214,7 +214,7 @@ fn changed_credentials(running: &Variables) -> impl Iterator<Item = String> {
     copies.into_iter().flatten().flatten().filter_map(|copy| {
         let name = copy.file_name().into_string().ok()?;
         let original = fs::read(Path::new(CREDENTIALS).join(&name)).ok()?;
-        (original != fs::read(copy.path()).ok()?).then(|| format!("credential `{name}`"))
+        (original != fs::read(copy.path()).ok()?).then(|| format!("the `{name}` credential"))
     })
 }
 
@@ -238,9 +238,7 @@ fn output(program: &'static str, arguments: &[&str]) -> Option<String> {
 fn read(path: &Path) -> io::Result<Option<String>> {
     match found(fs::read(path)) {
         Ok(bytes) => Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())),
-        Err(cause) => {
-            Err(io::Error::other(format!("{} can't be read: {cause}{}", path.display(), rights_hint(&cause))))
-        }
+        Err(cause) => Err(io::Error::other(format!("can't read {}: {cause}{}", path.display(), rights_hint(&cause)))),
     }
 }
 

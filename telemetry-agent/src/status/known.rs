@@ -18,7 +18,7 @@ use crate::sending::Sending;
 use crate::state::folders::{LOCK, UnreadableError};
 use crate::{files, output, system};
 
-const RESTART: &str = "restart it with the settings of this command, or give this command those of the agent";
+const RESTART: &str = "restart the agent with these settings, or run `check` with the agent's settings";
 
 /// The agent of a node's folder. The default is for a folder that no agent has used.
 #[derive(Default)]
@@ -72,8 +72,7 @@ impl KnownAgent {
             None => file["isGone"] == true,
         };
 
-        let reason =
-            format!("{destination} has answered with status 410, so the running agent sends it no more reports");
+        let reason = format!("{destination} returned HTTP 410, so the running agent has stopped sending to it");
         is_gone.then(|| Problem::new(reason, GONE))
     }
 
@@ -124,8 +123,9 @@ fn other_settings(status: &Status, own: &Sending) -> Option<(Effect, Problem)> {
 
     // The node can stop the agent's reports, but the operator who opts out must not rely on that.
     if own.is_on() && is_refused(status) {
-        let differences = differences.join(" and ");
-        let reason = format!("the running agent lacks consent, and differs from this command in {differences}");
+        let differences = differences.join(", ");
+        let reason =
+            format!("the running agent doesn't have consent, and was started with different settings ({differences})");
         return Some((Effect::ConsentUnknown, Problem::new(reason, RESTART)));
     }
     Some((Effect::OtherSettings, goes_on(&running, &differences)))
@@ -134,11 +134,11 @@ fn other_settings(status: &Status, own: &Sending) -> Option<(Effect, Problem)> {
 /// Says that an agent with these settings sends reports. The reason is a whole sentence, for the first line of `check`.
 fn goes_on(running: &Sending, differences: &[&str]) -> Problem {
     let destinations = running.destinations.join(", ");
-    let condition = if running.honours_node { " unless the node prevents that" } else { "" };
-    let differences = differences.join(" and ");
+    let condition = if running.honours_node { " (unless the node is opted out)" } else { "" };
+    let differences = differences.join(", ");
 
     let reason = format!(
-        "The running agent still sends reports to {destinations}{condition}, because it differs from this command in {differences}"
+        "The running agent is still sending reports to {destinations}{condition}: it was started with different settings ({differences})"
     );
     Problem::new(reason, RESTART)
 }
@@ -148,13 +148,13 @@ fn own_problem(status: &Status) -> Option<(Effect, Problem)> {
     if status.is_overdue {
         let due = text_or_unknown(&status.file["nextDue"]);
         let problem =
-            Problem::new(format!("the report of the running agent is overdue since {due}"), "restart the agent");
+            Problem::new(format!("the running agent's report is overdue (it was due at {due})"), "restart the agent");
         return Some((Effect::NotRunning, problem));
     }
 
     // The status has no password to compare.
     if is_password_wrong(status) {
-        let reason = "the node refused the user name or the password of the running agent";
+        let reason = "the node rejected the running agent's credentials";
         return Some((Effect::ConsentUnknown, Problem::new(reason, WRONG_PASSWORD)));
     }
 

@@ -35,27 +35,27 @@ pub(super) fn render(progress: &Progress) -> String {
     };
 
     format!(
-        r#"# HELP telemetry_build_info The version of the agent.
+        r#"# HELP telemetry_build_info The agent's version.
 # TYPE telemetry_build_info gauge
 telemetry_build_info{{{node},version="{version}"}} 1
-# HELP telemetry_reports_total The reports of this process by result.
+# HELP telemetry_reports_total Reports since the agent started, by outcome.
 # TYPE telemetry_reports_total counter
 telemetry_reports_total{{{node},outcome="sent"}} {sent}
 telemetry_reports_total{{{node},outcome="not_delivered"}} {not_delivered}
 telemetry_reports_total{{{node},outcome="not_sent"}} {not_sent}
-# HELP telemetry_failures_in_row The failed reports since the last success, also of earlier processes.
+# HELP telemetry_failures_in_row Consecutive failed reports, including those before a restart.
 # TYPE telemetry_failures_in_row gauge
 telemetry_failures_in_row{{{node}}} {failures}
-# HELP telemetry_last_success_timestamp_seconds When a receiver last accepted a report; 0 if never.
+# HELP telemetry_last_success_timestamp_seconds When a receiver last accepted a report, or 0 if none has.
 # TYPE telemetry_last_success_timestamp_seconds gauge
 telemetry_last_success_timestamp_seconds{{{node}}} {last_success}
 # HELP telemetry_next_report_timestamp_seconds When the next report is due.
 # TYPE telemetry_next_report_timestamp_seconds gauge
 telemetry_next_report_timestamp_seconds{{{node}}} {next_report}
-# HELP telemetry_absent_sections The sections and top-level fields that the last report lacks.
+# HELP telemetry_absent_sections Sections and top-level fields omitted from the last report.
 # TYPE telemetry_absent_sections gauge
 telemetry_absent_sections{{{node}}} {absent}
-# HELP telemetry_sending 1 if the last report was sent to a receiver, otherwise 0 with the reason.
+# HELP telemetry_sending 1 if the agent tried to send the last report, otherwise 0. The reason label explains why.
 # TYPE telemetry_sending gauge
 telemetry_sending{{{node},reason="{reason}"}} {is_sending}
 "#

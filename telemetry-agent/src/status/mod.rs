@@ -19,10 +19,9 @@ pub(crate) use self::known::KnownAgent;
 pub(crate) use self::progress::fix;
 use self::progress::{SEND_STATUS, STATUS, monotonic, read_of_any_user};
 pub(crate) use self::writer::StatusFiles;
-use crate::files;
 use crate::options::StateDirOption;
-use crate::output::{self, brief};
 use crate::state::folders::{self, LOCK, UnreadableError};
+use crate::{files, output, stored};
 
 /// A report that is this late means that the agent hangs, because collecting and sending take minutes at most.
 const OVERDUE: Duration = Duration::from_secs(3600);
@@ -38,7 +37,7 @@ pub(crate) struct StatusOptions {
     #[command(flatten)]
     state_dir: StateDirOption,
 
-    /// Print one JSON object: the status file, isRunning, isOverdue, and after a `send` its report as lastSend.
+    /// Print a JSON object with the keys status, isRunning, isOverdue and, if `send` has been run, lastSend.
     #[arg(long)]
     json: bool,
 
@@ -74,9 +73,9 @@ impl StatusOptions {
 /// Why there is no status to show.
 #[derive(Debug, thiserror::Error)]
 enum StatusError {
-    #[error("no agent has run with the state directory {}: set --state-dir to the directory of an agent", .0.display())]
+    #[error("no agent has used the state directory {}. Fix: set --state-dir to the agent's state directory", .0.display())]
     None(PathBuf),
-    #[error("the state directory {} has several nodes: set --state-dir to one of these: {}", path.display(), folders.join(", "))]
+    #[error("several agents are using the state directory {}. Fix: set --state-dir to one of {}", path.display(), folders.join(", "))]
     Several { path: PathBuf, folders: Vec<String> },
     #[error(transparent)]
     Unreadable(#[from] UnreadableError),
@@ -151,7 +150,7 @@ impl Status {
         let file = self.folder.join(STATUS);
         vec![
             running.to_owned(),
-            format!("The file {} is damaged: free space on its disk, or start the agent again", file.display()),
+            format!("The status file {} is corrupt. Fix: free up disk space or restart the agent", file.display()),
         ]
     }
 
@@ -183,7 +182,7 @@ impl Status {
     }
 
     fn process(&self) -> String {
-        let running = if self.is_running { "An agent is running" } else { "No agent is running; the last one was" };
+        let running = if self.is_running { "An agent is running" } else { "No agent is running. Last run" };
         let process = &self.file["process"];
         let version = text_or_unknown(&process["version"]);
         let started = text_or_unknown(&process["started"]);
@@ -195,13 +194,13 @@ impl Status {
         let due = text_or_unknown(&self.file["nextDue"]);
 
         if !self.is_running {
-            "No report is due until an agent starts".to_owned()
+            "No reports are scheduled until the agent is started".to_owned()
         } else if self.is_overdue {
-            format!("The next report is overdue since {due}")
+            format!("The next report is overdue (it was due at {due})")
         } else if output::parse(due).is_some_and(|due| due < SystemTime::now()) {
             format!("A report has been in progress since {due}")
         } else if self.file["lastReport"]["isPostponed"] == true {
-            format!("The next report is due as soon as the node answers, or at {due}")
+            format!("The next report is due as soon as the node responds, or at {due}")
         } else {
             format!("The next report is due at {due}")
         }
@@ -219,7 +218,9 @@ impl Status {
             }
         }
 
-        paths_by_cause.iter().map(|(cause, paths)| format!("Absent from it: {} ({cause})", paths.join(", "))).collect()
+        let line =
+            |(cause, paths): &(&str, Vec<&str>)| format!("Omitted from that report: {} ({cause})", paths.join(", "));
+        paths_by_cause.iter().map(line).collect()
     }
 
     fn json(&self) -> String {
@@ -235,7 +236,7 @@ impl Status {
 /// The time of a report, its outcome and the fix.
 fn result(report: &Value) -> String {
     let time = text_or_unknown(&report["time"]);
-    let outcome = brief(text_or_unknown(&report["outcome"]));
+    let outcome = stored::brief(text_or_unknown(&report["outcome"]));
 
     match report["fix"].as_str() {
         Some(fix) => format!("at {time}: {outcome}. Fix: {fix}"),

@@ -191,13 +191,13 @@ fn error(outcome: &Outcome) -> Option<&DeliverError> {
 }
 
 /// The fix after status 410.
-pub(super) const GONE: &str = "restart the agent when the receiver takes reports again";
+pub(super) const GONE: &str = "restart the agent once the receiver is accepting reports again";
 
 /// How to fix a failed delivery. The other reasons have their fixes.
 pub(crate) fn fix(outcome: &Outcome) -> Option<&'static str> {
     match error(outcome)? {
         DeliverError::Gone(_) => Some(GONE),
-        DeliverError::TooLarge(_) => Some("leave out a section with --without"),
+        DeliverError::TooLarge(_) => Some("exclude a section with --without"),
         _ => None,
     }
 }

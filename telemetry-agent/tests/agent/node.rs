@@ -34,7 +34,7 @@ fn check_absent_node(optout: &str) {
     let report = next_report();
     assert!(report.contains(r#""version": "25.0.0""#), "{report}");
     assert!(report.contains(r#""authorizationType""#), "{report}");
-    let log = agent.wait_for("can be read again; unsent reports: ").unwrap();
+    let log = agent.wait_for("is available again (reports not sent: ").unwrap();
     assert_eq!(log.matches(" WARN ").count(), 1, "{log}");
     drop(first);
 
@@ -83,7 +83,7 @@ fn a_wrong_password_is_sent_once_at_the_start() {
     let agent = agent().option("--node", proxy.url()).option("--endpoint", receiver.url()).option("--user", "ops");
     let agent = agent.variable("TELEMETRY_AGENT_PASSWORD", "wrong").start().unwrap();
 
-    agent.wait_for("No report is sent: ").unwrap();
+    agent.wait_for("Reports will not be sent: ").unwrap();
     assert_eq!(proxy.requests().len(), 1);
 }
 

@@ -1,7 +1,7 @@
 //! The whole report.
 
 use serde_json::Value;
-use telemetry_testkit::{AGENT_TIMEOUT, Collector, Recording, logged_report, without_added_fields};
+use telemetry_testkit::{AGENT_TIMEOUT, Collector, Page, Recording, logged_report, without_added_fields};
 
 use crate::{beside, schema, specified_node};
 
@@ -42,6 +42,17 @@ fn the_logged_and_sent_report_equals_the_specified_message() {
         "found:\n{found}\nexpected:\n{expected}\n\
          Add a new field of an existing section to ADDED_FIELDS in telemetry-testkit/src/node/recording.rs."
     );
+}
+
+/// The test above shows that the agent produces this report.
+#[test]
+fn the_manual_shows_the_specified_report() {
+    let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();
+
+    let blocks = Page::read("docs/agent/report.md").unwrap().code_blocks();
+    let shown = blocks.iter().find(|block| block.language == "json").unwrap();
+
+    assert_eq!(shown.text.trim_end(), specified.trim_end());
 }
 
 #[test]
