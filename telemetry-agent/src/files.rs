@@ -80,9 +80,9 @@ pub(crate) fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
 /// Why a directory for logs or for the state can't be used. Its name is `log` or `state`.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DirectoryError {
-    #[error("the {name} directory {} can't be written: {cause}; {}, or give another --{name}-dir", path.display(), remedy(cause))]
+    #[error("can't write to the {name} directory {}: {cause}{}", path.display(), remedy(name, cause))]
     Unwritable { name: &'static str, path: PathBuf, cause: io::Error },
-    #[error("another agent uses the {name} directory {}: stop it, or give this one another --{name}-dir", path.display())]
+    #[error("another agent is using the {name} directory {}. Fix: stop it or change --{name}-dir", path.display())]
     Taken { name: &'static str, path: PathBuf },
 }
 
@@ -104,17 +104,20 @@ impl DirectoryError {
     }
 }
 
-fn remedy(cause: &io::Error) -> &'static str {
+/// The end of a message about a directory that can't be written.
+fn remedy(name: &str, cause: &io::Error) -> String {
     match cause.kind() {
-        io::ErrorKind::PermissionDenied => USE_ALL_RIGHTS,
-        _ => "fix that",
+        // `telemetry_files` has refused a file in the directory, and names its own fix.
+        io::ErrorKind::Other => String::new(),
+        io::ErrorKind::PermissionDenied => format!(". Fix: {USE_ALL_RIGHTS} or change --{name}-dir"),
+        _ => format!(". Fix: make it writable or change --{name}-dir"),
     }
 }
 
 /// The end of a message about a file that can't be read.
 pub(crate) fn rights_hint(cause: &io::Error) -> String {
     match cause.kind() {
-        io::ErrorKind::PermissionDenied => format!("; {USE_ALL_RIGHTS}"),
+        io::ErrorKind::PermissionDenied => format!(". Fix: {USE_ALL_RIGHTS}"),
         _ => String::new(),
     }
 }
@@ -198,7 +201,7 @@ impl BrokenFiles {
     pub(crate) fn note(&self, path: &Path, written: &io::Result<()>, consequence: &str) {
         if let Some(cause) = self.new_failure(path, written) {
             let path = path.display();
-            tracing::warn!(target: "telemetry", "{path} can't be written: {cause}; fix that, because {consequence}");
+            tracing::warn!(target: "telemetry", "Can't write to {path}, so {consequence}: {cause}");
         }
     }
 
@@ -233,7 +236,7 @@ pub(crate) fn service_credential(name: &str) -> Option<PathBuf> {
 pub(crate) fn exposure(what: &str, path: &Path) -> Option<String> {
     let shown = path.display();
     telemetry_http_client::file::is_exposed(path)
-        .then(|| format!("everybody on this machine can read the {what} {shown}: chmod o-r {shown}"))
+        .then(|| format!("the {what} {shown} is world-readable. Fix: run `chmod o-r {shown}`"))
 }
 
 #[cfg(test)]

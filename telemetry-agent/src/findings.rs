@@ -1,12 +1,15 @@
 //! What `check` can find: settings, problems with their fixes, and what the node responded.
 
 /// The fix if the node refuses the agent's user.
-pub(crate) const WRONG_PASSWORD: &str = "correct --user or the password, and restart the agent";
+pub(crate) const WRONG_PASSWORD: &str = "correct --user or the password, then restart the agent";
 
 /// A row in the table of settings, with the reason if this setting prevents sending.
 #[derive(Debug)]
 pub(crate) struct Setting {
+    /// The name in the JSON. It is released, and stays.
     pub(crate) name: String,
+    /// The name in the table, which can be reworded.
+    pub(crate) title: String,
     pub(crate) value: String,
     pub(crate) problem: Option<(Effect, Problem)>,
 }
@@ -45,7 +48,12 @@ pub(crate) struct Problem {
 
 impl Setting {
     pub(crate) fn new(name: impl Into<String>, value: impl Into<String>) -> Self {
-        Self { name: name.into(), value: value.into(), problem: None }
+        let name = name.into();
+        Self { title: name.clone(), name, value: value.into(), problem: None }
+    }
+
+    pub(crate) fn titled(self, title: &str) -> Self {
+        Self { title: title.to_owned(), ..self }
     }
 
     pub(crate) fn with(self, effect: Effect, problem: Problem) -> Self {
@@ -83,8 +91,10 @@ pub(crate) struct EndpointSummary {
     pub(crate) path: &'static str,
     /// The sections and fields that need it.
     pub(crate) feeds: Vec<&'static str>,
-    /// The result in a word or two, such as `read` or `not asked`.
+    /// The result as the JSON has it, such as `read` or `not asked`. These values are released, and stay.
     pub(crate) state: &'static str,
+    /// The result as the table shows it, such as `read` or `skipped`.
+    pub(crate) shown_state: &'static str,
     /// Why it was not read.
     pub(crate) reason: Option<String>,
 }

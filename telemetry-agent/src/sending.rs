@@ -70,7 +70,7 @@ impl Sending {
         } else if self.destinations.is_empty() {
             Some((Effect::NoEndpoint, "without an endpoint"))
         } else if !self.has_consent {
-            Some((Effect::ConsentUnknown, "with a variable that may be an opt-out"))
+            Some((Effect::ConsentUnknown, "with an ambiguous opt-out variable"))
         } else if !self.is_logged {
             Some((Effect::NotLogged, "with --log-level off"))
         } else {
@@ -81,8 +81,8 @@ impl Sending {
     /// The names of the settings in which the two differ.
     pub(crate) fn differences(&self, other: &Self) -> Vec<&'static str> {
         let settings = [
-            ("the opt-out", self.has_consent != other.has_consent),
-            ("the endpoint", self.destinations != other.destinations),
+            ("opt-out", self.has_consent != other.has_consent),
+            ("endpoint", self.destinations != other.destinations),
             ("--log-level", self.is_logged != other.is_logged),
             ("--node-optout", self.honours_node != other.honours_node),
             ("--user", self.has_user != other.has_user),

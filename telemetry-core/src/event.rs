@@ -69,6 +69,7 @@ impl fmt::Display for LogEvent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
     pub(crate) lines: Arc<[Line]>,
+    pub(crate) summary: Arc<[Line]>,
     pub(crate) parts: Arc<[Line]>,
     pub(crate) is_taken: bool,
     pub(crate) next_due: Option<SystemTime>,
@@ -78,6 +79,11 @@ impl Notice {
     /// Returns the lines to show to operators: the notice itself, the destinations and the schedule.
     pub fn lines(&self) -> impl Iterator<Item = &Line> {
         self.lines.iter()
+    }
+
+    /// Returns only the lines about the opt-out and the destinations, for a status display.
+    pub fn summary(&self) -> impl Iterator<Item = &Line> {
+        self.summary.iter()
     }
 
     /// Returns lines that list the program's sections and sinks with their crates, for troubleshooting.

@@ -66,7 +66,7 @@ fn consent(consent: Consent) -> (&'static str, Option<String>) {
 }
 
 fn endpoint(endpoint: &EndpointSummary) -> Value {
-    let EndpointSummary { path, feeds, state, reason } = endpoint;
+    let EndpointSummary { path, feeds, state, reason, .. } = endpoint;
     json!({ "endpoint": path, "feeds": feeds, "reason": reason, "state": state })
 }
 

@@ -24,8 +24,8 @@ use crate::{host, node, output, state};
 
 #[derive(Args, Debug)]
 pub(crate) struct CheckOptions {
-    /// Print one JSON object: absent (path, reason), consent, consentReason, fix, inputs (decides, name, value),
-    /// lastFailure, logged, missing (the number of causes), nextDue, node (endpoint, feeds, reason, state), nodeError, nodeMessages,
+    /// Print a JSON object with these keys: absent (path, reason), consent, consentReason, fix, inputs (decides, name, value),
+    /// lastFailure, logged, missing (the number of problems), nextDue, node (endpoint, feeds, reason, state), nodeError, nodeMessages,
     /// optOut, reason, receiver (address, headers, reason, state) and willBeSent.
     #[arg(long)]
     json: bool,

@@ -43,12 +43,12 @@ pub(super) fn explain_missing_consent(settings: &mut Vec<Setting>, consent: Cons
     match consent {
         Consent::Granted => {}
         Consent::OptedOut(how) => {
-            let fix = format!("see the documentation of {program} if you want to send reports");
+            let fix = format!("to send reports, see the {program} documentation");
             let problem = Problem::new(format!("you have opted out {how}"), fix);
             settings.push(Setting::new("consent", "opted out").with(Effect::OptOut, problem));
         }
         Consent::Unknown(_) => {
-            let problem = Problem::new("it is unknown whether you consent", format!("run `{program} check` again"));
+            let problem = Problem::new("consent is unknown", format!("run `{program} check` again"));
             settings.push(Setting::new("consent", "unknown").with(Effect::ConsentUnknown, problem));
         }
     }
@@ -59,14 +59,14 @@ pub(super) fn advise_pending_restart(settings: &mut [Setting]) {
     let Some(restart) = service::pending_restart() else { return };
 
     for (_, problem) in settings.iter_mut().filter_map(|setting| setting.problem.as_mut()) {
-        problem.fix = format!("{restart}. If that is not enough, {}", problem.fix);
+        problem.fix = format!("{restart}. If that doesn't help, {}", problem.fix);
     }
 }
 
 /// Where the other settings come from: this command, or the service and its files.
 pub(super) fn configuration() -> Vec<Setting> {
     let Some(unit) = service::in_use() else {
-        return vec![Setting::new("configuration", "options and variables of this command")];
+        return vec![Setting::new("configuration", "command line and environment")];
     };
 
     let state = if unit.is_running() {
@@ -75,7 +75,7 @@ pub(super) fn configuration() -> Vec<Setting> {
         let problem = unit.obstacle(|name| env::var_os(name).is_some()).unwrap_or_else(|| {
             Problem::new(format!("{UNIT} is not running"), format!("run `systemctl enable --now {UNIT}`"))
         });
-        Setting::new("configuration", format!("{UNIT}, not running")).with(Effect::NotRunning, problem)
+        Setting::new("configuration", format!("{UNIT} (not running)")).with(Effect::NotRunning, problem)
     };
 
     let mut settings = vec![state];
@@ -93,18 +93,18 @@ pub(super) fn opt_out_variable(variable: &OptOutVariable) -> Setting {
         Consent::OptedOut(_) => {
             let reason = format!("{name} is {}", value.unwrap_or_default());
             let fix = match service::in_use().and_then(|unit| unit.source(name.as_str())) {
-                Some(source) => format!("if you want to send reports, remove it from {source}, and {RESTART}"),
+                Some(source) => format!("to send reports, remove it from {source}, then {RESTART}"),
                 None => "unset it if you want to send reports".to_owned(),
             };
             setting.with(Effect::OptOut, Problem::new(reason, fix))
         }
         Consent::Unknown(Doubt::Mistyped { meant }) => {
-            let reason = format!("{name} looks like a mistyped {meant}");
-            setting.with(Effect::ConsentUnknown, Problem::new(reason, format!("set {meant}, and unset the other")))
+            let reason = format!("{name} looks like a misspelling of {meant}");
+            setting.with(Effect::ConsentUnknown, Problem::new(reason, format!("rename it to {meant}")))
         }
         Consent::Unknown(_) => {
             let reason = format!("{name} is neither true nor false");
-            setting.with(Effect::ConsentUnknown, Problem::new(reason, "set it to one of them"))
+            setting.with(Effect::ConsentUnknown, Problem::new(reason, "set it to true or false"))
         }
     }
 }
@@ -114,8 +114,8 @@ pub(super) fn destinations(receivers: &[Receiver]) -> Vec<Setting> {
     let without_endpoint = Setting::new("--endpoint", "none");
     if receivers.is_empty() {
         let fix = usage::fix_missing("--endpoint");
-        let fix = fix.unwrap_or_else(|| "set --endpoint URL if you want to send them".to_owned());
-        let problem = Problem::new("no endpoint is set, reports are only logged", fix);
+        let fix = fix.unwrap_or_else(|| "set --endpoint URL to send them".to_owned());
+        let problem = Problem::new("no endpoint is configured, so they are only logged", fix);
         return vec![without_endpoint.with(Effect::NoEndpoint, problem)];
     }
 
@@ -135,8 +135,11 @@ pub(super) fn destinations(receivers: &[Receiver]) -> Vec<Setting> {
 
 /// The row for a report without any section, which is never sent.
 pub(super) fn empty_report() -> Setting {
-    let problem = Problem::new("no section can be collected", "leave out less with --without, or fix what is absent");
-    Setting::new("sections in a report", "none").with(Effect::EmptyReport, problem)
+    let problem = Problem::new(
+        "no sections can be collected",
+        "exclude less with --without, or resolve the omissions listed below",
+    );
+    Setting::new("sections in a report", "none").titled("report sections").with(Effect::EmptyReport, problem)
 }
 
 pub(super) fn log_level(options: &Options) -> Setting {
@@ -145,7 +148,8 @@ pub(super) fn log_level(options: &Options) -> Setting {
         return setting;
     }
 
-    let problem = Problem::new("what is not logged is not sent", "set another --log-level than off");
+    let problem =
+        Problem::new("they must be logged first, but logging is off", "set --log-level to warn, info or debug");
     setting.with(Effect::NotLogged, problem)
 }
 
@@ -159,9 +163,8 @@ pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
     let sections = sections.into_iter().filter(|section| !is_built_in(section));
     let sinks = builder.channels().map(|sink| sink.to_string()).filter(|sink| !is_built_in(sink));
 
-    // The name `channel` is in the released JSON.
     let sections = sections.map(|section| Setting::new("section", section));
-    sections.chain(sinks.map(|sink| Setting::new("channel", sink))).collect()
+    sections.chain(sinks.map(|sink| Setting::new("channel", sink).titled("sink"))).collect()
 }
 
 /// Whether a part such as `uptime (telemetry-provider-uptime 0.1.0)` comes from a crate of this workspace.
@@ -183,7 +186,7 @@ pub(super) fn features() -> Setting {
         ("reqwest", cfg!(feature = "reqwest")),
     ];
     let built: Vec<_> = features.iter().filter(|(_, is_built)| *is_built).map(|(name, _)| *name).collect();
-    Setting::new("features of this build", built.join(", "))
+    Setting::new("features of this build", built.join(", ")).titled("build features")
 }
 
 #[cfg(test)]

@@ -40,7 +40,7 @@ fn details(findings: &Findings) -> Vec<String> {
     if let Some(due) = &findings.next_due
         && obstacle.is_none()
     {
-        lines.push(format!("The running agent makes its next report at {due}"));
+        lines.push(format!("The running agent's next report is due at {due}"));
     }
     lines.extend(findings.last_failure.clone());
 
@@ -54,19 +54,22 @@ fn details(findings: &Findings) -> Vec<String> {
     for receiver in &findings.receivers {
         lines.extend(receiver.description.clone());
         if let Some(headers) = &receiver.headers {
-            lines.push(format!("The receiver sees this machine's address and the headers {}", headers.join(", ")));
+            lines.push(format!(
+                "The receiver will see this machine's IP address and these headers: {}",
+                headers.join(", ")
+            ));
         }
     }
 
     match &findings.node {
         Some(node) => lines.extend(node.notes.iter().cloned()),
-        None => lines.push("No node is set: a report describes this machine only".to_owned()),
+        None => lines.push("No node is configured, so reports will describe only this machine".to_owned()),
     }
 
     // If the node can't be read, one line has said so, and a line for each of its sections would only repeat that.
     if why_node_is_unread.is_none() {
         for absent in findings.report.absent_by_cause() {
-            lines.push(format!("Absent from a report now: {absent}"));
+            lines.push(format!("Currently omitted from reports: {absent}"));
         }
     }
 
@@ -77,14 +80,14 @@ fn endpoint_table(node: &NodeSummary) -> String {
     let rows = node
         .endpoints
         .iter()
-        .map(|endpoint| [endpoint.path.to_owned(), endpoint.state.to_owned(), endpoint.feeds.join(", ")]);
+        .map(|endpoint| [endpoint.path.to_owned(), endpoint.shown_state.to_owned(), endpoint.feeds.join(", ")]);
     aligned(["NODE ENDPOINT", "STATE", "FIELDS"], rows)
 }
 
 fn settings_table(findings: &Findings) -> String {
     let rows = findings.settings.iter().enumerate().map(|(index, setting)| {
-        let mark = if findings.decides(index) { "  <- decides" } else { "" };
-        [setting.name.clone(), format!("{}{mark}", setting.value)]
+        let mark = if findings.decides(index) { "  <- cause" } else { "" };
+        [setting.title.clone(), format!("{}{mark}", setting.value)]
     });
     aligned(["SETTING", "VALUE"], rows)
 }

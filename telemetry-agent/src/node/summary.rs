@@ -60,7 +60,8 @@ fn settings(node: &Node, options: &NodeOptions, unread: Option<&NodeProblem>) ->
     let is_honoured = options.node_optout == NodeOptout::Honour;
     let problem = if is_honoured && unread.is_none() { NodeProblem::of_report(node, options.has_user()) } else { None };
     let value = if is_honoured { describe_optout(node.last_optout()) } else { "not checked" };
-    settings.push(with_problem(Setting::new("the node's option TelemetryOptout", value), problem.as_ref()));
+    let optout = Setting::new("the node's option TelemetryOptout", value).titled("node option TelemetryOptout");
+    settings.push(with_problem(optout, problem.as_ref()));
 
     settings
 }
@@ -120,7 +121,14 @@ fn own_report(node: &Node) -> Option<String> {
 }
 
 fn endpoint(Finding { path, feeds, found }: Finding) -> EndpointSummary {
-    EndpointSummary { path, feeds, state: state(found), reason: reason(found) }
+    let (state, shown_state) = match found {
+        Found::Read => ("read", "read"),
+        Found::NotAsked(_) => ("not asked", "skipped"),
+        Found::Not(CollectError::NotThere(_)) => ("not there", "not available"),
+        Found::Not(CollectError::Denied(_) | CollectError::Unauthenticated(_)) => ("refused", "denied"),
+        Found::Not(_) => ("failed", "failed"),
+    };
+    EndpointSummary { path, feeds, state, shown_state, reason: reason(found) }
 }
 
 /// Features that a node doesn't have are not missing.
@@ -128,16 +136,6 @@ fn cause_of_missing(found: Found) -> Option<CollectError> {
     match found {
         Found::Not(CollectError::NotThere(_)) | Found::Read | Found::NotAsked(_) => None,
         Found::Not(cause) => Some(cause),
-    }
-}
-
-fn state(found: Found) -> &'static str {
-    match found {
-        Found::Read => "read",
-        Found::NotAsked(_) => "not asked",
-        Found::Not(CollectError::NotThere(_)) => "not there",
-        Found::Not(CollectError::Denied(_) | CollectError::Unauthenticated(_)) => "refused",
-        Found::Not(_) => "failed",
     }
 }
 

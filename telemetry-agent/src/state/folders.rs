@@ -17,7 +17,7 @@ pub(crate) const LOCK: &str = "lock";
 /// Why a state directory can't be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UnreadableError {
-    #[error("the state directory {} can't be read: {cause}{}", path.display(), rights_hint(cause))]
+    #[error("can't read the state directory {}: {cause}{}", path.display(), rights_hint(cause))]
     System { path: PathBuf, cause: io::Error },
     #[error(transparent)]
     NewerFormat(#[from] NewerFormatError),
@@ -112,7 +112,7 @@ const VERSION: u32 = 1;
 /// A newer release wrote the folder.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{} has format {found}, but this release reads formats up to {VERSION}: use a newer release, or another --state-dir",
+    "can't use the state directory: {} specifies format {found}, but this version only supports up to {VERSION}. Fix: upgrade the agent or change --state-dir",
     file.display()
 )]
 pub(crate) struct NewerFormatError {

@@ -58,9 +58,11 @@ impl StateDir {
         let Some(lock) = files::lock(path, lock_name).map_err(unwritable)? else {
             return Err(match reports {
                 Reports::Scheduled => DirectoryError::Taken { name: "state", path: root.to_owned() }.into(),
-                Reports::One => {
-                    format!("another `send` uses the state directory {}: wait until it ends", root.display()).into()
-                }
+                Reports::One => format!(
+                    "another `send` is using the state directory {}. Fix: wait for it to finish",
+                    root.display()
+                )
+                .into(),
             });
         };
 
@@ -94,7 +96,7 @@ impl StateDir {
 
         let path = self.path.join(LAST_POSTED);
         let result = files::replace(&path, &now, OWNER_ONLY);
-        self.broken.note(&path, &result, "`send` does not know when the last report was sent");
+        self.broken.note(&path, &result, "`send` won't know when the last report was sent");
     }
 }
 

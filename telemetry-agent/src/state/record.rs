@@ -15,7 +15,8 @@ use telemetry_record_sink::{HeadError, LineKind, Record, RecordDirectory, Record
 
 use super::folders;
 use crate::options::StateDirOption;
-use crate::output::{self, aligned, brief, escaped, print};
+use crate::output::{self, aligned, escaped, print};
+use crate::stored::brief;
 
 telemetry_core::link!(telemetry_record_sink);
 
@@ -96,7 +97,9 @@ impl RecordCommand {
         if record.verify().is_empty() {
             return Ok(ExitCode::SUCCESS);
         }
-        output::print_error("warning: the record was changed: `history --verify` lists the damaged lines");
+        output::print_error(
+            "warning: the report history has been modified. Run `history --verify` to list the affected lines",
+        );
         Ok(ExitCode::from(1))
     }
 }
@@ -111,9 +114,9 @@ fn export(record: &Record, options: &ExportOptions) -> Result<(), Box<dyn Error>
     let path = options.output.display();
     Err(match cause.kind() {
         io::ErrorKind::AlreadyExists => {
-            format!("the file {path} exists already: remove it, or set another --output").into()
+            format!("can't export to {path}: the file already exists. Fix: remove it or change --output").into()
         }
-        _ => format!("can't write the export {path}: {cause}; set another --output").into(),
+        _ => format!("can't export to {path}: {cause}. Fix: change --output").into(),
     })
 }
 
@@ -142,7 +145,7 @@ fn history(record: &Record, options: &HistoryOptions) -> Result<String, String> 
     }
 
     Ok(match last(&rows(&events), options) {
-        [] => "No recorded report matches\n".to_owned(),
+        [] => "No matching reports\n".to_owned(),
         rows => aligned(["TIME", "SIZE", "HASH", "OUTCOME"], rows.iter().map(Row::cells)),
     })
 }
@@ -186,9 +189,9 @@ fn find_report<'a>(record: &'a Record, prefix: &str) -> Result<RecordedEvent<'a>
         reports.filter(|report| has_prefix(report.hash()) || report.text_sha256().is_some_and(has_prefix)).collect();
 
     match found.len() {
-        0 => Err(format!("no report has a hash that starts with {prefix}: run `history` to list them")),
+        0 => Err(format!("no report matches the hash prefix {prefix}. Fix: run `history` to list the hashes")),
         1 => Ok(found.remove(0)),
-        count => Err(format!("the hashes of {count} reports start with {prefix:?}: add more digits")),
+        count => Err(format!("the hash prefix {prefix:?} matches {count} reports. Fix: add more digits")),
     }
 }
 
@@ -203,12 +206,12 @@ fn verify(record: &Record, head: Option<Sha256>) -> Result<ExitCode, Box<dyn Err
         return Ok(ExitCode::from(1));
     }
 
-    let last = record.head().map(|head| format!("; the last one has the hash {head}")).unwrap_or_default();
+    let last = record.head().map(|head| format!(" (latest hash: {head})")).unwrap_or_default();
     let lines = match record.events().count() {
-        1 => "1 line is".to_owned(),
-        count => format!("{count} lines are"),
+        1 => "1 line".to_owned(),
+        count => format!("{count} lines"),
     };
-    print(&format!("{lines} unchanged{last}\n"))?;
+    print(&format!("Verified {lines}; the history is unmodified{last}\n"))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -266,7 +269,7 @@ fn moment(text: &str) -> Result<SystemTime, &'static str> {
     let midnight = format!("{text}T00:00:00Z");
     output::parse(text)
         .or_else(|| output::parse(&midnight))
-        .ok_or("not a date such as 2026-11-28 or 2026-11-28T12:00:00Z")
+        .ok_or("expected a date or time, such as 2026-11-28 or 2026-11-28T12:00:00Z")
 }
 
 /// One line of `history`.
@@ -301,10 +304,10 @@ impl Row {
         let outcome = match event.kind() {
             LineKind::Report => match event.idempotency_key().and_then(|key| outcomes_by_key.get(key)) {
                 Some(outcome) => brief(outcome),
-                None => "no outcome was recorded",
+                None => "no outcome recorded",
             },
             LineKind::Outcome => brief(event.summary()),
-            LineKind::Notice => "the notice",
+            LineKind::Notice => "startup notice",
             _ => event.summary(),
         };
 

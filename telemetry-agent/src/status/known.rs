@@ -134,7 +134,7 @@ fn other_settings(status: &Status, own: &Sending) -> Option<(Effect, Problem)> {
 /// Says that an agent with these settings sends reports. The reason is a whole sentence, for the first line of `check`.
 fn goes_on(running: &Sending, differences: &[&str]) -> Problem {
     let destinations = running.destinations.join(", ");
-    let condition = if running.honours_node { " (unless the node is opted out)" } else { "" };
+    let condition = if running.honours_node { " (unless the node has opted out)" } else { "" };
     let differences = differences.join(", ");
 
     let reason = format!(

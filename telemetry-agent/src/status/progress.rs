@@ -76,15 +76,7 @@ impl Progress {
 
     /// Keeps the lines about opting out and about the receiver. `status` only shows them, and nothing else depends on them.
     pub(super) fn notice(&mut self, notice: &Notice) {
-        let starts = [
-            "You ",
-            "No telemetry ",
-            "Telemetry reports will be sent",
-            "Telemetry reports will not ",
-            "Telemetry reports would ",
-        ];
-        let is_shown = |line: &&Line| starts.iter().any(|start| line.as_str().starts_with(start));
-        self.status["notice"] = notice.lines().filter(is_shown).map(Line::as_str).collect();
+        self.status["notice"] = notice.summary().map(Line::as_str).collect();
         self.set_next_due(notice.next_due());
     }
 

@@ -95,7 +95,7 @@ impl StatusFiles {
 
         // On a full disk there is no room for a second file, but the new text fits in place of the old one.
         let written = files::replace(path, &text, mode).or_else(|_| files::overwrite(path, &text));
-        self.broken.note(path, &written, "it is out of date");
+        self.broken.note(path, &written, "its contents will be out of date");
     }
 }
 

@@ -88,8 +88,8 @@ fn catch_stop_request() -> io::Result<impl Future<Output = &'static str>> {
         tokio::select! {
             _ = interrupt.recv() => "Ctrl+C",
             _ = break_key.recv() => "Ctrl+Break",
-            _ = close.recv() => "the closing of the console",
-            _ = shutdown.recv() => "the shutdown of the machine",
+            _ = close.recv() => "a console close event",
+            _ = shutdown.recv() => "a system shutdown event",
         }
     })
 }

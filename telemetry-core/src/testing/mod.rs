@@ -159,6 +159,7 @@ pub fn events() -> Vec<LogEvent> {
     vec![
         LogEvent::Notice(Notice {
             lines: ["Telemetry", "---------"].map(Line::from).into(),
+            summary: [].into(),
             parts: [Line::from("Telemetry sinks: LogSink")].into(),
             is_taken: true,
             next_due: None,

@@ -28,6 +28,11 @@ impl Engine {
         lines
     }
 
+    /// The lines of the notice that say whether reports are sent, and where.
+    pub(super) fn full_notice_summary(&self, consent: Consent, obstacle: Option<&Line>) -> Vec<String> {
+        vec![how_to_opt_out(&self.product, consent), self.where_reports_go(consent, obstacle)]
+    }
+
     /// What is collected, and who gets it.
     fn introduction(&self, obstacle: Option<&Line>) -> String {
         let name = self.product.name;
