@@ -113,7 +113,7 @@ fn findings(preview: &Output) -> Findings {
         }
     }
 
-    for line in messages.lines().filter_map(|line| line.strip_prefix("telemetry-agent: absent: ")) {
+    for line in messages.lines().filter_map(|line| line.strip_prefix("telemetry-agent: omitted: ")) {
         let (paths, cause) = line.strip_suffix(')').and_then(|line| line.split_once(" (")).unwrap();
         for path in paths.split(", ") {
             assert_eq!(found.insert(path.to_owned(), format!("absent: {cause}")), None, "{path}");
