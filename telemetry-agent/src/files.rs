@@ -110,6 +110,8 @@ fn remedy(name: &str, cause: &io::Error) -> String {
         // `telemetry_files` has refused a file in the directory, and names its own fix.
         io::ErrorKind::Other => String::new(),
         io::ErrorKind::PermissionDenied => format!(". Fix: {USE_ALL_RIGHTS} or change --{name}-dir"),
+        io::ErrorKind::StorageFull => format!(". Fix: free up disk space or change --{name}-dir"),
+        io::ErrorKind::NotADirectory | io::ErrorKind::NotFound => format!(". Fix: correct --{name}-dir"),
         _ => format!(". Fix: make it writable or change --{name}-dir"),
     }
 }

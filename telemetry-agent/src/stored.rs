@@ -16,3 +16,16 @@ pub(crate) fn brief(outcome: &str) -> &str {
 
     details_start.and_then(|start| outcome.get(..start)).unwrap_or(outcome)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_outcomes_of_earlier_releases_lose_their_details() {
+        let result = "sent to http://127.0.0.1:8480: HTTP 202";
+
+        assert_eq!(brief(&format!("Telemetry report {result}; absent: tag (no --tag is given); record 18f1")), result);
+        assert_eq!(brief(&format!("Telemetry report {result}; record 18f1")), result);
+    }
+}

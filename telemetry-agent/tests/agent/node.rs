@@ -167,7 +167,7 @@ fn a_node_that_has_just_started_is_not_reported() {
 
     let is_alive = |log: &str| {
         let (_, until) = log.rsplit_once("Telemetry report postponed until ")?;
-        let due = format!("The next report is due at {}", until.split_once(": the server started 1 s ago")?.0);
+        let due = format!("The next report is due at {}", until.split_once(": the server started only 1 s ago")?.0);
         let status = status.to_its_end(&["status", "--alive"]).unwrap();
         (status.status.success() && str::from_utf8(&status.stdout).unwrap().contains(&due)).then_some(())
     };
