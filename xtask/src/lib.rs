@@ -20,70 +20,70 @@ pub enum Command {
     Demo,
     /// Start only a simulated node, for trying the agent.
     Node {
-        /// Let only users read the node.
+        /// Require a login to read the node.
         #[arg(long)]
         users: bool,
     },
-    /// Run all checks of a change.
+    /// Run all CI checks.
     Ci {
-        /// Only check the format, lints and unit tests.
+        /// Only check formatting, lints and unit tests.
         #[arg(long)]
         quick: bool,
         /// Also build and test the packages, and check the licences.
         #[arg(long, conflicts_with = "quick")]
         packages: bool,
-        /// Run one half, for two machines.
+        /// Run only half of the checks, to split them across two machines.
         #[arg(long, value_name = "HALF", conflicts_with_all = ["quick", "packages"])]
         only: Option<Half>,
     },
-    /// Lint all code for macOS and Windows. Adds their standard libraries if they are missing.
+    /// Lint all code for macOS and Windows. Installs their standard libraries if necessary.
     Cross,
-    /// Write the crate of a new section or sink.
+    /// Generate a crate for a new section or sink.
     New(NewCrate),
-    /// List all fields that can be sent, in telemetry-providers/CATALOGUE.md.
+    /// Regenerate the list of all fields that can be sent, in telemetry-providers/CATALOGUE.md.
     Catalogue,
-    /// List new public items of the libraries, in xtask/public-api/added.txt.
+    /// Record the libraries' new public items in xtask/public-api/added.txt.
     PublicApi {
-        /// Change nothing. Check the list, and run programs that users wrote against earlier releases.
+        /// Check the list without changing it, and run programs written against earlier releases.
         #[arg(long)]
         check: bool,
     },
-    /// Build the libraries with the oldest dependencies that they allow.
+    /// Build the libraries with the lowest dependency versions that they allow.
     LowestVersions {
-        /// An older toolchain of rustup, such as 1.85. It builds the libraries without Graviola.
+        /// Use an older rustup toolchain, such as 1.85, and build the libraries without Graviola.
         #[arg(long, value_name = "NAME")]
         toolchain: Option<String>,
     },
     /// Build and test the Debian packages, tarballs and images.
     Package {
-        /// The programs.
+        /// The programs to package.
         #[arg(value_parser = PossibleValuesParser::new(PROGRAMS), default_values = PROGRAMS)]
         programs: Vec<String>,
     },
-    /// Run all checks of a release, build its files and tag it.
+    /// Run all release checks, build the artifacts and create the tag.
     Release {
-        /// Do everything except the tag.
+        /// Do everything except create the tag.
         #[arg(long)]
         dry_run: bool,
-        /// Only build and test the files for this processor. Another machine runs the other checks.
+        /// Only build and test the artifacts for this architecture, leaving the other checks to another machine.
         #[arg(long, requires = "dry_run")]
         packages_only: bool,
-        /// The version that Cargo.toml already has.
+        /// The version to release. It must match Cargo.toml.
         version: String,
     },
-    /// Measure size, speed and memory. Fails if memory or a ratio is over its budget.
+    /// Measure size, speed and memory. Fails if a measurement exceeds its budget.
     Bench {
-        /// What to measure. Without it, everything except the features.
+        /// What to measure. Defaults to everything except the features.
         part: Option<Part>,
-        /// Also measure this build of the receiver, such as that of the last release.
+        /// Also measure this build of the receiver, such as the previous release.
         #[arg(long, value_name = "PROGRAM")]
         other_receiver: Option<PathBuf>,
     },
     /// Build programs on top of this workspace as its users would, and run them.
     ///
-    /// The first three cases show its three uses. Each prints what it built, and the report that the receiver stored.
+    /// The first three cases demonstrate the main use cases. Each prints what it built and the report that the receiver stored.
     Integration {
-        /// The case to run. Without it, all of them run.
+        /// The case to run. Defaults to all of them.
         case: Option<Case>,
     },
 }
@@ -93,21 +93,21 @@ pub enum Command {
 pub enum Half {
     /// Build and run the tests, and programs that embed telemetry.
     Tests,
-    /// Check format, lints, other systems, single features, documentation and the public API.
+    /// Check formatting, lints, other platforms, individual features, documentation and the public API.
     Checks,
 }
 
 /// The crate that `cargo xtask new` writes.
 #[derive(Args, Debug)]
 pub struct NewCrate {
-    /// What to write.
+    /// The kind of crate to generate.
     pub kind: Kind,
-    /// Lowercase words with hyphens, such as `disk-caches`.
+    /// The name, as lowercase words separated by hyphens, such as `disk-caches`.
     pub name: String,
-    /// Write a crate outside this workspace, which depends on it by path.
+    /// Generate the crate outside this workspace, with a path dependency on it.
     #[arg(long, value_name = "DIR")]
     pub path: Option<PathBuf>,
-    /// Write a section that reads a KurrentDB node instead of this machine.
+    /// Generate a section that reads a KurrentDB node instead of this machine.
     #[arg(long)]
     pub reads_node: bool,
 }
@@ -127,36 +127,36 @@ pub enum Kind {
 pub enum Case {
     /// The agent with all sections reads a simulated node, and sends a report to the real receiver.
     WholeAgent,
-    /// An agent with three sections, chosen by Cargo features, sends exactly these.
+    /// An agent with three sections, chosen by Cargo features, sends only those sections.
     ChosenSections,
     /// Another team's section reads the node in their own agent, and the receiver stores it.
     #[value(alias = "third-party-agent")]
     ThirdPartySection,
-    /// An own agent takes this workspace from a git URL, without a warning, and sends through its own sink.
+    /// A custom agent depends on this workspace by Git URL, builds without warnings and sends through its own sink.
     GitAgent,
-    /// An own agent has a sink with its own reqwest client, which works beside the agent's.
+    /// A custom agent's sink uses its own reqwest client alongside the agent's.
     ReqwestAgent,
-    /// An own agent has another name and no log sink. It shows its notice, and `check` uses that name.
+    /// A renamed agent without a log sink still shows its notice, and `check` uses the new name.
     RenamedAgent,
-    /// A server embeds telemetry with a section and a sink of other teams.
+    /// A server embeds telemetry with a third-party section and sink.
     ThirdParty,
-    /// A program reads two sections of a node without the agent.
+    /// A program reads two sections from a node without the agent.
     ThirdPartyNode,
-    /// A web server has a page on which its users switch reports off.
+    /// A web server provides a page where its users can turn reports off.
     ServerPage,
     /// A server sends with its own HTTP client, gains at most 45 crates, and can compile telemetry out.
     LightServer,
     /// Programs that were written for earlier releases still compile and work.
     UserPrograms,
-    /// A program in C links telemetry as a shared and as a static library.
+    /// A C program links telemetry as a shared and as a static library.
     CHost,
-    /// A server on a processor without AVX2 says that it has no TLS.
+    /// A server on a processor without AVX2 reports that TLS is unavailable.
     OldProcessor,
-    /// The program in C also works with the smallest build. This takes minutes.
+    /// The C program also works with the smallest build. Takes several minutes.
     CHostSmallest,
-    /// A server that uses ring can leave out Graviola. This takes minutes.
+    /// A server that uses ring can leave out Graviola. Takes several minutes.
     HostRing,
-    /// Telemetry does not change a server's own TLS clients. This takes minutes.
+    /// Telemetry does not change a server's own TLS clients. Takes several minutes.
     HostTls,
 }
 
@@ -170,11 +170,11 @@ impl fmt::Display for Case {
 /// The parts that can be measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Part {
-    /// The agent: its size, start and end, and what it needs while it waits.
+    /// The agent's size, startup and shutdown times, and idle resource usage.
     Agent,
-    /// The receiver under load: reports a second, and memory.
+    /// The receiver under load: reports per second and memory usage.
     Receiver,
-    /// The dashboard's pages with a million installations, and with a million reports. Takes some minutes.
+    /// The dashboard's pages with a million installations, and with a million reports. Takes several minutes.
     Dashboard,
     /// What each feature adds to the agent. Updates docs/reference/benchmarks.md, and takes ten minutes or more.
     Features,
@@ -198,7 +198,7 @@ pub fn root() -> Result<PathBuf> {
     // Cargo names the package that it runs. The program itself can come from another clone with the same target directory.
     let own = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
     let root = Path::new(&own).ancestors().find(|folder| folder.join("xtask/workspace-hack").is_dir());
-    root.map(Path::to_owned).context("xtask is in no workspace")
+    root.map(Path::to_owned).context("can't find the workspace root")
 }
 
 /// Output for people.

@@ -33,7 +33,7 @@ fn run_tools(arguments: impl IntoIterator<Item = OsString>, needed_programs: &[&
 
     let programs = [&[TOOLS], needed_programs].concat();
     if programs.iter().any(|program| !path_of(program).exists()) {
-        terminal::line("Building the programs for this command. This takes some minutes, but only once.");
+        terminal::line("Building the programs for this command. The first build takes a few minutes.");
     }
 
     let mut build = process::Command::new("cargo");
@@ -43,7 +43,7 @@ fn run_tools(arguments: impl IntoIterator<Item = OsString>, needed_programs: &[&
         build.args(["--bin", program]);
     }
     remove_package_variables(&mut build);
-    ensure!(build.status()?.success(), "the programs can't be built");
+    ensure!(build.status()?.success(), "can't build the programs");
 
     let mut tools = process::Command::new(path_of(TOOLS));
     tools.args(arguments);

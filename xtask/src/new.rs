@@ -43,9 +43,9 @@ pub(crate) fn write(new: &NewCrate) -> Result<()> {
     let is_word = |word: &str| !word.is_empty() && word.bytes().all(|letter| letter.is_ascii_lowercase());
     ensure!(
         name.split('-').all(is_word),
-        "invalid name {name:?}: use lowercase letters and hyphens, such as disk-caches"
+        "invalid name {name:?}: expected lowercase letters and hyphens, such as disk-caches"
     );
-    ensure!(new.kind == Kind::Section || !new.reads_node, "only a section can read the node: remove --reads-node");
+    ensure!(new.kind == Kind::Section || !new.reads_node, "only a section can read the node. Fix: remove --reads-node");
 
     match (&new.path, new.kind) {
         (Some(directory), _) => write_outside(new, directory),
@@ -70,7 +70,7 @@ fn write_outside(new: &NewCrate, directory: &Path) -> Result<()> {
     let manifest = manifest.replace("WORKSPACE", &workspace).replace("DEPENDENCIES", &dependencies);
     fs::write(directory.join("Cargo.toml"), manifest)?;
 
-    line(format_args!("Wrote {0}. Its test: cd {0} && cargo test", directory.display()));
+    line(format_args!("Created {0}. To test it: cd {0} && cargo test", directory.display()));
     Ok(())
 }
 
@@ -93,10 +93,10 @@ fn write_built_in_section(new: &NewCrate) -> Result<()> {
 
     // This sorts the new export, and wraps the lines that a long name has made too long.
     let status = Command::new("cargo").args(["fmt", "--all"]).current_dir(root()?).status()?;
-    ensure!(status.success(), "cargo fmt ended with {status}");
+    ensure!(status.success(), "cargo fmt failed with {status}");
 
-    line(format_args!("Wrote the section, its provider and its test in telemetry-providers/{name}/src/lib.rs."));
-    line("After each change of its fields, run `cargo xtask catalogue`. CONTRIBUTING.md has the next steps.");
+    line(format_args!("Created the section, its provider and its test in telemetry-providers/{name}/src/lib.rs."));
+    line("Run `cargo xtask catalogue` whenever its fields change. See CONTRIBUTING.md for the next steps.");
     if new.reads_node {
         line(
             "To see it in a report, start `cargo xtask node`, then: cargo run --bin telemetry-agent -- preview --node URL",
@@ -111,7 +111,7 @@ fn write_built_in_sink(new: &NewCrate) -> Result<()> {
     let package = format!("telemetry-{}-sink", new.name);
     write_member(new, &package, &package, "# Libraries")?;
 
-    line(format_args!("Wrote {package}. Its test: cargo test --package {package}"));
+    line(format_args!("Created {package}. To test it: cargo test --package {package}"));
     Ok(())
 }
 
@@ -145,7 +145,7 @@ struct Package {
 /// Creates the crate's directory with all files except the manifest.
 fn write_sources(new: &NewCrate, package: &Package) -> Result<()> {
     let directory = &package.directory;
-    ensure!(!directory.exists(), "{} exists already: choose another name", directory.display());
+    ensure!(!directory.exists(), "{} already exists. Fix: choose a different name", directory.display());
 
     let template = match new.kind {
         Kind::Section if new.reads_node => NODE_SECTION,
@@ -155,14 +155,14 @@ fn write_sources(new: &NewCrate, package: &Package) -> Result<()> {
     let type_name = type_name(new.kind, &new.name);
     ensure!(
         type_name == EXAMPLE_SINK_TYPE || !has_word(template, &type_name),
-        "the type {type_name} exists already: choose a longer name, such as acme-{}",
+        "the type {type_name} already exists. Fix: choose a longer name, such as acme-{}",
         new.name
     );
 
     for (file, text) in template {
         let file = directory.join(file);
         if let Some(parent) = file.parent() {
-            fs::create_dir_all(parent).with_context(|| format!("{} can't be created", parent.display()))?;
+            fs::create_dir_all(parent).with_context(|| format!("can't create {}", parent.display()))?;
         }
         fs::write(file, fill(text, new, package))?;
     }
@@ -179,8 +179,8 @@ fn fill(template: &str, new: &NewCrate, package: &Package) -> String {
     let crate_name = package.name.replace('-', "_");
     let type_name = type_name(new.kind, &new.name);
     let description = match new.kind {
-        Kind::Section => format!("The section {} of usage telemetry", new.name),
-        Kind::Sink => format!("The sink {} of usage telemetry", new.name),
+        Kind::Section => format!("The {} section for usage telemetry", new.name),
+        Kind::Sink => format!("The {} sink for usage telemetry", new.name),
     };
 
     // The example's names come first, because the new names can contain them.
@@ -200,7 +200,8 @@ fn insert_line(file: &str, anchor: &str, new_line: &str) -> Result<()> {
     let path = root()?.join(file);
     let text = fs::read_to_string(&path)?;
 
-    let text = with_line(&text, anchor, new_line).with_context(|| format!("{file} has no line {anchor:?}"))?;
+    let text =
+        with_line(&text, anchor, new_line).with_context(|| format!("can't find the line {anchor:?} in {file}"))?;
     Ok(fs::write(path, text)?)
 }
 
@@ -279,7 +280,7 @@ mod tests {
         ] {
             let text = fs::read_to_string(root().unwrap().join(file)).unwrap();
 
-            assert!(with_line(&text, anchor, "new").is_some(), "{file} has no line {anchor:?}");
+            assert!(with_line(&text, anchor, "new").is_some(), "can't find the line {anchor:?} in {file}");
         }
     }
 }

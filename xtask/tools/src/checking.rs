@@ -96,7 +96,7 @@ impl Tally {
             }
 
             ensure!(failed_runs == 0, "{failed_runs} of {} runs of `cargo test` failed", runs.len());
-            ensure!(passed > 0, "no test has this name");
+            ensure!(passed > 0, "no test matches this name");
 
             // As Cargo says it, for programs that read the log.
             line(format_args!("         test result: ok. {passed} passed; 0 failed"));
@@ -196,7 +196,7 @@ pub(crate) fn installed_tool(name: &str, version: &str) -> Result<PathBuf> {
         .env("CARGO_PROFILE_DEV_DEBUG", "0")
         .quiet()
         .run()
-        .with_context(|| format!("{name} {version} can't be installed"))?;
+        .with_context(|| format!("can't install {name} {version}"))?;
     Ok(tool)
 }
 

@@ -116,7 +116,7 @@ fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
 /// Checks the code without building programs.
 fn check_code(tally: &mut Tally) {
     tally.step("Lint without optional features", Some("1 min"), || lint(&["--workspace"]));
-    tally.step("Compile each feature alone", Some("2 min"), libraries::check_each_feature);
+    tally.step("Compile each feature on its own", Some("2 min"), libraries::check_each_feature);
     tally.step("Build the documentation, and compare the public API", Some("2 min"), public_api::check);
     cross::lint_all(tally);
 }
@@ -145,7 +145,7 @@ fn open_pages() -> Result<()> {
 /// Other steps would only repeat what the compiler says here.
 fn check_style(tally: &mut Tally) -> Result<()> {
     let shell = workspace::shell()?;
-    tally.step("Check the format", None, || Ok(cmd!(shell, "cargo fmt --all --check").quiet().run()?));
+    tally.step("Check formatting", None, || Ok(cmd!(shell, "cargo fmt --all --check").quiet().run()?));
     tally.step("Lint", Some("2 min"), || lint(&ALL));
     tally.stop_if_failed()
 }

@@ -83,7 +83,7 @@ fn add_with_rustup(target: &str) -> Result<bool> {
 fn compile_standard_library(target: &str) -> Result<PathBuf> {
     let shell = workspace::shell()?;
     let version = cmd!(shell, "rustc --version").quiet().read()?;
-    let version = version.split(' ').nth(1).context("rustc names no version")?;
+    let version = version.split(' ').nth(1).context("no version found in the rustc output")?;
 
     let sysroot = workspace::target()?.join("sysroots").join(version);
     let libraries = sysroot.join("lib/rustlib").join(target).join("lib");
@@ -92,7 +92,7 @@ fn compile_standard_library(target: &str) -> Result<PathBuf> {
     }
 
     let manifest = standard_library_source(target)?.join("sysroot/Cargo.toml");
-    line(format_args!("         `rustup target add {target}` failed, so the standard library is compiled here"));
+    line(format_args!("         `rustup target add {target}` failed, compiling the standard library from source"));
     let build = tempfile::tempdir_in(shell.create_dir(&sysroot)?)?;
     cmd!(shell, "cargo check --quiet --locked --manifest-path {manifest} --target {target}")
         .env("CARGO_TARGET_DIR", build.path())

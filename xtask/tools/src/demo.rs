@@ -24,28 +24,28 @@ pub(crate) fn run() -> Result<()> {
     workspace::shell()?.remove_path(&directory)?;
     fs::create_dir_all(&directory)?;
 
-    headline("1. A node and a receiver start");
+    headline("1. Starting a node and a receiver");
     let node = Node::recorded("23.10/single-loaded").option("TelemetryOptout", "False").in_this_process().start()?;
     let mut receiver = Receiver::start(&program("telemetry-receiver")?, &directory, &[])?;
     let [endpoint, dashboard] = receiver.urls.clone();
-    line(format_args!("A simulated KurrentDB node responds at {}", node.url()));
-    line(format_args!("The receiver takes reports at {endpoint}"));
+    line(format_args!("A simulated KurrentDB node is listening at {}", node.url()));
+    line(format_args!("The receiver is accepting reports at {endpoint}"));
 
     let send = format!("send --node {} --endpoint {endpoint}", node.url());
-    headline("2. The agent logs its startup notice and a report, and then sends the report");
+    headline("2. Sending a report: the agent logs its startup notice and the report first");
     show_sent_report(&send)?;
 
-    headline("3. After an opt-out, the agent still logs the report, but sends nothing");
+    headline("3. Opting out: the agent still logs the report, but sends nothing");
     show_opted_out_report(&send)?;
 
-    headline(format_args!("4. The receiver imports {DAYS} days of {INSTALLATIONS} simulated installations"));
+    headline(format_args!("4. Importing {DAYS} days of reports from {INSTALLATIONS} simulated installations"));
     line("This takes about 20 seconds.");
     block(&receiver.import(&Fleet::until_yesterday(INSTALLATIONS, DAYS), &[])?);
 
     headline(format_args!("The dashboard is at {dashboard}"));
     let database = directory.join("telemetry.sqlite");
     if !stdout().is_terminal() {
-        line("The demo stops now, because its output is not a terminal. To see the dashboard again:");
+        line("Stopping the demo because its output isn't a terminal. To start the dashboard again:");
         block(&format!("{} serve --database {}", program("telemetry-receiver")?.display(), database.display()));
         return receiver.process.stop();
     }
@@ -63,9 +63,9 @@ pub(crate) fn run_node(users: &[User]) -> Result<()> {
     };
     let node = node.option("TelemetryOptout", "False").in_this_process().start()?;
 
-    line(format_args!("A simulated KurrentDB node responds at {} until Ctrl-C.", node.url()));
+    line(format_args!("A simulated KurrentDB node is listening at {}. Press Ctrl-C to stop it.", node.url()));
     if !users.is_empty() {
-        line("Its users are admin and ops, with the password changeit.");
+        line("Log in as admin or ops with the password changeit.");
     }
     loop {
         thread::park();
@@ -117,17 +117,17 @@ fn suggest_commands(node: &str, endpoint: &str, database: &Path) -> Result<()> {
     let agent = program("telemetry-agent")?;
     let receiver = program("telemetry-receiver")?;
 
-    line("It runs until Ctrl-C. Try next, in another terminal:");
-    line("\nSee which requests the agent makes, and which settings decide whether it sends:");
+    line("Press Ctrl-C to stop the demo. In the meantime, try these commands in another terminal.");
+    line("\nSee which requests the agent makes and which settings control sending:");
     block(&format!("{} check --node {node} --endpoint {endpoint}", agent.display()));
-    line("List every field that it can send:");
+    line("List every field that the agent can send:");
     block(&format!("{} fields", agent.display()));
-    line("Count the dashboard's totals again from the stored reports:");
+    line("Verify the dashboard's totals against the stored reports:");
     block(&format!("{} verify --database {}", receiver.display(), database.display()));
 
     // The shells of Windows each quote JSON in their own way.
     if !cfg!(windows) {
-        line("Send a report of your own:");
+        line("Send your own report:");
         block(&format!(r#"curl --json '{{"version":"26.1.0","environment":{{"coreCount":8}}}}' {endpoint}"#));
     }
     Ok(())
@@ -152,6 +152,6 @@ fn program(name: &str) -> Result<PathBuf> {
 /// The first message in the log that has this text, without its time and level.
 fn message<'a>(log: &'a str, text: &str) -> Result<&'a str> {
     let line = log.lines().find(|line| line.contains(text));
-    let line = line.with_context(|| format!("the agent's log lacks {text:?}:\n{log}"))?;
+    let line = line.with_context(|| format!("the agent's log doesn't contain {text:?}:\n{log}"))?;
     Ok(line.split_once(" INFO ").map_or(line, |(_, message)| message))
 }

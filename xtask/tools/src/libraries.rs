@@ -132,7 +132,7 @@ pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()>
 fn keep_only_libraries(manifest: &Path) -> Result<()> {
     let text = fs::read_to_string(manifest)?;
     let (before, rest) = text.split_once("members = [").context("the workspace has no members")?;
-    let (_members, after) = rest.split_once(']').context("the list of members does not end")?;
+    let (_members, after) = rest.split_once(']').context("can't find the end of the member list")?;
 
     Ok(fs::write(manifest, format!("{before}members = {LIBRARIES}{after}"))?)
 }

@@ -59,7 +59,7 @@ fn run(command: Command) -> Result<()> {
 /// Writes the list of all fields that can be sent, and its JSON Schema. A unit test of the agent writes these files here, and compares
 /// them elsewhere.
 fn write_catalogue() -> Result<()> {
-    terminal::line("Listing the fields of the agent. After a change, this builds it first.");
+    terminal::line("Listing the agent's fields. The agent is rebuilt first if it has changed.");
     workspace::run_test(&workspace::shell()?, "telemetry-agent", "the_list_of_fields_and_the_schema_are_current")?;
     terminal::line("Wrote telemetry-providers/CATALOGUE.md and telemetry-providers/schema.json. Commit them.");
     Ok(())

@@ -43,7 +43,11 @@ pub(crate) fn write() -> Result<()> {
 /// its links, too.
 pub(crate) fn check() -> Result<()> {
     let new = new_items()?;
-    ensure!(new.is_empty(), "new public items, run `cargo xtask public-api` and commit {ADDED}:{}", indented(&new));
+    ensure!(
+        new.is_empty(),
+        "found new public items. Fix: run `cargo xtask public-api` and commit {ADDED}:{}",
+        indented(&new)
+    );
     Ok(())
 }
 
@@ -94,7 +98,7 @@ fn compare(api: &Api, listed: &Items) -> Result<Vec<String>> {
     let breaking: Vec<_> = api.all.difference(listed).filter(|item| breaks_programs(item, listed)).cloned().collect();
     ensure!(
         breaking.is_empty(),
-        "programs that match or build these types stop compiling with a new variant or field:{}",
+        "a new variant or field would break programs that match on or construct these types:{}",
         indented(&breaking)
     );
 
@@ -154,7 +158,7 @@ fn items_of_library(library: &str, json: &Path) -> Result<Items> {
     let api = public_api::Builder::from_rustdoc_json(json)
         .omit_blanket_impls(true)
         .build()
-        .context("rustdoc's JSON can't be read: does public-api fit the pinned toolchain?")?;
+        .context("can't read rustdoc's JSON. Fix: check that public-api supports the pinned toolchain")?;
 
     let mut items = Items::new();
     // The methods of `impl Trait for Type` follow that line. They are left out, because the trait lists them.

@@ -23,10 +23,10 @@ pub(crate) fn tag(version: &str) -> Result<()> {
 pub(crate) fn prepare(version: &str, checks: fn(&mut Tally) -> Result<()>) -> Result<()> {
     ensure!(
         VERSION == version,
-        "the workspace has the version {VERSION}: set `version` in the root's Cargo.toml to {version}"
+        "the workspace version is {VERSION}. Fix: set `version` in the root Cargo.toml to {version}"
     );
 
-    ensure!(system::is_root(), "the tests of the packages need root");
+    ensure!(system::is_root(), "the package tests require root");
     check_tree()?;
     check_tag(version)?;
     check_names()?;
@@ -57,7 +57,7 @@ fn check_tag(version: &str) -> Result<()> {
     let here = cmd!(shell, "git tag --points-at HEAD").quiet().read()?;
 
     let is_here = here.lines().any(|own| own == tag);
-    ensure!(tagged.is_empty() || is_here, "the tag {tag} belongs to another commit");
+    ensure!(tagged.is_empty() || is_here, "the tag {tag} points to a different commit");
     Ok(())
 }
 
@@ -71,7 +71,7 @@ fn check_names() -> Result<()> {
         let names = search.quiet().ignore_status().read()?;
 
         let other = names.lines().find(|name| !name.contains(VERSION));
-        ensure!(other.is_none(), "another version is named: {}", other.unwrap_or_default());
+        ensure!(other.is_none(), "found a reference to a different version: {}", other.unwrap_or_default());
     }
     Ok(())
 }

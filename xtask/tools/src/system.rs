@@ -26,7 +26,7 @@ mod unix {
         kill_process(Pid::from_child(process), Signal::TERM)?;
 
         let status = process.wait()?;
-        ensure!(status.success(), "it ended with {status}");
+        ensure!(status.success(), "the command failed with {status}");
         Ok(())
     }
 }
@@ -64,5 +64,5 @@ pub(crate) fn enter_network_of(process_id: &str) -> anyhow::Result<()> {
 
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn enter_network_of(_process_id: &str) -> anyhow::Result<()> {
-    anyhow::bail!("only Linux has network namespaces")
+    anyhow::bail!("network namespaces require Linux")
 }

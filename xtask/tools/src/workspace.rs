@@ -135,7 +135,7 @@ impl Receiver {
         let mut receiver = Self { process: Running(command.spawn()?), program, directory, urls: Default::default() };
 
         while receiver.urls.iter().any(String::is_empty) {
-            ensure!(receiver.process.0.try_wait()?.is_none(), "the receiver ended:\n{}", fs::read_to_string(&log)?);
+            ensure!(receiver.process.0.try_wait()?.is_none(), "the receiver exited:\n{}", fs::read_to_string(&log)?);
             sleep(Duration::from_millis(20));
 
             let text = fs::read_to_string(&log)?;

@@ -42,7 +42,7 @@ pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
     // As in the packaged unit.
     command.env("MALLOC_ARENA_MAX", "1");
 
-    headline("The agent, as it is released");
+    headline("Agent (release build)");
     let megabytes = fs::metadata(&program)?.len() as f64 / 1e6;
     show("program", megabytes, "MB   posthog-rs 3.2, node_exporter 13.7; tokio 0.38");
     measure_start_and_end(&mut command, budgets)?;
@@ -55,13 +55,7 @@ pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
 
     collector.answering_with(vec![Answer::status(200).with_body(vec![b'x'; 64 << 20])]);
     let (agent, _log) = start(&mut command, SENT)?;
-    budgets.check(
-        "most memory, if the response has 64 MiB",
-        process::peak_memory(&agent.directory())?,
-        "MiB",
-        16.0,
-        "",
-    );
+    budgets.check("peak memory with a 64 MiB response", process::peak_memory(&agent.directory())?, "MiB", 16.0, "");
     Ok(())
 }
 
@@ -79,7 +73,7 @@ fn measure_start_and_end(command: &mut Command, budgets: &mut Budgets) -> Result
     }
 
     show("start", median(starts), "ms   collectd 3, node_exporter 12.7; tokio 0.8");
-    budgets.check("end after SIGTERM", median(ends), "ms", 2_000.0, "");
+    budgets.check("shutdown time after SIGTERM", median(ends), "ms", 2_000.0, "");
     Ok(())
 }
 
@@ -88,7 +82,7 @@ fn measure_idle(command: &mut Command, budgets: &mut Budgets) -> Result<()> {
     let (agent, _log) = start(command, SENT)?;
     let agent = &agent.directory();
 
-    line("Measuring an idle minute");
+    line("Measuring one idle minute");
     // The threads of the report end first.
     sleep(Duration::from_secs(2));
     let sleeps_before = process::sleeps(agent)?;
@@ -98,11 +92,11 @@ fn measure_idle(command: &mut Command, budgets: &mut Budgets) -> Result<()> {
     let memory = process::mebibytes(agent, "VmRSS")?;
     let own_memory = process::mebibytes(agent, "RssAnon")?;
     budgets.check("memory", memory, "MiB", 8.0, "collectd 2.6, glean 3.4, node_exporter 13.6");
-    show("without the pages of its program and libraries", own_memory, "MiB  an empty program 0.15");
-    budgets.check("most memory, with a report", process::peak_memory(agent)?, "MiB", 16.0, "");
+    show("excluding executable and library pages", own_memory, "MiB  an empty program 0.15");
+    budgets.check("peak memory during a report", process::peak_memory(agent)?, "MiB", 16.0, "");
     budgets.check("threads", process::status(agent, "Threads")?, "", 2.0, "");
     show("open files", fs::read_dir(agent.join("fd"))?.count() as f64, "");
-    budgets.check("wake-ups in a minute", wake_ups, "", 0.0, "node_exporter 2, collectd 268");
+    budgets.check("wake-ups per minute", wake_ups, "", 0.0, "node_exporter 2, collectd 268");
     Ok(())
 }
 
@@ -115,7 +109,7 @@ fn measure_report(command: &mut Command) -> Result<()> {
     }
     let total = process::cpu_time(&agent.directory())? - before;
 
-    show("CPU time of a report", milliseconds(total / REPORTS), "ms");
+    show("CPU time per report", milliseconds(total / REPORTS), "ms");
     Ok(())
 }
 
@@ -133,5 +127,5 @@ fn wait_for(text: &str, log: &mut Log) -> Result<()> {
             return Ok(());
         }
     }
-    bail!("the agent ended without {text:?}")
+    bail!("the agent exited without logging {text:?}")
 }

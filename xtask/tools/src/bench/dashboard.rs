@@ -67,13 +67,13 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     let program = build("telemetry-receiver", &["--bins", "--example", "million"])?;
     let fleet = Fleet::until_yesterday(COPIED_INSTALLATIONS, COPIED_DAYS);
 
-    headline("The dashboard with a million installations on each of 90 days");
+    headline("Dashboard with a million installations per day for 90 days");
     measure_installations(&program, other_receiver, &fleet, &PAGES, budgets)?;
 
-    headline("The same with six counters");
+    headline("The same data with six counters");
     measure_installations(&program, other_receiver, &fleet.with_counters(), &PAGES_WITH_COUNTERS, budgets)?;
 
-    headline("The dashboard with a million reports of a year");
+    headline("Dashboard with a million reports over one year");
     measure_reports(&program)
 }
 
@@ -137,7 +137,7 @@ fn measure_reports(program: &Path) -> Result<()> {
     let began = Instant::now();
     start(&[])?.import(&Fleet::until_yesterday(INSTALLATIONS, DAYS).repeating(REPEATS), &RETENTION)?;
     show("import", began.elapsed().as_secs_f64(), "s");
-    show("the first page after a start", time(&start(&["--public"])?, "/")?, "ms");
+    show("overview, first load after startup", time(&start(&["--public"])?, "/")?, "ms");
 
     let receiver = start(&[])?;
     let is_done = AtomicBool::new(false);
@@ -145,7 +145,7 @@ fn measure_reports(program: &Path) -> Result<()> {
         let sending = scope.spawn(|| send_until(&receiver, &is_done));
         let measured = show_times(&receiver, &PAGES);
         is_done.store(true, Ordering::Relaxed);
-        show("reports that arrived meanwhile", sending.join().ok().context("the sender failed")?? as f64, "");
+        show("reports received in the meantime", sending.join().ok().context("the sender failed")?? as f64, "");
         measured
     })
 }
@@ -179,7 +179,7 @@ fn send_until(receiver: &Receiver, is_done: &AtomicBool) -> Result<u64> {
     let mut sent = 0;
     for line in lines.lines().cycle().take_while(|_| !is_done.load(Ordering::Relaxed)) {
         let line: serde_json::Value = serde_json::from_str(line)?;
-        connection.post(sent, line["text"].as_str().context("a line without a report")?)?;
+        connection.post(sent, line["text"].as_str().context("found a line without a report")?)?;
         sent += 1;
         sleep(PAUSE);
     }

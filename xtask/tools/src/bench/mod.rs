@@ -48,7 +48,7 @@ pub(crate) fn run(part: Option<Part>, other_receiver: Option<&Path>) -> Result<(
         }
     }
 
-    ensure!(budgets.exceeded == 0, "{} values are over their budget", budgets.exceeded);
+    ensure!(budgets.exceeded == 0, "{} measurements exceeded their budget", budgets.exceeded);
     Ok(())
 }
 

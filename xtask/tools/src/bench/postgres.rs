@@ -40,7 +40,7 @@ impl Postgres {
         let mut line = String::new();
         BufReader::new(server.script.stdout.take().context("no output")?).read_line(&mut line)?;
         server.directory = line.trim_end().to_owned();
-        ensure!(!server.directory.is_empty(), "PostgreSQL does not start");
+        ensure!(!server.directory.is_empty(), "can't start PostgreSQL");
         Ok(server)
     }
 
@@ -67,7 +67,7 @@ impl Postgres {
 
         let output = self.run(&mut pgbench)?;
         let rate = output.lines().find_map(|line| line.strip_prefix("tps = ")?.split(' ').next());
-        Ok(rate.context("pgbench names no rate")?.parse()?)
+        Ok(rate.context("no rate found in the pgbench output")?.parse()?)
     }
 
     fn run(&self, command: &mut Command) -> Result<String> {

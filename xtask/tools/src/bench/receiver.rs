@@ -35,7 +35,7 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     let reports = reports()?;
 
     for senders in SENDERS {
-        headline(format_args!("The receiver with a file, and {senders} senders on the same machine"));
+        headline(format_args!("Receiver with SQLite and {senders} senders on the same machine"));
         compare("axum", budgets, || {
             let stored = store_bodies(&program.with_file_name("examples/raw"), &reports, senders)?;
             Ok(Round { stored, receiver: measure_receiver(&program, &[], &reports, senders)? })
@@ -44,7 +44,7 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
 
     if let Some(other_receiver) = other_receiver {
         let senders = SENDERS[0];
-        headline(format_args!("Both receivers with a file, and {senders} senders on the same machine"));
+        headline(format_args!("Both receivers with SQLite and {senders} senders on the same machine"));
         compare("the other", budgets, || {
             let stored = measure_receiver(other_receiver, &[], &reports, senders)?.taken;
             Ok(Round { stored, receiver: measure_receiver(&program, &[], &reports, senders)? })
@@ -52,7 +52,7 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     }
 
     if !Postgres::is_installed() {
-        line("PostgreSQL is not measured: install Debian's package `postgresql`.");
+        line("Skipping PostgreSQL: it isn't installed. Fix: install the Debian package `postgresql`");
         return Ok(());
     }
 
@@ -60,7 +60,7 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     let key = tempfile::NamedTempFile::new()?;
     fs::write(&key, "0".repeat(64))?;
     for senders in SENDERS {
-        headline(format_args!("The receiver with PostgreSQL, and {senders} senders on the same machine"));
+        headline(format_args!("Receiver with PostgreSQL and {senders} senders on the same machine"));
         compare("pgbench", budgets, || {
             let server = Postgres::start()?;
             let stored = server.insert(&bodies, senders, TIME)?;
@@ -111,10 +111,10 @@ fn compare(other: &str, budgets: &mut Budgets, round: impl Fn() -> Result<Round>
     let rounds = (0..ROUNDS).map(|_| round()).collect::<Result<Vec<_>>>()?;
     let median = |value: fn(&Round) -> f64| median(rounds.iter().map(value).collect());
 
-    show("reports a second", median(|round| round.receiver.taken), "");
-    show(&format!("bodies a second that {other} stores"), median(|round| round.stored), "");
+    show("reports per second", median(|round| round.receiver.taken), "");
+    show(&format!("bodies per second stored by {other}"), median(|round| round.stored), "");
     let ratio = median(|round| round.stored / round.receiver.taken);
-    budgets.check(&format!("bodies that {other} stores in the time of a report"), ratio, "", 1.33, "");
+    budgets.check(&format!("bodies stored by {other} per report stored"), ratio, "", 1.33, "");
     budgets.check("most memory", median(|round| round.receiver.memory), "MiB", 64.0, "");
     Ok(())
 }

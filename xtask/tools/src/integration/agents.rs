@@ -29,7 +29,7 @@ pub(super) fn whole_agent() -> Result<()> {
         "uptime", "version",
     ];
     let missing: Vec<_> = expected.into_iter().filter(|section| !report.sections().contains(section)).collect();
-    ensure!(missing.is_empty(), "the report lacks {missing:?}");
+    ensure!(missing.is_empty(), "the report is missing {missing:?}");
 
     report.check("projections.totalCount", 6)?;
     report.check("persistentSubscriptions.count", 2)?;
@@ -38,9 +38,9 @@ pub(super) fn whole_agent() -> Result<()> {
     let default_node = Node::recorded("25.0/defaults").option("TelemetryOptout", "False").start()?;
     let preview = output_of(isolated(&agent).args(["preview", "--node", &default_node.url()]))?;
     let preview: Value = serde_json::from_str(&preview)?;
-    let epoch = preview["database"]["firstEpochId"].as_str().context("the report lacks database.firstEpochId")?;
+    let epoch = preview["database"]["firstEpochId"].as_str().context("the report is missing database.firstEpochId")?;
 
-    line("A node with default options has no AtomPub, so the agent read its identifier over gRPC:");
+    line("AtomPub is disabled by default, so the agent read its identifier over gRPC:");
     block(&format!("database.firstEpochId = {epoch}"));
     Ok(())
 }
@@ -65,7 +65,7 @@ pub(super) fn chosen_sections() -> Result<()> {
 }
 
 pub(super) fn third_party_section() -> Result<()> {
-    headline("third-party-section: an agent with the sections of another team");
+    headline("third-party-section: an agent with another team's sections");
     Package::sharing_dependencies("examples/node-provider")?.cargo(&["test"])?;
     let agent = Package::sharing_dependencies("examples/own-agent")?.build("acme-agent")?;
     line("Built examples/own-agent with examples/node-provider, examples/provider and examples/channel.");
@@ -73,7 +73,7 @@ pub(super) fn third_party_section() -> Result<()> {
     let node = start_node()?;
     let report = send_report(&agent, &node)?;
     report.check("acmeLoad.threadCount", 4)?;
-    ensure!(report.sections().contains("acmeGpu"), "the report lacks acmeGpu");
+    ensure!(report.sections().contains("acmeGpu"), "the report is missing acmeGpu");
     report.check("persistentSubscriptions.count", 2)?;
 
     // Without an endpoint, `send` ends with an error status after the local sinks have the report.
@@ -85,10 +85,10 @@ pub(super) fn third_party_section() -> Result<()> {
     // Without an endpoint, `check` ends with an error status after its output.
     let check = isolated(&agent).args(["check", "--node", &node.url()]).output()?;
     let check = String::from_utf8(check.stdout)?;
-    ensure!(check.contains("acmeGpu (acme-gpu "), "`check` does not name the crate of acmeGpu:\n{check}");
+    ensure!(check.contains("acmeGpu (acme-gpu "), "`check` doesn't show the crate for acmeGpu:\n{check}");
 
     let endpoint = check.lines().find(|text| text.contains("/stats?group=false") && text.contains("acmeLoad"));
-    line("`acme-agent check` lists the section beside the path that it reads:");
+    line("`acme-agent check` lists the section next to the path that it reads:");
     block(endpoint.with_context(|| format!("`check` lists no path for acmeLoad:\n{check}"))?.trim());
     Ok(())
 }
@@ -108,8 +108,8 @@ pub(super) fn a_sinks_own_reqwest_client_works() -> Result<()> {
     let output = send.args(["send", "--no-node", "--endpoint", &endpoint.url()]).output()?;
 
     let log = String::from_utf8_lossy(&output.stderr);
-    ensure!(endpoint.received().len() == 1, "the endpoint has no report:\n{log}");
-    ensure!(webhook.received().len() == 1, "the sink's server has no report:\n{log}");
+    ensure!(endpoint.received().len() == 1, "the endpoint received no report:\n{log}");
+    ensure!(webhook.received().len() == 1, "the sink's server received no report:\n{log}");
 
     let encodings = |server: &Collector| server.received()[0].header("accept-encoding").map(str::to_owned);
     ensure!(encodings(&webhook).as_deref() == Some("gzip"), "the feature `gzip` of reqwest is off");
@@ -133,10 +133,10 @@ pub(super) fn a_renamed_agent_shows_its_notice_and_checks_under_its_name() -> Re
 
     let log = String::from_utf8(send.stderr)?;
     ensure!(send.status.success(), "the report was not sent:\n{log}");
-    ensure!(log.matches("Acme Agent collects usage data").count() == 1, "the notice is not shown once:\n{log}");
+    ensure!(log.matches("Acme Agent collects usage data").count() == 1, "expected the notice exactly once:\n{log}");
 
     let check = String::from_utf8(check.stdout)?;
-    ensure!(check.contains("and is accepting reports"), "`check` has asked for another product:\n{check}");
+    ensure!(check.contains("and is accepting reports"), "`check` queried the wrong product:\n{check}");
     Ok(())
 }
 
@@ -176,7 +176,8 @@ struct StoredReport {
 impl StoredReport {
     /// Parses the output of `telemetry-receiver export`, which has one line for each report.
     fn parse(export: &str) -> Result<Self> {
-        let mut report: Value = serde_json::from_str(export).with_context(|| format!("not one report: {export:?}"))?;
+        let mut report: Value =
+            serde_json::from_str(export).with_context(|| format!("expected exactly one report: {export:?}"))?;
         Ok(Self { fields: serde_json::from_value(report["fields"].take())? })
     }
 
@@ -186,8 +187,8 @@ impl StoredReport {
     }
 
     fn check(&self, field: &str, expected: u64) -> Result<()> {
-        let value = self.fields.get(field).with_context(|| format!("the report lacks {field}"))?;
-        ensure!(*value == expected, "{field} is {value}, and not {expected}");
+        let value = self.fields.get(field).with_context(|| format!("the report is missing {field}"))?;
+        ensure!(*value == expected, "expected {field} to be {expected}, found {value}");
         Ok(())
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn the_smallest_library_has_them_too() -> Result<()> {
 }
 
 fn check(profile: &str, crate_type: &str, linker_flags: &[&str]) -> Result<()> {
-    ensure!(cfg!(target_os = "linux"), Skipped("it uses the linker flags of Linux".to_owned()));
+    ensure!(cfg!(target_os = "linux"), Skipped("it uses Linux linker flags".to_owned()));
     need_programs(&["gcc"])?;
 
     Package::unchanged(FIXTURE)?.cargo(&["rustc", "--profile", profile, "--crate-type", crate_type])?;
@@ -39,7 +39,7 @@ fn check(profile: &str, crate_type: &str, linker_flags: &[&str]) -> Result<()> {
     ensure!(printed.contains("acmeGpu"), "linked with {linker_flags:?}, the host printed {printed}");
 
     // Only the smallest profile has `panic = "abort"`.
-    let warns_of_panics = printed.contains("a provider or a sink that panics ends it");
+    let warns_of_panics = printed.contains("a panic in a telemetry provider or sink will terminate it");
     ensure!(warns_of_panics == (profile == "smallest"), "wrong warning about panics:\n{printed}");
     Ok(())
 }

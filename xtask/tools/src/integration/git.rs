@@ -39,11 +39,11 @@ pub(super) fn an_agent_builds_quietly_and_sends_through_its_own_sink() -> Result
 
     let mut report = String::new();
     relay.set_nonblocking(true)?;
-    relay.accept().context("the sink has not connected")?.0.read_to_string(&mut report)?;
+    relay.accept().context("the sink didn't connect")?.0.read_to_string(&mut report)?;
     ensure!(report.starts_with('{'), "the relay got no report: {report}");
 
     let journal = fs::read_to_string(directory.path().join("journal"))?;
-    ensure!(journal.contains(&report), "the journal lacks the report:\n{journal}");
+    ensure!(journal.contains(&report), "the journal doesn't contain the report:\n{journal}");
     Ok(())
 }
 

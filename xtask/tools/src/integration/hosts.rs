@@ -69,7 +69,7 @@ pub(super) fn a_server_has_a_page_with_a_switch() -> Result<()> {
     let mut server = Running(command.spawn()?);
 
     let mut printed = BufReader::new(server.0.stdout.take().context("the server has no output")?).lines();
-    let page = printed.next().context("the server ended at its start")??;
+    let page = printed.next().context("the server exited during startup")??;
     use_page(&page)?;
 
     // Windows has no signal that lets the server stop by itself.

@@ -89,7 +89,7 @@ pub(super) fn check_c_library(program: &str) -> Result<()> {
         let versions = needed.split(name).skip(1);
         versions.filter_map(|rest| rest.split(|end: char| !end.is_ascii_digit()).next()?.parse::<u32>().ok()).max()
     });
-    let [Some(package), Some(program)] = versions else { bail!("no version of the C library in {needed}") };
+    let [Some(package), Some(program)] = versions else { bail!("no glibc version found in {needed}") };
 
     let needed = package.max(program);
     ensure!(needed <= UBUNTU, "the package needs glibc 2.{needed}, but Ubuntu 22.04 has 2.{UBUNTU}");

@@ -42,7 +42,7 @@ impl Machine {
         let start = Instant::now();
         while !machine.has_booted() {
             ensure!(machine.container.try_wait()?.is_none(), "systemd-nspawn can't boot a system here");
-            ensure!(start.elapsed() < BOOT_TIMEOUT, "the system does not boot");
+            ensure!(start.elapsed() < BOOT_TIMEOUT, "timed out waiting for the system to boot");
             sleep(Duration::from_millis(100));
         }
         Ok(machine)
@@ -109,7 +109,7 @@ pub(super) fn system(release: &str) -> Result<PathBuf> {
     let unfinished = directory.join("unfinished-system");
     if !system.exists() {
         need_programs(&["mmdebstrap"])?;
-        line(format_args!("         Creating a small system of Debian {release} (usually 1 min)"));
+        line(format_args!("         Creating a minimal Debian {release} system (usually 1 min)"));
         shell.remove_path(&unfinished)?;
         let options = ["--quiet", "--variant=essential", "--include=systemd-sysv,dbus,ca-certificates,libc6-dev"];
         cmd!(shell, "mmdebstrap {options...} {release} {unfinished}").quiet().run()?;

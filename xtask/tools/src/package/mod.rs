@@ -40,7 +40,7 @@ pub(crate) fn check(tally: &mut Tally, programs: &[impl AsRef<str>]) -> Result<(
 pub(crate) fn complete_release(tally: &mut Tally) {
     for program in PROGRAMS {
         tally.step(&format!("List the components of {program}"), None, || formats::list_components(program));
-        let name = format!("Build {program} in another folder");
+        let name = format!("Rebuild {program} in a different directory");
         tally.step(&name, Some("5 min"), || check_reproducible(program));
     }
 }
@@ -98,7 +98,7 @@ fn build_and_test(program: &str, tally: &mut Tally) {
         ("tarball", formats::make_tarball),
         ("image", formats::build_image),
         ("sums", |_| write_sums()),
-        ("installed by the commands of the manual", check_manual),
+        ("installed with the manual's commands", check_manual),
         ("installed, run, upgraded and removed", check_package),
         ("run from its image", check_image),
     ];
