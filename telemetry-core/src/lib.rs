@@ -101,7 +101,7 @@
 //! A sink implements [`Sink`], which opens it, and one of two delivery traits:
 //!
 //! - A [`RemoteSink`] sends reports off this machine. It receives a report only if consent is granted, and only after
-//!   the report has been logged.
+//!   the report has been logged. To send through a plain function, use [`Builder::send_to`] instead.
 //! - A [`LocalSink`] is a log. It receives every [event](event::LogEvent), even without consent. To log through a plain
 //!   function, use [`Builder::log_to`] instead.
 //!
