@@ -122,8 +122,8 @@ fn footnote(attribution: Attribution) -> String {
     let about_upgrades = match attribution {
         Attribution::Unchanged => format!(
             "“After upgrading” compares installations with their own reports from an older version, one or two weeks \
-             earlier. It includes anything else that changed in that time, such as an outage or a holiday, and requires \
-             {MIN_INSTALLATIONS} installations and {MIN_COMPARED_REPORTS} reports with a value above 0."
+             earlier. It includes anything else that changed in that time, such as an outage or a holiday, and \
+             requires {MIN_INSTALLATIONS} installations and {MIN_COMPARED_REPORTS} reports with a value above 0."
         ),
         Attribution::Named => "Upgrades can't be compared, because most reports don't follow a report from the same \
             installation and version within a week. Each report is counted under its own version, so it may include \

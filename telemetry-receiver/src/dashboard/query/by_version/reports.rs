@@ -39,7 +39,6 @@ pub(super) struct Reports<'a> {
 }
 
 /// The reports of a day that belong to one row of the table.
-#[derive(Default)]
 pub(super) struct VersionReports {
     /// The version by which the row is older or newer than others. No two rows have the same.
     pub(super) age: String,
@@ -47,9 +46,6 @@ pub(super) struct VersionReports {
     pub(super) names: Vec<String>,
     pub(super) installations: Bitmap,
 }
-
-/// The rows of a day, by their age.
-type Rows = BTreeMap<String, VersionReports>;
 
 /// The senders of a day, by the number of days since their previous report. It is at most a week.
 type Gaps = BTreeMap<u64, Bitmap>;
@@ -141,9 +137,12 @@ impl<'a> Reader<'a> {
             return Ok(Vec::new());
         }
 
-        let mut versions = self.rows(day, version_path(self.query)).await?;
-        for version in versions.values_mut() {
-            version.installations &= candidates;
+        let path = version_path(self.query);
+        let newest = self.query.stored_sets(day, &[path]).await?;
+        let mut versions = Vec::new();
+        for (age, row) in rows(&newest, path) {
+            let installations = &*union(row.values().copied()) & candidates;
+            versions.push(VersionReports { age, names: row.into_keys().map(str::to_owned).collect(), installations });
         }
         self.keep_if_oldest_on(day, &mut versions).await?;
 
@@ -153,39 +152,37 @@ impl<'a> Reader<'a> {
             self.keep_if_oldest_on(day_before, &mut versions).await?;
         }
 
-        let mut versions: Vec<_> = versions.into_values().filter(|version| !version.installations.is_empty()).collect();
+        versions.retain(|version| !version.installations.is_empty());
         versions.sort_by(|one, other| compare_ages(&one.age, &other.age));
         Ok(versions)
     }
 
     /// Keeps in each version the installations whose oldest node had it on a day.
-    async fn keep_if_oldest_on(&self, day: KnownDay, versions: &mut Rows) -> sqlx::Result<()> {
-        let mut oldest = self.rows(day, OLDEST).await?;
+    async fn keep_if_oldest_on(&self, day: KnownDay, versions: &mut [VersionReports]) -> sqlx::Result<()> {
+        let mut path = OLDEST;
+        let mut sets = self.query.stored_sets(day, &[path]).await?;
         // Days that an early release counted lack this field.
-        if oldest.is_empty() {
-            oldest = self.rows(day, version_path(self.query)).await?;
+        if sets.values(path).next().is_none() {
+            path = version_path(self.query);
+            sets = self.query.stored_sets(day, &[path]).await?;
         }
 
-        for (age, version) in versions {
-            version.installations &= oldest.remove(age).map(|oldest| oldest.installations).unwrap_or_default();
+        let mut oldest = rows(&sets, path);
+        for version in versions {
+            let row = oldest.remove(&version.age).unwrap_or_default();
+            version.installations &= &*union(row.into_values());
         }
         Ok(())
     }
+}
 
-    /// The installations that have each version in a field.
-    async fn rows(&self, day: KnownDay, path: &str) -> sqlx::Result<Rows> {
-        let sets = self.query.stored_sets(day, &[path]).await?;
-
-        let mut rows = Rows::new();
-        for (name, holders) in sets.values(path).filter(|(name, _)| *name != ANY) {
-            let age = age(name);
-            let version =
-                rows.entry(age.clone()).or_insert_with(|| VersionReports { age, ..VersionReports::default() });
-            version.names.push(name.to_owned());
-            version.installations |= holders;
-        }
-        Ok(rows)
+/// The versions in a field, each with its installations, by the age of their row.
+fn rows<'s>(sets: &'s Sets, path: &str) -> BTreeMap<String, BTreeMap<&'s str, &'s Bitmap>> {
+    let mut rows = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for (version, holders) in sets.values(path).filter(|(version, _)| *version != ANY) {
+        rows.entry(age(version)).or_default().insert(version, holders);
     }
+    rows
 }
 
 /// All development builds of a version have the same age, so that tonight's build is no upgrade from last week's.
