@@ -97,7 +97,6 @@ fn a_public_page_compares_only_releases() {
 
     assert_eq!(page.rows("By version"), [""; 0]);
     assert_eq!(page.rows("By release"), ["2.11 | 0 | 20", "2.10 | 0 | 20"]);
-    assert_eq!(receiver.get("/api/v1/by-version/shop.crashes.csv").status, 404);
 }
 
 #[test]
@@ -193,25 +192,6 @@ fn a_counter_that_was_always_0_has_no_percentage() {
 #[test]
 fn a_filter_applies_only_to_the_later_report() {
     assert_eq!(row(&with_an_upgrade(2, 5), "version=1.2.0", "1.2.0"), "+150% | 5 | 100% | 20");
-}
-
-#[test]
-fn the_table_can_be_downloaded() {
-    let receiver = with_an_upgrade(2, 5);
-
-    let links = Page::open(&receiver, CRASHES).links();
-    assert!(links.iter().any(|link| link.url.starts_with("/api/v1/by-version/shop.crashes.csv")));
-    assert_eq!(
-        receiver.get("/api/v1/by-version/shop.crashes.csv").body.lines().collect::<Vec<_>>(),
-        [
-            "version,before_upgrading,after_upgrading,per_day,days,days_with_any,installations",
-            r#""1.2.0",2,5,5,160,160,20"#,
-            r#""1.1.0",,,2,280,280,20"#,
-            r#""1.0.0",,,16,230,230,10"#,
-        ]
-    );
-    assert_eq!(receiver.get("/api/v1/by-version/shop.crashes.xlsx").status, 200);
-    assert_eq!(receiver.get("/api/v1/by-version/shop.arm.csv").status, 404);
 }
 
 #[test]

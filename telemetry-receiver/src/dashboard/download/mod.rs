@@ -2,7 +2,6 @@
 //!
 //! Programs read these files. So released columns keep their names, places and values, and new ones come last.
 
-mod by_version;
 mod excel;
 mod file_name;
 mod table;
@@ -25,7 +24,6 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
     let catalogue = query.catalogue;
     let path = name.strip_prefix("fields/");
     let field = path.and_then(|path| counted_field(catalogue, path));
-    let counter = name.strip_prefix("by-version/").and_then(|path| counted_field(catalogue, path));
 
     // The tables of several fields have released URLs below `fields/`, too.
     let (table, charted_field) = match (field, path.unwrap_or(name)) {
@@ -37,7 +35,7 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
         (None, "counts" | "numbers") => {
             (tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?, None)
         }
-        (None, _) => (by_version::table(query, counter.ok_or(PageError::NO_PAGE)?).await?, None),
+        _ => return Err(PageError::NO_PAGE),
     };
 
     let disposition = file_name::content_disposition(path.unwrap_or(name), &query.url.selection, extension);

@@ -55,10 +55,6 @@ impl FieldPage {
         }
         let download_name = if is_release { "Versions" } else { &name.title.words };
         downloads.push(Download::new(&context, download_name, &format!("fields/{}", encoded(&field.path))));
-        if ByVersion::is_offered(query, field) {
-            let table = format!("by-version/{}", encoded(&field.path));
-            downloads.push(Download::new(&context, &format!("{download_name} by version"), &table));
-        }
 
         let mut page = Self {
             frame: Frame::read(&context, downloads).await?,
