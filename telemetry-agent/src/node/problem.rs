@@ -14,6 +14,8 @@ use crate::options::Reports;
 pub(crate) struct NodeProblem {
     pub(crate) problem: Problem,
     kind: Kind,
+    /// What the reason needs in front of it to follow "since".
+    subject: &'static str,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +37,8 @@ const WAIT: &str = "check the node's log and wait for it to respond";
 impl NodeProblem {
     /// Returns the problem that this state of the node's opt-out means, or `None` if reports may be sent.
     pub(crate) fn new(node: &Node, optout: OptionsProbe, has_user: bool) -> Option<Self> {
-        let problem = |kind, reason: &str, fix: &str| Some(Self { problem: Problem::new(reason, fix), kind });
+        let problem =
+            |kind, reason: &str, fix: &str| Some(Self { problem: Problem::new(reason, fix), kind, subject: "" });
 
         match (optout, node.read_error()) {
             (OptionsProbe::NotOptedOut, _) => None,
@@ -93,7 +96,7 @@ impl NodeProblem {
             ReadError::Status(401) => Kind::Doubt,
             _ => Kind::TemporaryDoubt,
         };
-        Self { problem: Problem::new(reason, fix(error)), kind }
+        Self { problem: Problem::new(reason, fix(error)), kind, subject: "the agent " }
     }
 
     /// Returns the consent that telemetry gets.
@@ -101,7 +104,7 @@ impl NodeProblem {
     /// For a single report, its outcome warns the operator. For scheduled ones, the
     /// [monitor](super::monitor::NodeMonitor) does, so telemetry must not warn as well.
     pub(crate) fn consent(&self, reports: Reports) -> Consent {
-        let text = intern(format!("since {}", self.problem));
+        let text = intern(format!("since {}{}", self.subject, self.problem));
 
         match (self.kind, reports) {
             (Kind::OptOut, _) => Consent::opted_out(text),
