@@ -5,6 +5,8 @@
 
 use std::cmp::Ordering;
 
+use jiff::civil::Date;
+
 /// The first words of suffixes that make a version older than its release.
 const PRERELEASES: [&str; 16] = [
     "a", "alpha", "b", "beta", "canary", "dev", "ea", "m", "milestone", "next", "nightly", "pre", "prerelease",
@@ -16,6 +18,9 @@ const DEVELOPMENT: [&str; 4] = ["canary", "dev", "nightly", "snapshot"];
 
 /// Git abbreviates a commit to at least this many digits, unless it is told otherwise.
 const COMMIT_DIGITS: usize = 7;
+
+/// The length of a date such as 20261201.
+const DATE_DIGITS: usize = 8;
 
 /// The characters that can stand between the numbers of a version.
 const SEPARATORS: [char; 6] = ['.', '-', '_', ',', ':', '/'];
@@ -44,6 +49,24 @@ pub(crate) fn compare_versions(one: &str, other: &str) -> Ordering {
 /// Compares like [`compare_versions`], except that versions are equal if they differ only in a commit or in their spelling.
 pub(crate) fn compare_ages(one: &str, other: &str) -> Ordering {
     SortKey::new(without_commit(one)).cmp(&SortKey::new(without_commit(other)))
+}
+
+/// Whether `to` is older than `from`.
+///
+/// A development build has no place among the alphas, betas and release candidates of its version, because it can be
+/// from before or after any of them. So a move between the two is no downgrade, although they have an order in tables.
+pub(crate) fn is_downgrade(from: &str, to: &str) -> bool {
+    let [from_key, to_key] = [from, to].map(|version| SortKey::new(without_commit(version)));
+    if to_key >= from_key {
+        return false;
+    }
+
+    let is_build_and_prerelease = match (development_build_of(from), development_build_of(to)) {
+        (Some(_), None) => !to_key.is_final,
+        (None, Some(_)) => !from_key.is_final,
+        _ => false,
+    };
+    from_key.numbers != to_key.numbers || !is_build_and_prerelease
 }
 
 /// The numbers of a development build, such as `2.11.0` for `2.11.0-dev+g1a2b3c4`. `None` for all other versions, also for
@@ -167,11 +190,16 @@ fn without_commit(version: &str) -> &str {
     version
 }
 
-/// One of 27 short commits has no letter. So digits alone are a commit, too, unless they can be a date such as 20261201.
+/// One of 27 short commits has no letter. So digits alone are a commit, too, unless they can be a date or a time.
 fn is_commit(word: &str) -> bool {
     let digits = word.strip_prefix('g').unwrap_or(word);
-    let is_date = word.len() > COMMIT_DIGITS && word.chars().all(is_digit);
-    digits.len() >= COMMIT_DIGITS && digits.chars().all(|digit| digit.is_ascii_hexdigit()) && !is_date
+    digits.len() >= COMMIT_DIGITS && digits.chars().all(|digit| digit.is_ascii_hexdigit()) && !is_time(word)
+}
+
+/// Whether a word is a valid date of this century, such as 20261201, or has more digits than that, as a timestamp does.
+fn is_time(word: &str) -> bool {
+    let is_date = || word.starts_with("20") && Date::strptime("%Y%m%d", word).is_ok();
+    word.chars().all(is_digit) && (word.len() > DATE_DIGITS || (word.len() == DATE_DIGITS && is_date()))
 }
 
 /// The digits that a text begins with, and the rest.
@@ -241,9 +269,28 @@ mod tests {
             ("2.11.0-dev+g9a2b3c4", "2.11.0+g1a2b3c4", Ordering::Less),
             ("2.11.0-5-g9a2b3c4", "2.11.0-12-g1a2b3c4", Ordering::Less),
             ("3.5.0-nightly.20261130", "3.5.0-nightly.20261201", Ordering::Less),
+            ("2.11.0-dev+40718263", "2.11.0-dev+a1b2c3d4", Ordering::Equal),
+            ("2.11.0-dev+20261301", "2.11.0-dev+20260230", Ordering::Equal),
+            ("3.5.0-dev.202612010900", "3.5.0-dev.202612011800", Ordering::Less),
             ("10.0.1234567", "10.0.1234568", Ordering::Less),
         ] {
             assert_eq!(compare_ages(one, other), expected, "{one} {other}");
+        }
+    }
+
+    #[test]
+    fn a_downgrade_leads_to_a_version_that_is_certainly_older() {
+        for (from, to, expected) in [
+            ("2.11.0-dev+g1a2b3c4", "2.11.0-beta.1", false),
+            ("2.11.0-rc.1", "2.11.0-nightly.20261201", false),
+            ("2.11.0-rc.2-5-g1a2b3c4", "2.11.0-rc.2", false),
+            ("2.10.0", "2.11.0", false),
+            ("2.11.0-rc.1", "2.11.0-beta.1", true),
+            ("2.11.0", "2.11.0-dev+g1a2b3c4", true),
+            ("2.11.0-dev+g1a2b3c4", "2.10.0-rc.1", true),
+            ("2.11.0-nightly.20261201", "2.11.0-nightly.20261130", true),
+        ] {
+            assert_eq!(is_downgrade(from, to), expected, "{from} {to}");
         }
     }
 
