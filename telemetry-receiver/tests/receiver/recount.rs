@@ -93,7 +93,7 @@ fn check_figures(receiver: &Receiver, recount: &Recount) {
         let home = Page::open(receiver, &format!("/?{parameters}"));
         check_headline(&home, recount, filter, parameters);
         check_releases(&home, recount, filter);
-        assert_eq!(home.row("Who stays", "All"), recount.stays(filter), "{parameters}");
+        assert_eq!(home.rows("Who stays"), recount.stays_by_month(filter), "{parameters}");
 
         let releases = Page::open(receiver, &format!("/fields/version?{parameters}&vs=start"));
         check_history(&releases, recount, filter, "25.1", |seen| seen.newest() == (25, 1));
@@ -104,7 +104,7 @@ fn check_figures(receiver: &Receiver, recount: &Recount) {
         check_history(&flag, recount, filter, "Yes", |seen| seen.has_atom_pub);
         assert_eq!(
             flag.row("Who stays", "No"),
-            recount.stays(|seen| filter(seen) && !seen.has_atom_pub),
+            recount.stays(|_, seen| filter(seen) && !seen.has_atom_pub),
             "{parameters}"
         );
     }
@@ -253,10 +253,20 @@ impl Recount {
         counts
     }
 
-    /// The row of "Who stays" for those that matched a filter when they were new.
-    fn stays(&self, filter: impl Fn(&Seen) -> bool) -> String {
+    /// The rows of "Who stays" on the first page.
+    fn stays_by_month(&self, filter: impl Fn(&Seen) -> bool) -> Vec<String> {
+        let months: BTreeSet<_> = self.active.keys().map(|day| day.first_of_month()).collect();
+        let rows = months.into_iter().rev().map(|month| {
+            let cells = self.stays(|new_on, seen| new_on.first_of_month() == month && filter(seen));
+            format!("{} | {cells}", month.strftime("%B"))
+        });
+        rows.filter(|row| !row.contains(" | 0 | ")).collect()
+    }
+
+    /// The row of "Who stays" for those that matched a filter on the day on which they were new.
+    fn stays(&self, filter: impl Fn(Date, &Seen) -> bool) -> String {
         let mut cohort: Vec<_> = self.reported.keys().filter_map(|id| Some((id, self.new_on(id)?))).collect();
-        cohort.retain(|(id, day)| filter(&self.active[day][*id]));
+        cohort.retain(|(id, day)| filter(*day, &self.active[day][*id]));
 
         let cells = [1, 4, 8].map(|weeks: i64| {
             let week = |new_on: Date| new_on + weeks.weeks()..=new_on + weeks.weeks() + 6.days();

@@ -345,5 +345,5 @@ fn stays_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
         return None;
     }
     let what = if details.is_release() { "release" } else { "value" };
-    stays::card(context, &format!("Installations by {what} at first report"), details.stays.since, cohorts, &all)
+    stays::card(context, &format!("Installations by {what} at first report"), details.stays.since, cohorts)
 }
