@@ -68,6 +68,16 @@ pub(super) fn of_values(catalogue: &Catalogue, conditions: &[Condition]) -> Stri
     conditions.iter().map(of_condition).collect::<Vec<_>>().join(" ")
 }
 
+/// The name of all values except those with this name, such as `not sftp`.
+pub(super) fn negated(name: &str) -> String {
+    match name {
+        "Yes" => "No".to_owned(),
+        "No" => "Yes".to_owned(),
+        ANY_NUMBER => "None".to_owned(),
+        _ => format!("not {name}"),
+    }
+}
+
 /// Whether a section has nothing to say but this field, as in `gossip.*` or `connectors.enabled`. A card for it would repeat itself.
 fn stands_for_section(section: &str, rest: &str, catalogue: &Catalogue) -> bool {
     let is_inside = |field: &&Field| field.path.split_once('.').is_some_and(|(first, _)| first == section);

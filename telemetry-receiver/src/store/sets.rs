@@ -84,14 +84,26 @@ impl Sets {
 
     /// The installations that match all of these conditions. Without conditions, there are none.
     pub(crate) fn matching(&self, conditions: &[Condition]) -> Cow<'_, Bitmap> {
-        let by_condition = conditions.iter().map(|condition| {
-            let accepted = condition
-                .values
-                .iter()
-                .flat_map(|(field, wanted)| self.values(field).filter(|(value, _)| wanted.contains(value)));
-            union(accepted.map(|(_, holders)| holders))
-        });
+        let by_condition = conditions.iter().map(|condition| self.matching_one(condition));
         by_condition.reduce(|one, other| Cow::Owned(&*one & &*other)).unwrap_or_default()
+    }
+
+    fn matching_one(&self, condition: &Condition) -> Cow<'_, Bitmap> {
+        let accepted = condition
+            .values
+            .iter()
+            .flat_map(|(field, wanted)| self.values(field).filter(|(value, _)| wanted.contains(value)));
+        let with_value = union(accepted.map(|(_, holders)| holders));
+        if !condition.is_negated {
+            return with_value;
+        }
+
+        // An empty release stands for reports without a version. In other fields, the empty value is an empty list.
+        let reported = condition
+            .fields()
+            .into_iter()
+            .flat_map(|field| self.values(field).filter(move |(value, _)| field != RELEASE || !value.is_empty()));
+        Cow::Owned(&*union(reported.map(|(_, holders)| holders)) - &*with_value)
     }
 
     /// Those of the candidates that match all conditions. Without conditions, these are all candidates.

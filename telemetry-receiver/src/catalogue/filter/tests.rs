@@ -77,8 +77,17 @@ fn left_names_another_filter() {
 
     assert_eq!(selection.to_string(), "_left=environment.os%3ADebian&_left=environment.osVersion%3A1%3A12");
     assert_eq!(selection.left(&catalogue), Ok(system));
-    assert!(read(&[("_left", "Debian")]).unwrap_err().contains("a field and its value"));
+    assert!(read(&[("_left", "Debian")]).unwrap_err().contains("a field and a value"));
     assert!(read(&[("_left", "environment.isKubernetes:yes")]).unwrap_err().contains("Use true, false"));
+}
+
+#[test]
+fn inverting_a_system_drops_its_version() {
+    let selection = read(&[("environment.os", "Debian"), ("environment.osVersion", "12")]).unwrap();
+    let inverted = |index: usize| selection.inverted(&selection.conditions()[index]).unwrap().to_string();
+
+    assert_eq!(inverted(0), "_not=environment.os%3ADebian");
+    assert_eq!(inverted(1), "environment.os=Debian&_not=environment.osVersion%3A12");
 }
 
 #[test]
@@ -118,7 +127,7 @@ fn a_link_replaces_or_removes_a_field_with_its_version() {
         "version=26.1&environment.os=Red%20Hat%20Enterprise%20Linux&environment.osVersion=9.4"
     );
 
-    selection.remove("environment.os");
+    selection.remove(&link.conditions()[0]);
     assert_eq!(selection.to_string(), "version=26.1");
     assert!(selection.accepts_release("26.1"));
     assert!(!selection.accepts_release("25.1"));

@@ -113,7 +113,12 @@ fn framed(frame: &Frame, title: &str, content: &Markup) -> Markup {
             @if !frame.filters.is_empty() {
                 div.filters {
                     @for chip in &frame.filters {
-                        a.chip href=(chip.url) title="Remove this filter" { (chip.name) " " i { "✕" } }
+                        div.filter {
+                            a.chip href=(chip.url) title="Remove this filter" { (chip.name) " " i { "✕" } }
+                            @if let Some(link) = &chip.inverted {
+                                a.invert href=(link.url) aria-label=(link.label) title=(link.label) { "Invert" }
+                            }
+                        }
                     }
                     @if !frame.baselines.is_empty() {
                         div.compare { "Compare with " (tabs("Compare with", &frame.baselines)) }

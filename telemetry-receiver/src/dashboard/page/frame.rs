@@ -6,7 +6,8 @@ use jiff::Timestamp;
 
 use super::context::Context;
 use super::{Link, Name, warnings};
-use crate::catalogue::filter::GONE;
+use crate::catalogue::field::Kind;
+use crate::catalogue::filter::{Condition, GONE, VERSION, counted_field};
 use crate::dashboard::audience::Audience;
 use crate::dashboard::format::{capitalized, long_day, plural, short_day};
 use crate::dashboard::query::{Intake, Query};
@@ -40,6 +41,8 @@ pub(crate) struct Chip {
     pub(crate) name: Name,
     /// The same page without this filter.
     pub(crate) url: String,
+    /// The same page with the opposite of this filter.
+    pub(crate) inverted: Option<Link>,
 }
 
 #[derive(Debug)]
@@ -101,9 +104,27 @@ fn filters(context: &Context<'_>) -> Vec<Chip> {
     let url = &context.query.url;
     let chips = url.selection.conditions().iter().map(|condition| Chip {
         name: context.filter_name(slice::from_ref(condition)),
-        url: url.with(|url| url.selection.remove(&condition.parameter)).to_string(),
+        url: url.with(|url| url.selection.remove(condition)).to_string(),
+        inverted: inverted_link(context, condition),
     });
     chips.collect()
+}
+
+/// `None` unless the condition is on a flag, a label or a version, and the audience may use the opposite filter.
+fn inverted_link(context: &Context<'_>, condition: &Condition) -> Option<Link> {
+    let field = counted_field(context.query.catalogue, condition.fields().first()?);
+    let has_named_values = field.is_some_and(|field| field.kind.scale().is_none() && field.kind != Kind::Counts);
+    if !has_named_values && condition.parameter != VERSION {
+        return None;
+    }
+
+    let url = &context.query.url;
+    let selection = url.selection.inverted(condition).filter(|inverted| context.audience().may_filter(inverted))?;
+    let name = context.filter_name(slice::from_ref(condition)).plain();
+    Some(Link {
+        url: url.with(|url| url.selection = selection).to_string(),
+        label: format!("Invert the filter {name}"),
+    })
 }
 
 /// The tabs that choose between a comparison with all installations and one with the start.

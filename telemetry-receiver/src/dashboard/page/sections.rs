@@ -131,7 +131,7 @@ fn features(context: &Context<'_>, fields: &[Reported<'_>]) -> Table {
 fn labels(context: &Context<'_>, reported: &Reported<'_>) -> Table {
     let field = reported.field;
     let path = shown_path(field);
-    let is_in_filter = context.query.url.selection.has(&path);
+    let is_in_filter = context.query.url.selection.requires(&path);
     let options = if is_in_filter { Vec::new() } else { unused::options(field) };
 
     let mut labels = rows::rows(field, context.query.catalogue, context.comparison, &[]);
