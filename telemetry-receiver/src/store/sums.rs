@@ -17,6 +17,9 @@
 //!
 //! The sums are stored among the [changes](super::changes) of their day, and are valid whenever those are.
 
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
 use croaring::Bitmap;
 
 use super::database::driver::Transaction;
@@ -61,9 +64,24 @@ impl Transaction {
         let sets = stored.renamed(|field| field[prefix.len()..].to_owned());
 
         let Some((amount, others)) = sets.values(&amount_of(path)).next() else { return Ok(None) };
-        let amount = amount.parse().map_err(|_| sqlx::Error::Decode("a stored sum is damaged".into()))?;
+        let amount = read_amount(amount)?;
         let overflows = sets.holders(&overflows_of(path)).into_owned();
         Ok(Some(StoredSum { overflows, amount, others: others.clone(), sets }))
+    }
+
+    /// The amounts of a counter on these days as they are stored, valid or not. It reads none of their sets.
+    pub(crate) async fn stored_amounts(
+        &mut self,
+        days: RangeInclusive<Day>,
+        path: &str,
+    ) -> sqlx::Result<BTreeMap<Day, f64>> {
+        let field = format!("{CHANGES}{SUMS}{}", amount_of(path));
+        let query = "SELECT sets.day, value FROM telemetry_day AS days CROSS JOIN telemetry_set AS sets
+            WHERE days.day BETWEEN $1 AND $2 AND sets.day = days.day AND field = $3";
+        let parameters = [(*days.start()).into(), (*days.end()).into(), field.as_str().into()];
+
+        let rows: Vec<(Day, String)> = self.fetch(query, parameters).await?;
+        rows.into_iter().map(|(day, amount)| Ok((day, read_amount(&amount)?))).collect()
     }
 
     /// Works out the sums of a day, as they are stored among its changes. `sets` has all its sets except the digits.
@@ -92,6 +110,10 @@ impl Transaction {
         }
         Ok(sums.renamed(|field| format!("{SUMS}{field}")))
     }
+}
+
+fn read_amount(value: &str) -> sqlx::Result<f64> {
+    value.parse().map_err(|_| sqlx::Error::Decode("a stored sum is damaged".into()))
 }
 
 /// The field of a set whose value is the amount of a counter, and which has the installations that the amount lacks.

@@ -4,7 +4,7 @@ use maud::{Markup, Render, html};
 
 use super::colour_class;
 use crate::dashboard::format::{ALL_DIGITS, long_day, short_day};
-use crate::dashboard::page::{Chart, ChartKind, Point, Series};
+use crate::dashboard::page::{Chart, ChartKind, Point, Series, Sparkline};
 
 /// The height of the drawing in its own units. In these units, two days are 1 apart.
 const HEIGHT: f64 = 200.0;
@@ -50,6 +50,24 @@ impl Render for Chart {
             @if has_legend {
                 p.legend {
                     @for series in &self.series { span { span class={ "key " (colour_class(series.colour)) } {} bdi { (series.name) } } }
+                }
+            }
+        }
+    }
+}
+
+impl Render for Sparkline {
+    fn render(&self) -> Markup {
+        let width = self.amounts.len().saturating_sub(1);
+        let heights: Heights = self.amounts.iter().map(|amount| amount.map(|amount| amount.max(0.0))).collect();
+        // A counter that is always 0 gets a line at the bottom.
+        let top = heights.iter().flatten().copied().fold(f64::MIN_POSITIVE, f64::max);
+
+        html! {
+            span.sparkline.c0 title=(self.description) {
+                svg role="img" aria-label=(self.description) viewBox={ "0 0 " (width) " " (HEIGHT) } preserveAspectRatio="none" {
+                    path.area d=(area(&heights, top)) {}
+                    path.line d=(line(&heights, top)) {}
                 }
             }
         }

@@ -83,7 +83,10 @@ impl Render for Column {
 /// The cells of the row itself.
 impl Render for Row {
     fn render(&self) -> Markup {
-        html! { th scope="row" { (self.name) } @for cell in &self.cells { (cell) } }
+        html! {
+            th scope="row" { (self.name) @if let Some(sparkline) = &self.sparkline { (sparkline) } }
+            @for cell in &self.cells { (cell) }
+        }
     }
 }
 

@@ -19,6 +19,7 @@ use crate::dashboard::query::counters::Counters;
 use crate::dashboard::query::differences::{self, Difference};
 use crate::dashboard::query::overview::Overview;
 use crate::dashboard::query::rows;
+use crate::dashboard::query::sparklines::Sparklines;
 use crate::store::sets::{NODES, OLDEST, REPORTS};
 
 /// The name of each download, and of its files.
@@ -80,7 +81,9 @@ impl HomePage {
             page.differences = differences_card(&context, &fields, &overview);
             page.stays = stays::by_month(&context, &overview);
             page.releases = releases::card(&context, &bands, &overview.trend);
-            page.stacks = sections::stacks(sections::cards(&context, &on_cards));
+
+            let sparklines = Sparklines::read(query, &on_cards).await?;
+            page.stacks = sections::stacks(sections::cards(&context, &on_cards, &sparklines));
         }
         Ok(page)
     }

@@ -128,11 +128,22 @@ pub(super) enum Column {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Row {
     pub(super) name: Name,
+    /// It stands below the name.
+    pub(super) sparkline: Option<Sparkline>,
     pub(super) cells: Vec<Cell>,
     /// Smaller rows below it, such as the versions of a release.
     pub(super) parts: Vec<Self>,
     /// A line below it, such as `of which 19,300 from 2 installations`.
     pub(super) remark: Vec<Text>,
+}
+
+/// A small chart without axes, from 0 to its highest amount.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Sparkline {
+    /// One for each day. `None` is a gap.
+    pub(super) amounts: Vec<Option<f64>>,
+    /// What a tooltip and a screen reader say.
+    pub(super) description: String,
 }
 
 #[derive(Clone, Debug, PartialEq)]

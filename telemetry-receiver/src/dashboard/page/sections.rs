@@ -6,14 +6,16 @@ use std::cmp::Reverse;
 
 use super::context::Context;
 use super::counters::{self, CounterRow};
-use super::{Card, Cell, Column, Name, Row, Table, TableKind};
+use super::{Card, Cell, Column, Name, Row, Sparkline, Table, TableKind};
 use crate::catalogue::field::Field;
 use crate::catalogue::filter::shown_path;
 use crate::dashboard::audience::{FEW, Share};
+use crate::dashboard::format::{TOTAL_DIGITS, Unit, long_day};
 use crate::dashboard::names::FieldName;
 use crate::dashboard::query::group::Distribution;
 use crate::dashboard::query::row_filter::RowFilter;
 use crate::dashboard::query::rows::{self, Shape};
+use crate::dashboard::query::sparklines::Sparklines;
 use crate::dashboard::query::unused;
 
 /// The number of columns of cards on a wide screen.
@@ -41,7 +43,7 @@ impl Reported<'_> {
 }
 
 /// The cards of these fields. Those with the most features come first.
-pub(super) fn cards(context: &Context<'_>, fields: &[&Field]) -> Vec<Card> {
+pub(super) fn cards(context: &Context<'_>, fields: &[&Field], sparklines: &Sparklines) -> Vec<Card> {
     let mut by_card = Vec::<(String, Vec<Reported<'_>>)>::new();
     for field in fields {
         let Some(values) = context.comparison.selected.distribution_of(field) else { continue };
@@ -56,7 +58,7 @@ pub(super) fn cards(context: &Context<'_>, fields: &[&Field]) -> Vec<Card> {
     }
 
     by_card.sort_by_key(|(_, fields)| Reverse(with_shape(fields, Shape::Feature).count()));
-    by_card.iter().filter_map(|(title, fields)| card(context, title, fields)).collect()
+    by_card.iter().filter_map(|(title, fields)| card(context, title, fields, sparklines)).collect()
 }
 
 /// Divides cards into stacks of about equal height. Within a stack, they keep their order.
@@ -85,20 +87,20 @@ fn height(card: &Card) -> usize {
     let of_table = |table: &Table| {
         let visible = table.visible_rows();
         let remarks = visible.iter().filter(|row| !row.remark.is_empty()).count();
+        let sparklines = visible.iter().filter(|row| row.sparkline.is_some()).count();
         let more = usize::from(visible.len() < table.rows.len());
         let above = usize::from(table.heading.is_some()) + 2 * usize::from(!table.columns.is_empty());
-        above + visible.len() + remarks + more + usize::from(table.footnote.is_some())
+        above + visible.len() + remarks + sparklines + more + usize::from(table.footnote.is_some())
     };
     3 + card.tables.iter().map(of_table).sum::<usize>()
 }
 
 /// Features, labels, sizes and counters, in this order. `None` if the filter leaves nothing to say.
-fn card(context: &Context<'_>, title: &str, fields: &[Reported<'_>]) -> Option<Card> {
+fn card(context: &Context<'_>, title: &str, fields: &[Reported<'_>], sparklines: &Sparklines) -> Option<Card> {
     let mut tables = vec![features(context, fields)];
     tables.extend(with_shape(fields, Shape::Labels).map(|reported| labels(context, reported)));
     tables.push(sizes(context, fields));
-    let counters = with_shape(fields, Shape::Counter).map(|reported| counter_row(context, reported));
-    tables.push(counters::table(context, counters.collect()));
+    tables.push(counters(context, fields, sparklines));
     tables.retain(|table| !table.rows.is_empty());
 
     // A card that is named after its only field needs no second heading.
@@ -177,6 +179,34 @@ fn sizes(context: &Context<'_>, fields: &[Reported<'_>]) -> Table {
     columns.extend(comparing_column);
     columns.push(Column::named("90th percentile"));
     Table::new(TableKind::Numbers, columns, rows)
+}
+
+/// A row for each counter, with its sparkline.
+fn counters(context: &Context<'_>, fields: &[Reported<'_>], sparklines: &Sparklines) -> Table {
+    let rows = with_shape(fields, Shape::Counter).map(|reported| counter_row(context, reported));
+    let mut table = counters::table(context, rows.collect());
+
+    for (row, reported) in table.rows.iter_mut().zip(with_shape(fields, Shape::Counter)) {
+        row.sparkline = sparkline(reported.field, sparklines);
+    }
+    if table.rows.iter().any(|row| row.sparkline.is_some()) {
+        let about = "Lines show the daily total over the whole period.";
+        table.footnote = Some(table.footnote.map_or(about.to_owned(), |footnote| format!("{footnote} {about}")));
+    }
+    table
+}
+
+/// `None` if no day of the counter is known.
+fn sparkline(counter: &Field, sparklines: &Sparklines) -> Option<Sparkline> {
+    let totals = sparklines.of(counter)?;
+    let known = totals.iter().filter_map(|(day, total)| Some((*day, (*total)?)));
+    let (day, highest) = known.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
+
+    let highest = Unit::of(counter).amount(highest, TOTAL_DIGITS);
+    Some(Sparkline {
+        amounts: totals.iter().map(|(_, total)| *total).collect(),
+        description: format!("Highest daily total: {highest} on {}", long_day(day)),
+    })
 }
 
 fn counter_row<'a>(context: &Context<'_>, reported: &'a Reported<'_>) -> CounterRow<'a> {
