@@ -14,7 +14,13 @@ use crate::values::day::Day;
 /// The most paths that a warning names.
 const NAMED_FIELDS: usize = 3;
 
-/// The fields of the newest counts that a catalogue lacks. As text, it is a warning for the operator.
+/// What is wrong with a receiver, if anything.
+pub(crate) struct Health {
+    pub(crate) last_counted_day: Day,
+    pub(crate) lost_fields: Option<LostFields>,
+}
+
+/// The custom fields that were last counted, and that a catalogue lacks. As text, it is a warning for the operator.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct LostFields {
     day: Day,
@@ -43,17 +49,27 @@ impl fmt::Display for LostFields {
 }
 
 impl Transaction {
-    /// The counted fields that a catalogue lacks, if these are most of them.
+    /// Looks for both faults.
+    pub(crate) async fn health(&mut self, catalogue: &Catalogue, today: Day) -> sqlx::Result<Health> {
+        Ok(Health {
+            last_counted_day: self.last_counted_day(today).await?,
+            lost_fields: self.lost_fields(catalogue, today).await?,
+        })
+    }
+
+    /// The fields that a catalogue lacks, if these are most of those on the newest day with custom fields. A week after a
+    /// loss, no installation has such a field any more, so that day can be as old as `--retention`.
     ///
     /// Built-in fields are left out, because they can't get lost, and would hide the loss of a smaller catalogue. A
     /// field that the catalogue ignores is not lost.
     pub(crate) async fn lost_fields(&mut self, catalogue: &Catalogue, today: Day) -> sqlx::Result<Option<LostFields>> {
-        let Some(day) = self.newest_counts_before(today + 1).await? else { return Ok(None) };
-        let query = "SELECT DISTINCT field FROM telemetry_count WHERE day = $1";
-        let mut paths: Vec<String> = self.fetch_column(query, [day.into()]).await?;
+        let Some(newest) = self.newest_counts_before(today + 1).await? else { return Ok(None) };
+        let mut custom = self.counted_fields(newest).await?;
+        custom.retain(|(path, _)| !is_added_by_receiver(path));
+        custom.retain(|(path, _)| !catalogue.describes(path).is_some_and(|field| field.is_built_in));
 
-        paths.retain(|path| !is_added_by_receiver(path));
-        paths.retain(|path| !catalogue.describes(path).is_some_and(|field| field.is_built_in));
+        let Some(day) = custom.iter().map(|(_, day)| *day).max() else { return Ok(None) };
+        let mut paths: Vec<_> = custom.into_iter().filter(|(_, last)| *last == day).map(|(path, _)| path).collect();
         let own_fields = paths.len();
 
         paths.retain(|path| catalogue.describes(path).is_none());
@@ -81,6 +97,26 @@ impl Transaction {
         let first_report: Option<Day> = self.fetch_column(query, parameters).await?.pop().flatten();
 
         Ok(first_report.map_or(today - 1, |day| counted.max(day - 1)))
+    }
+
+    /// The paths of the fields that have counts, each with the last day on which it was found.
+    ///
+    /// Every page needs this, so it looks only at the `newest` day and at every seventh day within `--retention`. That
+    /// finds each field, because an installation keeps its values for a week.
+    async fn counted_fields(&mut self, newest: Day) -> sqlx::Result<Vec<(String, Day)>> {
+        // This jumps from field to field in the index. DISTINCT would read each value of each release.
+        let query = "WITH RECURSIVE days (day) AS (
+                SELECT CAST($1 AS BIGINT)
+                UNION SELECT day FROM telemetry_day WHERE kept IS NOT NULL AND day < $1 AND day % 7 = 0
+            ), fields (day, field) AS (
+                SELECT day, (SELECT MIN(field) FROM telemetry_count AS counts WHERE counts.day = days.day) FROM days
+                UNION ALL
+                SELECT day, (SELECT MIN(counts.field) FROM telemetry_count AS counts
+                    WHERE counts.day = fields.day AND counts.field > fields.field)
+                FROM fields WHERE field IS NOT NULL
+            )
+            SELECT field, MAX(day) FROM fields WHERE field IS NOT NULL GROUP BY field";
+        self.fetch(query, [newest.into()]).await
     }
 
     /// The newest day before `end` that has counts.
