@@ -67,8 +67,11 @@ async fn read_metrics(State((store, statistics)): State<(Store, Arc<Statistics>)
 }
 
 async fn read_stored(store: &Store) -> sqlx::Result<Stored> {
-    let (last_report, latest) = tokio::try_join!(store.newest_report(), dashboard::latest_count(store))?;
-    let last_counted_day = store.snapshot().await?.last_counted_day(Day::today()).await?;
+    let latest = dashboard::latest_count(store).await?;
+
+    let mut snapshot = store.snapshot().await?;
+    let last_report = snapshot.newest_report().await?;
+    let last_counted_day = snapshot.last_counted_day(Day::today()).await?;
 
     Ok(Stored { last_report, last_counted_day, installations: latest.installations, first_time: latest.first_time })
 }

@@ -125,9 +125,9 @@ pub(crate) fn read_fields(json: &str) -> sqlx::Result<Fields> {
     serde_json::from_str(json).map_err(|cause| sqlx::Error::Decode(cause.into()))
 }
 
-impl Store {
+impl Transaction {
     /// When the last report arrived.
-    pub(crate) async fn newest_report(&self) -> sqlx::Result<Option<SystemTime>> {
+    pub(crate) async fn newest_report(&mut self) -> sqlx::Result<Option<SystemTime>> {
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
 
         // Reports from the future came while the clock was wrong. Imported reports are in the order of their files, so
@@ -137,11 +137,13 @@ impl Store {
             ORDER BY day DESC, number DESC LIMIT 1000
         ) AS newest";
         let parameters = [Day::today().into(), now.cast_signed().into()];
-        let seconds: Option<i64> = self.snapshot().await?.fetch_column(query, parameters).await?.pop().flatten();
+        let seconds: Option<i64> = self.fetch_column(query, parameters).await?.pop().flatten();
 
         Ok(seconds.map(|seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds.unsigned_abs())))
     }
+}
 
+impl Store {
     /// Stores the reports whose keys are new, each request whole or not at all. They are on disk when it returns.
     pub(crate) async fn take(&self, requests: &[Vec<NewReport>]) -> sqlx::Result<Vec<Vec<Taken>>> {
         // Mostly, all keys are new, and looking them up would take longer than storing the reports. So this first

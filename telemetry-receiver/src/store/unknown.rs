@@ -230,10 +230,6 @@ pub(crate) fn find_fields(found: &mut Vec<(String, Guess)>, object: &str, name: 
 }
 
 impl Store {
-    pub(crate) async fn unknown_fields(&self) -> sqlx::Result<UnknownFields> {
-        self.snapshot().await?.unknown_fields().await
-    }
-
     /// Adds what these reports had, and returns all unknown fields.
     async fn add_unknown_fields(&self, sightings: &[Sighting], key: &Key) -> sqlx::Result<UnknownFields> {
         let mut transaction = self.begin().await?;
@@ -249,7 +245,7 @@ impl Store {
 }
 
 impl Transaction {
-    async fn unknown_fields(&mut self) -> sqlx::Result<UnknownFields> {
+    pub(crate) async fn unknown_fields(&mut self) -> sqlx::Result<UnknownFields> {
         let json = self.setting(SETTING).await?;
         // A later release may know other kinds. Then the list begins again.
         Ok(json.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())

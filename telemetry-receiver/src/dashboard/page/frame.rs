@@ -75,7 +75,7 @@ impl Frame {
             baselines: baselines(context),
             periods: periods(context),
             downloads,
-            warnings: warnings::read(context.query.store, context.query.catalogue, context.audience()).await?,
+            warnings: warnings::about(&intake.health, context.audience()),
             period_note: period_note(context),
             footer: footer(context, &intake),
         })

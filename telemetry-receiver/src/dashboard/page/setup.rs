@@ -13,6 +13,7 @@ use crate::dashboard::audience::Audience;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::timeline::REPORT;
 use crate::store::database::PRODUCT;
+use crate::values::day::Day;
 
 /// Commands that send a first report. They work as they are printed.
 #[derive(Debug)]
@@ -37,7 +38,10 @@ pub(crate) enum NewFields {
 
 impl FirstSteps {
     pub(crate) async fn read(dashboard: &Dashboard, catalogue: &Catalogue) -> sqlx::Result<Self> {
-        let product = dashboard.store.setting(PRODUCT).await?.unwrap_or_default();
+        let mut snapshot = dashboard.store.snapshot().await?;
+        let product = snapshot.setting(PRODUCT).await?.unwrap_or_default();
+        let health = snapshot.health(catalogue, Day::today()).await?;
+
         let origin = dashboard.url.replace("0.0.0.0", "127.0.0.1").replace("[::]", "[::1]");
         let endpoint = format!("{origin}/v1/reports");
 
@@ -55,7 +59,7 @@ impl FirstSteps {
         let agent =
             is_kurrentdb.then(|| format!("telemetry-agent send --node http://127.0.0.1:2113 --endpoint {endpoint}"));
 
-        let warnings = warnings::read(&dashboard.store, catalogue, dashboard.audience).await?;
+        let warnings = warnings::about(&health, dashboard.audience);
         Ok(Self { title: frame::title(&product), warnings, curl, agent })
     }
 }
@@ -66,7 +70,7 @@ impl NewFields {
         if query.audience == Audience::Public {
             return Ok(None);
         }
-        let unknown = query.store.unknown_fields().await?;
+        let unknown = query.unknown_fields().await?;
 
         let mut fields: Vec<_> =
             unknown.known().filter(|(path, _)| query.catalogue.describes(path).is_none()).collect();

@@ -274,3 +274,19 @@ async fn a_filtered_page_says_that_the_upgrade_is_running() {
     let page = product.home(&[]).await;
     assert_eq!(numbers(&card(&page, "Features").tables[0].rows[0]), ["3"]);
 }
+
+/// A second snapshot would show another moment, and make the database open and warm up another connection.
+#[tokio::test]
+async fn a_page_needs_one_connection() {
+    let nodes = |_, _| vec![json!({ "version": "1.0.0", "sso": true })];
+    let product = Product::new(json!([{ "path": "sso", "type": "flag" }]), 3, nodes).await;
+    let query = product.query(&[]).await;
+
+    // SQLite has four connections for reading.
+    let mut others = Vec::new();
+    for _ in 0..3 {
+        others.push(product.store.snapshot().await.unwrap());
+    }
+
+    assert!(HomePage::read(&query, None).await.is_ok());
+}

@@ -1,10 +1,8 @@
 //! The warnings above every page, about faults of the receiver that make its numbers old or wrong.
 
-use crate::catalogue::Catalogue;
 use crate::dashboard::audience::Audience;
 use crate::dashboard::format::long_day;
-use crate::store::database::Store;
-use crate::store::health::LostFields;
+use crate::store::health::{Health, LostFields};
 use crate::values::day::Day;
 
 /// Counting is this many days behind after each midnight, until yesterday is counted.
@@ -13,14 +11,12 @@ const USUAL_DELAY: i64 = 1;
 /// The warnings in whole sentences.
 ///
 /// The public learns that the numbers are old. The names of fields and the remedies are for the operator.
-pub(super) async fn read(store: &Store, catalogue: &Catalogue, audience: Audience) -> sqlx::Result<Vec<String>> {
-    let today = Day::today();
+pub(super) fn about(health: &Health, audience: Audience) -> Vec<String> {
     let is_private = audience == Audience::Private;
-    let mut snapshot = store.snapshot().await?;
     let mut warnings = Vec::new();
 
-    let last_counted = snapshot.last_counted_day(today).await?;
-    let delay = (today - 1) - last_counted;
+    let last_counted = health.last_counted_day;
+    let delay = (Day::today() - 1) - last_counted;
     if delay > USUAL_DELAY {
         let mut warning =
             format!("Counting is {delay} days behind: the last counted day is {}.", long_day(last_counted));
@@ -30,8 +26,8 @@ pub(super) async fn read(store: &Store, catalogue: &Catalogue, audience: Audienc
         warnings.push(warning);
     }
 
-    if is_private && let Some(lost_fields) = snapshot.lost_fields(catalogue, today).await? {
+    if is_private && let Some(lost_fields) = &health.lost_fields {
         warnings.push(format!("{lost_fields}. {}.", LostFields::REMEDY));
     }
-    Ok(warnings)
+    warnings
 }
