@@ -20,6 +20,7 @@ mod maintenance;
 mod mistakes;
 mod movement;
 mod moving;
+mod overview;
 mod owners;
 mod page;
 mod products;

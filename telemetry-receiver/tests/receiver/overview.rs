@@ -1,0 +1,209 @@
+//! What the overview shows of incidents, and the filter that excludes a value.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::dashboard::{check_has, shop_line, with_lines};
+use crate::page::Page;
+use crate::support::{Receiver, exported, report, wait_until};
+
+/// 20 shops report for 22 days, so a page has the last 15. `shop` returns `None` if there is no report.
+fn with_crashes(options: &[&str], shop: impl Fn(u128, u64) -> Option<Value>) -> Receiver {
+    let fields = json!([{ "path": "shop.crashes", "type": "count", "accumulates": true }]);
+    let reports = (1..=22).flat_map(|days_ago| (1..=20).map(move |number| (number, days_ago)));
+    let line = |(number, days_ago)| Some(shop_line(number, days_ago, "1.0.0", shop(number, days_ago)?));
+    with_lines(&fields, options, reports.filter_map(line))
+}
+
+/// The height of the only sparkline on each day, in percent of its highest day. `None` is a gap.
+fn sparkline(page: &Page) -> Vec<Option<u32>> {
+    let [path] = page.attributes(".sparkline .line", "d")[..] else { panic!("no sparkline: {}", page.text()) };
+    let numbers: Vec<f64> = path.replace("h0", "").split(['M', ' ']).filter_map(|number| number.parse().ok()).collect();
+
+    let mut heights = vec![None; 15];
+    for point in numbers.chunks(2) {
+        heights[point[0] as usize] = Some((100.0 - point[1] / 2.0).round() as u32);
+    }
+    heights
+}
+
+#[test]
+fn a_sparkline_shows_a_spike_between_the_compared_weeks() {
+    let receiver = with_crashes(&[], |_, days_ago| Some(json!({ "crashes": if days_ago == 10 { 10 } else { 2 } })));
+    let page = Page::open(&receiver, "/");
+
+    let mut expected = vec![Some(20); 15];
+    expected[5] = Some(100);
+    assert_eq!(page.row("Shop", "Crashes"), "20 100% | 40 | 0%");
+    assert_eq!(sparkline(&page), expected);
+    assert_eq!(page.attributes(".sparkline svg", "aria-label"), ["Highest daily total: 200 on 12 December"]);
+}
+
+#[test]
+fn a_sparkline_has_gaps_for_unknown_days_and_no_overflows() {
+    let receiver = with_crashes(&[], |number, days_ago| match (number, days_ago) {
+        // The counter is not sent yet.
+        (_, 14..) => Some(json!({})),
+        // The receiver is down.
+        (_, 11) => None,
+        (1, 9) => Some(json!({ "crashes": 4_294_967_277_u64 })),
+        // The product omits its zeros.
+        (_, 2..=3) => Some(json!({})),
+        _ => Some(json!({ "crashes": 1 })),
+    });
+    let heights = sparkline(&Page::open(&receiver, "/"));
+
+    assert_eq!(heights[..7], [None, None, Some(100), Some(100), None, Some(100), Some(95)]);
+    assert_eq!(heights[11..], [Some(100), Some(0), Some(0), Some(100)]);
+}
+
+#[test]
+fn filtered_and_public_pages_have_no_sparklines() {
+    let crashing = |_, _| Some(json!({ "crashes": 1 }));
+    let private = with_crashes(&[], crashing);
+    let public = with_crashes(&["--public"], crashing);
+    let sparklines = |receiver, url| Page::open(receiver, url).texts(".sparkline").len();
+
+    assert_eq!(sparklines(&private, "/"), 1);
+    assert_eq!(sparklines(&private, "/?version=1.0"), 0);
+    assert_eq!(sparklines(&public, "/"), 0);
+}
+
+/// Each column of such a row would have another base, so its percentages could rise although nobody came back.
+#[test]
+fn retention_has_no_row_for_all_cohorts() {
+    let first_days = [(1, 60), (2, 40), (3, 12)];
+    let lines = first_days.into_iter().flat_map(|(number, first)| {
+        (1..=first).map(move |days_ago| shop_line(number, days_ago, "1.0.0", json!({ "sso": number == 2 })))
+    });
+    let receiver = with_lines(&json!([{ "path": "shop.sso", "type": "flag" }]), &[], lines);
+
+    assert_eq!(Page::open(&receiver, "/").texts(".stays tbody th"), ["December", "November"]);
+    assert_eq!(Page::open(&receiver, "/fields/shop.sso").texts(".stays tbody th"), ["Yes", "No"]);
+}
+
+#[test]
+fn the_card_of_projections_has_the_running_ones() {
+    let mut node = report(1, 1, "26.1.0");
+    node["projections"] = json!({ "customProjectionCount": 0, "totalCount": 5, "totalRunningCount": 5 });
+    let receiver = Receiver::start();
+    receiver.import(&[], [exported(&node, 1, 1)]);
+
+    assert_eq!(Page::open(&receiver, "/").row("Projections", "Running projections"), "5 | 5");
+}
+
+/// Of 40 shops, 10 have sftp, 5 have s3, 5 have an empty list and 4 don't report their backends.
+fn with_backends(options: &[&str]) -> Receiver {
+    let fields = json!([
+        { "path": "shop.backends", "type": "labels" },
+        { "path": "shop.sso", "type": "flag" },
+        { "path": "shop.users", "type": "count" },
+    ]);
+    let line = |number| {
+        let shop = match number {
+            1..=10 => json!({ "backends": ["local", "sftp"], "sso": true, "users": 1 }),
+            11..=15 => json!({ "backends": ["local", "s3"], "sso": false }),
+            16..=20 => json!({ "backends": [] }),
+            21..=24 => json!({}),
+            _ => json!({ "backends": ["local"] }),
+        };
+        let version = match number {
+            1..=3 => "2.0.0",
+            4..=5 => "2.0.1",
+            _ => "1.0.0",
+        };
+        shop_line(number, 1, version, shop)
+    };
+    with_lines(&fields, options, (1..=40).map(line))
+}
+
+#[test]
+fn not_selects_those_that_report_a_field_without_the_value() {
+    let receiver = with_backends(&[]);
+
+    for (filter, expected) in [
+        ("_not=shop.backends:sftp", 26),
+        ("_not=shop.backends:sftp&_not=shop.backends:s3", 21),
+        ("_not=shop.backends:sftp&shop.backends=local", 21),
+        ("_not=shop.sso:true", 5),
+        ("_not=version:2.0", 35),
+        ("_not=version:2.0.1", 38),
+        ("_not=version:2.0.1&_not=version:1.0", 3),
+        ("_not=version:2.0&_not=shop.sso:false", 5),
+    ] {
+        let days = receiver.get(&format!("/api/v1/installations.json?{filter}")).json();
+        assert_eq!(days[0]["active"], expected, "{filter}");
+        Page::open(&receiver, &format!("/?{filter}")).check_links(&receiver, 1);
+    }
+}
+
+#[test]
+fn the_chips_of_flags_labels_and_versions_can_be_inverted() {
+    let receiver = with_backends(&[]);
+    let page = |filter| Page::open(&receiver, &format!("/?{filter}"));
+
+    for (filter, inverted, name) in [
+        ("shop.backends=sftp", "_not=shop.backends%3Asftp", "Shop › Backends: not sftp ✕"),
+        ("shop.sso=true", "_not=shop.sso%3Atrue", "Shop › SSO: No ✕"),
+        ("version=2.0", "_not=version%3A2.0", "Release: not 2.0 ✕"),
+    ] {
+        assert_eq!(page(filter).attributes(".invert", "href"), [format!("?{inverted}")]);
+        assert_eq!(page(inverted).texts(".chip"), [name]);
+        assert_eq!(page(inverted).attributes(".invert", "href"), [format!("?{filter}")]);
+    }
+
+    assert_eq!(page("shop.users=1").texts(".invert").len(), 0);
+    // No URL selects the installations that have both of two values.
+    let both = page("shop.backends=local&_not=shop.backends:sftp");
+    assert_eq!(both.attributes(".invert", "href"), ["?_not=shop.backends%3Asftp&_not=shop.backends%3Alocal"]);
+}
+
+#[test]
+fn not_is_refused_in_public_and_without_a_field() {
+    let public = with_backends(&["--public"]);
+    assert_eq!(public.get("/?_not=version:2.0").status, 400);
+    assert_eq!(Page::open(&public, "/?version=1.0").texts(".invert").len(), 0);
+
+    let private = with_backends(&[]);
+    check_has(&private.get("/?_not=sftp").body, "a field and a value, such as _not=version:26.1");
+    check_has(&private.get("/?_not=shop.sso:yes").body, "true, false");
+}
+
+#[test]
+fn builds_and_betas_of_one_version_are_no_downgrades() {
+    let moves = [
+        ("2.11.0-dev+g1a2b3c4", "2.11.0-beta.1"),
+        ("2.11.0-rc.1", "2.11.0-nightly.20261201"),
+        ("2.11.0-dev+40718263", "2.11.0-dev+a1b2c3d4"),
+        // Only these are downgrades.
+        ("2.11.0-rc.1", "2.11.0-beta.1"),
+        ("2.11.0-dev+g1a2b3c4", "2.10.0-rc.1"),
+    ];
+    let lines = (1..).zip(moves).flat_map(|(number, (before, after))| {
+        (1..=22).map(move |days_ago| shop_line(number, days_ago, if days_ago > 3 { before } else { after }, json!({})))
+    });
+    let receiver = with_lines(&json!([{ "path": "shop.sso", "type": "flag" }]), &[], lines);
+
+    assert_eq!(Page::open(&receiver, "/?_back=2.11").texts(".first strong"), ["2"]);
+}
+
+#[test]
+fn the_warning_of_a_lost_catalogue_stays_until_its_days_have_expired() {
+    let fields = json!([{ "path": "shop.sso", "type": "flag" }]);
+    let line = |days_ago| shop_line(1, days_ago, "1.0.0", json!({ "sso": true }));
+    let mut receiver = Receiver::with(&["--retention", "40d"]);
+    fs::write(receiver.path("own.json"), fields.to_string()).unwrap();
+    receiver.import(&["--catalogue", "own.json"], (21..=30).map(line));
+    receiver.import(&[], (1..=20).map(line));
+
+    check_has(&Page::open(&receiver, "/").texts(".warning").concat(), "shop.sso");
+
+    // A receiver deletes nothing on the day on which its clock has jumped.
+    receiver.set_clock("2027-01-20T12:00:00Z");
+    receiver.restart();
+    wait_until(|| receiver.log().contains("clock jumped"));
+    receiver.set_clock("2027-01-21T12:00:00Z");
+    receiver.restart();
+    wait_until(|| Page::open(&receiver, "/").texts(".warning").is_empty());
+}
