@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 
 use crate::catalogue::filter::Selection;
 
-/// The status and the sentence with which a request is refused.
+/// The status and the message with which a request is refused.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct PageError {
     pub(super) status: StatusCode,
@@ -14,13 +14,13 @@ pub(super) struct PageError {
 }
 
 impl PageError {
-    pub(super) const NO_PAGE: Self = Self::fixed(StatusCode::NOT_FOUND, "There is no such page.");
-    pub(super) const NO_REPORT: Self = Self::fixed(StatusCode::NOT_FOUND, "There is no report yet.");
+    pub(super) const NO_PAGE: Self = Self::fixed(StatusCode::NOT_FOUND, "Page not found");
+    pub(super) const NO_REPORT: Self = Self::fixed(StatusCode::NOT_FOUND, "No reports have been received yet");
     pub(super) const DELETED: Self =
-        Self::fixed(StatusCode::NOT_FOUND, "The reports of the last day are deleted, so the page has no filters.");
+        Self::fixed(StatusCode::NOT_FOUND, "Filters are unavailable because the last day's reports have been deleted");
     pub(super) const UPGRADING: Self = Self::fixed(
         StatusCode::SERVICE_UNAVAILABLE,
-        "The update of the database is running. Filters work again when it has finished.",
+        "Filters are unavailable until the database migration is complete",
     );
 
     pub(super) fn new(status: StatusCode, text: String) -> Self {
@@ -35,7 +35,7 @@ impl PageError {
     /// The URL has a filter that a public dashboard does not allow.
     pub(super) fn public_filter(selection: &Selection) -> Self {
         let example = selection.widened_to_releases().map_or("version=26.1".to_owned(), |nearest| nearest.to_string());
-        Self::mistake(format!("A public dashboard filters by release only, such as ?{example}."))
+        Self::mistake(format!("A public dashboard can only be filtered by release, such as ?{example}"))
     }
 
     const fn fixed(status: StatusCode, text: &'static str) -> Self {
@@ -46,6 +46,6 @@ impl PageError {
 impl From<sqlx::Error> for PageError {
     fn from(cause: sqlx::Error) -> Self {
         tracing::error!("Can't read the database for the dashboard: {cause}");
-        Self::fixed(StatusCode::SERVICE_UNAVAILABLE, "The database can't be read now. The log says why.")
+        Self::fixed(StatusCode::SERVICE_UNAVAILABLE, "Can't read the database. See the receiver's log for the cause")
     }
 }

@@ -68,7 +68,7 @@ pub(crate) struct Dashboard {
 
 pub(crate) fn router(dashboard: Dashboard) -> Router {
     let state = Arc::new((dashboard, Semaphore::new(CONCURRENT_REQUESTS)));
-    let wrong_listener = "This address shows the dashboard. Send reports to the one of --listen.\n";
+    let wrong_listener = "this is the dashboard's address. Fix: send reports to the --listen address\n";
 
     Router::new()
         .route("/", get(respond))

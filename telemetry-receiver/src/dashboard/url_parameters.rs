@@ -54,17 +54,18 @@ impl UrlParameters {
             match name.as_str() {
                 PERIOD => {
                     let known = PERIODS.into_iter().find(|period| period.parameter == value);
-                    period = known.ok_or("Unknown period: use 30d, 90d, 1y or all.")?;
+                    period = known.ok_or("Invalid period: expected 30d, 90d, 1y or all")?;
                 }
                 AGAINST if value == "start" => is_against_start = true,
-                AGAINST => return Err("Unknown comparison: use vs=start, or leave it out.".to_owned()),
+                AGAINST => return Err("Invalid comparison: expected vs=start".to_owned()),
                 name if is_ignored(name) => {}
                 name if TRACKING.contains(&name) && catalogue.field(name).is_none() => {}
                 name => filters.push((name, value.as_str())),
             }
         }
 
-        Ok(Self { period, selection: Selection::read(filters, catalogue)?, is_against_start })
+        let selection = Selection::read(filters, catalogue).map_err(|cause| format!("Invalid filter: {cause}"))?;
+        Ok(Self { period, selection, is_against_start })
     }
 
     pub(super) fn is_filtered(&self) -> bool {
@@ -76,7 +77,7 @@ impl UrlParameters {
         self.selection.has(NEWCOMERS) && self.selection.texts(NEWCOMERS).all(|value| value == "true")
     }
 
-    /// Whether the filter can be applied to an installation on the day on which it is new, as "Who stays" needs. That rules
+    /// Whether the filter can be applied to an installation on the day on which it is new, as "Retention" needs. That rules
     /// out filters that go by what happened later, by a whole week, or by the sizes of all others.
     pub(super) fn selects_by_first_values(&self) -> bool {
         let needs_more = [NEWCOMERS, GONE, LEFT, WENT_BACK, LARGEST].iter().any(|group| self.selection.has(group));

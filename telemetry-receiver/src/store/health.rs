@@ -29,7 +29,7 @@ pub(crate) struct LostFields {
 
 impl LostFields {
     /// What the operator of a running receiver can do.
-    pub(crate) const REMEDY: &str = "Put the catalogue back beside the database, or name it with --catalogue";
+    pub(crate) const REMEDY: &str = "Fix: put the catalogue back next to the database, or pass it with --catalogue";
 }
 
 impl fmt::Display for LostFields {
@@ -44,7 +44,7 @@ impl fmt::Display for LostFields {
             }
             count => write!(f, "The catalogue lacks {count} fields that were counted on {day}, such as {names}")?,
         }
-        write!(f, ". New reports lose each field and identifier that it lacks, for good")
+        write!(f, ". Fields and identifiers missing from the catalogue are permanently dropped from new reports")
     }
 }
 

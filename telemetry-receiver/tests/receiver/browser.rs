@@ -73,7 +73,7 @@ fn untidy_names_stay_readable_in_a_browser() {
     let fields = json!([{ "path": "shop.zone", "type": "label", "title": "אזור" }]);
     let mut lines = Vec::new();
     for days_ago in 1..=22 {
-        // Each day has a new installation, so that "Who stays" has a row for each label.
+        // Each day has a new installation, so that "Retention" has a row for each label.
         for number in 1..=40 - u128::from(days_ago) {
             let zone = if number % 2 == 0 { "America/Argentina/ComodRivadavia" } else { "7" };
             let version = if days_ago < 5 && number > 9 { "2026.12.10-rc.1" } else { "2026.11.10" };

@@ -38,10 +38,10 @@ fn the_share_of_a_counter_is_of_those_who_used_it_within_seven_days() {
     let field = Page::open(&receiver, "/fields/shop.sales");
     assert_eq!(field.figure("Installations with any"), "21 | 70% | in the last 7 days");
     assert_eq!(field.rows("Distribution"), ["Any | 21 70% | 21 70%"]);
-    assert_eq!(field.rows("Who stays"), [""; 0]);
+    assert_eq!(field.rows("Retention"), [""; 0]);
 
     let users = Page::open(&receiver, "/?_week=shop.sales:1..");
-    assert_eq!(users.texts(".chip"), ["Shop › Sales: Any within 7 days ✕"]);
+    assert_eq!(users.texts(".chip"), ["Shop › Sales: Any in the last 7 days ✕"]);
     assert_eq!(users.row("Shop", "Sales"), "21 100% | 21 | 100%");
 }
 
@@ -50,7 +50,7 @@ fn a_total_is_that_of_the_installations_that_the_page_counts() {
     let page = Page::open(&weekly_sales(), "/?shop.sales=1..");
 
     assert_eq!(page.texts(".chip"), ["Shop › Sales: Any in the last report ✕"]);
-    assert_eq!(page.number("Installations on"), "3");
+    assert_eq!(page.number("Active installations on"), "3");
     assert_eq!(page.row("Shop", "Sales"), "3 of 3 | 3 | 14%");
 }
 
@@ -150,7 +150,7 @@ fn overflows_are_left_out_of_totals_and_their_changes() {
 fn an_overflow_is_found_among_all_installations_and_stays_in_filters() {
     let page = Page::open(&wrapped_sales(), "/?_week=shop.sales:1025..");
 
-    assert_eq!(page.number("Installations on"), "2");
+    assert_eq!(page.number("Active installations on"), "2");
     assert_eq!(page.row("Shop", "Sales"), "2 of 2 | 17 | 6%");
 }
 
@@ -212,5 +212,5 @@ fn thousands_of_reports_from_one_installation_are_no_overflow() {
     let receiver = Receiver::start();
     receiver.import(&[], lines);
 
-    assert_eq!(Page::open(&receiver, "/").number("Reports a day"), "1,040");
+    assert_eq!(Page::open(&receiver, "/").number("Reports per day"), "1,040");
 }

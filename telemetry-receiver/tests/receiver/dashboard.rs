@@ -70,8 +70,11 @@ fn the_first_page_compares_two_days() {
     let receiver = weekly_shops();
     let page = Page::open(&receiver, "/");
 
-    assert_eq!(page.figure("Installations on Monday"), "33 | +10% | since 30 Nov");
-    assert_eq!(["On 30 November", "New", "Returned", "Gone"].map(|name| page.number(name)), ["30", "+6", "0", "−3"]);
+    assert_eq!(page.figure("Active installations on Monday"), "33 | +10% | since 30 Nov");
+    assert_eq!(
+        ["Active on 30 November", "New", "Returned", "Gone"].map(|name| page.number(name)),
+        ["30", "+6", "0", "−3"]
+    );
     assert_eq!(
         page.rows("Largest changes since 30 November"),
         ["Shop › Storage: s3 | 0 | 12 36%", "Release: 2.0 | 0 | 10 30%"]
@@ -80,7 +83,7 @@ fn the_first_page_compares_two_days() {
     assert_eq!(
         page.rows("Shop"),
         [
-            "Backups | 9 27%",
+            "Backups (1 or more) | 9 27%",
             "disk | 21 64%",
             "s3 | 12 36%",
             // 1 to 27 and 31 to 36, and 1 to 30 at the start.
@@ -104,11 +107,8 @@ fn a_filter_tells_who_changed_to_it_and_away_from_it() {
     let receiver = weekly_shops();
 
     let disk = Page::open(&receiver, "/?shop.storage=disk");
-    assert_eq!(disk.figure("Installations on"), "21 | −30% | since 30 Nov | 64% of all 33");
-    assert_eq!(
-        ["New", "Gone", "Changed to this", "Changed away"].map(|name| disk.number(name)),
-        ["+6", "−3", "0", "−12"]
-    );
+    assert_eq!(disk.figure("Active installations on"), "21 | −30% | since 30 Nov | 64% of all 33");
+    assert_eq!(["New", "Gone", "Switched in", "Switched out"].map(|name| disk.number(name)), ["+6", "−3", "0", "−12"]);
     assert!(!disk.rows("Shop").iter().any(|row| row.starts_with("disk")), "a card repeats the filter");
 
     // These select installations, so the start shows the same ones before their change.
@@ -117,7 +117,11 @@ fn a_filter_tells_who_changed_to_it_and_away_from_it() {
     assert_eq!(former.texts(".chip"), ["Stopped using: Shop › Storage: disk since 30 November ✕"]);
 
     for (filter, installations) in [("_new=true", "6"), ("_new=false", "27"), ("_largest=true", "4")] {
-        assert_eq!(Page::open(&receiver, &format!("/?{filter}")).number("Installations on"), installations, "{filter}");
+        assert_eq!(
+            Page::open(&receiver, &format!("/?{filter}")).number("Active installations on"),
+            installations,
+            "{filter}"
+        );
     }
 }
 
@@ -148,7 +152,7 @@ fn a_number_is_cut_where_the_groups_differ_most() {
 
     let page = Page::open(&receiver, "/?shop.search=false");
     let expected = ["Shop › Memory: Up to 4 GiB | 30 25% | 30 100%", "Shop › Cores: Up to 2 | 36 30% | 30 100%"];
-    assert_eq!(page.rows("How they differ from all"), expected);
+    assert_eq!(page.rows("Compared with all installations"), expected);
     page.check_links(&receiver, 5);
 }
 
@@ -165,8 +169,8 @@ fn copies_of_an_installation_stand_out() {
     receiver.import(&[], (1..=20).map(|number| line(number, number)).chain(copies));
 
     let page = Page::open(&receiver, "/");
-    assert_eq!(page.number("Installations on"), "21");
-    assert_eq!(page.figure("Reports a day"), "60 | of which 40 from 1 installation");
+    assert_eq!(page.number("Active installations on"), "21");
+    assert_eq!(page.figure("Reports per day"), "60 | of which 40 from 1 installation");
     page.check_links(&receiver, 3);
 
     for table in ["numbers", "flags", "unused"] {
@@ -184,8 +188,8 @@ fn clusters_do_not_differ_in_their_reports_as_well_as_in_their_nodes() {
     receiver.import(&[], lines);
 
     let page = Page::open(&receiver, "/?version=2.0");
-    assert_eq!(page.rows("How they differ from all"), ["Nodes: Over 1 | 20 33% | 20 100%"]);
-    check_has(&page.text(), "A cluster counts once.");
+    assert_eq!(page.rows("Compared with all installations"), ["Nodes: Over 1 | 20 33% | 20 100%"]);
+    check_has(&page.text(), "A cluster is counted once.");
 }
 
 #[test]
@@ -222,7 +226,7 @@ fn labels_with_one_name_share_a_row() {
 
     let stored: Vec<_> = receiver.table("fields/shop.arch").iter().map(|row| row["value"].clone()).collect();
     assert_eq!(stored, ["amd64", "arm64", "x86_64"]);
-    assert_eq!(Page::open(&receiver, "/?shop.arch=amd64").number("Installations on"), "6");
+    assert_eq!(Page::open(&receiver, "/?shop.arch=amd64").number("Active installations on"), "6");
 }
 
 /// With the filter `a`, the link of `b` would replace `a`, and so lead to more installations than its number says.
@@ -254,8 +258,8 @@ fn who_stays_outlasts_the_reports() {
     receiver.import(&[], lines);
 
     let stays = ["December | 2 | 1 of 2 | – | –"];
-    assert_eq!(Page::open(&receiver, "/").rows("Who stays"), stays);
-    assert_eq!(Page::open(&receiver, "/?version=1.0").rows("Who stays"), stays);
+    assert_eq!(Page::open(&receiver, "/").rows("Retention"), stays);
+    assert_eq!(Page::open(&receiver, "/?version=1.0").rows("Retention"), stays);
 
     // A receiver deletes nothing if its clock jumps by more than a day.
     for days in 1..=2 {
@@ -270,13 +274,16 @@ fn who_stays_outlasts_the_reports() {
                 .any(|value| *value == day || *value == now.to_string()[..10])
         });
     }
-    wait_until(|| Page::open(&receiver, "/?version=1.0").rows("Who stays").is_empty());
+    wait_until(|| Page::open(&receiver, "/?version=1.0").rows("Retention").is_empty());
 
     let page = Page::open(&receiver, "/");
-    assert_eq!(page.rows("Who stays"), stays);
-    assert_eq!(page.number("On 30 November"), "1");
-    check_has(&page.text(), "Who is new or gone is unknown, because not all reports since 30 November are stored.");
-    assert!(!page.text().contains("A shorter period"));
+    assert_eq!(page.rows("Retention"), stays);
+    assert_eq!(page.number("Active on 30 November"), "1");
+    check_has(
+        &page.text(),
+        "New and gone installations can't be counted, because some reports since 30 November are no longer stored.",
+    );
+    assert!(!page.text().contains("Choose a shorter period"));
 }
 
 #[test]
@@ -297,18 +304,18 @@ fn filters_are_part_of_the_url() {
     }
 
     for (url, status, expected) in [
-        ("/?period=7d", 400, "use 30d, 90d, 1y or all"),
-        ("/?vs=x", 400, "use vs=start"),
+        ("/?period=7d", 400, "expected 30d, 90d, 1y or all"),
+        ("/?vs=x", 400, "expected vs=start"),
         ("/?environment.so=%3Cb%3E", 400, "no field \"environment.so\""),
-        ("/?_left=Debian", 400, "Use a field and its value"),
+        ("/?_left=Debian", 400, "expected a field and a value"),
         ("/?version=25.0.1", 200, "Release: 25.0.1 ✕"),
-        ("/?version=9.9", 200, "No installation has all of this."),
+        ("/?version=9.9", 200, "No installations match these filters."),
         ("/?environment.os=Debian&environment.osVersion=12", 200, "Operating system: Debian ✕"),
         ("/releases", 200, "Largest changes since"),
-        ("/api/v1/releases.csv?environment.isKubernetes=yes", 400, "Use true, false."),
+        ("/api/v1/releases.csv?environment.isKubernetes=yes", 400, "expected one of: true, false"),
         ("/api/v1/releases.csv?version=9.9&utm_source=x", 200, "day,release,installations,first_time,active"),
         ("/api/v1/fields/flags.csv", 200, "day,field,value,nodes,sum,installations,first_time,active"),
-        ("/api/v1/fields/cluster.nodeId.csv", 404, "no such page"),
+        ("/api/v1/fields/cluster.nodeId.csv", 404, "Page not found"),
     ] {
         let reply = receiver.get(url);
         assert_eq!(reply.status, status, "{url}");
@@ -388,7 +395,7 @@ fn identifiers_that_change_are_named_as_the_reason_for_0_installations() {
     receiver.import(&[], (1..20).map(|day| exported(&report(day.into(), day.into(), "26.1.0"), day, day.into())));
 
     let page = Page::open(&receiver, "/").text();
-    check_has(&page, "has reported on one day only. If its identifier changes");
+    check_has(&page, "has reported on only one day. If their identifiers keep changing");
     check_has(&page, "from the second day on which it reports");
 }
 
@@ -491,8 +498,8 @@ fn the_fields_of_a_flat_report_get_several_cards() {
 
     let mut titles = page.texts(".stacks h2");
     titles.sort();
-    assert_eq!(titles, ["Counters", "Features", "Locale", "Numbers", "Storage"]);
-    assert_eq!(page.row("Numbers", "Timeout"), "under a minute | under a minute");
+    assert_eq!(titles, ["Counters", "Features", "Gauges", "Locale", "Storage"]);
+    assert_eq!(page.row("Gauges", "Timeout"), "under a minute | under a minute");
 }
 
 #[test]

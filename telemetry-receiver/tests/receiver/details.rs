@@ -182,5 +182,5 @@ fn only_reports_with_dropped_fields_count_as_such() {
         assert_eq!(receiver.post(&[], &report).status, 202);
     }
 
-    wait_until(|| Page::open(&receiver, "/").text().contains(" 1 report of the day had fields "));
+    wait_until(|| Page::open(&receiver, "/").text().contains(" 1 report on the last day had fields "));
 }

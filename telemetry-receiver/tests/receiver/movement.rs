@@ -37,7 +37,8 @@ fn shops(options: &[&str]) -> Receiver {
 fn the_figures_compare_two_days_and_add_up() {
     let page = Page::open(&shops(&[]), "/?period=30d");
 
-    let figures = ["On 23 November", "New", "Returned", "Gone", "Installations on"].map(|name| page.number(name));
+    let figures =
+        ["Active on 23 November", "New", "Returned", "Gone", "Active installations on"].map(|name| page.number(name));
     assert_eq!(figures, ["32", "+5", "+2", "−12", "27"]);
     assert!(!page.text().contains("Changed"));
     assert!(!page.text().contains("cluster"), "the product has no clusters");
@@ -49,11 +50,11 @@ fn new_and_gone_lead_to_their_installations() {
     let links = Page::open(&receiver, "/?period=30d").links();
     let follow = |number: &str| Page::open(&receiver, &links.iter().find(|link| link.text == number).unwrap().url);
 
-    assert_eq!(follow("+5").number("Installations on Monday, 21 December"), "5");
+    assert_eq!(follow("+5").number("Active installations on Monday, 21 December"), "5");
 
     let gone = follow("−12");
     assert_eq!(gone.texts(".chip"), ["Gone since 23 November ✕"]);
-    assert_eq!(gone.figure("Installations on Monday, 23 November"), "12 | 38% of all 32");
+    assert_eq!(gone.figure("Active installations on Monday, 23 November"), "12 | 38% of all 32");
     assert_eq!(gone.row("Shop", "TLS"), "12 of 12");
     gone.check_links(&receiver, 2);
 }
@@ -78,6 +79,9 @@ fn installations_without_an_identifier_have_their_own_figure() {
     }
     let page = Page::open(&with_lines(&json!([{ "path": "x", "type": "flag" }]), &[], lines), "/");
 
-    assert_eq!(["On 14 December", "New", "Installations on"].map(|name| page.number(name)), ["5", "0", "9"]);
-    assert_eq!(page.figure("Without identifier"), "+4 | from 2 to 6");
+    assert_eq!(
+        ["Active on 14 December", "New", "Active installations on"].map(|name| page.number(name)),
+        ["5", "0", "9"]
+    );
+    assert_eq!(page.figure("No persistent identifier"), "+4 | from 2 to 6");
 }

@@ -140,7 +140,7 @@ fn erase_says_why_it_finds_nothing() {
     }
 
     let message = receiver.fail(&["erase", "--day", &date(1), "--where", "environment.so=Debian"]);
-    assert!(message.contains("There is no field \"environment.so\""), "{message}");
+    assert!(message.contains("no field \"environment.so\""), "{message}");
 }
 
 /// Such as the dumps of two months that have a day in common.

@@ -14,7 +14,7 @@ fn small_counts_are_hidden_and_others_rounded() {
 
     // 15 of 24 are 63%.
     let page = Page::open(&receiver, "/");
-    assert_eq!(page.number("Installations on"), "20");
+    assert_eq!(page.number("Active installations on"), "20");
     assert_eq!(page.rows("Releases"), ["26.1 | 20 60% | 20 100%", "25.0 | fewer than 10 | fewer than 10"]);
     let counts: Vec<_> = receiver.table("releases").iter().map(|row| row["installations"].clone()).collect();
     assert_eq!(counts, [json!(20), json!("fewer than 10")]);
@@ -26,7 +26,7 @@ fn small_counts_are_hidden_and_others_rounded() {
     for filter in ["environment.os=Debian", "_oldest=..25.0", "_back=26.1", "version=26.1.0"] {
         let reply = receiver.get(&format!("/api/v1/installations.csv?{filter}"));
         assert_eq!(reply.status, 400, "{filter}");
-        check_has(&reply.body, "by release only");
+        check_has(&reply.body, "only be filtered by release");
     }
     check_has(&receiver.get("/?version=25.0.1..26.1").body, "such as ?version=25.0..26.1.");
     for link in page.links() {

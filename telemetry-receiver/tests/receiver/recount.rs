@@ -37,8 +37,8 @@ pub(crate) struct Recount {
     start: Date,
 }
 
-const CHANGED_TO: &str = "Changed to this";
-const CHANGED_AWAY: &str = "Changed away";
+const CHANGED_TO: &str = "Switched in";
+const CHANGED_AWAY: &str = "Switched out";
 
 type Filter = fn(&Seen) -> bool;
 
@@ -93,7 +93,7 @@ fn check_figures(receiver: &Receiver, recount: &Recount) {
         let home = Page::open(receiver, &format!("/?{parameters}"));
         check_headline(&home, recount, filter, parameters);
         check_releases(&home, recount, filter);
-        assert_eq!(home.rows("Who stays"), recount.stays_by_month(filter), "{parameters}");
+        assert_eq!(home.rows("Retention"), recount.stays_by_month(filter), "{parameters}");
 
         let releases = Page::open(receiver, &format!("/fields/version?{parameters}&vs=start"));
         check_history(&releases, recount, filter, "25.1", |seen| seen.newest() == (25, 1));
@@ -103,7 +103,7 @@ fn check_figures(receiver: &Receiver, recount: &Recount) {
         let flag = Page::open(receiver, &format!("/fields/configuration.enableAtomPubOverHttp?{parameters}&vs=start"));
         check_history(&flag, recount, filter, "Yes", |seen| seen.has_atom_pub);
         assert_eq!(
-            flag.row("Who stays", "No"),
+            flag.row("Retention", "No"),
             recount.stays(|_, seen| filter(seen) && !seen.has_atom_pub),
             "{parameters}"
         );
@@ -113,8 +113,8 @@ fn check_figures(receiver: &Receiver, recount: &Recount) {
 fn check_headline(home: &Page, recount: &Recount, filter: Filter, parameters: &str) {
     let selected: Vec<_> = recount.today().values().filter(|seen| filter(seen)).collect();
     let at_start = recount.active[&recount.start].values().filter(|seen| filter(seen)).count();
-    assert_eq!(home.number("Installations on"), selected.len().to_string(), "{parameters}");
-    assert_eq!(home.number("On "), at_start.to_string(), "{parameters}");
+    assert_eq!(home.number("Active installations on"), selected.len().to_string(), "{parameters}");
+    assert_eq!(home.number("Active on "), at_start.to_string(), "{parameters}");
 
     let movement = recount.movement(filter);
     let has_changes = movement[CHANGED_TO] + movement[CHANGED_AWAY] > 0;
@@ -133,14 +133,14 @@ fn check_headline(home: &Page, recount: &Recount, filter: Filter, parameters: &s
     for (id, _) in recount.today().iter().filter(|(_, seen)| filter(seen)) {
         reports += recount.nodes[id].range(recount.last - 6.days()..).map(|(_, nodes)| nodes).sum::<u64>();
     }
-    let shown: f64 = home.number("Reports a day").parse().unwrap();
+    let shown: f64 = home.number("Reports per day").parse().unwrap();
     assert!((shown - reports as f64 / 7.0).abs() <= 0.5, "{shown} for {reports} in a week with {parameters}");
 
     // Numbers up to 128 are stored exactly.
     let mut cores: Vec<_> = selected.iter().map(|seen| seen.cores).collect();
     cores.sort_unstable();
     let percentile = |percent: usize| cores[(cores.len() * percent).div_ceil(100) - 1];
-    let row = home.row("Environment", "Processor cores");
+    let row = home.row("Environment", "CPU cores");
     let cells: Vec<_> = row.split(" | ").collect();
     assert_eq!(cells[0], percentile(50).to_string(), "{parameters}");
     assert_eq!(cells[cells.len() - 1], percentile(90).to_string(), "{parameters}");
@@ -156,9 +156,9 @@ fn check_releases(home: &Page, recount: &Recount, filter: Filter) {
 
     let mixed = selected.iter().filter(|seen| seen.releases.len() > 1).count();
     if mixed > 0 {
-        assert_eq!(home.counts("Releases", "Mixed releases"), [mixed]);
+        assert_eq!(home.counts("Releases", "Partly upgraded clusters"), [mixed]);
     } else {
-        assert!(!home.text().contains("Mixed releases"));
+        assert!(!home.text().contains("Partly upgraded clusters"));
     }
 }
 
@@ -253,7 +253,7 @@ impl Recount {
         counts
     }
 
-    /// The rows of "Who stays" on the first page.
+    /// The rows of "Retention" on the first page.
     fn stays_by_month(&self, filter: impl Fn(&Seen) -> bool) -> Vec<String> {
         let months: BTreeSet<_> = self.active.keys().map(|day| day.first_of_month()).collect();
         let rows = months.into_iter().rev().map(|month| {
@@ -263,7 +263,7 @@ impl Recount {
         rows.filter(|row| !row.contains(" | 0 | ")).collect()
     }
 
-    /// The row of "Who stays" for those that matched a filter on the day on which they were new.
+    /// The row of "Retention" for those that matched a filter on the day on which they were new.
     fn stays(&self, filter: impl Fn(Date, &Seen) -> bool) -> String {
         let mut cohort: Vec<_> = self.reported.keys().filter_map(|id| Some((id, self.new_on(id)?))).collect();
         cohort.retain(|(id, day)| filter(*day, &self.active[day][*id]));

@@ -195,9 +195,9 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
 
     // How many came and left is stored for all installations only. For a release, it is known for the last week.
     let page = || Page::open(&receiver, "/?period=all&version=25.0");
-    wait_until(|| page().text().contains("On 14 December"));
+    wait_until(|| page().text().contains("Active on 14 December"));
     assert_eq!(
-        ["New", "Returned", "Gone", "Changed to this", "Changed away"].map(|name| page().number(name)),
+        ["New", "Returned", "Gone", "Switched in", "Switched out"].map(|name| page().number(name)),
         ["0", "+2", "−1", "0", "−2"]
     );
 }

@@ -27,7 +27,7 @@ fn no_link_ends_with_a_character_that_chat_programs_drop() {
         assert_eq!(with_dot, [""; 0], "{url}");
         page.check_links(&receiver, 1);
     }
-    assert_eq!(Page::open(&receiver, "/?workers=1..").number("Installations on"), "8");
+    assert_eq!(Page::open(&receiver, "/?workers=1..").number("Active installations on"), "8");
 }
 
 #[test]
@@ -35,8 +35,8 @@ fn tracking_parameters_are_ignored_unless_a_field_has_their_name() {
     let receiver =
         receiver(&json!([{ "path": "ref", "type": "label" }]), |number| json!({ "ref": number.to_string() }));
 
-    assert_eq!(Page::open(&receiver, "/?fbclid=a&gclid=b&mc_cid=c&mc_eid=d").number("Installations on"), "10");
-    assert_eq!(Page::open(&receiver, "/?ref=7").number("Installations on"), "1");
+    assert_eq!(Page::open(&receiver, "/?fbclid=a&gclid=b&mc_cid=c&mc_eid=d").number("Active installations on"), "10");
+    assert_eq!(Page::open(&receiver, "/?ref=7").number("Active installations on"), "1");
 }
 
 #[test]

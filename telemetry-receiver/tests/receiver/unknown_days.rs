@@ -45,7 +45,7 @@ fn installations_are_followed_only_after_a_hole() {
     assert_eq!(chips, ["Not new since 23 November ✕", "Stopped using: Shop › TLS since 23 November ✕"]);
 
     let page = Page::open(&receiver, "/");
-    assert_eq!(page.number("On 9 November"), "20");
+    assert_eq!(page.number("Active on 9 November"), "20");
     check_has(&page.text(), "not all reports since 9 November are stored. A shorter period has these figures.");
     assert_eq!(Page::open(&receiver, "/?period=30d").number("Gone"), "0");
 }
@@ -125,9 +125,9 @@ fn a_new_field_is_not_compared_with_its_first_week() {
     let receiver = daily_and_weekly_shops(|_, day| if day <= 30 { json!({ "tls": true }) } else { json!({}) });
 
     let page = Page::open(&receiver, "/?shop.tls=true");
-    assert_eq!(page.number("On 30 November"), "40");
-    assert_eq!(page.figure("Installations on"), "40 | 0% | since 30 Nov | 100% of all 40");
-    assert!(!page.text().contains("Changed to this"));
+    assert_eq!(page.number("Active on 30 November"), "40");
+    assert_eq!(page.figure("Active installations on"), "40 | 0% | since 30 Nov | 100% of all 40");
+    assert!(!page.text().contains("Switched in"));
 }
 
 #[test]
@@ -147,8 +147,8 @@ fn installations_that_lacked_a_field_have_not_changed_to_its_value() {
     });
 
     let page = Page::open(&receiver, "/?shop.tls=true");
-    assert_eq!(page.number("Changed to this"), "+2");
-    assert_eq!(page.number("Began to report it"), "+5");
+    assert_eq!(page.number("Switched in"), "+2");
+    assert_eq!(page.number("Started reporting this field"), "+5");
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn days_without_reports_do_not_shorten_the_period_of_a_filter() {
     let lines = days.map(|day| exported(&json!({ "shop": { "tls": true } }), day, day.into()));
     let receiver = with_lines(&fields(), &[], lines);
 
-    assert_eq!(Page::open(&receiver, "/?shop.tls=true").number("On 9 November"), "1");
+    assert_eq!(Page::open(&receiver, "/?shop.tls=true").number("Active on 9 November"), "1");
 }
 
 #[test]
@@ -218,6 +218,6 @@ fn changes_that_were_stored_under_another_catalogue_are_not_used() {
     fs::write(receiver.path("other"), other.to_string()).unwrap();
     receiver.succeed(&["verify", "--catalogue", "other"]);
 
-    assert_eq!(Page::open(&receiver, "/?_left=shop.queues:1..").number("Installations on"), "5");
+    assert_eq!(Page::open(&receiver, "/?_left=shop.queues:1..").number("Active installations on"), "5");
     assert_eq!(Page::open(&receiver, "/fields/shop.queues").row("Distribution", "Any"), "0 | 0 | 5 | 5 of 5");
 }

@@ -298,7 +298,7 @@ fn another_commit_is_no_downgrade() {
     for prefix in ["2.11.0-dev+g", "2.11.0-dev-", "2.11.0+"] {
         let receiver = with_builds(|days_ago| format!("{prefix}{}a2b3c4", days_ago * 7 % 10));
 
-        assert_eq!(Page::open(&receiver, "/?_back=2.11").number("Installations on"), "0", "{prefix}");
+        assert_eq!(Page::open(&receiver, "/?_back=2.11").number("Active installations on"), "0", "{prefix}");
     }
 }
 
@@ -316,5 +316,5 @@ fn the_development_builds_of_a_version_share_a_row_without_links() {
         ["2.11.0-rc.1 | – | 1 | 100% | 12", "2.11.0 dev builds | – | 1 | 100% | 12", "2.10.1 | – | 1 | 100% | 12"]
     );
 
-    assert_eq!(Page::open(&receiver, "/?version=2.11.0-nightly.20261221").number("Installations on"), "12");
+    assert_eq!(Page::open(&receiver, "/?version=2.11.0-nightly.20261221").number("Active installations on"), "12");
 }

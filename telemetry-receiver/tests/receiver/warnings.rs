@@ -193,7 +193,7 @@ fn the_dashboard_says_when_counting_is_more_than_a_day_behind() {
         receiver.set_clock("2026-12-24T01:00:00Z");
         let page = text(&receiver.get("/").body);
         check_has(&page, "Counting is 2 days behind: the last counted day is 21 December.");
-        assert_eq!(page.contains("log says why"), names_the_log, "{page}");
+        assert_eq!(page.contains("log for the cause"), names_the_log, "{page}");
     }
 }
 

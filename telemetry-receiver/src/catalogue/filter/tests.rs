@@ -78,7 +78,7 @@ fn left_names_another_filter() {
     assert_eq!(selection.to_string(), "_left=environment.os%3ADebian&_left=environment.osVersion%3A1%3A12");
     assert_eq!(selection.left(&catalogue), Ok(system));
     assert!(read(&[("_left", "Debian")]).unwrap_err().contains("a field and a value"));
-    assert!(read(&[("_left", "environment.isKubernetes:yes")]).unwrap_err().contains("Use true, false"));
+    assert!(read(&[("_left", "environment.isKubernetes:yes")]).unwrap_err().contains("expected one of: true, false"));
 }
 
 #[test]
@@ -137,9 +137,9 @@ fn a_link_replaces_or_removes_a_field_with_its_version() {
 fn an_error_about_a_range_names_the_nearest_ones() {
     let error = |value| read(&[("persistentSubscriptions.count", value)]).unwrap_err();
 
-    assert!(error("7").ends_with("Use the nearest whole ranges: 5..8."), "{}", error("7"));
-    assert!(error("1..7").ends_with(": 1..4 or 1..8."), "{}", error("1..7"));
-    assert!(error("100..").contains(": 129.. or 65.."), "{}", error("100.."));
+    assert!(error("7").ends_with("(expected whole histogram buckets, such as 5..8)"), "{}", error("7"));
+    assert!(error("1..7").ends_with("such as 1..4 or 1..8)"), "{}", error("1..7"));
+    assert!(error("100..").contains("such as 129.. or 65.."), "{}", error("100.."));
 }
 
 #[test]
@@ -168,5 +168,5 @@ fn week_has_a_condition_for_each_counter() {
     let selection = read(&["exports:pdf", "a:b:1..", "exports:csv"]).unwrap();
     assert_eq!(selection.conditions().len(), 2);
     assert_eq!(selection.to_string(), "_week=exports%3Apdf&_week=exports%3Acsv&_week=a%3Ab%3A1..");
-    assert!(read(&["users:1.."]).unwrap_err().contains("Use a counter"));
+    assert!(read(&["users:1.."]).unwrap_err().contains("expected a counter"));
 }

@@ -68,13 +68,13 @@ pub(super) fn first_steps(steps: &FirstSteps) -> Markup {
             @for warning in &steps.warnings { p.warning role="alert" { (warning) } }
             article.prose {
                 h2 { "Send the first report" }
-                p { "Run this on the machine of the receiver:" }
+                p { "Run this on the receiver's machine:" }
                 pre { (steps.curl) }
                 @if let Some(agent) = &steps.agent {
-                    p { "Or send the report of a KurrentDB node:" }
+                    p { "Or send a report from a KurrentDB node:" }
                     pre { (agent) }
                 }
-                p { "Then " a href="?" { "load this page again" } "." }
+                p { "Then " a href="?" { "reload this page" } "." }
             }
         }
     };
@@ -259,7 +259,10 @@ impl Render for NewFields {
                         pre.copy { (lines) }
                     }
                     Self::Command(command) => {
-                        p { "Reports have fields that the catalogue lacks. If you have reports in a file, this command describes them:" }
+                        p {
+                            "Reports contain fields that aren't in the catalogue. "
+                            "If you have reports in a file, this command generates a catalogue from them:"
+                        }
                         pre { (command) }
                     }
                 }

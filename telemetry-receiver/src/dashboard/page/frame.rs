@@ -9,7 +9,7 @@ use super::{Link, Name, warnings};
 use crate::catalogue::field::Kind;
 use crate::catalogue::filter::{Condition, GONE, VERSION, counted_field};
 use crate::dashboard::audience::Audience;
-use crate::dashboard::format::{capitalized, long_day, plural, short_day};
+use crate::dashboard::format::{long_day, plural, short_day};
 use crate::dashboard::query::{Intake, Query};
 use crate::dashboard::url_parameters::{DEFAULT_PERIOD, PERIODS, UrlParameters};
 
@@ -167,8 +167,8 @@ fn period_note(context: &Context<'_>) -> Option<String> {
     }
 
     Some(format!(
-        "The first report is from {}. The page begins on {}, because it compares whole weeks, and skips the first days, \
-         when weekly reporters were still missing.",
+        "The first report is from {}. This page starts on {} because it compares whole weeks and skips the first days, \
+         when installations that report weekly were still missing.",
         long_day(timeline.first),
         long_day(start)
     ))
@@ -182,39 +182,40 @@ fn footer(context: &Context<'_>, intake: &Intake) -> Vec<String> {
     let mut say = |sentence: &str| sentences.push(sentence.to_owned());
 
     if is_private {
-        say("Select an underlined number to see only these installations, or a name to see its page.");
+        say("Click an underlined number to filter by it, or a field name to open its page.");
     }
 
     if everybody.size() > 0 && !context.comparison.has_persistent_identifiers() {
-        say("An installation counts on the day of its report, because the reports have no persistent identifier.");
+        say("An installation is active only on the day it reports, because the reports have no persistent identifier.");
     } else {
-        say(
-            "An installation counts from the second day on which it reports, until a week has passed without a report.",
-        );
+        say("An installation becomes active on the second day it reports, and stays active for seven days after its \
+             last report.");
         if everybody.clusters() > Some(0) {
-            say("A cluster counts once.");
+            say("A cluster is counted once.");
         }
         if everybody.unrecognised() > 0 {
-            let who = capitalized(&context.installations(everybody.unrecognised()));
-            say(&format!("{who} without a persistent identifier counted only on the day, and never as new or gone."));
+            say(&format!(
+                "Installations without a persistent identifier ({}) are active only on the day they report, and are \
+                 never counted as new or gone.",
+                context.count(everybody.unrecognised())
+            ));
         }
     }
 
-    say("Shares are of those that report the field. Large percentiles and totals are estimates. Days are in UTC.");
+    say("Percentages are based on the installations that report the field.");
+    say("Large percentiles and totals are estimates. Dates are in UTC.");
     if !is_private {
-        say("Numbers and shares are rounded to tens.");
+        say("Counts and percentages are rounded to the nearest ten.");
     } else if intake.incomplete_reports > 0 {
         let reports =
             format!("{} {}", context.count(intake.incomplete_reports), plural("report", intake.incomplete_reports));
-        say(&format!("{reports} of the day had fields that don't fit the catalogue."));
-        say(
-            "They are listed under “dropped” in the response to each such report, and in the summary that import prints.",
-        );
+        say(&format!("{reports} on the last day had fields that don't match the catalogue."));
+        say("These fields are listed under “dropped” in each report's response, and in the import summary.");
     }
 
     if let Some(newest) = intake.newest_report {
         let time = Timestamp::try_from(newest).unwrap_or_default().strftime("%H:%M");
-        say(&format!("The newest report came on {} at {time} UTC.", long_day(newest.into())));
+        say(&format!("Last report received on {} at {time} UTC.", long_day(newest.into())));
     }
     sentences
 }

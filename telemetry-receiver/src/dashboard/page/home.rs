@@ -93,18 +93,18 @@ impl HomePage {
 fn why_empty(context: &Context<'_>) -> Option<String> {
     let noun = context.query.timeline.noun;
     match context.comparison.selected.size() {
-        0 if context.query.url.is_filtered() => Some(format!("No {noun} has all of this. Remove a filter above.")),
+        0 if context.query.url.is_filtered() => Some(format!("No {noun}s match these filters. Try removing one.")),
         0 => Some(
-            "Each installation of the last week has reported on one day only. If its identifier changes, mark another one \
-             in the catalogue."
+            "Every installation seen in the last week has reported on only one day. If their identifiers keep changing, \
+             choose a persistent identifier in the catalogue."
                 .to_owned(),
         ),
-        size if !context.audience().may_show(size) => Some(format!("More is shown when at least 10 {noun}s report.")),
+        size if !context.audience().may_show(size) => Some("Details appear once at least 10 installations are reporting.".to_owned()),
         _ => None,
     }
 }
 
-/// "Largest changes" or "How they differ from all". `None` if the baseline is too small to compare with.
+/// "Largest changes" or "Compared with all installations". `None` if the baseline is too small to compare with.
 fn differences_card(context: &Context<'_>, fields: &[&Field], overview: &Overview) -> Option<Card> {
     let comparison = context.comparison;
     if comparison.other()?.size() < FEW {
@@ -115,16 +115,16 @@ fn differences_card(context: &Context<'_>, fields: &[&Field], overview: &Overvie
     let rows: Vec<_> = found.iter().map(|difference| difference_row(context, difference)).collect();
     let title = match comparison.baseline {
         Baseline::Start(start, _) => format!("Largest changes since {}", long_day(start)),
-        Baseline::Everybody | Baseline::Nothing => "How they differ from all".to_owned(),
+        Baseline::Everybody | Baseline::Nothing => format!("Compared with all {}s", context.query.timeline.noun),
     };
 
     let mut card = Card { title: Name::new(title), ..Card::default() };
     if !rows.is_empty() {
         card.tables.push(Table::new(TableKind::Differences, context.compared_columns(), rows));
     } else if comparison.selected.size() < FEW {
-        card.message = Some("These are too few to tell a difference from chance.".to_owned());
+        card.message = Some(format!("Too few {}s to compare.", context.query.timeline.noun));
     } else {
-        card.message = Some("No difference is large enough to tell it from chance.".to_owned());
+        card.message = Some("No significant differences.".to_owned());
     }
     Some(card)
 }

@@ -24,17 +24,19 @@ pub(super) fn figures(context: &Context<'_>, start: Day, movement: &Movement) ->
 
     let mut figures = vec![
         Figure::new("New", link(gained(movement.new), NEWCOMERS, movement.new))
-            .with_line(format!("since {}, still here", short_day(start))),
-        Figure::new("Returned", gained(movement.returned)).with_line("after a pause"),
-        Figure::new("Gone", link(lost(movement.gone), GONE, movement.gone)).with_line("silent for a week"),
+            .with_line(format!("since {}, still active", short_day(start))),
+        Figure::new("Returned", gained(movement.returned)).with_line("after being inactive"),
+        Figure::new("Gone", link(lost(movement.gone), GONE, movement.gone)).with_line("no report for 7 days"),
     ];
 
     if movement.now_matching > 0 || movement.no_longer_matching > 0 {
-        figures.push(Figure::new("Changed to this", gained(movement.now_matching)).with_line("from other values"));
-        figures.push(Figure::new("Changed away", lost(movement.no_longer_matching)).with_line("to other values"));
+        figures.push(Figure::new("Switched in", gained(movement.now_matching)).with_line("from other values"));
+        figures.push(Figure::new("Switched out", lost(movement.no_longer_matching)).with_line("to other values"));
     }
     if movement.now_reporting > 0 {
-        figures.push(Figure::new("Began to report it", gained(movement.now_reporting)).with_line("unknown before"));
+        figures.push(
+            Figure::new("Started reporting this field", gained(movement.now_reporting)).with_line("previously unknown"),
+        );
     }
 
     let before = movement.unrecognised_at_start;
@@ -42,17 +44,19 @@ pub(super) fn figures(context: &Context<'_>, start: Day, movement: &Movement) ->
     if before > 0 || now > 0 {
         let difference = if now >= before { gained(now - before) } else { lost(before - now) };
         let line = format!("from {} to {}", context.count(before), context.count(now));
-        figures.push(Figure::new("Without identifier", difference).with_line(line));
+        figures.push(Figure::new("No persistent identifier", difference).with_line(line));
     }
     figures
 }
 
 /// The sentence that stands in place of the figures if they are unknown.
 pub(super) fn why_missing(context: &Context<'_>, start: Day) -> String {
-    let reason =
-        format!("Who is new or gone is unknown, because not all reports since {} are stored.", long_day(start));
+    let reason = format!(
+        "New and gone installations can't be counted, because some reports since {} are no longer stored.",
+        long_day(start)
+    );
     if context.query.can_follow_shorter_period() {
-        format!("{reason} A shorter period has these figures.")
+        format!("{reason} Choose a shorter period to see them.")
     } else {
         reason
     }

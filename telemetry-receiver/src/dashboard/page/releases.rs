@@ -74,7 +74,7 @@ pub(super) fn card(context: &Context<'_>, bands: &Bands, trend: &[TrendDay]) -> 
     }
 
     let note = if mixed.is_some() {
-        "A cluster counts by its newest node, and under “This or older” by its oldest"
+        "Clusters are listed by their newest node; “This or older” uses their oldest"
     } else {
         ""
     };
@@ -110,5 +110,5 @@ fn mixed_row(context: &Context<'_>) -> Option<Row> {
     }
 
     let cells = vec![context.share_cell(Some(share), Some(&filter)), Cell::Number(Text::default())];
-    Some(Row::new(Name::new("Mixed releases"), cells))
+    Some(Row::new(Name::new("Partly upgraded clusters"), cells))
 }

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use super::context::Context;
 use super::counters::{self, CounterRow};
 use super::{Card, Cell, Column, Name, Row, Sparkline, Table, TableKind};
-use crate::catalogue::field::Field;
+use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::filter::shown_path;
 use crate::dashboard::audience::{FEW, Share};
 use crate::dashboard::format::{TOTAL_DIGITS, Unit, long_day};
@@ -36,7 +36,7 @@ impl Reported<'_> {
             (Some(section), _) => section,
             (None, Shape::Feature) => "Features",
             (None, Shape::Labels) => &self.title,
-            (None, Shape::Size) => "Numbers",
+            (None, Shape::Size) => "Gauges",
             (None, Shape::Counter) => "Counters",
         }
     }
@@ -89,7 +89,11 @@ fn height(card: &Card) -> usize {
         let remarks = visible.iter().filter(|row| !row.remark.is_empty()).count();
         let sparklines = visible.iter().filter(|row| row.sparkline.is_some()).count();
         let more = usize::from(visible.len() < table.rows.len());
-        let above = usize::from(table.heading.is_some()) + 2 * usize::from(!table.columns.is_empty());
+        let above = match table.kind {
+            // Their column heading shares its line with the title.
+            TableKind::Features | TableKind::Labels => usize::from(table.heading.is_some()),
+            _ => usize::from(table.heading.is_some()) + 2,
+        };
         above + visible.len() + remarks + sparklines + more + usize::from(table.footnote.is_some())
     };
     3 + card.tables.iter().map(of_table).sum::<usize>()
@@ -124,9 +128,14 @@ fn features(context: &Context<'_>, fields: &[Reported<'_>]) -> Table {
     features.sort_by_key(|(_, share, _)| Reverse(share.map(|share| share.count)));
 
     let rows = features.into_iter().map(|(reported, share, users)| {
-        Row::new(name(context, reported), vec![context.bar(share, None), context.share_cell(share, Some(&users))])
+        let mut name = name(context, reported);
+        if reported.field.kind != Kind::Flag {
+            // Otherwise, the number of installations would be taken for the field's own number.
+            name.title.words += " (1\u{a0}or\u{a0}more)";
+        }
+        Row::new(name, vec![context.bar(share, None), context.share_cell(share, Some(&users))])
     });
-    Table::new(TableKind::Features, Vec::new(), rows.collect())
+    Table::new(TableKind::Features, share_columns(context), rows.collect())
 }
 
 /// A row for each value of a field that the installations have, and for each option that none of them has.
@@ -156,12 +165,16 @@ fn labels(context: &Context<'_>, reported: &Reported<'_>) -> Table {
         )
     };
     let rows = labels.iter().map(row).collect();
-    Table { heading: Some(name(context, reported)), ..Table::new(TableKind::Labels, Vec::new(), rows) }
+    Table { heading: Some(name(context, reported)), ..Table::new(TableKind::Labels, share_columns(context), rows) }
+}
+
+fn share_columns(context: &Context<'_>) -> Vec<Column> {
+    vec![Column::Bar, Column::named(context.heading_of_counts())]
 }
 
 /// A row for each number that says how large something is, with its percentiles.
 fn sizes(context: &Context<'_>, fields: &[Reported<'_>]) -> Table {
-    let comparing_column = context.comparing_column("Median", "Median of\u{a0}all");
+    let comparing_column = context.comparing_column("Median", "Overall median");
 
     let mut rows = Vec::new();
     for reported in with_shape(fields, Shape::Size) {

@@ -80,16 +80,16 @@ impl NewFields {
 
         if !lines.is_empty() {
             let lines: String = lines.iter().map(|line| format!("{line},\n")).collect();
-            let mut advice = "Three or more installations send them, and the catalogue lacks them. ".to_owned();
+            let mut advice =
+                "These fields are sent by three or more installations, but aren't in the catalogue. ".to_owned();
             advice += &match file {
-                Some(file) => format!(
-                    "Add these lines to the end of {}. The receiver then stores the fields from the next report on.",
-                    file.display()
-                ),
-                None => "Write these lines into a file, and start the receiver with --catalogue FILE.".to_owned(),
+                Some(file) => format!("To start storing them, add these lines to the end of {}.", file.display()),
+                None => {
+                    "To store them, save these lines in a file and start the receiver with --catalogue FILE.".to_owned()
+                }
             };
             if lines.contains("\"label") {
-                advice += " A label takes any short word, unless you list its \"labels\".";
+                advice += " A label field accepts any short word unless you list its \"labels\".";
             }
             return Ok(Some(Self::Lines { advice, lines }));
         }

@@ -172,7 +172,7 @@ async fn a_card_has_features_labels_sizes_and_counters_in_this_order() {
     let tables = &card(&page, "Shop").tables;
     let kinds: Vec<_> = tables.iter().map(|table| table.kind).collect();
     assert_eq!(kinds, [TableKind::Features, TableKind::Labels, TableKind::Numbers, TableKind::Numbers]);
-    assert_eq!(names(&tables[0].rows), ["Coupons", "Newsletter"]);
+    assert_eq!(names(&tables[0].rows), ["Coupons (1\u{a0}or\u{a0}more)", "Newsletter"]);
     assert_eq!(tables[0].rows[1].name.note.as_deref(), Some("reported by 25"));
     assert_eq!(names(&tables[1].rows), ["1", "2-10", "11+"]);
     assert_eq!(numbers(&tables[1].rows[1]), ["0"]);
@@ -203,7 +203,7 @@ async fn counters_and_time_spans_are_no_changes_over_time() {
     assert_eq!(names(&changes.tables[0].rows), ["Release: 2.0"]);
 
     let differences = product.home(&[("version", "1.0")]).await.differences.unwrap();
-    assert_eq!(names(&differences.tables[0].rows), ["Uptime: Over 6 hours", "Errors: Any within 7 days"]);
+    assert_eq!(names(&differences.tables[0].rows), ["Uptime: Over 6 hours", "Errors: Any in the last 7 days"]);
     assert_eq!(numbers(&differences.tables[0].rows[0]), ["20", "20 ?version=1.0&uptime=21600..&period=90d"]);
 }
 

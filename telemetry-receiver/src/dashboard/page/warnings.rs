@@ -21,7 +21,7 @@ pub(super) fn about(health: &Health, audience: Audience) -> Vec<String> {
         let mut warning =
             format!("Counting is {delay} days behind: the last counted day is {}.", long_day(last_counted));
         if is_private {
-            warning += " Until it catches up, no old reports are deleted. The receiver's log says why.";
+            warning += " Old reports won't be deleted until it catches up. See the receiver's log for the cause.";
         }
         warnings.push(warning);
     }

@@ -69,7 +69,7 @@ impl Pages<'_> {
         if page.figure("New").is_none() {
             return;
         }
-        let start = self.day_in(&page.figure("On ").unwrap().text);
+        let start = self.day_in(&page.figure("Active on ").unwrap().text);
         assert!(self.is_whole(start..=self.last), "{url} follows installations since {start}");
         if let Some((field, _)) = filter {
             let lacking = self.days_lacking(field).await;
@@ -96,9 +96,9 @@ impl Pages<'_> {
             ("New", new.len()),
             ("Returned", arrived.len() - new.len()),
             ("Gone", gone.len()),
-            ("Changed to this", continuing.len() - began_to_report.len()),
-            ("Began to report it", began_to_report.len()),
-            ("Changed away", left.len() - gone.len()),
+            ("Switched in", continuing.len() - began_to_report.len()),
+            ("Started reporting this field", began_to_report.len()),
+            ("Switched out", left.len() - gone.len()),
         ] {
             assert_eq!(page.figure(name).map_or(0.0, |figure| figure.number), expected as f64, "{url}: {name}");
         }
@@ -160,7 +160,7 @@ impl Pages<'_> {
         let week = self.last - 6..=self.last;
         assert!(self.is_whole(week.clone()), "{total:?} is of a part of a week");
         if total.text.contains(" since ") {
-            let start = self.day_in(&self.visitor.page(&format!("/?{query}")).await.figure("On ").unwrap().text);
+            let start = self.day_in(&self.visitor.page(&format!("/?{query}")).await.figure("Active on ").unwrap().text);
             assert!(first <= start - 6 && self.is_whole(start - 6..=start), "{total:?} compares a part of a week");
         }
         if !self.is_like_model(week.clone()) {
@@ -248,7 +248,7 @@ impl Pages<'_> {
 
     /// The day in a text such as `On 3 October 2024`.
     fn day_in(&self, text: &str) -> Day {
-        let is_named = |day: &Day| text.starts_with(&day.date().strftime("On %-d %B %Y").to_string());
+        let is_named = |day: &Day| text.starts_with(&day.date().strftime("Active on %-d %B %Y").to_string());
         (self.last - 365).through(self.last).find(is_named).unwrap()
     }
 }
