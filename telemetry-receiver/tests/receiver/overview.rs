@@ -59,6 +59,16 @@ fn a_sparkline_has_gaps_for_unknown_days_and_no_overflows() {
 }
 
 #[test]
+fn a_sparkline_in_bytes_keeps_a_size_that_looks_like_an_overflow() {
+    let fields = json!([{ "path": "shop.uploads", "type": "count", "unit": "bytes", "accumulates": true }]);
+    let line =
+        |days_ago| shop_line(1, days_ago, "1.0.0", json!({ "uploads": if days_ago == 10 { 1_u64 << 32 } else { 1 } }));
+    let receiver = with_lines(&fields, &[], (1..=22).map(line));
+
+    assert_eq!(sparkline(&Page::open(&receiver, "/"))[4..7], [Some(0), Some(100), Some(0)]);
+}
+
+#[test]
 fn filtered_and_public_pages_have_no_sparklines() {
     let crashing = |_, _| Some(json!({ "crashes": 1 }));
     let private = with_crashes(&[], crashing);

@@ -6,8 +6,12 @@
 use std::collections::BTreeMap;
 
 use super::Query;
+use super::counter_day::CounterDay;
+use super::known_days::KnownDay;
 use super::totals::has_total;
 use crate::catalogue::field::Field;
+use crate::store::overflows::can_overflow;
+use crate::store::sets::{ACTIVE, ALL, Sets};
 use crate::values::day::Day;
 
 /// The days of the period, each with its total. An unknown day has none.
@@ -27,7 +31,7 @@ impl Sparklines {
         }
 
         for counter in fields.iter().filter(|field| field.is_counter() && has_total(field)) {
-            sparklines.0.insert(counter.path.clone(), daily_totals(query, &counter.path, start).await?);
+            sparklines.0.insert(counter.path.clone(), daily_totals(query, counter, start).await?);
         }
         Ok(sparklines)
     }
@@ -37,16 +41,33 @@ impl Sparklines {
     }
 }
 
-async fn daily_totals(query: &Query<'_>, path: &str, start: Day) -> sqlx::Result<DailyTotals> {
+async fn daily_totals(query: &Query<'_>, counter: &Field, start: Day) -> sqlx::Result<DailyTotals> {
     let last = query.timeline.last;
-    let known = query.days_of(path).await?;
-    let amounts = query.snapshot.lock().await.stored_amounts(start..=last, path).await?;
+    let known = query.days_of(&counter.path).await?;
+    let amounts = query.snapshot.lock().await.stored_amounts(start..=last, &counter.path).await?;
 
-    let total = |day: Day| {
-        // Without reports, an outage would look like a day on which nothing happened.
-        let is_known = known.get(day).is_some() && query.timeline.has_reports(day) && query.changes.has_sum(day, path);
-        // A known day has no amount if the product omits its zeros.
-        is_known.then(|| amounts.get(&day).copied().unwrap_or(0.0))
-    };
-    Ok(start.through(last).map(|day| (day, total(day))).collect())
+    let mut totals = Vec::new();
+    for day in start.through(last) {
+        // The store knows no units, so an amount also lacks the sizes in bytes that only look like overflows.
+        let has_valid_amount = query.changes.has_sum(day, &counter.path) && can_overflow(counter);
+
+        let total = match known.get(day) {
+            None => None,
+            // An outage would look like a day on which nothing happened.
+            Some(_) if !query.timeline.has_reports(day) => None,
+            // A day has no amount if the product omits its zeros.
+            Some(_) if has_valid_amount => Some(amounts.get(&day).copied().unwrap_or(0.0)),
+            Some(day) => Some(total_from_sets(query, counter, day).await?),
+        };
+        totals.push((day, total));
+    }
+    Ok(totals)
+}
+
+async fn total_from_sets(query: &Query<'_>, counter: &Field, day: KnownDay) -> sqlx::Result<f64> {
+    let sets = query.stored_sets(day, &[ALL, ACTIVE]).await?;
+    let reported = sets.holders(ALL);
+    let senders = &*reported & &*sets.holders(ACTIVE);
+
+    CounterDay::open(query, counter, day, &reported, Sets::default()).await?.sum(&senders).await
 }
