@@ -345,7 +345,7 @@ fn text_from_reports_stays_text() {
     let page = Page::open(&receiver, "/");
     assert_eq!(page.number("Reports today so far"), "3");
     assert_eq!(page.row("Shop", "<script>alert(1)</script>"), "1 of 3");
-    assert_eq!(page.row("Shop", "Orders per day"), "2 of 3");
+    assert_eq!(page.row("Shop", "Orders per day (1 or more)"), "2 of 3");
     for page in [page, Page::open(&receiver, "/fields/shop.theme")] {
         assert_eq!(page.texts("script, img, theme"), [""; 0]);
     }
@@ -396,7 +396,7 @@ fn identifiers_that_change_are_named_as_the_reason_for_0_installations() {
 
     let page = Page::open(&receiver, "/").text();
     check_has(&page, "has reported on only one day. If their identifiers keep changing");
-    check_has(&page, "from the second day on which it reports");
+    check_has(&page, "becomes active on the second day it reports");
 }
 
 #[test]
@@ -453,7 +453,7 @@ fn unused_features_name_the_releases_that_report_them() {
     assert_eq!(without_days, expected);
 
     let page = Page::open(&receiver, "/");
-    assert_eq!(["Off", "Zero", "a"].map(|name| page.row("Shop", name)), ["0"; 3]);
+    assert_eq!(["Off", "Zero (1 or more)", "a"].map(|name| page.row("Shop", name)), ["0"; 3]);
 }
 
 /// Each day, the store keeps only the 100 most common labels that the catalogue does not list.

@@ -40,7 +40,7 @@ fn the_figures_compare_two_days_and_add_up() {
     let figures =
         ["Active on 23 November", "New", "Returned", "Gone", "Active installations on"].map(|name| page.number(name));
     assert_eq!(figures, ["32", "+5", "+2", "−12", "27"]);
-    assert!(!page.text().contains("Changed"));
+    assert!(!page.text().contains("Switched"));
     assert!(!page.text().contains("cluster"), "the product has no clusters");
 }
 

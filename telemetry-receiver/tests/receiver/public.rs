@@ -28,7 +28,7 @@ fn small_counts_are_hidden_and_others_rounded() {
         assert_eq!(reply.status, 400, "{filter}");
         check_has(&reply.body, "only be filtered by release");
     }
-    check_has(&receiver.get("/?version=25.0.1..26.1").body, "such as ?version=25.0..26.1.");
+    check_has(&receiver.get("/?version=25.0.1..26.1").body, "such as ?version=25.0..26.1<");
     for link in page.links() {
         assert_eq!(receiver.get(&link.url).status, 200, "{}", link.url);
     }
@@ -143,7 +143,7 @@ fn pages_have_no_totals_and_no_outlier_count() {
 
     for url in ["/", "/fields/shop.users", "/fields/shop.sales", "/fields/_reports"] {
         let main = Page::open(&receiver, url).texts("main").concat();
-        for private in ["Total", "of which", "outlier", "9,000", "10,000"] {
+        for private in ["Total", "Daily total", "of which", "outlier", "9,000", "10,000"] {
             assert!(!main.contains(private), "{url} has {private}: {main}");
         }
     }

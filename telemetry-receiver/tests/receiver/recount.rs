@@ -119,7 +119,7 @@ fn check_headline(home: &Page, recount: &Recount, filter: Filter, parameters: &s
     let movement = recount.movement(filter);
     let has_changes = movement[CHANGED_TO] + movement[CHANGED_AWAY] > 0;
     assert_eq!(home.text().contains(CHANGED_TO), has_changes, "{parameters}");
-    for name in movement.keys().filter(|name| has_changes || !name.starts_with("Changed")) {
+    for name in movement.keys().filter(|name| has_changes || !name.starts_with("Switched")) {
         let shown = home.number(name);
         assert_eq!(shown.trim_start_matches(['+', '−']), movement[name].to_string(), "{name} {parameters}");
     }

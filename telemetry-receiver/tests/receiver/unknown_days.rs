@@ -46,7 +46,7 @@ fn installations_are_followed_only_after_a_hole() {
 
     let page = Page::open(&receiver, "/");
     assert_eq!(page.number("Active on 9 November"), "20");
-    check_has(&page.text(), "not all reports since 9 November are stored. A shorter period has these figures.");
+    check_has(&page.text(), "some reports since 9 November are no longer stored. Choose a shorter period to see them.");
     assert_eq!(Page::open(&receiver, "/?period=30d").number("Gone"), "0");
 }
 
@@ -167,7 +167,7 @@ fn days_without_reports_do_not_shorten_the_period_of_a_filter() {
     let lines = days.map(|day| exported(&json!({ "shop": { "tls": true } }), day, day.into()));
     let receiver = with_lines(&fields(), &[], lines);
 
-    assert_eq!(Page::open(&receiver, "/?shop.tls=true").number("Active on 9 November"), "1");
+    assert_eq!(Page::open(&receiver, "/?shop.tls=true").number("On 9 November"), "1");
 }
 
 #[test]

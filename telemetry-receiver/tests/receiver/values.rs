@@ -51,7 +51,10 @@ fn an_installation_with_several_values_counts_once() {
     let fields = [("sizes[]", "count"), ("volume", "label"), ("os", "label"), ("osVersion", "version")];
     let receiver = receiver_with(&fields, reports);
 
-    check_has(&text(&receiver.get("/").body), " X Sizes 20 100% Volume ssd 20 100% hdd 10 50% ");
+    check_has(
+        &text(&receiver.get("/").body),
+        " X Installations Sizes (1 or more) 20 100% Volume Installations ssd 20 100% hdd 10 50% ",
+    );
     check_has(&text(&receiver.get("/fields/x.sizes%5B%5D").body), " Any 20 100% ");
 
     let erase = ["erase", "--day", &time(1)[..10], "--where", "x.os=Debian", "--dry-run", "--catalogue", "catalogue"];
@@ -149,8 +152,8 @@ fn labels_without_a_list_stay_as_they_are() {
     let receiver = receiver_with(&[("wait", "label"), ("system", "label")], (1..=12).map(report));
 
     let page = text(&receiver.get("/").body);
-    check_has(&page, " X Wait 5 6 of 12 PT30S 6 of 12 ");
-    check_has(&page, " System Linux 6 of 12 linux 6 of 12 ");
+    check_has(&page, " X Wait Installations 5 6 of 12 PT30S 6 of 12 ");
+    check_has(&page, " System Installations Linux 6 of 12 linux 6 of 12 ");
 
     check_has(&receiver.get("/api/v1/fields/x.wait.csv").body, "\"PT30S\",6,6,0,6\r\n");
     assert_eq!(receiver.get("/api/v1/installations.json?x.wait=PT30S").json()[0]["installations"], 6);
