@@ -149,6 +149,10 @@ fn a_log_that_hides_reports_is_one_line_on_standard_error() {
 
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{output:?}");
-    assert_eq!(error.matches("Telemetry sends nothing until a log takes its notice: ").count(), 1, "{error}");
+    assert_eq!(
+        error.matches("Telemetry reports will not be sent until the startup notice can be logged: ").count(),
+        1,
+        "{error}"
+    );
     assert_eq!(error.lines().count(), 1, "{error}");
 }

@@ -125,7 +125,7 @@ mod hidden_log {
         let directory = tempfile::tempdir().unwrap();
         let printed = Printed::by(child(&directory).stderr(full));
 
-        assert!(printed.log.contains("the notice can't be written to standard error: No space left"), "{printed:?}");
+        assert!(printed.log.contains("can't write the startup notice to standard error: No space left"), "{printed:?}");
     }
 }
 
