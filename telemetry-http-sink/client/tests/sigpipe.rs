@@ -25,8 +25,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_reset_after_the_request_is_only_an_error() {
-    if let Ok(receiver) = env::var(RECEIVER) {
-        return host(receiver.parse().unwrap()).await;
+    if let Some(receiver) = env::var_os(RECEIVER) {
+        return host(receiver.to_str().unwrap().parse().unwrap()).await;
     }
 
     let authority = Authority::new().unwrap();
