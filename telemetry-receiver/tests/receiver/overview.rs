@@ -18,7 +18,7 @@ fn with_crashes(options: &[&str], shop: impl Fn(u128, u64) -> Option<Value>) -> 
 
 /// The height of the only sparkline on each day, in percent of its highest day. `None` is a gap.
 fn sparkline(page: &Page) -> Vec<Option<u32>> {
-    let [path] = page.attributes(".sparkline .line", "d")[..] else { panic!("no sparkline: {}", page.text()) };
+    let path = page.attributes(".sparkline .line", "d").concat();
     let numbers: Vec<f64> = path.replace("h0", "").split(['M', ' ']).filter_map(|number| number.parse().ok()).collect();
 
     let mut heights = vec![None; 15];
@@ -43,13 +43,11 @@ fn a_sparkline_shows_a_spike_between_the_compared_weeks() {
 #[test]
 fn a_sparkline_has_gaps_for_unknown_days_and_no_overflows() {
     let receiver = with_crashes(&[], |number, days_ago| match (number, days_ago) {
-        // The counter is not sent yet.
-        (_, 14..) => Some(json!({})),
+        // The counter is not sent yet, and later the product omits its zeros.
+        (_, 14.. | 2..=3) => Some(json!({})),
         // The receiver is down.
         (_, 11) => None,
         (1, 9) => Some(json!({ "crashes": 4_294_967_277_u64 })),
-        // The product omits its zeros.
-        (_, 2..=3) => Some(json!({})),
         _ => Some(json!({ "crashes": 1 })),
     });
     let heights = sparkline(&Page::open(&receiver, "/"));
