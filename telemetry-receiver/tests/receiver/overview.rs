@@ -210,7 +210,7 @@ fn the_warning_of_a_lost_catalogue_stays_until_its_days_have_expired() {
     // A receiver deletes nothing on the day on which its clock has jumped.
     receiver.set_clock("2027-01-20T12:00:00Z");
     receiver.restart();
-    wait_until(|| receiver.log().contains("clock jumped"));
+    wait_until(|| receiver.query("SELECT value FROM setting").contains(&"2027-01-20".to_owned()));
     receiver.set_clock("2027-01-21T12:00:00Z");
     receiver.restart();
     wait_until(|| Page::open(&receiver, "/").texts(".warning").is_empty());
