@@ -199,3 +199,10 @@ fn an_unknown_compression_is_named() {
 
     assert!(message.ends_with("the file is compressed with zstd. Fix: decompress it with unzstd"), "{message}");
 }
+
+#[test]
+fn the_expanded_format_of_psql_is_recognized() {
+    let error = read(b"-[ RECORD 1 ]----\nat | 2025-01-10 08:00:00\nid | a\n", "at", None).unwrap_err();
+
+    assert!(error.ends_with("the file is in psql's expanded format. Fix: export it with `psql --csv`"), "{error}");
+}

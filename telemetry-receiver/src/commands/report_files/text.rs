@@ -27,10 +27,7 @@ const OTHER_FORMATS: [(&[u8], &str); 9] = [
     (b"--", DUMP),
     (b"/*", DUMP),
     (b"<", "the file is HTML or XML. Fix: export the data as CSV"),
-    (
-        b"the file is in psql's expanded format. Fix: export it with `psql --csv`",
-        "has a line for each value: write it with `psql --csv`",
-    ),
+    (b"-[ RECORD", "the file is in psql's expanded format. Fix: export it with `psql --csv`"),
 ];
 
 const SQLITE: &str =
