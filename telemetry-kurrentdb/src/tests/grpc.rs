@@ -230,12 +230,13 @@ fn proxy_of_restarting(node: &SimulatedNode) -> String {
         Ok(())
     };
 
-    thread::spawn(move || {
+    let accept = move || {
         for client in listener.incoming().flatten() {
             let forward = forward.clone();
-            thread::spawn(move || forward(client));
+            thread::Builder::new().spawn(move || forward(client)).unwrap();
         }
-    });
+    };
+    thread::Builder::new().spawn(accept).unwrap();
     url
 }
 
