@@ -45,8 +45,8 @@ fn the_opt_out_variable_is_the_one_that_the_release_knows() {
 fn options_that_contradict_info_are_absent() {
     let report = report_of(SimulatedNode::recorded("23.10/options-other-case"));
 
-    let contradicted = "absent: the node's options contradict its /info: it was started with options in another \
-                        spelling, which its list does not show";
+    let contradicted = "absent: the node's option list contradicts /info, because the list omits options that were \
+                        spelled differently";
     check(&report, &[("configuration.enableAtomPubOverHttp", "true"), ("configuration.runProjections", contradicted)]);
 }
 

@@ -11,8 +11,7 @@ const FIRST_WITH_DISABLE_TLS: [u32; 2] = [26, 2];
 
 const INVALID_VALUE: CollectError = CollectError::Invalid("the node returned an invalid value");
 const CONTRADICTED: CollectError = CollectError::NotThere(
-    "the node's options contradict its /info: it was started with options in another spelling, which its list does \
-     not show",
+    "the node's option list contradicts /info, because the list omits options that were spelled differently",
 );
 
 impl FromNode for Configuration {
