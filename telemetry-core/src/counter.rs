@@ -9,7 +9,7 @@ use crate::section::Values;
 use crate::value::{Form, Value, sealed};
 use crate::{Declaration, Disclosable, Kind, Label, Origin, Reading, Section};
 
-/// A count of how often something has happened since the last delivered report.
+/// The number of times an event has occurred since the last delivered report.
 ///
 /// A counter section lives in a `static` and needs no provider. Any thread can increment a counter, at the cost of one
 /// atomic operation.

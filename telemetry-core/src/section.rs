@@ -338,7 +338,7 @@ impl Field {
         self.unit
     }
 
-    /// Returns the reason for collecting the field, if it has its own in addition to the section's.
+    /// Returns the field's own reason for being collected, if any. It supplements the section's reason.
     #[must_use]
     pub const fn reason(&self) -> Option<&'static str> {
         self.reason

@@ -126,8 +126,8 @@ impl HttpEndpoint {
         Ok(Diagnosis { reached, answer, header_names })
     }
 
-    /// Reads the files, connects and verifies the certificate, as the sink does for a report. No request is sent, so if there
-    /// is a proxy, only the proxy is checked.
+    /// Loads the CA and header files, connects and verifies the certificate, as the sink does for a report. No request is sent,
+    /// so if there is a proxy, only the proxy is checked.
     ///
     /// Blocks for up to 3 s, the sink's connect timeout.
     ///

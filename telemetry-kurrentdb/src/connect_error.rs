@@ -16,7 +16,7 @@ pub enum ConnectError {
     /// This machine has no root certificates.
     NoCertificates,
     /// `SSL_CERT_FILE` or `SSL_CERT_DIR` names too much.
-    #[deprecated = "they can name any number of files"]
+    #[deprecated = "`SSL_CERT_FILE` and `SSL_CERT_DIR` have no file limit"]
     CertificatesOutOfBounds,
     /// `SSL_CERT_FILE` or `SSL_CERT_DIR` names no usable certificates.
     VariableWithoutCertificates(Line),

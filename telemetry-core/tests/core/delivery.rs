@@ -119,7 +119,11 @@ fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
 fn a_faulty_remote_sink_is_a_failed_delivery() {
     let not_delivered = |why| format!("Telemetry report not delivered to http://127.0.0.9:80: {why}; ");
     check_remote(Act::Refuse, DELIVERIES, &not_delivered("refused"));
-    check_remote(Act::Refuse, &[Call::Open], &not_delivered("the sink reported this destination but didn't open"));
+    check_remote(
+        Act::Refuse,
+        &[Call::Open],
+        &not_delivered("the sink declared this destination but couldn't be opened"),
+    );
     check_remote(Act::Fail, &[Call::Open], &not_delivered("no certificates"));
     check_remote(Act::Panic, &[Call::Open], &not_delivered("it panicked"));
     check_remote(Act::Panic, DELIVERIES, &not_delivered("it panicked"));

@@ -23,7 +23,7 @@ pub enum RootsError {
     #[error("this system has no root certificates")]
     NotInstalled,
     /// An environment variable refers to too many files.
-    #[deprecated = "`SSL_CERT_DIR` can name any number of files"]
+    #[deprecated = "`SSL_CERT_DIR` has no file limit"]
     #[error("{variable} points to {found}")]
     OutOfBounds {
         /// `SSL_CERT_FILE` or `SSL_CERT_DIR`.

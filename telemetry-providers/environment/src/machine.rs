@@ -17,8 +17,9 @@ const NO_CORES: CollectError = CollectError::Unavailable("can't determine the nu
 const UNSEEN: CollectError = CollectError::NotThere("the server process isn't visible to this process");
 const CONTAINED: CollectError =
     CollectError::NotThere("the machine's CPU core count isn't visible from inside a container");
-const UNMARKED: CollectError =
-    CollectError::NotThere("some processes are hidden, as in a container, but no container runtime was detected");
+const UNMARKED: CollectError = CollectError::NotThere(
+    "can't tell whether this is a container: other processes are hidden, but no runtime was detected",
+);
 const NO_MEMORY: CollectError = CollectError::Unavailable("can't determine the total memory");
 const NO_ARCHITECTURE: CollectError = CollectError::NotThere("unrecognized CPU architecture");
 

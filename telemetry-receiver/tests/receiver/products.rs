@@ -132,7 +132,7 @@ fn a_key_that_all_reports_have_is_not_the_installation() {
     expect![[r#"
         [
           {"path": "workers", "type": "count"},
-          {"path": "write_key", "type": "ignored", "meaning": "Not stored: this identifier may not be the installation's."}
+          {"path": "write_key", "type": "ignored", "meaning": "Not stored: this may identify something other than the installation."}
         ]
     "#]].assert_eq(&proposal.catalogue);
     expect![[r#"
@@ -157,8 +157,8 @@ fn doubts_are_told_with_their_candidates() {
         [
           {"path": "coreVersion", "type": "version"},
           {"path": "uiVersion", "type": "version"},
-          {"path": "id", "type": "ignored", "meaning": "Not stored: this identifier may not be the installation's."},
-          {"path": "licenseKey", "type": "ignored", "meaning": "Not stored: this identifier may not be the installation's."}
+          {"path": "id", "type": "ignored", "meaning": "Not stored: this may identify something other than the installation."},
+          {"path": "licenseKey", "type": "ignored", "meaning": "Not stored: this may identify something other than the installation."}
         ]
     "#]].assert_eq(&proposal.catalogue);
     expect![[r#"

@@ -42,7 +42,7 @@ fn installations_are_followed_only_after_a_hole() {
         "No installation has stopped using a value since 23 November",
     );
     let chips = Page::open(&receiver, "/?_new=false&_left=shop.tls:true").texts(".chip");
-    assert_eq!(chips, ["Not new since 23 November ✕", "Stopped using: Shop › TLS since 23 November ✕"]);
+    assert_eq!(chips, ["Except those new since 23 November ✕", "Stopped using: Shop › TLS since 23 November ✕"]);
 
     let page = Page::open(&receiver, "/");
     assert_eq!(page.number("Active on 9 November"), "20");

@@ -37,7 +37,7 @@ impl Line {
                 Some(list) => Self::of_type(list, "labels").with_labels(labels),
                 None => of_type("label").with_labels(labels),
             },
-            Guess::Identifier => ignored("this identifier may not be the installation's"),
+            Guess::Identifier => ignored("this may identify something other than the installation"),
             Guess::LeftOut(Reason::Address) => ignored("addresses, names and paths could identify someone"),
             Guess::LeftOut(Reason::Moment) => ignored("timestamps differ in every report"),
             Guess::LeftOut(Reason::Text) => ignored("long or mostly unique text could identify someone"),
