@@ -51,9 +51,10 @@ systemctl start telemetry-agent
 # Another user reads the metrics.
 wait_until setpriv --reuid=65534 --clear-groups grep --quiet 'outcome="sent"} 1' /run/telemetry-agent/telemetry-agent.prom
 telemetry-agent status --state-dir /var/lib/telemetry-agent
-# The journal has the report as text. No value of this machine is missing.
+# The journal has the report as text. The unit's restrictions hide no value of this machine. The test system is a
+# container, so the cores are unknown in any case.
 [ "$(journalctl --unit telemetry-agent --output cat | grep --count totalMemory)" = 1 ]
-fails sh -c "journalctl --unit telemetry-agent --output cat | grep 'Omitted from the report: .*environment'"
+fails sh -c "journalctl --unit telemetry-agent --output cat | grep 'Omitted from the report: .*environment' | grep -v 'inside a container'"
 
 # The running agent keeps its configuration until a restart.
 telemetry-agent check | grep "Reports will be sent to"
