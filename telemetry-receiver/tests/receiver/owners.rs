@@ -115,17 +115,17 @@ fn no_other_file_is_given_away_as_the_lock() {
     fs::write(receiver.path("other"), "").unwrap();
 
     give(&receiver, LOCK, STRANGER);
-    assert!(receiver.fail(&["verify"]).contains("it belongs to another user"));
+    assert!(receiver.fail(&["verify"]).contains("the file is owned by another user"));
     assert_eq!(owner(&receiver, LOCK), STRANGER);
 
     fs::remove_file(&lock).unwrap();
     symlink("other", &lock).unwrap();
-    assert!(receiver.fail(&["verify"]).contains("it is not a regular file"));
+    assert!(receiver.fail(&["verify"]).contains("not a regular file"));
     assert_eq!(owner(&receiver, "other"), ROOT);
 
     fs::remove_file(&lock).unwrap();
     fs::hard_link(receiver.path("other"), &lock).unwrap();
-    assert!(receiver.fail(&["verify"]).contains("it has a hard link"));
+    assert!(receiver.fail(&["verify"]).contains("the file has multiple hard links"));
     assert_eq!(owner(&receiver, "other"), ROOT);
 
     fs::rename(receiver.path("backup.sqlite"), &lock).unwrap();

@@ -242,7 +242,7 @@ mod tests {
         let api = api(&[], &["pub enum acme::State", "pub acme::State::On", "pub acme::State::Off"]);
 
         let error = compare(&api, &listed).unwrap_err().to_string();
-        assert!(error.contains("new variant or field:\n  pub acme::State::Off"), "{error}");
+        assert!(error.contains("these types:\n  pub acme::State::Off"), "{error}");
     }
 
     #[test]
