@@ -252,6 +252,7 @@ fn orbit() -> Setup {
 }
 
 /// Previews are answered only after the start.
+#[cfg(unix)]
 fn wait_for_start(telemetry: &Telemetry) {
     telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
 }
