@@ -10,7 +10,7 @@
 
 mod messages;
 
-use std::future::pending;
+use std::pin::pin;
 
 use h2::client::SendRequest;
 use h2::{Reason, RecvStream};
@@ -99,19 +99,23 @@ async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut b
     builder.enable_push(false).max_header_list_size(MAX_BYTES).initial_max_send_streams(BEFORE_SETTINGS);
     let (sender, mut connection) = builder.handshake(stream).await.map_err(|_| Failure::transient(BROKEN_OFF))?;
 
-    // The connection is no task of its own, so that it closes with this future, whatever the other side does. If it ends
-    // first, the call still gets what has arrived, and then the error.
-    let transfer = async {
-        let _ = (&mut connection).await;
-        pending().await
-    };
-    let result = tokio::select! {
-        result = call(route, sender) => result,
-        never = transfer => never,
+    // The connection is no task of its own, so that it closes with this future, whatever the other side does.
+    let mut calling = pin!(call(route, sender));
+    let early_result = tokio::select! {
+        result = &mut calling => Some(result),
+        _ = &mut connection => None,
     };
 
     // A server that knows only HTTP/1.1 responds in that protocol, or closes the connection. It never sends settings.
     *speaks_http2 |= connection.max_concurrent_send_streams() != BEFORE_SETTINGS;
+
+    // If the connection has ended first, the call still gets what has arrived, and then the error. After a failed write,
+    // `h2` passes that error on only when the connection is dropped.
+    drop(connection);
+    let result = match early_result {
+        Some(result) => result,
+        None => calling.await,
+    };
     result.map_err(|failure| if *speaks_http2 { failure } else { Failure { error: NO_GRPC.into(), ..failure } })
 }
 
