@@ -19,6 +19,7 @@ use hyper::body::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue, TE};
 use prost::Message;
 use telemetry_core::CollectError::{self, Invalid, NotThere, Unauthenticated, Unavailable};
+use telemetry_http_client::Stream;
 use telemetry_node_reader::Object;
 use telemetry_node_reader::source::{Response, intern};
 use tokio::time::{Instant, timeout_at};
@@ -86,7 +87,6 @@ async fn call_with_retry(route: &Route, deadline: Instant) -> Result<Vec<u8>, En
     result.map_err(|failure| failure.error)
 }
 
-/// Makes one call. Sets `speaks_http2` once the server has shown that it does.
 async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut bool) -> Result<Vec<u8>, Failure> {
     let stream = route.connect_for_http2(deadline).await.map_err(|error| match error {
         // A server without HTTP/2 can end the TLS handshake if the client offers nothing else.
@@ -95,6 +95,11 @@ async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut b
         error => Failure::lasting(error),
     })?;
 
+    call_over(stream, route, speaks_http2).await
+}
+
+/// Makes one call. Sets `speaks_http2` once the server has shown that it does.
+async fn call_over(stream: Box<dyn Stream>, route: &Route, speaks_http2: &mut bool) -> Result<Vec<u8>, Failure> {
     let mut builder = h2::client::Builder::new();
     builder.enable_push(false).max_header_list_size(MAX_BYTES).initial_max_send_streams(BEFORE_SETTINGS);
     let (sender, mut connection) = builder.handshake(stream).await.map_err(|_| Failure::transient(BROKEN_OFF))?;
@@ -246,5 +251,36 @@ impl Failure {
 impl From<CollectError> for EndpointError {
     fn from(cause: CollectError) -> Self {
         Self::Grpc(cause)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::io::{AsyncReadExt, duplex, join};
+    use tokio::time::timeout;
+
+    use super::*;
+    use crate::address::NodeAddress;
+
+    /// The bytes with which a client begins HTTP/2.
+    const PREFACE_LENGTH: usize = 24;
+
+    /// With a socket, chance decides whether a read or a write notices the reset first. Here, only a write can.
+    #[tokio::test]
+    async fn a_failed_write_ends_the_call() {
+        let route = Route::new(&NodeAddress::parse("http://127.0.0.1:2113").unwrap(), None, None).unwrap();
+        let (reader, _never_writes) = duplex(1);
+        let (writer, mut server) = duplex(PREFACE_LENGTH);
+        let close_after_preface = async move { server.read_exact(&mut [0; PREFACE_LENGTH]).await.unwrap() };
+
+        let mut speaks_http2 = true;
+        let call = call_over(Box::new(join(reader, writer)), &route, &mut speaks_http2);
+        let (result, _) = tokio::join!(timeout(Duration::from_secs(20), call), close_after_preface);
+
+        let failure = result.expect("the call hangs").unwrap_err();
+        assert_eq!(failure.error, BROKEN_OFF.into());
+        assert!(failure.is_transient);
     }
 }
