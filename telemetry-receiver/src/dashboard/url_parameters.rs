@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::{AGAINST, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, WENT_BACK, is_ignored};
-use crate::store::calendar::WEEK;
+use crate::store::tables::day_states::WEEK;
 use crate::values::day::Day;
 
 /// Pages show the whole weeks of a period, and downloads all of its days.

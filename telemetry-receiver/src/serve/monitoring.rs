@@ -12,8 +12,8 @@ use axum::routing::get;
 use tokio::time;
 
 use crate::dashboard;
-use crate::intake::statistics::{Statistics, Stored};
-use crate::intake::writer::{Writer, with_deadline};
+use crate::ingest::statistics::{Statistics, Stored};
+use crate::ingest::writer::{Writer, with_deadline};
 use crate::store::database::Store;
 use crate::store::database::error::UNAVAILABLE;
 use crate::values::day::Day;

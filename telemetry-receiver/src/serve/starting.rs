@@ -15,8 +15,8 @@ use tokio::time;
 
 use super::monitoring;
 use super::server::Server;
-use crate::intake::answer::Refusal;
-use crate::intake::writer::NotStored;
+use crate::ingest::answer::Refusal;
+use crate::ingest::writer::NotStored;
 
 /// A normal start takes less time than this. Its first requests wait in the system's queue, and are not refused.
 const NORMAL_START: Duration = Duration::from_secs(2);

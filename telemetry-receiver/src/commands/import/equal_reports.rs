@@ -7,7 +7,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::reports_by_day::FileReport;
-use crate::store::report::NewReport;
+use crate::store::tables::reports::NewReport;
 use crate::values::identifier::Key;
 
 /// A hash as a number, which needs less memory than its 32 hexadecimal digits.

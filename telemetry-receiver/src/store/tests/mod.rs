@@ -1,13 +1,13 @@
 //! Tests of the store without a receiver. Most have a small history that a reader can follow; `random` has large ones.
 
-mod changes;
-mod counting;
+mod active_installations;
+mod aggregate;
+mod counter_sums;
+mod deltas;
 mod erase;
-mod fields;
 mod random;
 mod retention;
+mod rule_changes;
 mod sets;
-mod sums;
 mod support;
-mod values;
 mod verify;

@@ -1,0 +1,71 @@
+//! The figures beside the headline, which lead from the number at the start to that of the last day.
+
+use crate::catalogue::filter::{Condition, GONE, NEWCOMERS};
+use crate::dashboard::audience::Shown;
+use crate::dashboard::format::{long_day, short_day, signed};
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::{Figure, Text};
+use crate::dashboard::query::lifecycle::churn::Movement;
+use crate::values::day::Day;
+
+/// New, returned and gone, and whatever else it takes for the figures to add up to the growth.
+pub(super) fn figures(context: &Context<'_>, start: Day, movement: &Movement) -> Vec<Figure> {
+    let gained = |count| with_sign(context, count, 1);
+    let lost = |count| with_sign(context, count, -1);
+
+    // These filters go by the start of the history, which a filter on a young field does not reach.
+    let link = |words: String, group: &str, count: u64| -> Text {
+        if context.query.history_start == Some(start) {
+            context.filter_link(words, &[Condition::exactly(group, "true")], count)
+        } else {
+            words.into()
+        }
+    };
+
+    let mut figures = vec![
+        Figure::new("New", link(gained(movement.new), NEWCOMERS, movement.new))
+            .with_line(format!("since {}, still active", short_day(start))),
+        Figure::new("Returned", gained(movement.returned)).with_line("after being inactive"),
+        Figure::new("Gone", link(lost(movement.gone), GONE, movement.gone)).with_line("no report for 7 days"),
+    ];
+
+    if movement.now_matching > 0 || movement.no_longer_matching > 0 {
+        figures.push(Figure::new("Switched in", gained(movement.now_matching)).with_line("from other values"));
+        figures.push(Figure::new("Switched out", lost(movement.no_longer_matching)).with_line("to other values"));
+    }
+    if movement.now_reporting > 0 {
+        figures.push(
+            Figure::new("Started reporting this field", gained(movement.now_reporting)).with_line("previously unknown"),
+        );
+    }
+
+    let before = movement.unrecognised_at_start;
+    let now = context.comparison.selected.unrecognised();
+    if before > 0 || now > 0 {
+        let difference = if now >= before { gained(now - before) } else { lost(before - now) };
+        let line = format!("from {} to {}", context.count(before), context.count(now));
+        figures.push(Figure::new("No persistent identifier", difference).with_line(line));
+    }
+    figures
+}
+
+/// The sentence that stands in place of the figures if they are unknown.
+pub(super) fn why_missing(context: &Context<'_>, start: Day) -> String {
+    let reason = format!(
+        "New and gone installations can't be counted, because some reports since {} are no longer stored.",
+        long_day(start)
+    );
+    if context.query.can_follow_shorter_period() {
+        format!("{reason} Choose a shorter period to see them.")
+    } else {
+        reason
+    }
+}
+
+/// Such as `+12` or `−3`. A number that the audience may not see has no sign.
+fn with_sign(context: &Context<'_>, count: u64, sign: i64) -> String {
+    match context.audience().count(count) {
+        Shown::Number(count) => signed(sign * count.cast_signed()),
+        hidden @ Shown::FewerThanTen => hidden.to_string(),
+    }
+}

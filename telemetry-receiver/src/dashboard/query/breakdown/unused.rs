@@ -1,0 +1,129 @@
+//! Features that installations report, but that none of them uses.
+
+use std::collections::BTreeSet;
+
+use crate::catalogue::field::{Field, Kind};
+use crate::catalogue::filter::{Condition, RELEASE, Values};
+use crate::catalogue::guess::names::words;
+use crate::dashboard::error::PageError;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::segment::comparison::Comparison;
+use crate::dashboard::query::segment::row_filter::RowFilter;
+use crate::store::tables::counts::Count;
+use crate::values::day::Day;
+use crate::values::ranges::{Range, Scale};
+use crate::values::version::compare_versions;
+
+/// A feature is unused after this many days without any use.
+const IDLE_DAYS: i64 = 30;
+
+/// Words in the names of states and failures, which users do not choose.
+const STATES: [&str; 21] = [
+    "arch", "architecture", "crash", "crashes", "distribution", "error", "errors", "failed", "failure", "failures",
+    "os", "panic", "panics", "platform", "region", "retries", "state", "status", "timeout", "timeouts", "unhealthy",
+];
+
+/// Labels that mean that nothing was chosen.
+const NOTHING: [&str; 8] = ["", "default", "disabled", "no", "none", "off", "other", "unknown"];
+
+pub(crate) struct Unused<'a> {
+    pub(crate) field: &'a Field,
+    /// The labels that nobody has. Empty for a flag or a count.
+    pub(crate) labels: Vec<&'a str>,
+    /// The releases that report the field, the newest first. `None` if all do.
+    pub(crate) releases: Option<Vec<String>>,
+    /// How many installations report the field.
+    pub(crate) installations: u64,
+    /// The day of the last use, or else of the first report with the field.
+    pub(crate) since: Day,
+}
+
+/// The labels of a field that users can choose. It is news if nobody has one of them.
+pub(crate) fn options(field: &Field) -> Vec<&str> {
+    if !field.kind.has_labels() || !is_chosen_by_users(field) {
+        return Vec::new();
+    }
+
+    let is_option =
+        |label: &&String| field.names.contains_key(*label) || !NOTHING.contains(&label.to_lowercase().as_str());
+    field.labels.iter().filter(is_option).map(String::as_str).collect()
+}
+
+/// The features without any use in the last 30 days.
+pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageError> {
+    let mut fields = super::fields_on_cards(query.catalogue);
+    fields.retain(|field| is_chosen_by_users(field));
+    let mut paths: Vec<_> = fields.iter().map(|field| field.path.clone()).collect();
+    paths.push(RELEASE.to_owned());
+    let selected = Comparison::read(query, &paths).await?.selected;
+
+    let last = query.timeline.last;
+    let idle_since = last - IDLE_DAYS + 1;
+    if query.timeline.first > idle_since {
+        return Ok(Vec::new());
+    }
+    let releases = selected.distribution(RELEASE).map(|releases| releases.values()).unwrap_or_default();
+    let mut releases: Vec<_> = releases.into_iter().map(|(release, _)| release).collect();
+    releases.sort_by(|one, other| compare_versions(other, one));
+
+    let mut found = Vec::new();
+    for field in fields {
+        // Only what is unused on the last day can have been unused for a month.
+        let Some(distribution) = selected.distribution(&field.path) else { continue };
+        let mut features = features(field);
+        features.retain(|feature| distribution.share(feature).is_some_and(|users| users.count == 0));
+        if features.is_empty() {
+            continue;
+        }
+
+        // Every report counts as a use, also that of a single node or of an installation that does not count yet.
+        let mut counts = query.stored_counts(query.timeline.first..=last, &[&field.path]).await?;
+        counts.retain(|count| count.nodes > Some(0) && query.url.selection.accepts_release(&count.release));
+        features.retain(|feature| last_use(feature, &counts) < Some(idle_since));
+        if features.is_empty() {
+            continue;
+        }
+
+        let recent = counts.iter().filter(|count| count.day >= idle_since);
+        let reported_by: BTreeSet<_> = recent.map(|count| count.release.as_str()).collect();
+        let reporting = releases.iter().filter(|release| reported_by.contains(*release));
+        let reporting: Vec<_> = reporting.map(ToString::to_string).collect();
+
+        let mut labels = options(field);
+        labels.retain(|label| features.iter().any(|feature| feature.accepts(&field.path, label)));
+        let used_until = features.iter().filter_map(|feature| last_use(feature, &counts)).max();
+        let first_report = counts.iter().map(|count| count.day).min();
+        found.push(Unused {
+            field,
+            labels,
+            releases: (reporting.len() < releases.len()).then_some(reporting),
+            installations: distribution.reporting,
+            since: used_until.or(first_report).unwrap_or(last),
+        });
+    }
+    Ok(found)
+}
+
+/// The catalogue can say so. Otherwise, the name of the field tells.
+fn is_chosen_by_users(field: &Field) -> bool {
+    let name = field.path.trim_end_matches(".*").rsplit('.').next().unwrap_or_default();
+    let is_state = || words(name).iter().any(|word| STATES.contains(&word.as_str()));
+    field.is_feature.unwrap_or_else(|| !field.is_size && !is_state())
+}
+
+/// The ways to use a field.
+fn features(field: &Field) -> Vec<RowFilter> {
+    match field.kind {
+        Kind::Flag => vec![RowFilter::users(field)],
+        // The stored counts have the reports of each day, and not the week of a counter.
+        Kind::Count => {
+            vec![RowFilter::new(Condition::new(&field.path, Values::Range(Range::above_zero(Scale::Whole))))]
+        }
+        _ => options(field).into_iter().map(|label| RowFilter::new(Condition::exactly(&field.path, label))).collect(),
+    }
+}
+
+/// The last day on which any node reported the feature.
+fn last_use(feature: &RowFilter, counts: &[Count]) -> Option<Day> {
+    counts.iter().filter(|count| feature.accepts(&count.field, &count.value)).map(|count| count.day).max()
+}

@@ -1,0 +1,74 @@
+//! Why the number of installations differs between the start of the period and the last day.
+//!
+//! Only these two days are compared, so an installation that came and went in between is in none of the figures. Each
+//! installation that is selected on just one of the days is in exactly one figure, so the figures add up to the growth.
+
+use croaring::Bitmap;
+
+use crate::catalogue::filter::Condition;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::segment::Group;
+use crate::store::sets::{ACTIVE, Sets, persistent};
+use crate::values::day::Day;
+
+/// How the selected installations of the last day differ from those of the start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Movement {
+    /// They count on the last day, and first counted after the start.
+    pub(crate) new: u64,
+    /// They count on the last day, and had a pause at the start.
+    pub(crate) returned: u64,
+    /// They counted at the start, and don't count on the last day.
+    pub(crate) gone: u64,
+    /// They count on both days, and had other values than those of the filter at the start.
+    pub(crate) now_matching: u64,
+    /// They count on both days, and did not report a field of the filter at the start. Their value may be the same.
+    pub(crate) now_reporting: u64,
+    /// They count on both days, and matched the filter only at the start.
+    pub(crate) no_longer_matching: u64,
+    /// How many had no persistent identifier at the start. Nothing tells whether they are among those of the last day.
+    pub(crate) unrecognised_at_start: u64,
+}
+
+impl Movement {
+    /// `selected` is the group of the last day. `None` if `start` or a later day is unknown, because then nothing tells
+    /// the new installations from those that are back.
+    pub(in crate::dashboard::query) async fn read(
+        query: &Query<'_>,
+        start: Day,
+        selected: &Group,
+    ) -> sqlx::Result<Option<Self>> {
+        if !query.days.is_in_latest_run(start) {
+            return Ok(None);
+        }
+        let Some(at_start) = query.group(start, &[]).await? else { return Ok(None) };
+        let Some((before, now)) = at_start.members().zip(selected.members()) else { return Ok(None) };
+
+        let joined = persistent(&now.installations) - &before.installations;
+        let left = persistent(&before.installations) - &now.installations;
+        let arrived = &joined - &*before.sets.holders(ACTIVE);
+        let gone = &left - &*now.sets.holders(ACTIVE);
+        let new = arrived.and_cardinality(&query.newcomers_after(start).await?);
+
+        let continuing = &joined - &arrived;
+        let changed = with_all_fields(&before.sets, query.url.selection.conditions(), continuing.clone());
+
+        Ok(Some(Self {
+            new,
+            returned: arrived.cardinality() - new,
+            gone: gone.cardinality(),
+            now_matching: changed.cardinality(),
+            now_reporting: continuing.cardinality() - changed.cardinality(),
+            no_longer_matching: left.cardinality() - gone.cardinality(),
+            unrecognised_at_start: at_start.unrecognised(),
+        }))
+    }
+}
+
+/// Those of these installations that have any value in each field of the conditions.
+fn with_all_fields(sets: &Sets, conditions: &[Condition], mut installations: Bitmap) -> Bitmap {
+    for field in conditions.iter().flat_map(Condition::fields) {
+        installations &= &*sets.holders(field);
+    }
+    installations
+}

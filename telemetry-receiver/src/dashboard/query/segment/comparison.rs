@@ -1,0 +1,98 @@
+//! The two groups of installations that a page puts side by side.
+
+use super::Group;
+use crate::dashboard::error::PageError;
+use crate::dashboard::query::Query;
+use crate::store::sets::Sets;
+use crate::store::tables::day_states::WEEK;
+use crate::values::day::Day;
+
+pub(crate) struct Comparison {
+    /// The selected installations on the last day.
+    pub(crate) selected: Group,
+    /// All installations on the last day.
+    pub(crate) everybody: Group,
+    pub(crate) baseline: Baseline,
+}
+
+/// What the selected installations are compared with.
+pub(crate) enum Baseline {
+    /// The same selection at the start of the period.
+    Start(Day, Group),
+    /// All installations of the last day.
+    Everybody,
+    /// Without a filter, there is nothing to compare in the first two weeks.
+    Nothing,
+}
+
+impl Comparison {
+    /// Reads both groups with their values of these fields.
+    pub(crate) async fn read(query: &Query<'_>, fields: &[String]) -> Result<Self, PageError> {
+        let fields: Vec<_> = fields.iter().map(String::as_str).collect();
+        let Some(selected) = query.group(query.timeline.last, &fields).await? else {
+            let is_upgrading = query.snapshot.lock().await.is_upgrading().await?;
+            return Err(if is_upgrading { PageError::UPGRADING } else { PageError::DELETED });
+        };
+
+        let is_filtered = query.url.is_filtered();
+        let baseline = match query.past() {
+            Some(start) if !is_filtered || query.url.is_against_start => {
+                let fields = comparable_fields(query, start, &fields).await?;
+                query.group(start, &fields).await?.map_or(Baseline::Nothing, |group| Baseline::Start(start, group))
+            }
+            _ if is_filtered => Baseline::Everybody,
+            _ => Baseline::Nothing,
+        };
+
+        let everybody = if is_filtered { selected.everybody() } else { selected.clone() };
+        Ok(Self { selected, everybody, baseline })
+    }
+
+    /// The installations of the baseline.
+    pub(crate) fn other(&self) -> Option<&Group> {
+        match &self.baseline {
+            Baseline::Start(_, group) => Some(group),
+            Baseline::Everybody => Some(&self.everybody),
+            Baseline::Nothing => None,
+        }
+    }
+
+    /// Whether the baseline is the start of the period, and not all installations.
+    pub(crate) fn is_over_time(&self) -> bool {
+        matches!(self.baseline, Baseline::Start(..))
+    }
+
+    /// Whether any installation can be recognised on another day. Otherwise, nobody is new, gone or staying.
+    pub(crate) fn has_persistent_identifiers(&self) -> bool {
+        self.everybody.recognised() > 0
+    }
+
+    /// Adds sets that are derived later to both groups of the last day.
+    pub(in crate::dashboard::query) fn add_to_last_day(&mut self, sets: Sets) {
+        // While the groups share the sets of the day, a change would copy all of them.
+        self.everybody.clear();
+        self.selected.add_sets(sets);
+        self.everybody = self.selected.everybody();
+    }
+
+    /// The groups that decide which rows a field has. Those of all installations are the same with every filter.
+    pub(in crate::dashboard::query) fn row_sources(&self) -> Vec<&Group> {
+        match &self.baseline {
+            Baseline::Start(_, group) => vec![&self.everybody, group],
+            Baseline::Everybody | Baseline::Nothing => vec![&self.everybody],
+        }
+    }
+}
+
+/// Those of these fields that are not in their [first week](crate::dashboard::query::known_days) at the start.
+async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]) -> sqlx::Result<Vec<&'f str>> {
+    let mut comparable = fields.to_vec();
+
+    let week_before = start - WEEK;
+    if query.days.get(week_before).is_some() && query.timeline.has_reports(week_before) {
+        let stored = query.snapshot.lock().await.fields_on(week_before).await?;
+        // Special and derived sets begin with a dot.
+        comparable.retain(|field| field.starts_with('.') || stored.contains(*field));
+    }
+    Ok(comparable)
+}

@@ -1,0 +1,102 @@
+//! The numbers of one counter on one day, of which a page reads only as much as it needs.
+//!
+//! For a million installations, the ranges and digits of a counter take up to 2.4 MB a day, and a page adds two weeks of
+//! each counter. So a sum comes from the [stored one](crate::store::tables::counter_sums) wherever that fits.
+
+use std::borrow::Cow;
+
+use croaring::Bitmap;
+
+use crate::catalogue::field::Field;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::known_days::KnownDay;
+use crate::store::sets::integer_overflows::{can_overflow, overflows};
+use crate::store::sets::numbers::Numbers;
+use crate::store::sets::{Sets, digits_of};
+use crate::store::tables::counter_sums::StoredSum;
+
+/// Reads the sets of a counter when they are first needed, and keeps them.
+pub(in crate::dashboard::query) struct CounterDay<'a> {
+    query: &'a Query<'a>,
+    counter: &'a Field,
+    day: KnownDay,
+    /// All installations that reported on the day.
+    reported: &'a Bitmap,
+    /// Those among them whose numbers are [overflows](crate::store::sets::integer_overflows). No sum has these.
+    overflows: Bitmap,
+    stored_sum: Option<StoredSum>,
+    /// What has been read so far.
+    sets: Sets,
+}
+
+impl<'a> CounterDay<'a> {
+    /// `sets` has whatever the caller has read of the day already.
+    pub(in crate::dashboard::query) async fn open(
+        query: &'a Query<'a>,
+        counter: &'a Field,
+        day: KnownDay,
+        reported: &'a Bitmap,
+        sets: Sets,
+    ) -> sqlx::Result<Self> {
+        let mut opened = Self { query, counter, day, reported, overflows: Bitmap::new(), stored_sum: None, sets };
+        let Some(scale) = counter.kind.scale() else { return Ok(opened) };
+
+        opened.stored_sum = query.stored_sum(day, &counter.path).await?;
+        if can_overflow(counter) {
+            opened.overflows = match &opened.stored_sum {
+                Some(stored) => stored.overflows.clone(),
+                None => overflows(&Numbers::new(opened.numbers().await?, &counter.path, scale), reported),
+            };
+        }
+        Ok(opened)
+    }
+
+    /// Sets that have at least the ranges of the counter, or its labels.
+    pub(in crate::dashboard::query) async fn ranges(&mut self) -> sqlx::Result<&Sets> {
+        self.read(&self.counter.path).await?;
+        Ok(&self.sets)
+    }
+
+    /// The ranges and the digits of the counter, for a caller that needs the sums of many groups.
+    pub(super) async fn into_numbers(mut self) -> sqlx::Result<Sets> {
+        self.numbers().await?;
+        Ok(self.sets)
+    }
+
+    /// Whether any of these installations reported an overflow.
+    pub(in crate::dashboard::query) fn has_overflow(&self, senders: &Bitmap) -> bool {
+        senders.intersect(&self.overflows)
+    }
+
+    /// These installations, except those that reported an overflow.
+    pub(super) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
+        if self.has_overflow(senders) { Cow::Owned(senders - &self.overflows) } else { Cow::Borrowed(senders) }
+    }
+
+    /// The sum of some of those that reported on the day, without overflows. It is 0 for a counter with labels.
+    pub(in crate::dashboard::query) async fn sum(&mut self, senders: &Bitmap) -> sqlx::Result<f64> {
+        let path = &self.counter.path;
+        let Some(scale) = self.counter.kind.scale() else { return Ok(0.0) };
+        let senders = self.without_overflows(senders);
+
+        if let Some(sum) = self.stored_sum.as_ref().and_then(|stored| stored.of(path, scale, &senders, self.reported)) {
+            return Ok(sum);
+        }
+
+        Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
+    }
+
+    /// Sets that have at least the ranges and the digits of the counter.
+    async fn numbers(&mut self) -> sqlx::Result<&Sets> {
+        self.read(&digits_of(&self.counter.path)).await?;
+        self.ranges().await
+    }
+
+    /// Reads the sets of a field, unless they are here.
+    async fn read(&mut self, field: &str) -> sqlx::Result<()> {
+        if self.sets.values(field).next().is_none() {
+            self.sets.merge(self.query.stored_sets(self.day, &[field]).await?);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,109 @@
+//! Finds the stored sets that can't be read, and removes those that a count writes again.
+//!
+//! | damaged set | remedy |
+//! |---|---|
+//! | one of the [changes](crate::store::tables::deltas) | they are worked out again from the other sets |
+//! | any other set of an open day | the day is counted again from its reports |
+//! | who is active, new or has stayed on a closed day | it follows again from who reported |
+//! | who reported on a closed day, and with which values | none: the operator chooses a backup, or gives up the day |
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::store::database::Store;
+use crate::store::database::driver::Transaction;
+use crate::store::database::lock::LockedStore;
+use crate::store::sets::{ALL, CHANGES, Sets, StoredSet, is_reported_value};
+use crate::values::day::{Day, Days};
+
+/// The days that had damaged sets.
+#[derive(Debug, Default)]
+pub(crate) struct Damage {
+    /// The next count repairs these.
+    pub(crate) repairable: Vec<Day>,
+    /// These stay as they are, because they can't be counted again from their reports.
+    pub(crate) beyond_repair: Vec<Day>,
+}
+
+impl LockedStore {
+    /// Reads all sets, and prepares the next count to replace the damaged ones.
+    pub(crate) async fn remove_damaged_sets(&self) -> sqlx::Result<Damage> {
+        let mut damage = Damage::default();
+        for (day, damaged) in self.damaged_days(Days { first: Day::EPOCH, last: Day::MAX }).await? {
+            if damaged.is_beyond_repair() {
+                damage.beyond_repair.push(day);
+                continue;
+            }
+
+            let mut transaction = self.begin().await?;
+            transaction.remove_sets(day, &damaged).await?;
+            transaction.commit().await?;
+            damage.repairable.push(day);
+        }
+        Ok(damage)
+    }
+}
+
+impl Store {
+    /// Those of these days that have damaged sets, and can't be counted again.
+    pub(crate) async fn days_beyond_repair(&self, days: Days) -> sqlx::Result<Vec<Day>> {
+        let damaged = self.damaged_days(days).await?;
+        Ok(damaged.into_iter().filter(|(_, damaged)| damaged.is_beyond_repair()).map(|(day, _)| day).collect())
+    }
+
+    async fn damaged_days(&self, days: Days) -> sqlx::Result<BTreeMap<Day, DamagedDay>> {
+        let mut snapshot = self.snapshot().await?;
+        let calendar = snapshot.calendar().await?;
+        let query = "SELECT DISTINCT day FROM telemetry_set WHERE day BETWEEN $1 AND $2";
+        let with_sets: Vec<Day> = snapshot.fetch_column(query, [days.first.into(), days.last.into()]).await?;
+
+        let mut damaged = BTreeMap::new();
+        for day in with_sets {
+            let fields = snapshot.damaged_fields(day).await?;
+            if !fields.is_empty() {
+                damaged.insert(day, DamagedDay { fields, is_open: calendar.is_open(day) });
+            }
+        }
+        Ok(damaged)
+    }
+}
+
+struct DamagedDay {
+    /// The fields with a set that can't be read.
+    fields: BTreeSet<String>,
+    is_open: bool,
+}
+
+impl DamagedDay {
+    fn is_beyond_repair(&self) -> bool {
+        !self.is_open && self.fields.iter().any(|field| field == ALL || is_reported_value(field))
+    }
+}
+
+impl Transaction {
+    async fn damaged_fields(&mut self, day: Day) -> sqlx::Result<BTreeSet<String>> {
+        let query = "SELECT field, installations FROM telemetry_set WHERE day = $1";
+        let rows: Vec<(String, Vec<u8>)> = self.fetch(query, [day.into()]).await?;
+
+        Ok(rows.into_iter().filter(|(_, bytes)| StoredSet::read(bytes).is_none()).map(|(field, _)| field).collect())
+    }
+
+    /// Removes the damaged sets of a day that can be repaired, and marks the day if it has to be counted for that.
+    async fn remove_sets(&mut self, day: Day, damaged: &DamagedDay) -> sqlx::Result<()> {
+        let delete_changes = "DELETE FROM telemetry_set WHERE day = $1 AND SUBSTR(field, 1, 2) = $2";
+        self.execute(delete_changes, [day.into(), CHANGES.into()]).await?;
+        if damaged.fields.iter().all(|field| field.starts_with(CHANGES)) {
+            return Ok(());
+        }
+
+        if damaged.is_open {
+            // All sets go. Until the count, a filter would take a missing one for an empty one.
+            self.replace_sets(day, &Sets::default()).await?;
+        } else {
+            for field in &damaged.fields {
+                let delete = "DELETE FROM telemetry_set WHERE day = $1 AND field = $2";
+                self.execute(delete, [day.into(), field.into()]).await?;
+            }
+        }
+        self.note_changes([day]).await
+    }
+}

@@ -1,0 +1,187 @@
+//! Step 2 of an upgrade: decides which days are counted again, and converts the old sets that this needs.
+//!
+//! A day is counted from its reports and from the sets of the week before it. If the earlier release has the sets of
+//! the week before the first day with reports, or counted nothing then, all days with reports are counted again.
+//! Otherwise the first week of reports keeps its old counts, and its old sets are the start for the days after it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use croaring::Bitmap;
+
+use crate::store::database::driver::Transaction;
+use crate::store::database::lock::LockedStore;
+use crate::store::row::read_by_name;
+use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets, StoredSet};
+use crate::store::tables::day_states::{Calendar, Counted, DayState, WEEK, week_before, with_week_after};
+use crate::values::day::Day;
+
+/// The most installations that are read with one statement, which has a time limit.
+const INSTALLATIONS_AT_ONCE: i64 = if cfg!(test) { 20 } else { 10_000 };
+
+/// A row of the old table `installation`.
+struct Installation {
+    number: i64,
+    first_day: Day,
+}
+read_by_name!(Installation { number, first_day });
+
+/// A row of the old table `installation_set`.
+struct OldSet {
+    field: String,
+    value: String,
+    installations: StoredSet,
+}
+read_by_name!(OldSet { field, value, installations });
+
+impl LockedStore {
+    /// Writes the sets that counting starts from, one day at a time. Returns the rows for `telemetry_day`.
+    pub(super) async fn convert_days(&self, today: Day) -> sqlx::Result<BTreeMap<Day, DayState>> {
+        let calendar = self.snapshot().await?.calendar().await?;
+        let first_with_reports = calendar.reported.keys().next().copied().unwrap_or(today);
+        let mut days = BTreeMap::new();
+
+        for day in self.days_that_keep_their_sets(&calendar, first_with_reports, today).await? {
+            let sets = self.snapshot().await?.old_sets(day).await?;
+            self.write_converted_sets(day, &sets).await?;
+            days.insert(day, DayState { counted: Some(Counted::WITHOUT_REPORTS), kept: None });
+        }
+
+        for day in days_to_count(&calendar, today) {
+            days.entry(day).or_insert(DayState { counted: None, kept: Some(day) });
+        }
+
+        let first_with_sets = days.keys().next().copied().unwrap_or(first_with_reports);
+        for (day, installations) in self.earlier_installations(first_with_sets).await? {
+            let mut sets = Sets::default();
+            sets.add(ALL, "", installations);
+            self.write_converted_sets(day, &sets).await?;
+        }
+        Ok(days)
+    }
+
+    /// Opens the days again that an earlier upgrade has closed by mistake.
+    ///
+    /// Release 8857a919 gave no row in `telemetry_day` to the day of its upgrade. If the release before it had already
+    /// counted that day, it looked like a day whose reports are deleted, and kept the counts of its first hours.
+    pub(super) async fn reopen_frozen_days(&self) -> sqlx::Result<()> {
+        let calendar = self.snapshot().await?.calendar().await?;
+        let is_frozen = |day: &Day| calendar.is_closed(*day) && !calendar.days.contains_key(day);
+
+        for day in calendar.reported.keys().copied().filter(is_frozen) {
+            // Without the sets of the week before, the old counts are the best that there is.
+            if !week_before(day).all(|earlier| calendar.is_known(earlier)) {
+                continue;
+            }
+
+            // A wrong clock can put a few reports on a day whose reports are deleted. They must not replace its counts.
+            let query = "SELECT COUNT(*) FROM telemetry_report WHERE day = $1";
+            let stored: Vec<i64> = self.snapshot().await?.fetch_column(query, [day.into()]).await?;
+            if stored.first() < calendar.counted.get(&day) {
+                continue;
+            }
+
+            let mut transaction = self.begin().await?;
+            transaction.write_days([(day, DayState { counted: None, kept: Some(day) })].into_iter()).await?;
+            transaction.note_changes([day]).await?;
+            transaction.commit().await?;
+        }
+        Ok(())
+    }
+
+    /// The days whose old sets are converted, because they are not counted again from their reports.
+    async fn days_that_keep_their_sets(
+        &self,
+        calendar: &Calendar,
+        first_with_reports: Day,
+        today: Day,
+    ) -> sqlx::Result<BTreeSet<Day>> {
+        // The set without a field has the installations that were absent. It is there even if it is empty.
+        let query = "SELECT day FROM telemetry_fleet AS fleet WHERE EXISTS (SELECT 1 FROM installation_set AS sets
+            WHERE sets.day = fleet.day AND sets.sets = fleet.sets AND sets.field = '' AND sets.value = '')";
+        let mut days: BTreeSet<Day> = self.snapshot().await?.fetch_column(query, []).await?.into_iter().collect();
+
+        let lacks_sets = |day| calendar.counted.contains_key(&day) && !days.contains(&day);
+        let first_to_count = if week_before(first_with_reports).any(lacks_sets) {
+            first_with_reports + WEEK
+        } else {
+            first_with_reports
+        };
+
+        // Today gets more reports, so it has to be counted in any case.
+        days.retain(|day| *day < first_to_count.min(today));
+        Ok(days)
+    }
+
+    /// Installations that reported before the first day with sets, by the days on which they are to appear in `.all`.
+    ///
+    /// Each appears on its first day, so that it is not new when it reports again. It also appears on the day before
+    /// the sets begin, because an installation counts from its second day on.
+    async fn earlier_installations(&self, first_with_sets: Day) -> sqlx::Result<BTreeMap<Day, Bitmap>> {
+        let query = "SELECT number, first_day FROM installation WHERE number > $1 ORDER BY number LIMIT $2";
+        let mut by_day = BTreeMap::<Day, Bitmap>::new();
+        let mut last_number = -1;
+        loop {
+            let parameters = [last_number.into(), INSTALLATIONS_AT_ONCE.into()];
+            let installations: Vec<Installation> = self.snapshot().await?.fetch(query, parameters).await?;
+            let Some(last) = installations.last() else { return Ok(by_day) };
+            last_number = last.number;
+
+            for installation in installations.iter().filter(|installation| installation.first_day < first_with_sets) {
+                let number = u32::try_from(installation.number).map_err(|cause| sqlx::Error::Decode(cause.into()))?;
+                by_day.entry(installation.first_day).or_default().add(number);
+                by_day.entry(first_with_sets - 1).or_default().add(number);
+            }
+        }
+    }
+
+    async fn write_converted_sets(&self, day: Day, sets: &Sets) -> sqlx::Result<()> {
+        let mut transaction = self.begin().await?;
+        transaction.replace_sets(day, sets).await?;
+        transaction.commit().await
+    }
+}
+
+/// The days with reports, and the week after each, on which its installations still count.
+fn days_to_count(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
+    let mut days: BTreeSet<_> = calendar.reported.keys().copied().flat_map(with_week_after).collect();
+
+    // Counting adds a day when it has ended, but not if it has counts. The earlier release may have counted today.
+    days.retain(|day| *day < today || calendar.counted.contains_key(day));
+
+    // Counting a day whose reports are deleted would replace its counts by nothing.
+    days.retain(|day| calendar.reported.contains_key(day) || !calendar.is_closed(*day));
+    days
+}
+
+impl Transaction {
+    /// Reads the sets of a day as an earlier release stored them.
+    ///
+    /// It had two sets for each value: the installations that reported it on the day, and those that were absent and
+    /// had it from an earlier day. Each kind has a table that says which of its versions is the valid one.
+    async fn old_sets(&mut self, day: Day) -> sqlx::Result<Sets> {
+        let reported = "SELECT field, value, installations FROM installation_set WHERE day = $1
+            AND sets = (SELECT sets FROM counted_day WHERE day = $1)";
+        let absent = "SELECT field, value, installations FROM installation_set WHERE day = $1
+            AND sets = (SELECT sets FROM telemetry_fleet WHERE day = $1)";
+
+        let mut sets = Sets::default();
+        for (query, field_of_whole_kind) in [(reported, ALL), (absent, ACTIVE)] {
+            for old in self.fetch::<OldSet>(query, [day.into()]).await? {
+                let field = match old.field.as_str() {
+                    "" => field_of_whole_kind,
+                    "." => RELEASE,
+                    ".." => FIRST,
+                    // These are sets for pairs of values, which nothing reads today.
+                    field if field.starts_with('.') => continue,
+                    field => field,
+                };
+                sets.add(field, &old.value, old.installations.0);
+            }
+        }
+
+        // So far, `.active` has only the absent installations.
+        let returning = &*sets.holders(ALL) - &*sets.holders(FIRST);
+        sets.add(ACTIVE, "", returning);
+        Ok(sets)
+    }
+}

@@ -1,0 +1,300 @@
+//! Step 1 of an upgrade: moves the reports of earlier releases to `telemetry_report`, the newest day first.
+//!
+//! Today each report is a row with its key. Earlier releases had three tables:
+//!
+//! | table | one row for |
+//! |---|---|
+//! | `old_inbox` | each report of a day that was not counted yet |
+//! | `old_report` | each node and day, with all of its reports merged |
+//! | `receipt` | each key, with the node and day of its report, but without its time |
+//!
+//! So a node with three merged reports and the keys `a`, `b` and `c` gets three rows. The first has the key `a` and
+//! all fields. The others are placeholders: they have the keys `b` and `c`, no fields, and the time
+//! [`UNKNOWN_TIME`]. Which key belonged to which report is not known, and `store/known.rs` allows for that.
+//!
+//! New reports wait for each batch. Therefore every statement here reads one range of an index, which begins where
+//! the batch before ended, and a batch costs the same in a day of any size.
+
+use std::collections::BTreeMap;
+
+use sqlx::AssertSqlSafe;
+
+use crate::store::database::driver::Transaction;
+use crate::store::database::lock::LockedStore;
+use crate::store::database::statement::Value;
+use crate::store::maintenance::backfill::UNKNOWN_TIME;
+use crate::store::row::read_by_name;
+use crate::store::tables::reports::{COLUMNS, NewReport, non_empty};
+use crate::values::day::Day;
+
+/// About how many reports move in one transaction. The reports of a node are never split.
+const BATCH: i64 = if cfg!(test) { 50 } else { 1_000 };
+
+/// The fields of a row that stands only for a key.
+const NO_FIELDS: &str = "{}";
+
+/// The hashes that name a node. It is ordered like the indexes of the old tables.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct NodeName {
+    installation: String,
+    node: String,
+}
+
+/// The nodes of a day from `start` up to, but without, `end`.
+#[derive(Debug)]
+struct Batch {
+    day: Day,
+    start: NodeName,
+    end: NodeName,
+}
+
+/// A row of `old_report` or `old_inbox`.
+struct OldReport {
+    installation: String,
+    node: String,
+    /// How many reports were merged into this row.
+    reports: i64,
+    received: i64,
+    cluster: String,
+    release: String,
+    dropped: i64,
+    fields: String,
+}
+read_by_name!(OldReport { installation, node, reports, received, cluster, release, dropped, fields });
+
+/// A row of `receipt`.
+struct Receipt {
+    installation: String,
+    node: String,
+    key: String,
+    content: String,
+    dropped: Option<i64>,
+}
+read_by_name!(Receipt { installation, node, key, content, dropped });
+
+/// How many reports a row of a node stands for.
+struct RowSize {
+    installation: String,
+    node: String,
+    reports: i64,
+}
+read_by_name!(RowSize { installation, node, reports });
+
+impl LockedStore {
+    /// Moves the old reports of this day and all later ones.
+    pub(super) async fn move_reports_since(&self, first: Day) -> sqlx::Result<()> {
+        let mut before = Day::MAX;
+        while let Some(day) = self.newest_old_day(before).await?.filter(|day| *day >= first) {
+            // The keys go first: after an interruption, only its reports tell that a day is unfinished.
+            self.move_keys_without_node(day).await?;
+            self.move_nodes(day).await?;
+            before = day;
+        }
+        Ok(())
+    }
+
+    async fn newest_old_day(&self, before: Day) -> sqlx::Result<Option<Day>> {
+        let query = "SELECT MAX(day) FROM (SELECT MAX(day) AS day FROM old_report WHERE day < $1
+            UNION ALL SELECT MAX(day) FROM old_inbox WHERE day < $1) AS days";
+        let newest: Vec<Option<Day>> = self.snapshot().await?.fetch_column(query, [before.into()]).await?;
+        Ok(newest.into_iter().flatten().next())
+    }
+
+    /// Keeps the keys that name no node, so that a repeated report is still recognised.
+    ///
+    /// The first releases stored nothing but the key, and later ones cleared the rest when a report was erased. Each
+    /// becomes a row like that of an erased report, which is never counted.
+    async fn move_keys_without_node(&self, day: Day) -> sqlx::Result<()> {
+        loop {
+            let mut transaction = self.begin().await?;
+            let query = "SELECT key FROM receipt WHERE day = $1 AND installation IS NULL LIMIT $2";
+            let keys: Vec<String> = transaction.fetch_column(query, [day.into(), BATCH.into()]).await?;
+            if keys.is_empty() {
+                return Ok(());
+            }
+
+            let delete = "DELETE FROM receipt WHERE key IN ({rows})";
+            transaction.execute_rows(delete, keys.iter().map(|key| [key.into()])).await?;
+
+            let only_key = |key| NewReport { key, day, fields: NO_FIELDS.to_owned(), ..NewReport::default() };
+            let rows: Vec<_> = keys.into_iter().map(only_key).collect();
+            transaction.write_moved_reports(&rows).await?;
+            transaction.commit().await?;
+        }
+    }
+
+    async fn move_nodes(&self, day: Day) -> sqlx::Result<()> {
+        let mut start = NodeName::default();
+        loop {
+            let mut transaction = self.begin().await?;
+            let Some(batch) = transaction.next_batch(day, start).await? else { return Ok(()) };
+
+            let old_reports = transaction.old_reports(&batch).await?;
+            let receipts = transaction.receipts(&batch).await?;
+            transaction.write_moved_reports(&convert(day, old_reports, receipts)).await?;
+
+            for table in ["old_report", "old_inbox", "receipt"] {
+                let delete = format!("DELETE FROM {table} WHERE {}", batch.condition());
+                transaction.execute(AssertSqlSafe(delete), batch.parameters()).await?;
+            }
+            transaction.commit().await?;
+            start = batch.end;
+        }
+    }
+}
+
+impl Transaction {
+    /// The nodes from `start` on that have [`BATCH`] reports together. `None` if the day has no more.
+    async fn next_batch(&mut self, day: Day, start: NodeName) -> sqlx::Result<Option<Batch>> {
+        let mut reports_by_node = BTreeMap::<NodeName, i64>::new();
+        for (table, reports) in [("old_report", "reports"), ("old_inbox", "CAST(1 AS BIGINT)")] {
+            let query = format!(
+                "SELECT installation, node, {reports} AS reports FROM {table}
+                WHERE day = $1 AND (installation, node) >= ($2, $3) ORDER BY installation, node LIMIT $4"
+            );
+            let parameters = [day.into(), (&start.installation).into(), (&start.node).into(), BATCH.into()];
+            let rows: Vec<RowSize> = self.fetch(AssertSqlSafe(query), parameters).await?;
+            for RowSize { installation, node, reports } in rows {
+                *reports_by_node.entry(NodeName { installation, node }).or_default() += reports;
+            }
+        }
+
+        let mut last = None;
+        let mut total = 0;
+        for (name, reports) in reports_by_node {
+            last = Some(name);
+            total += reports;
+            if total >= BATCH {
+                break;
+            }
+        }
+
+        // In `receipt`, a space and the name of the database that a key was copied from can follow the node.
+        // `!` sorts after that space, and before the next node.
+        let after = |last: NodeName| NodeName { node: format!("{}!", last.node), ..last };
+        Ok(last.map(|last| Batch { day, start, end: after(last) }))
+    }
+
+    /// The reports of a batch, the oldest of each node first.
+    async fn old_reports(&mut self, batch: &Batch) -> sqlx::Result<Vec<OldReport>> {
+        let columns = "installation, node, received, COALESCE(cluster, '') AS cluster, release, dropped, fields";
+        let condition = batch.condition();
+        let query = format!(
+            "SELECT {columns}, reports, 0 AS number FROM old_report WHERE {condition}
+            UNION ALL SELECT {columns}, 1, number FROM old_inbox WHERE {condition}
+            ORDER BY received, number"
+        );
+        self.fetch(AssertSqlSafe(query), batch.parameters()).await
+    }
+
+    async fn receipts(&mut self, batch: &Batch) -> sqlx::Result<Vec<Receipt>> {
+        let query = format!(
+            "SELECT installation, SUBSTR(node, 1, 32) AS node, key, COALESCE(content, '') AS content, dropped
+            FROM receipt WHERE {}",
+            batch.condition()
+        );
+        self.fetch(AssertSqlSafe(query), batch.parameters()).await
+    }
+
+    /// Writes moved reports into today's table. A sender may have repeated one of them since the upgrade began. The old
+    /// row replaces that copy, because it has the right day.
+    async fn write_moved_reports(&mut self, reports: &[NewReport]) -> sqlx::Result<()> {
+        let upsert = format!(
+            "INSERT INTO telemetry_report ({COLUMNS}) {{rows}}
+            ON CONFLICT (key) DO UPDATE SET content = excluded.content, day = excluded.day,
+                received = excluded.received, installation = excluded.installation, cluster = excluded.cluster,
+                node = excluded.node, release = excluded.release, dropped = excluded.dropped, fields = excluded.fields"
+        );
+        self.execute_rows(&upsert, reports.iter().map(NewReport::columns)).await.map(drop)
+    }
+}
+
+impl Batch {
+    /// Selects the rows of this batch in any of the three tables, with [`Self::parameters`].
+    ///
+    /// PostgreSQL estimates a comparison of pairs, and ends its scan, by the first column alone. So the condition
+    /// also limits single columns. One installation can fill many batches: without a persistent identifier, all
+    /// nodes have an empty one.
+    fn condition(&self) -> &'static str {
+        if self.start.installation == self.end.installation {
+            "day = $1 AND installation = $2 AND node >= $3 AND installation = $4 AND node < $5"
+        } else {
+            "day = $1 AND installation BETWEEN $2 AND $4
+                AND (installation, node) >= ($2, $3) AND (installation, node) < ($4, $5)"
+        }
+    }
+
+    fn parameters(&self) -> [Value<'_>; 5] {
+        let Self { day, start, end } = self;
+        [
+            (*day).into(),
+            (&start.installation).into(),
+            (&start.node).into(),
+            (&end.installation).into(),
+            (&end.node).into(),
+        ]
+    }
+}
+
+/// Makes a row for each report, and gives it one of the keys of its node. The oldest report comes first.
+fn convert(day: Day, old_reports: Vec<OldReport>, receipts: Vec<Receipt>) -> Vec<NewReport> {
+    let mut reports_by_node = BTreeMap::<NodeName, Vec<NewReport>>::new();
+    for old in old_reports {
+        let name = NodeName { installation: old.installation.clone(), node: old.node.clone() };
+        let report = NewReport {
+            day,
+            received: old.received,
+            installation: non_empty(old.installation),
+            node: old.node,
+            cluster: non_empty(old.cluster),
+            release: non_empty(old.release),
+            has_dropped_fields: old.dropped > 0,
+            fields: old.fields,
+            ..NewReport::default()
+        };
+
+        let reports = reports_by_node.entry(name).or_default();
+        for _ in 1..old.reports {
+            let fields = NO_FIELDS.to_owned();
+            reports.push(NewReport { received: UNKNOWN_TIME, has_dropped_fields: false, fields, ..report.clone() });
+        }
+        reports.push(report);
+    }
+
+    let mut receipts_by_node = BTreeMap::<NodeName, Vec<Receipt>>::new();
+    for receipt in receipts {
+        let name = NodeName { installation: receipt.installation.clone(), node: receipt.node.clone() };
+        receipts_by_node.entry(name).or_default().push(receipt);
+    }
+
+    for (name, reports) in &mut reports_by_node {
+        assign_keys(reports, receipts_by_node.remove(name).unwrap_or_default());
+    }
+
+    let mut reports: Vec<_> = reports_by_node.into_values().flatten().collect();
+    reports.sort_by_key(|report| report.received);
+    reports
+}
+
+/// Gives the smallest key of a node to its newest report, and so on. Reports that are left get an invented key.
+///
+/// Two databases with the same reports thus get the same rows, and `copy` between them adds nothing.
+fn assign_keys(reports: &mut [NewReport], mut receipts: Vec<Receipt>) {
+    reports.sort_by_key(|report| report.received);
+    receipts.sort_by(|one, other| one.key.cmp(&other.key));
+    let mut receipts = receipts.into_iter();
+
+    for (report, place) in reports.iter_mut().rev().zip(1..) {
+        match receipts.next() {
+            Some(receipt) => {
+                report.key = receipt.key;
+                report.content = receipt.content;
+                report.has_dropped_fields = receipt.dropped.map_or(report.has_dropped_fields, |dropped| dropped > 0);
+            }
+            None => {
+                let installation = report.installation.as_deref().unwrap_or_default();
+                report.key = format!("{}{installation}{}{place}", report.day.0, report.node);
+            }
+        }
+    }
+}

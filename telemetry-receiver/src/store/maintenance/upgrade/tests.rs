@@ -1,0 +1,366 @@
+//! Upgrades of the databases in `tests/data`, with interruptions and with states that are hard to reach from outside.
+
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use serde_json::json;
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqlitePool};
+use tempfile::TempDir;
+
+use crate::store::database::lock::LockedStore;
+use crate::store::database::{Location, Store};
+use crate::store::sets::ALL;
+use crate::store::tables::reports::NewReport;
+use crate::values::day::Day;
+use crate::values::identifier::Key;
+
+/// It has 383 reports of 20 days. Its release counted nodes, and had no sets.
+const COUNTED_BY_NODES: &str = "receiver-21a5f55.tar.gz";
+
+/// It has reports and sets from 2026-10-23 to 2026-12-21.
+const WITH_SETS: &str = "receiver-99a77951.tar.xz";
+
+/// It has today's tables, reports from 2026-11-15 to 2026-12-25, and counts of a month before that.
+const UPGRADED: &str = "receiver-8857a919.tar.gz";
+
+/// Later than all reports of the archives.
+const TODAY: Day = Day(20_900);
+
+/// An unpacked database of an earlier release.
+struct Archive(TempDir);
+
+impl Archive {
+    fn unpack(name: &str) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name);
+        let status = Command::new("tar").arg("-xf").arg(archive).arg("-C").arg(directory.path()).status().unwrap();
+        assert!(status.success());
+        Self(directory)
+    }
+
+    /// Changes the file without opening it as a receiver.
+    async fn change(&self, statements: &str) {
+        let options = sqlx::sqlite::SqliteConnectOptions::new().filename(self.0.path().join("telemetry.sqlite"));
+        let mut connection = options.connect().await.unwrap();
+        sqlx::raw_sql(AssertSqlSafe(statements)).execute(&mut connection).await.unwrap();
+        connection.close().await.unwrap();
+    }
+
+    async fn open(&self) -> LockedStore {
+        let key = Key::read(&self.0.path().join("telemetry.key")).unwrap();
+        let location = Location::File(self.0.path().join("telemetry.sqlite"));
+        LockedStore::unshared(Store::open(&location, &key).await.unwrap())
+    }
+}
+
+fn day(date: &str) -> Day {
+    date.parse().unwrap()
+}
+
+fn report(key: &str, day: Day) -> NewReport {
+    NewReport {
+        key: key.to_owned(),
+        day,
+        installation: Some(key.to_owned()),
+        node: key.to_owned(),
+        release: Some("26.1".to_owned()),
+        received: day.0 * 86_400,
+        fields: r#"{"version":"26.1.0"}"#.to_owned(),
+        ..NewReport::default()
+    }
+}
+
+fn writing_pool(store: &Store) -> &SqlitePool {
+    &store.connections.sqlite().unwrap().writing
+}
+
+async fn texts(store: &Store, query: &'static str) -> Vec<String> {
+    store.snapshot().await.unwrap().fetch_column(query, []).await.unwrap()
+}
+
+/// All that an upgrade writes, as lines of text.
+async fn contents(store: &Store) -> Vec<String> {
+    let query = "SELECT name FROM sqlite_master
+        UNION ALL SELECT name || value FROM setting
+        UNION ALL SELECT format('%s %s %d %d %s %s', key, content, day, received, node, fields) FROM telemetry_report
+        UNION ALL SELECT format('%d %s %s', day, counted, kept) FROM telemetry_day
+        UNION ALL SELECT format('%d %s %s %s', day, field, value, hex(installations)) FROM telemetry_set
+        ORDER BY 1";
+    texts(store, query).await
+}
+
+/// How many installations reported on a day, by its counts.
+async fn reported(store: &Store, day: Day) -> i64 {
+    let counts = store.snapshot().await.unwrap().counts(day..=day, &[ALL]).await.unwrap();
+    counts.iter().filter_map(|count| count.installations).sum()
+}
+
+/// How many installations count on each day until 2026-12-20, the last one that the archive has counted.
+async fn active_by_day(store: &Store) -> Vec<String> {
+    let query = "SELECT format('%s %d', date(day * 86400, 'unixepoch'), SUM(active)) FROM telemetry_count
+        WHERE field = '.all' AND date(day * 86400, 'unixepoch') <= '2026-12-20' GROUP BY day ORDER BY day";
+    texts(store, query).await
+}
+
+#[tokio::test]
+async fn reports_of_an_earlier_release_move_while_others_arrive() {
+    let archive = Archive::unpack(COUNTED_BY_NODES);
+    let store = archive.open().await;
+    assert!(store.has_old_reports().await.unwrap());
+
+    // A sender repeats a report that has not moved yet, another one sends a new report, and the process ends.
+    let waiting = texts(&store, "SELECT key FROM receipt WHERE node IS NOT NULL ORDER BY day LIMIT 1").await;
+    store.take(&[vec![report(&waiting[0], TODAY), report("new", TODAY)]]).await.unwrap();
+    store.close().await;
+
+    let store = archive.open().await;
+    store.move_reports().await.unwrap();
+    assert!(!store.has_old_reports().await.unwrap());
+
+    let verified = store.verify(TODAY).await.unwrap();
+    assert_eq!(verified.reports, 383 + 1);
+    assert_eq!(verified.days, 20 + 1);
+    assert_eq!(verified.differences, [""; 0]);
+}
+
+#[tokio::test]
+async fn the_store_is_upgrading_until_the_moved_days_are_counted() {
+    let archive = Archive::unpack(COUNTED_BY_NODES);
+    let store = archive.open().await;
+    let is_upgrading = async || store.snapshot().await.unwrap().is_upgrading().await.unwrap();
+    assert!(is_upgrading().await);
+
+    store.move_reports().await.unwrap();
+    assert!(is_upgrading().await);
+
+    store.count_days(TODAY).await.unwrap();
+    assert!(!is_upgrading().await);
+}
+
+/// The earlier release has begun to delete the reports before this day, so the upgrade needs its sets.
+const WITH_RETENTION: &str = "UPDATE setting SET value = '2026-12-12' WHERE name = 'first day'";
+
+#[tokio::test]
+async fn the_sets_of_days_without_reports_lead_to_the_same_counts() {
+    let sets_are_deleted =
+        "DELETE FROM installation_set WHERE date(day * 86400, 'unixepoch') < '2026-12-12'".to_owned();
+    for change in [WITH_RETENTION.to_owned(), format!("{WITH_RETENTION}; {sets_are_deleted}")] {
+        let archive = Archive::unpack(WITH_SETS);
+        archive.change(&change).await;
+        let store = archive.open().await;
+        let before = active_by_day(&store).await;
+
+        store.move_reports().await.unwrap();
+        store.count_days(TODAY).await.unwrap();
+        assert_eq!(active_by_day(&store).await, before, "{change}");
+    }
+}
+
+/// A kill undoes the open transaction. Here each attempt is stopped in that way as soon as it has made progress, so the
+/// upgrade starts again from every state that it can leave behind.
+#[tokio::test]
+async fn an_upgrade_can_be_interrupted_after_each_transaction() {
+    let [whole, interrupted] = [(); 2].map(|()| Archive::unpack(WITH_SETS));
+    // A little of everything is left: reports to move and to leave behind, and sets to convert and to delete.
+    let keep_few_days = "UPDATE setting SET value = '2026-12-19' WHERE name = 'first day';
+        DELETE FROM report WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
+        DELETE FROM receipt WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
+        DELETE FROM installation_set WHERE date(day * 86400, 'unixepoch') < '2026-12-18' OR length(field) > 7;
+        DELETE FROM total; DELETE FROM telemetry_active WHERE field <> ''; UPDATE installation SET first_day = 20700";
+    whole.change(keep_few_days).await;
+    interrupted.change(keep_few_days).await;
+    let expected = whole.open().await;
+    expected.move_reports().await.unwrap();
+
+    let mut allowed_commits = 1;
+    let mut interruptions = 0;
+    let store = loop {
+        let store = interrupted.open().await;
+        let before = progress(&store).await;
+        allow_commits(&store, allowed_commits).await;
+        let result = store.move_reports().await;
+        if result.is_ok() && store.setting("old tables").await.unwrap().is_none() {
+            break store;
+        }
+
+        // Some steps begin again, and need more transactions to get any further.
+        let has_progressed = progress(&store).await != before;
+        allowed_commits = if has_progressed { 1 } else { allowed_commits + 1 };
+        assert!(allowed_commits < 20, "the upgrade is stuck: {result:?}");
+        interruptions += 1;
+        store.close().await;
+    };
+
+    assert!(interruptions > 15, "{interruptions}");
+    assert_eq!(contents(&store).await, contents(&expected).await);
+}
+
+/// How many rows each table has. This changes with each transaction that gets the upgrade further.
+async fn progress(store: &Store) -> Vec<i64> {
+    let mut snapshot = store.snapshot().await.unwrap();
+    let mut sizes = Vec::new();
+    for table in texts(store, "SELECT name FROM sqlite_master WHERE type = 'table'").await {
+        let query = format!("SELECT COUNT(*) FROM {table}");
+        sizes.extend(snapshot.fetch_column::<i64>(AssertSqlSafe(query), []).await.unwrap());
+    }
+    sizes
+}
+
+/// Lets all transactions fail after this many.
+async fn allow_commits(store: &Store, allowed: u32) {
+    let mut commits = 0;
+    let mut connection = writing_pool(store).acquire().await.unwrap();
+    connection.lock_handle().await.unwrap().set_commit_hook(move || {
+        commits += 1;
+        commits <= allowed
+    });
+}
+
+#[tokio::test]
+async fn ten_times_the_nodes_in_a_day_take_ten_times_the_work() {
+    // Without a persistent identifier, all nodes have the same empty installation.
+    for installation in ["lower(hex(randomblob(16)))", "''"] {
+        let small = work_to_move(500, installation).await;
+        let large = work_to_move(5_000, installation).await;
+        assert!(large < 12 * small, "{installation}: {small} and {large}");
+    }
+}
+
+/// How many hundreds of instructions SQLite runs to move a day with this many nodes. Unlike time, this is repeatable.
+async fn work_to_move(nodes: u32, installation: &str) -> u64 {
+    let archive = Archive::unpack(COUNTED_BY_NODES);
+    let statements = format!(
+        "DELETE FROM report; DELETE FROM receipt;
+        WITH RECURSIVE nodes (number) AS (SELECT 1 UNION ALL SELECT number + 1 FROM nodes WHERE number < {nodes})
+        INSERT INTO report (day, installation, node, release, received, reports, dropped, fields)
+        SELECT 20800, {installation}, lower(hex(randomblob(16))), '26.1', 1, 1, 0, '{{}}' FROM nodes;
+        INSERT INTO receipt (key, day, installation, node) SELECT node, day, installation, node FROM report"
+    );
+    archive.change(&statements).await;
+    let store = archive.open().await;
+
+    let work = Arc::new(AtomicU64::new(0));
+    let counter = Arc::clone(&work);
+    let mut connection = writing_pool(&store).acquire().await.unwrap();
+    connection.lock_handle().await.unwrap().set_progress_handler(100, move || {
+        counter.fetch_add(1, Relaxed);
+        true
+    });
+    drop(connection);
+
+    store.move_reports_since(Day::EPOCH).await.unwrap();
+    assert_eq!(texts(&store, "SELECT key FROM telemetry_report WHERE key = node").await.len(), nodes as usize);
+    work.load(Relaxed)
+}
+
+#[tokio::test]
+async fn the_keys_of_erased_reports_stay_known() {
+    let archive = Archive::unpack(WITH_SETS);
+    let store = archive.open().await;
+    let keys = texts(&store, "SELECT key FROM receipt ORDER BY key").await;
+
+    store.move_reports().await.unwrap();
+    assert_eq!(texts(&store, "SELECT key FROM telemetry_report ORDER BY key").await, keys);
+}
+
+/// A node reported twice, the second time with a newer release. The same file is imported again, with a new field.
+#[tokio::test]
+async fn importing_known_reports_again_keeps_the_last_one_of_a_node() {
+    const DAY: Day = Day(20_800);
+    const MERGED: &str = "INSERT INTO report (day, installation, node, release, received, reports, dropped, fields)
+        VALUES (20800, 'i', 'n', '26.0', 7200, 2, 0, '{\"version\":\"26.0.0\"}')";
+    const WAITING: &str = "INSERT INTO inbox (day, installation, node, release, received, dropped, cluster, fields)
+        VALUES (20800, 'i', 'n', '25.1', 3600, 0, '', '{\"version\":\"25.1.0\"}'),
+            (20800, 'i', 'n', '26.0', 7200, 0, '', '{\"version\":\"26.0.0\"}')";
+
+    let in_file = |key: &str, received, release: &str, os: &str| NewReport {
+        content: key.to_owned(),
+        installation: Some("i".to_owned()),
+        node: "n".to_owned(),
+        release: Some(release.to_owned()),
+        received,
+        fields: json!({ "version": format!("{release}.0"), "os": os }).to_string(),
+        ..report(key, DAY)
+    };
+
+    for (stored, [earlier_key, later_key]) in
+        [(MERGED, ["a", "b"]), (MERGED, ["b", "a"]), (WAITING, ["a", "b"]), (WAITING, ["b", "a"])]
+    {
+        let archive = Archive::unpack(WITH_SETS);
+        let statements = format!(
+            "DELETE FROM report; DELETE FROM inbox; DELETE FROM total; DELETE FROM telemetry_active;
+            DELETE FROM installation_set; DELETE FROM receipt; {stored}; INSERT INTO receipt (key, day, installation, node, content)
+            VALUES ('a', 20800, 'i', 'n', 'a'), ('b', 20800, 'i', 'n', 'b')"
+        );
+        archive.change(&statements).await;
+        let store = archive.open().await;
+        store.move_reports().await.unwrap();
+
+        let known = store.known_day(DAY).await.unwrap();
+        let earlier = in_file(earlier_key, 3600, "25.1", "Debian");
+        let later = in_file(later_key, 7200, "26.0", "Fedora");
+        store.complete(&[(&earlier, &known.standing(&earlier)), (&later, &known.standing(&later))]).await.unwrap();
+
+        let [node] = store.reports_of("i").await.unwrap().try_into().unwrap();
+        assert_eq!(node["fields"], json!({ "version": "26.0.0", "os": "Fedora" }), "{earlier_key} {stored}");
+        let releases = texts(&store, "SELECT release FROM telemetry_report WHERE received = 7200").await;
+        assert_eq!(releases, ["26.0"], "{earlier_key} {stored}");
+    }
+}
+
+/// Leaves a day as release 8857a919 left the day of its upgrade: with reports and too small counts, and nothing else.
+async fn freeze(archive: &Archive, Day(day): Day) {
+    let statements = format!(
+        "DELETE FROM telemetry_day WHERE day = {day}; DELETE FROM telemetry_set WHERE day = {day};
+        UPDATE telemetry_count SET installations = 1, sum = 1 WHERE day = {day}"
+    );
+    archive.change(&statements).await;
+}
+
+#[tokio::test]
+async fn a_frozen_day_is_counted_again() {
+    let frozen = day("2026-12-10");
+    let intact = Archive::unpack(UPGRADED);
+    let intact_store = intact.open().await;
+    let expected = reported(&intact_store, frozen).await;
+
+    let archive = Archive::unpack(UPGRADED);
+    freeze(&archive, frozen).await;
+    let store = archive.open().await;
+    assert!(reported(&store, frozen).await < expected);
+
+    store.keep_up(TODAY, Day::EPOCH).await.unwrap();
+    assert_eq!(reported(&store, frozen).await, expected);
+}
+
+#[tokio::test]
+async fn a_frozen_day_without_the_sets_of_its_week_keeps_its_counts_and_loses_its_reports() {
+    let frozen = day("2026-12-10");
+    let archive = Archive::unpack(UPGRADED);
+    freeze(&archive, frozen).await;
+    let store = archive.open().await;
+    let before = reported(&store, frozen).await;
+
+    // Retention has reached the frozen day, and has deleted sets that only this day would need.
+    store.delete_before(frozen, TODAY).await.unwrap();
+    store.keep_up(TODAY, day("2026-12-11")).await.unwrap();
+
+    assert_eq!(reported(&store, frozen).await, before);
+    let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
+    assert_eq!(calendar.reported.keys().next(), Some(&day("2026-12-11")));
+}
+
+#[tokio::test]
+async fn a_stray_report_does_not_reopen_a_day_whose_reports_are_deleted() {
+    let archive = Archive::unpack(UPGRADED);
+    let store = archive.open().await;
+    let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
+    let first_day = *calendar.counted.keys().next().unwrap();
+    let before = reported(&store, first_day).await;
+
+    store.take(&[vec![report("sent with a wrong clock", first_day)]]).await.unwrap();
+    store.keep_up(TODAY, Day::EPOCH).await.unwrap();
+    assert_eq!(reported(&store, first_day).await, before);
+}
