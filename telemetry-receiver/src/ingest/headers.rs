@@ -9,19 +9,9 @@ use tokio::sync::OnceCell;
 
 use super::answer::Refusal;
 use super::writer::NotStored;
+use crate::catalogue::COUNTRY;
 use crate::store::database::error::{StoreError, UNAVAILABLE};
 use crate::store::database::{PRODUCT, Store};
-
-/// The path of the field with the sender's country, which a proxy in front of the receiver tells.
-pub(crate) const COUNTRY: &str = "country";
-
-/// A catalogue with only the field [`COUNTRY`].
-pub(crate) const COUNTRY_CATALOGUE: &str = r#"[{
-    "path": "country",
-    "type": "label",
-    "meaning": "The country that the report came from.",
-    "reason": "A proxy in front of the receiver finds it. The address is not stored."
-}]"#;
 
 /// What proxies say if they don't know the country.
 const UNKNOWN_COUNTRY: &str = "XX";

@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::store::database::Store;
 use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
-use crate::store::sets::{ALL, CHANGES, Sets, StoredSet, is_reported_value};
+use crate::store::sets::{ALL, CHANGES, Sets, is_reported_value};
+use crate::store::tables::sets::StoredSet;
 use crate::values::day::{Day, Days};
 
 /// The days that had damaged sets.
@@ -24,47 +25,43 @@ pub(crate) struct Damage {
     pub(crate) beyond_repair: Vec<Day>,
 }
 
-impl LockedStore {
-    /// Reads all sets, and prepares the next count to replace the damaged ones.
-    pub(crate) async fn remove_damaged_sets(&self) -> sqlx::Result<Damage> {
-        let mut damage = Damage::default();
-        for (day, damaged) in self.damaged_days(Days { first: Day::EPOCH, last: Day::MAX }).await? {
-            if damaged.is_beyond_repair() {
-                damage.beyond_repair.push(day);
-                continue;
-            }
-
-            let mut transaction = self.begin().await?;
-            transaction.remove_sets(day, &damaged).await?;
-            transaction.commit().await?;
-            damage.repairable.push(day);
+/// Reads all sets, and prepares the next count to replace the damaged ones.
+pub(crate) async fn remove_damaged_sets(store: &LockedStore) -> sqlx::Result<Damage> {
+    let mut damage = Damage::default();
+    for (day, damaged) in damaged_days(store, Days { first: Day::EPOCH, last: Day::MAX }).await? {
+        if damaged.is_beyond_repair() {
+            damage.beyond_repair.push(day);
+            continue;
         }
-        Ok(damage)
+
+        let mut transaction = store.begin().await?;
+        remove_sets(&mut transaction, day, &damaged).await?;
+        transaction.commit().await?;
+        damage.repairable.push(day);
     }
+    Ok(damage)
 }
 
-impl Store {
-    /// Those of these days that have damaged sets, and can't be counted again.
-    pub(crate) async fn days_beyond_repair(&self, days: Days) -> sqlx::Result<Vec<Day>> {
-        let damaged = self.damaged_days(days).await?;
-        Ok(damaged.into_iter().filter(|(_, damaged)| damaged.is_beyond_repair()).map(|(day, _)| day).collect())
-    }
+/// Those of these days that have damaged sets, and can't be counted again.
+pub(crate) async fn days_beyond_repair(store: &Store, days: Days) -> sqlx::Result<Vec<Day>> {
+    let damaged = damaged_days(store, days).await?;
+    Ok(damaged.into_iter().filter(|(_, damaged)| damaged.is_beyond_repair()).map(|(day, _)| day).collect())
+}
 
-    async fn damaged_days(&self, days: Days) -> sqlx::Result<BTreeMap<Day, DamagedDay>> {
-        let mut snapshot = self.snapshot().await?;
-        let calendar = snapshot.calendar().await?;
-        let query = "SELECT DISTINCT day FROM telemetry_set WHERE day BETWEEN $1 AND $2";
-        let with_sets: Vec<Day> = snapshot.fetch_column(query, [days.first.into(), days.last.into()]).await?;
+async fn damaged_days(store: &Store, days: Days) -> sqlx::Result<BTreeMap<Day, DamagedDay>> {
+    let mut snapshot = store.snapshot().await?;
+    let calendar = snapshot.calendar().await?;
+    let query = "SELECT DISTINCT day FROM telemetry_set WHERE day BETWEEN $1 AND $2";
+    let with_sets: Vec<Day> = snapshot.fetch_column(query, [days.first.into(), days.last.into()]).await?;
 
-        let mut damaged = BTreeMap::new();
-        for day in with_sets {
-            let fields = snapshot.damaged_fields(day).await?;
-            if !fields.is_empty() {
-                damaged.insert(day, DamagedDay { fields, is_open: calendar.is_open(day) });
-            }
+    let mut damaged = BTreeMap::new();
+    for day in with_sets {
+        let fields = damaged_fields(&mut snapshot, day).await?;
+        if !fields.is_empty() {
+            damaged.insert(day, DamagedDay { fields, is_open: calendar.is_open(day) });
         }
-        Ok(damaged)
     }
+    Ok(damaged)
 }
 
 struct DamagedDay {
@@ -79,31 +76,28 @@ impl DamagedDay {
     }
 }
 
-impl Transaction {
-    async fn damaged_fields(&mut self, day: Day) -> sqlx::Result<BTreeSet<String>> {
-        let query = "SELECT field, installations FROM telemetry_set WHERE day = $1";
-        let rows: Vec<(String, Vec<u8>)> = self.fetch(query, [day.into()]).await?;
+async fn damaged_fields(transaction: &mut Transaction, day: Day) -> sqlx::Result<BTreeSet<String>> {
+    let query = "SELECT field, installations FROM telemetry_set WHERE day = $1";
+    let rows: Vec<(String, Vec<u8>)> = transaction.fetch(query, [day.into()]).await?;
 
-        Ok(rows.into_iter().filter(|(_, bytes)| StoredSet::read(bytes).is_none()).map(|(field, _)| field).collect())
+    Ok(rows.into_iter().filter(|(_, bytes)| StoredSet::read(bytes).is_none()).map(|(field, _)| field).collect())
+}
+
+/// Removes the damaged sets of a day that can be repaired, and marks the day if it has to be counted for that.
+async fn remove_sets(transaction: &mut Transaction, day: Day, damaged: &DamagedDay) -> sqlx::Result<()> {
+    transaction.delete_deltas(day).await?;
+    if damaged.fields.iter().all(|field| field.starts_with(CHANGES)) {
+        return Ok(());
     }
 
-    /// Removes the damaged sets of a day that can be repaired, and marks the day if it has to be counted for that.
-    async fn remove_sets(&mut self, day: Day, damaged: &DamagedDay) -> sqlx::Result<()> {
-        let delete_changes = "DELETE FROM telemetry_set WHERE day = $1 AND SUBSTR(field, 1, 2) = $2";
-        self.execute(delete_changes, [day.into(), CHANGES.into()]).await?;
-        if damaged.fields.iter().all(|field| field.starts_with(CHANGES)) {
-            return Ok(());
+    if damaged.is_open {
+        // All sets go. Until the count, a filter would take a missing one for an empty one.
+        transaction.replace_sets(day, &Sets::default()).await?;
+    } else {
+        for field in &damaged.fields {
+            let delete = "DELETE FROM telemetry_set WHERE day = $1 AND field = $2";
+            transaction.execute(delete, [day.into(), field.into()]).await?;
         }
-
-        if damaged.is_open {
-            // All sets go. Until the count, a filter would take a missing one for an empty one.
-            self.replace_sets(day, &Sets::default()).await?;
-        } else {
-            for field in &damaged.fields {
-                let delete = "DELETE FROM telemetry_set WHERE day = $1 AND field = $2";
-                self.execute(delete, [day.into(), field.into()]).await?;
-            }
-        }
-        self.note_changes([day]).await
     }
+    transaction.note_changes([day]).await
 }

@@ -9,7 +9,7 @@ use sqlx::AssertSqlSafe;
 use super::counts::DAYS;
 use super::day_states::WEEK;
 use crate::store::database::driver::Transaction;
-use crate::store::row::read_by_name;
+use crate::store::database::statement::read_by_name;
 use crate::store::sets::{ALL, NEW, STAYED};
 use crate::values::day::Day;
 
@@ -30,11 +30,6 @@ pub(crate) struct Turnover {
 /// weeks.
 ///
 /// An installation stayed 4 weeks if it reported in its fifth week, so this is the last day of that week.
-pub(crate) fn stay_day(new_on: Day, weeks: i64) -> Day {
-    new_on + days_until_stay(weeks)
-}
-
-/// How many days after an installation was new its [`stay_day`] is.
 pub(crate) fn days_until_stay(weeks: i64) -> i64 {
     (weeks + 1) * WEEK - 1
 }
@@ -81,7 +76,7 @@ impl Totals<'_> {
         let mut stayed = BTreeMap::new();
         for weeks in STAY_WEEKS {
             if let Some(new) = new
-                && let Some(count) = self.get(stay_day(day, weeks), STAYED, &weeks.to_string())
+                && let Some(count) = self.get(day + days_until_stay(weeks), STAYED, &weeks.to_string())
             {
                 // An import can make more installations new on a day whose counts no longer change.
                 stayed.insert(weeks, count.min(new));

@@ -22,11 +22,9 @@ use std::ops::RangeInclusive;
 
 use croaring::Bitmap;
 
-use super::field_rules::FieldRules;
 use crate::store::database::driver::Transaction;
-use crate::store::sets::integer_overflows::overflows;
 use crate::store::sets::numbers::Numbers;
-use crate::store::sets::{ACTIVE, ALL, CHANGES, Sets, digits_of};
+use crate::store::sets::{CHANGES, Sets, digits_of};
 use crate::values::day::Day;
 use crate::values::ranges::Scale;
 
@@ -83,33 +81,6 @@ impl Transaction {
         let rows: Vec<(Day, String)> = self.fetch(query, parameters).await?;
         rows.into_iter().map(|(day, amount)| Ok((day, read_amount(&amount)?))).collect()
     }
-
-    /// Works out the sums of a day, as they are stored among its changes. `sets` has all its sets except the digits.
-    pub(super) async fn work_out_sums(&mut self, day: Day, sets: &Sets, rules: &FieldRules) -> sqlx::Result<Sets> {
-        let reported = sets.holders(ALL);
-        let counted = &*reported & &*sets.holders(ACTIVE);
-
-        let mut sums = Sets::default();
-        for path in sets.fields() {
-            let Some(scale) = rules.scale_of_counter(path) else { continue };
-            let mut numbers = self.sets(day, &[path, &digits_of(path)]).await?;
-            let overflows = overflows(&Numbers::new(&numbers, path, scale), &reported);
-            let in_amount = &counted - &overflows;
-            let others = &*reported - &in_amount;
-            let amount = Numbers::new(&numbers, path, scale).sum(&in_amount);
-
-            numbers.retain(|_, holders| {
-                *holders &= &others;
-                !holders.is_empty()
-            });
-            sums.merge(numbers);
-            sums.add(&amount_of(path), &amount.to_string(), others);
-            if !overflows.is_empty() {
-                sums.add(&overflows_of(path), "", overflows);
-            }
-        }
-        Ok(sums.renamed(|field| format!("{SUMS}{field}")))
-    }
 }
 
 fn read_amount(value: &str) -> sqlx::Result<f64> {
@@ -117,11 +88,11 @@ fn read_amount(value: &str) -> sqlx::Result<f64> {
 }
 
 /// The field of a set whose value is the amount of a counter, and which has the installations that the amount lacks.
-fn amount_of(path: &str) -> String {
+pub(crate) fn amount_of(path: &str) -> String {
     format!(".amount.{path}")
 }
 
 /// The field of the set with the installations whose number is an overflow. Most days have none.
-fn overflows_of(path: &str) -> String {
+pub(crate) fn overflows_of(path: &str) -> String {
     format!(".overflows.{path}")
 }

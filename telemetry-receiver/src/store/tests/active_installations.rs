@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::support::{Headline, TestStore, daily, day, report};
+use crate::store::rollup;
 use crate::store::sets::ACTIVE;
 
 #[tokio::test]
@@ -153,7 +154,7 @@ async fn progress_tells_how_many_days_are_left() {
     store.add(daily(1..=1, 1..=3)).await;
 
     let mut progress = Vec::new();
-    store.count_days_since(day(4), day(1), &mut |day, left| progress.push((day, left))).await.unwrap();
+    rollup::run_with_progress(&store, day(4), day(1), &mut |day, left| progress.push((day, left))).await.unwrap();
 
     assert_eq!(progress, [(day(1), 3), (day(2), 2), (day(3), 1)]);
 }

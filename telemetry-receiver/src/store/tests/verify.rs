@@ -1,6 +1,7 @@
 //! What `verify` finds, and what it must not.
 
 use super::support::{Headline, TestStore, daily, day};
+use crate::store::maintenance::verify;
 
 /// Lets a further report of this day arrive whenever a count has written a day.
 async fn let_reports_arrive_during_counts(store: &TestStore, on: i64) {
@@ -31,11 +32,11 @@ async fn each_wrong_count_and_set_is_found_and_corrected() {
     ] {
         assert_eq!(store.execute(&format!("{damage} AND day = {}", day(3).0)).await, 1, "{damage}");
 
-        let differences = store.verify(day(6)).await.unwrap().differences;
+        let differences = verify::run(&store, day(6)).await.unwrap().differences;
         assert!(!differences.is_empty(), "{damage}");
         assert!(differences.iter().all(|name| name.starts_with("2027-01-03")), "{damage}: {differences:?}");
 
-        assert_eq!(store.verify(day(6)).await.unwrap().differences, [""; 0], "{damage}");
+        assert_eq!(verify::run(&store, day(6)).await.unwrap().differences, [""; 0], "{damage}");
     }
 }
 
@@ -45,7 +46,7 @@ async fn reports_that_arrive_on_the_first_day_are_no_mistake() {
     store.add(daily(1..=5, [1])).await;
     let_reports_arrive_during_counts(&store, 1).await;
 
-    let verified = store.verify(day(1)).await.unwrap();
+    let verified = verify::run(&store, day(1)).await.unwrap();
 
     assert_eq!(verified.differences, [""; 0]);
     assert_eq!(store.headline(1).await, Some(Headline { reported: 6, first_time: 0, active: 6 }));
@@ -57,5 +58,5 @@ async fn reports_of_yesterday_that_are_still_on_their_way_are_no_mistake() {
     store.add(daily(1..=5, 1..=3)).await;
     let_reports_arrive_during_counts(&store, 3).await;
 
-    assert_eq!(store.verify(day(4)).await.unwrap().differences, [""; 0]);
+    assert_eq!(verify::run(&store, day(4)).await.unwrap().differences, [""; 0]);
 }

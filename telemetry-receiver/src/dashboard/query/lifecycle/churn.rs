@@ -6,8 +6,10 @@
 use croaring::Bitmap;
 
 use crate::catalogue::filter::Condition;
+use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::segment::Group;
+use crate::dashboard::query::segment::comparison::Comparison;
 use crate::store::sets::{ACTIVE, Sets, persistent};
 use crate::values::day::Day;
 
@@ -62,6 +64,26 @@ impl Movement {
             no_longer_matching: left.cardinality() - gone.cardinality(),
             unrecognised_at_start: at_start.unrecognised(),
         }))
+    }
+}
+
+/// How many installations are new since the start, of those that have a persistent identifier.
+#[derive(Clone, Copy)]
+pub(crate) struct Newcomers {
+    pub(crate) selected: Share,
+    pub(crate) everybody: Share,
+}
+
+impl Newcomers {
+    pub(crate) async fn read(query: &Query<'_>, comparison: &Comparison) -> sqlx::Result<Option<Self>> {
+        let Some(start) = query.history_start else { return Ok(None) };
+        let newcomers = query.newcomers_after(start).await?;
+
+        let share = |group: &Group| {
+            Some(Share { count: group.members()?.installations.and_cardinality(&newcomers), of: group.recognised() })
+        };
+        let shares = share(&comparison.selected).zip(share(&comparison.everybody));
+        Ok(shares.map(|(selected, everybody)| Self { selected, everybody }))
     }
 }
 

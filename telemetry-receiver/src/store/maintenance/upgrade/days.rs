@@ -10,9 +10,10 @@ use croaring::Bitmap;
 
 use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
-use crate::store::row::read_by_name;
-use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets, StoredSet};
+use crate::store::database::statement::read_by_name;
+use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets};
 use crate::store::tables::day_states::{Calendar, Counted, DayState, WEEK, week_before, with_week_after};
+use crate::store::tables::sets::StoredSet;
 use crate::values::day::Day;
 
 /// The most installations that are read with one statement, which has a time limit.
@@ -33,112 +34,107 @@ struct OldSet {
 }
 read_by_name!(OldSet { field, value, installations });
 
-impl LockedStore {
-    /// Writes the sets that counting starts from, one day at a time. Returns the rows for `telemetry_day`.
-    pub(super) async fn convert_days(&self, today: Day) -> sqlx::Result<BTreeMap<Day, DayState>> {
-        let calendar = self.snapshot().await?.calendar().await?;
-        let first_with_reports = calendar.reported.keys().next().copied().unwrap_or(today);
-        let mut days = BTreeMap::new();
+/// Writes the sets that counting starts from, one day at a time. Returns the rows for `telemetry_day`.
+pub(super) async fn convert_days(store: &LockedStore, today: Day) -> sqlx::Result<BTreeMap<Day, DayState>> {
+    let calendar = store.snapshot().await?.calendar().await?;
+    let first_with_reports = calendar.reported.keys().next().copied().unwrap_or(today);
+    let mut days = BTreeMap::new();
 
-        for day in self.days_that_keep_their_sets(&calendar, first_with_reports, today).await? {
-            let sets = self.snapshot().await?.old_sets(day).await?;
-            self.write_converted_sets(day, &sets).await?;
-            days.insert(day, DayState { counted: Some(Counted::WITHOUT_REPORTS), kept: None });
-        }
-
-        for day in days_to_count(&calendar, today) {
-            days.entry(day).or_insert(DayState { counted: None, kept: Some(day) });
-        }
-
-        let first_with_sets = days.keys().next().copied().unwrap_or(first_with_reports);
-        for (day, installations) in self.earlier_installations(first_with_sets).await? {
-            let mut sets = Sets::default();
-            sets.add(ALL, "", installations);
-            self.write_converted_sets(day, &sets).await?;
-        }
-        Ok(days)
+    for day in days_that_keep_their_sets(store, &calendar, first_with_reports, today).await? {
+        let sets = old_sets(&mut store.snapshot().await?, day).await?;
+        write_converted_sets(store, day, &sets).await?;
+        days.insert(day, DayState { counted: Some(Counted::WITHOUT_REPORTS), kept: None });
     }
 
-    /// Opens the days again that an earlier upgrade has closed by mistake.
-    ///
-    /// Release 8857a919 gave no row in `telemetry_day` to the day of its upgrade. If the release before it had already
-    /// counted that day, it looked like a day whose reports are deleted, and kept the counts of its first hours.
-    pub(super) async fn reopen_frozen_days(&self) -> sqlx::Result<()> {
-        let calendar = self.snapshot().await?.calendar().await?;
-        let is_frozen = |day: &Day| calendar.is_closed(*day) && !calendar.days.contains_key(day);
+    for day in days_to_count(&calendar, today) {
+        days.entry(day).or_insert(DayState { counted: None, kept: Some(day) });
+    }
 
-        for day in calendar.reported.keys().copied().filter(is_frozen) {
-            // Without the sets of the week before, the old counts are the best that there is.
-            if !week_before(day).all(|earlier| calendar.is_known(earlier)) {
-                continue;
-            }
+    let first_with_sets = days.keys().next().copied().unwrap_or(first_with_reports);
+    for (day, installations) in earlier_installations(store, first_with_sets).await? {
+        let mut sets = Sets::default();
+        sets.add(ALL, "", installations);
+        write_converted_sets(store, day, &sets).await?;
+    }
+    Ok(days)
+}
 
-            // A wrong clock can put a few reports on a day whose reports are deleted. They must not replace its counts.
-            let query = "SELECT COUNT(*) FROM telemetry_report WHERE day = $1";
-            let stored: Vec<i64> = self.snapshot().await?.fetch_column(query, [day.into()]).await?;
-            if stored.first() < calendar.counted.get(&day) {
-                continue;
-            }
+/// Opens the days again that an earlier upgrade has closed by mistake.
+///
+/// Release 8857a919 gave no row in `telemetry_day` to the day of its upgrade. If the release before it had already
+/// counted that day, it looked like a day whose reports are deleted, and kept the counts of its first hours.
+pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> {
+    let calendar = store.snapshot().await?.calendar().await?;
+    let is_frozen = |day: &Day| calendar.is_closed(*day) && !calendar.days.contains_key(day);
 
-            let mut transaction = self.begin().await?;
-            transaction.write_days([(day, DayState { counted: None, kept: Some(day) })].into_iter()).await?;
-            transaction.note_changes([day]).await?;
-            transaction.commit().await?;
+    for day in calendar.reported.keys().copied().filter(is_frozen) {
+        // Without the sets of the week before, the old counts are the best that there is.
+        if !week_before(day).all(|earlier| calendar.is_known(earlier)) {
+            continue;
         }
-        Ok(())
+
+        // A wrong clock can put a few reports on a day whose reports are deleted. They must not replace its counts.
+        let query = "SELECT COUNT(*) FROM telemetry_report WHERE day = $1";
+        let stored: Vec<i64> = store.snapshot().await?.fetch_column(query, [day.into()]).await?;
+        if stored.first() < calendar.counted.get(&day) {
+            continue;
+        }
+
+        let mut transaction = store.begin().await?;
+        transaction.write_days([(day, DayState { counted: None, kept: Some(day) })].into_iter()).await?;
+        transaction.note_changes([day]).await?;
+        transaction.commit().await?;
     }
+    Ok(())
+}
 
-    /// The days whose old sets are converted, because they are not counted again from their reports.
-    async fn days_that_keep_their_sets(
-        &self,
-        calendar: &Calendar,
-        first_with_reports: Day,
-        today: Day,
-    ) -> sqlx::Result<BTreeSet<Day>> {
-        // The set without a field has the installations that were absent. It is there even if it is empty.
-        let query = "SELECT day FROM telemetry_fleet AS fleet WHERE EXISTS (SELECT 1 FROM installation_set AS sets
-            WHERE sets.day = fleet.day AND sets.sets = fleet.sets AND sets.field = '' AND sets.value = '')";
-        let mut days: BTreeSet<Day> = self.snapshot().await?.fetch_column(query, []).await?.into_iter().collect();
+/// The days whose old sets are converted, because they are not counted again from their reports.
+async fn days_that_keep_their_sets(
+    store: &LockedStore,
+    calendar: &Calendar,
+    first_with_reports: Day,
+    today: Day,
+) -> sqlx::Result<BTreeSet<Day>> {
+    // The set without a field has the installations that were absent. It is there even if it is empty.
+    let query = "SELECT day FROM telemetry_fleet AS fleet WHERE EXISTS (SELECT 1 FROM installation_set AS sets
+        WHERE sets.day = fleet.day AND sets.sets = fleet.sets AND sets.field = '' AND sets.value = '')";
+    let mut days: BTreeSet<Day> = store.snapshot().await?.fetch_column(query, []).await?.into_iter().collect();
 
-        let lacks_sets = |day| calendar.counted.contains_key(&day) && !days.contains(&day);
-        let first_to_count = if week_before(first_with_reports).any(lacks_sets) {
-            first_with_reports + WEEK
-        } else {
-            first_with_reports
-        };
+    let lacks_sets = |day| calendar.counted.contains_key(&day) && !days.contains(&day);
+    let first_to_count =
+        if week_before(first_with_reports).any(lacks_sets) { first_with_reports + WEEK } else { first_with_reports };
 
-        // Today gets more reports, so it has to be counted in any case.
-        days.retain(|day| *day < first_to_count.min(today));
-        Ok(days)
-    }
+    // Today gets more reports, so it has to be counted in any case.
+    days.retain(|day| *day < first_to_count.min(today));
+    Ok(days)
+}
 
-    /// Installations that reported before the first day with sets, by the days on which they are to appear in `.all`.
-    ///
-    /// Each appears on its first day, so that it is not new when it reports again. It also appears on the day before
-    /// the sets begin, because an installation counts from its second day on.
-    async fn earlier_installations(&self, first_with_sets: Day) -> sqlx::Result<BTreeMap<Day, Bitmap>> {
-        let query = "SELECT number, first_day FROM installation WHERE number > $1 ORDER BY number LIMIT $2";
-        let mut by_day = BTreeMap::<Day, Bitmap>::new();
-        let mut last_number = -1;
-        loop {
-            let parameters = [last_number.into(), INSTALLATIONS_AT_ONCE.into()];
-            let installations: Vec<Installation> = self.snapshot().await?.fetch(query, parameters).await?;
-            let Some(last) = installations.last() else { return Ok(by_day) };
-            last_number = last.number;
+/// Installations that reported before the first day with sets, by the days on which they are to appear in `.all`.
+///
+/// Each appears on its first day, so that it is not new when it reports again. It also appears on the day before
+/// the sets begin, because an installation counts from its second day on.
+async fn earlier_installations(store: &LockedStore, first_with_sets: Day) -> sqlx::Result<BTreeMap<Day, Bitmap>> {
+    let query = "SELECT number, first_day FROM installation WHERE number > $1 ORDER BY number LIMIT $2";
+    let mut by_day = BTreeMap::<Day, Bitmap>::new();
+    let mut last_number = -1;
+    loop {
+        let parameters = [last_number.into(), INSTALLATIONS_AT_ONCE.into()];
+        let installations: Vec<Installation> = store.snapshot().await?.fetch(query, parameters).await?;
+        let Some(last) = installations.last() else { return Ok(by_day) };
+        last_number = last.number;
 
-            for installation in installations.iter().filter(|installation| installation.first_day < first_with_sets) {
-                let number = u32::try_from(installation.number).map_err(|cause| sqlx::Error::Decode(cause.into()))?;
-                by_day.entry(installation.first_day).or_default().add(number);
-                by_day.entry(first_with_sets - 1).or_default().add(number);
-            }
+        for installation in installations.iter().filter(|installation| installation.first_day < first_with_sets) {
+            let number = u32::try_from(installation.number).map_err(|cause| sqlx::Error::Decode(cause.into()))?;
+            by_day.entry(installation.first_day).or_default().add(number);
+            by_day.entry(first_with_sets - 1).or_default().add(number);
         }
     }
+}
 
-    async fn write_converted_sets(&self, day: Day, sets: &Sets) -> sqlx::Result<()> {
-        let mut transaction = self.begin().await?;
-        transaction.replace_sets(day, sets).await?;
-        transaction.commit().await
-    }
+async fn write_converted_sets(store: &LockedStore, day: Day, sets: &Sets) -> sqlx::Result<()> {
+    let mut transaction = store.begin().await?;
+    transaction.replace_sets(day, sets).await?;
+    transaction.commit().await
 }
 
 /// The days with reports, and the week after each, on which its installations still count.
@@ -153,35 +149,33 @@ fn days_to_count(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
     days
 }
 
-impl Transaction {
-    /// Reads the sets of a day as an earlier release stored them.
-    ///
-    /// It had two sets for each value: the installations that reported it on the day, and those that were absent and
-    /// had it from an earlier day. Each kind has a table that says which of its versions is the valid one.
-    async fn old_sets(&mut self, day: Day) -> sqlx::Result<Sets> {
-        let reported = "SELECT field, value, installations FROM installation_set WHERE day = $1
-            AND sets = (SELECT sets FROM counted_day WHERE day = $1)";
-        let absent = "SELECT field, value, installations FROM installation_set WHERE day = $1
-            AND sets = (SELECT sets FROM telemetry_fleet WHERE day = $1)";
+/// Reads the sets of a day as an earlier release stored them.
+///
+/// It had two sets for each value: the installations that reported it on the day, and those that were absent and
+/// had it from an earlier day. Each kind has a table that says which of its versions is the valid one.
+async fn old_sets(transaction: &mut Transaction, day: Day) -> sqlx::Result<Sets> {
+    let reported = "SELECT field, value, installations FROM installation_set WHERE day = $1
+        AND sets = (SELECT sets FROM counted_day WHERE day = $1)";
+    let absent = "SELECT field, value, installations FROM installation_set WHERE day = $1
+        AND sets = (SELECT sets FROM telemetry_fleet WHERE day = $1)";
 
-        let mut sets = Sets::default();
-        for (query, field_of_whole_kind) in [(reported, ALL), (absent, ACTIVE)] {
-            for old in self.fetch::<OldSet>(query, [day.into()]).await? {
-                let field = match old.field.as_str() {
-                    "" => field_of_whole_kind,
-                    "." => RELEASE,
-                    ".." => FIRST,
-                    // These are sets for pairs of values, which nothing reads today.
-                    field if field.starts_with('.') => continue,
-                    field => field,
-                };
-                sets.add(field, &old.value, old.installations.0);
-            }
+    let mut sets = Sets::default();
+    for (query, field_of_whole_kind) in [(reported, ALL), (absent, ACTIVE)] {
+        for old in transaction.fetch::<OldSet>(query, [day.into()]).await? {
+            let field = match old.field.as_str() {
+                "" => field_of_whole_kind,
+                "." => RELEASE,
+                ".." => FIRST,
+                // These are sets for pairs of values, which nothing reads today.
+                field if field.starts_with('.') => continue,
+                field => field,
+            };
+            sets.add(field, &old.value, old.installations.0);
         }
-
-        // So far, `.active` has only the absent installations.
-        let returning = &*sets.holders(ALL) - &*sets.holders(FIRST);
-        sets.add(ACTIVE, "", returning);
-        Ok(sets)
     }
+
+    // So far, `.active` has only the absent installations.
+    let returning = &*sets.holders(ALL) - &*sets.holders(FIRST);
+    sets.add(ACTIVE, "", returning);
+    Ok(sets)
 }

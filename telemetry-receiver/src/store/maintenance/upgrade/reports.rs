@@ -21,9 +21,8 @@ use sqlx::AssertSqlSafe;
 
 use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
-use crate::store::database::statement::Value;
+use crate::store::database::statement::{Value, read_by_name};
 use crate::store::maintenance::backfill::UNKNOWN_TIME;
-use crate::store::row::read_by_name;
 use crate::store::tables::reports::{COLUMNS, NewReport, non_empty};
 use crate::values::day::Day;
 
@@ -80,133 +79,129 @@ struct RowSize {
 }
 read_by_name!(RowSize { installation, node, reports });
 
-impl LockedStore {
-    /// Moves the old reports of this day and all later ones.
-    pub(super) async fn move_reports_since(&self, first: Day) -> sqlx::Result<()> {
-        let mut before = Day::MAX;
-        while let Some(day) = self.newest_old_day(before).await?.filter(|day| *day >= first) {
-            // The keys go first: after an interruption, only its reports tell that a day is unfinished.
-            self.move_keys_without_node(day).await?;
-            self.move_nodes(day).await?;
-            before = day;
-        }
-        Ok(())
+/// Moves the old reports of this day and all later ones.
+pub(super) async fn move_reports_since(store: &LockedStore, first: Day) -> sqlx::Result<()> {
+    let mut before = Day::MAX;
+    while let Some(day) = newest_old_day(store, before).await?.filter(|day| *day >= first) {
+        // The keys go first: after an interruption, only its reports tell that a day is unfinished.
+        move_keys_without_node(store, day).await?;
+        move_nodes(store, day).await?;
+        before = day;
     }
+    Ok(())
+}
 
-    async fn newest_old_day(&self, before: Day) -> sqlx::Result<Option<Day>> {
-        let query = "SELECT MAX(day) FROM (SELECT MAX(day) AS day FROM old_report WHERE day < $1
-            UNION ALL SELECT MAX(day) FROM old_inbox WHERE day < $1) AS days";
-        let newest: Vec<Option<Day>> = self.snapshot().await?.fetch_column(query, [before.into()]).await?;
-        Ok(newest.into_iter().flatten().next())
-    }
+async fn newest_old_day(store: &LockedStore, before: Day) -> sqlx::Result<Option<Day>> {
+    let query = "SELECT MAX(day) FROM (SELECT MAX(day) AS day FROM old_report WHERE day < $1
+        UNION ALL SELECT MAX(day) FROM old_inbox WHERE day < $1) AS days";
+    let newest: Vec<Option<Day>> = store.snapshot().await?.fetch_column(query, [before.into()]).await?;
+    Ok(newest.into_iter().flatten().next())
+}
 
-    /// Keeps the keys that name no node, so that a repeated report is still recognised.
-    ///
-    /// The first releases stored nothing but the key, and later ones cleared the rest when a report was erased. Each
-    /// becomes a row like that of an erased report, which is never counted.
-    async fn move_keys_without_node(&self, day: Day) -> sqlx::Result<()> {
-        loop {
-            let mut transaction = self.begin().await?;
-            let query = "SELECT key FROM receipt WHERE day = $1 AND installation IS NULL LIMIT $2";
-            let keys: Vec<String> = transaction.fetch_column(query, [day.into(), BATCH.into()]).await?;
-            if keys.is_empty() {
-                return Ok(());
-            }
-
-            let delete = "DELETE FROM receipt WHERE key IN ({rows})";
-            transaction.execute_rows(delete, keys.iter().map(|key| [key.into()])).await?;
-
-            let only_key = |key| NewReport { key, day, fields: NO_FIELDS.to_owned(), ..NewReport::default() };
-            let rows: Vec<_> = keys.into_iter().map(only_key).collect();
-            transaction.write_moved_reports(&rows).await?;
-            transaction.commit().await?;
+/// Keeps the keys that name no node, so that a repeated report is still recognised.
+///
+/// The first releases stored nothing but the key, and later ones cleared the rest when a report was erased. Each
+/// becomes a row like that of an erased report, which is never counted.
+async fn move_keys_without_node(store: &LockedStore, day: Day) -> sqlx::Result<()> {
+    loop {
+        let mut transaction = store.begin().await?;
+        let query = "SELECT key FROM receipt WHERE day = $1 AND installation IS NULL LIMIT $2";
+        let keys: Vec<String> = transaction.fetch_column(query, [day.into(), BATCH.into()]).await?;
+        if keys.is_empty() {
+            return Ok(());
         }
-    }
 
-    async fn move_nodes(&self, day: Day) -> sqlx::Result<()> {
-        let mut start = NodeName::default();
-        loop {
-            let mut transaction = self.begin().await?;
-            let Some(batch) = transaction.next_batch(day, start).await? else { return Ok(()) };
+        let delete = "DELETE FROM receipt WHERE key IN ({rows})";
+        transaction.execute_rows(delete, keys.iter().map(|key| [key.into()])).await?;
 
-            let old_reports = transaction.old_reports(&batch).await?;
-            let receipts = transaction.receipts(&batch).await?;
-            transaction.write_moved_reports(&convert(day, old_reports, receipts)).await?;
-
-            for table in ["old_report", "old_inbox", "receipt"] {
-                let delete = format!("DELETE FROM {table} WHERE {}", batch.condition());
-                transaction.execute(AssertSqlSafe(delete), batch.parameters()).await?;
-            }
-            transaction.commit().await?;
-            start = batch.end;
-        }
+        let only_key = |key| NewReport { key, day, fields: NO_FIELDS.to_owned(), ..NewReport::default() };
+        let rows: Vec<_> = keys.into_iter().map(only_key).collect();
+        write_moved_reports(&mut transaction, &rows).await?;
+        transaction.commit().await?;
     }
 }
 
-impl Transaction {
-    /// The nodes from `start` on that have [`BATCH`] reports together. `None` if the day has no more.
-    async fn next_batch(&mut self, day: Day, start: NodeName) -> sqlx::Result<Option<Batch>> {
-        let mut reports_by_node = BTreeMap::<NodeName, i64>::new();
-        for (table, reports) in [("old_report", "reports"), ("old_inbox", "CAST(1 AS BIGINT)")] {
-            let query = format!(
-                "SELECT installation, node, {reports} AS reports FROM {table}
-                WHERE day = $1 AND (installation, node) >= ($2, $3) ORDER BY installation, node LIMIT $4"
-            );
-            let parameters = [day.into(), (&start.installation).into(), (&start.node).into(), BATCH.into()];
-            let rows: Vec<RowSize> = self.fetch(AssertSqlSafe(query), parameters).await?;
-            for RowSize { installation, node, reports } in rows {
-                *reports_by_node.entry(NodeName { installation, node }).or_default() += reports;
-            }
+async fn move_nodes(store: &LockedStore, day: Day) -> sqlx::Result<()> {
+    let mut start = NodeName::default();
+    loop {
+        let mut transaction = store.begin().await?;
+        let Some(batch) = next_batch(&mut transaction, day, start).await? else { return Ok(()) };
+
+        let old_reports = read_old_reports(&mut transaction, &batch).await?;
+        let receipts = receipts(&mut transaction, &batch).await?;
+        write_moved_reports(&mut transaction, &convert(day, old_reports, receipts)).await?;
+
+        for table in ["old_report", "old_inbox", "receipt"] {
+            let delete = format!("DELETE FROM {table} WHERE {}", batch.condition());
+            transaction.execute(AssertSqlSafe(delete), batch.parameters()).await?;
         }
+        transaction.commit().await?;
+        start = batch.end;
+    }
+}
 
-        let mut last = None;
-        let mut total = 0;
-        for (name, reports) in reports_by_node {
-            last = Some(name);
-            total += reports;
-            if total >= BATCH {
-                break;
-            }
+/// The nodes from `start` on that have [`BATCH`] reports together. `None` if the day has no more.
+async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) -> sqlx::Result<Option<Batch>> {
+    let mut reports_by_node = BTreeMap::<NodeName, i64>::new();
+    for (table, reports) in [("old_report", "reports"), ("old_inbox", "CAST(1 AS BIGINT)")] {
+        let query = format!(
+            "SELECT installation, node, {reports} AS reports FROM {table}
+            WHERE day = $1 AND (installation, node) >= ($2, $3) ORDER BY installation, node LIMIT $4"
+        );
+        let parameters = [day.into(), (&start.installation).into(), (&start.node).into(), BATCH.into()];
+        let rows: Vec<RowSize> = transaction.fetch(AssertSqlSafe(query), parameters).await?;
+        for RowSize { installation, node, reports } in rows {
+            *reports_by_node.entry(NodeName { installation, node }).or_default() += reports;
         }
-
-        // In `receipt`, a space and the name of the database that a key was copied from can follow the node.
-        // `!` sorts after that space, and before the next node.
-        let after = |last: NodeName| NodeName { node: format!("{}!", last.node), ..last };
-        Ok(last.map(|last| Batch { day, start, end: after(last) }))
     }
 
-    /// The reports of a batch, the oldest of each node first.
-    async fn old_reports(&mut self, batch: &Batch) -> sqlx::Result<Vec<OldReport>> {
-        let columns = "installation, node, received, COALESCE(cluster, '') AS cluster, release, dropped, fields";
-        let condition = batch.condition();
-        let query = format!(
-            "SELECT {columns}, reports, 0 AS number FROM old_report WHERE {condition}
-            UNION ALL SELECT {columns}, 1, number FROM old_inbox WHERE {condition}
-            ORDER BY received, number"
-        );
-        self.fetch(AssertSqlSafe(query), batch.parameters()).await
+    let mut last = None;
+    let mut total = 0;
+    for (name, reports) in reports_by_node {
+        last = Some(name);
+        total += reports;
+        if total >= BATCH {
+            break;
+        }
     }
 
-    async fn receipts(&mut self, batch: &Batch) -> sqlx::Result<Vec<Receipt>> {
-        let query = format!(
-            "SELECT installation, SUBSTR(node, 1, 32) AS node, key, COALESCE(content, '') AS content, dropped
-            FROM receipt WHERE {}",
-            batch.condition()
-        );
-        self.fetch(AssertSqlSafe(query), batch.parameters()).await
-    }
+    // In `receipt`, a space and the name of the database that a key was copied from can follow the node.
+    // `!` sorts after that space, and before the next node.
+    let after = |last: NodeName| NodeName { node: format!("{}!", last.node), ..last };
+    Ok(last.map(|last| Batch { day, start, end: after(last) }))
+}
 
-    /// Writes moved reports into today's table. A sender may have repeated one of them since the upgrade began. The old
-    /// row replaces that copy, because it has the right day.
-    async fn write_moved_reports(&mut self, reports: &[NewReport]) -> sqlx::Result<()> {
-        let upsert = format!(
-            "INSERT INTO telemetry_report ({COLUMNS}) {{rows}}
-            ON CONFLICT (key) DO UPDATE SET content = excluded.content, day = excluded.day,
-                received = excluded.received, installation = excluded.installation, cluster = excluded.cluster,
-                node = excluded.node, release = excluded.release, dropped = excluded.dropped, fields = excluded.fields"
-        );
-        self.execute_rows(&upsert, reports.iter().map(NewReport::columns)).await.map(drop)
-    }
+/// The reports of a batch, the oldest of each node first.
+async fn read_old_reports(transaction: &mut Transaction, batch: &Batch) -> sqlx::Result<Vec<OldReport>> {
+    let columns = "installation, node, received, COALESCE(cluster, '') AS cluster, release, dropped, fields";
+    let condition = batch.condition();
+    let query = format!(
+        "SELECT {columns}, reports, 0 AS number FROM old_report WHERE {condition}
+        UNION ALL SELECT {columns}, 1, number FROM old_inbox WHERE {condition}
+        ORDER BY received, number"
+    );
+    transaction.fetch(AssertSqlSafe(query), batch.parameters()).await
+}
+
+async fn receipts(transaction: &mut Transaction, batch: &Batch) -> sqlx::Result<Vec<Receipt>> {
+    let query = format!(
+        "SELECT installation, SUBSTR(node, 1, 32) AS node, key, COALESCE(content, '') AS content, dropped
+        FROM receipt WHERE {}",
+        batch.condition()
+    );
+    transaction.fetch(AssertSqlSafe(query), batch.parameters()).await
+}
+
+/// Writes moved reports into today's table. A sender may have repeated one of them since the upgrade began. The old
+/// row replaces that copy, because it has the right day.
+async fn write_moved_reports(transaction: &mut Transaction, reports: &[NewReport]) -> sqlx::Result<()> {
+    let upsert = format!(
+        "INSERT INTO telemetry_report ({COLUMNS}) {{rows}}
+        ON CONFLICT (key) DO UPDATE SET content = excluded.content, day = excluded.day,
+            received = excluded.received, installation = excluded.installation, cluster = excluded.cluster,
+            node = excluded.node, release = excluded.release, dropped = excluded.dropped, fields = excluded.fields"
+    );
+    transaction.execute_rows(&upsert, reports.iter().map(NewReport::columns)).await.map(drop)
 }
 
 impl Batch {

@@ -9,8 +9,13 @@ use serde_json::json;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqlitePool};
 use tempfile::TempDir;
 
+use super::reports::move_reports_since;
 use crate::store::database::lock::LockedStore;
 use crate::store::database::{Location, Store};
+use crate::store::maintenance::backfill::{self, known_day};
+use crate::store::maintenance::erase::reports_of;
+use crate::store::maintenance::{self, retention, verify};
+use crate::store::rollup;
 use crate::store::sets::ALL;
 use crate::store::tables::reports::NewReport;
 use crate::values::day::Day;
@@ -116,10 +121,10 @@ async fn reports_of_an_earlier_release_move_while_others_arrive() {
     store.close().await;
 
     let store = archive.open().await;
-    store.move_reports().await.unwrap();
+    super::finish(&store).await.unwrap();
     assert!(!store.has_old_reports().await.unwrap());
 
-    let verified = store.verify(TODAY).await.unwrap();
+    let verified = verify::run(&store, TODAY).await.unwrap();
     assert_eq!(verified.reports, 383 + 1);
     assert_eq!(verified.days, 20 + 1);
     assert_eq!(verified.differences, [""; 0]);
@@ -132,10 +137,10 @@ async fn the_store_is_upgrading_until_the_moved_days_are_counted() {
     let is_upgrading = async || store.snapshot().await.unwrap().is_upgrading().await.unwrap();
     assert!(is_upgrading().await);
 
-    store.move_reports().await.unwrap();
+    super::finish(&store).await.unwrap();
     assert!(is_upgrading().await);
 
-    store.count_days(TODAY).await.unwrap();
+    rollup::run(&store, TODAY).await.unwrap();
     assert!(!is_upgrading().await);
 }
 
@@ -152,8 +157,8 @@ async fn the_sets_of_days_without_reports_lead_to_the_same_counts() {
         let store = archive.open().await;
         let before = active_by_day(&store).await;
 
-        store.move_reports().await.unwrap();
-        store.count_days(TODAY).await.unwrap();
+        super::finish(&store).await.unwrap();
+        rollup::run(&store, TODAY).await.unwrap();
         assert_eq!(active_by_day(&store).await, before, "{change}");
     }
 }
@@ -172,7 +177,7 @@ async fn an_upgrade_can_be_interrupted_after_each_transaction() {
     whole.change(keep_few_days).await;
     interrupted.change(keep_few_days).await;
     let expected = whole.open().await;
-    expected.move_reports().await.unwrap();
+    super::finish(&expected).await.unwrap();
 
     let mut allowed_commits = 1;
     let mut interruptions = 0;
@@ -180,7 +185,7 @@ async fn an_upgrade_can_be_interrupted_after_each_transaction() {
         let store = interrupted.open().await;
         let before = progress(&store).await;
         allow_commits(&store, allowed_commits).await;
-        let result = store.move_reports().await;
+        let result = super::finish(&store).await;
         if result.is_ok() && store.setting("old tables").await.unwrap().is_none() {
             break store;
         }
@@ -250,7 +255,7 @@ async fn work_to_move(nodes: u32, installation: &str) -> u64 {
     });
     drop(connection);
 
-    store.move_reports_since(Day::EPOCH).await.unwrap();
+    move_reports_since(&store, Day::EPOCH).await.unwrap();
     assert_eq!(texts(&store, "SELECT key FROM telemetry_report WHERE key = node").await.len(), nodes as usize);
     work.load(Relaxed)
 }
@@ -261,7 +266,7 @@ async fn the_keys_of_erased_reports_stay_known() {
     let store = archive.open().await;
     let keys = texts(&store, "SELECT key FROM receipt ORDER BY key").await;
 
-    store.move_reports().await.unwrap();
+    super::finish(&store).await.unwrap();
     assert_eq!(texts(&store, "SELECT key FROM telemetry_report ORDER BY key").await, keys);
 }
 
@@ -296,14 +301,16 @@ async fn importing_known_reports_again_keeps_the_last_one_of_a_node() {
         );
         archive.change(&statements).await;
         let store = archive.open().await;
-        store.move_reports().await.unwrap();
+        super::finish(&store).await.unwrap();
 
-        let known = store.known_day(DAY).await.unwrap();
+        let known = known_day(&store, DAY).await.unwrap();
         let earlier = in_file(earlier_key, 3600, "25.1", "Debian");
         let later = in_file(later_key, 7200, "26.0", "Fedora");
-        store.complete(&[(&earlier, &known.standing(&earlier)), (&later, &known.standing(&later))]).await.unwrap();
+        backfill::run(&store, &[(&earlier, &known.standing(&earlier)), (&later, &known.standing(&later))])
+            .await
+            .unwrap();
 
-        let [node] = store.reports_of("i").await.unwrap().try_into().unwrap();
+        let [node] = reports_of(&store, "i").await.unwrap().try_into().unwrap();
         assert_eq!(node["fields"], json!({ "version": "26.0.0", "os": "Fedora" }), "{earlier_key} {stored}");
         let releases = texts(&store, "SELECT release FROM telemetry_report WHERE received = 7200").await;
         assert_eq!(releases, ["26.0"], "{earlier_key} {stored}");
@@ -331,7 +338,7 @@ async fn a_frozen_day_is_counted_again() {
     let store = archive.open().await;
     assert!(reported(&store, frozen).await < expected);
 
-    store.keep_up(TODAY, Day::EPOCH).await.unwrap();
+    maintenance::run(&store, TODAY, Day::EPOCH).await.unwrap();
     assert_eq!(reported(&store, frozen).await, expected);
 }
 
@@ -344,8 +351,8 @@ async fn a_frozen_day_without_the_sets_of_its_week_keeps_its_counts_and_loses_it
     let before = reported(&store, frozen).await;
 
     // Retention has reached the frozen day, and has deleted sets that only this day would need.
-    store.delete_before(frozen, TODAY).await.unwrap();
-    store.keep_up(TODAY, day("2026-12-11")).await.unwrap();
+    retention::delete_before(&store, frozen, TODAY).await.unwrap();
+    maintenance::run(&store, TODAY, day("2026-12-11")).await.unwrap();
 
     assert_eq!(reported(&store, frozen).await, before);
     let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
@@ -361,6 +368,6 @@ async fn a_stray_report_does_not_reopen_a_day_whose_reports_are_deleted() {
     let before = reported(&store, first_day).await;
 
     store.take(&[vec![report("sent with a wrong clock", first_day)]]).await.unwrap();
-    store.keep_up(TODAY, Day::EPOCH).await.unwrap();
+    maintenance::run(&store, TODAY, Day::EPOCH).await.unwrap();
     assert_eq!(reported(&store, first_day).await, before);
 }

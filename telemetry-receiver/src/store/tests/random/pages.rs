@@ -11,6 +11,7 @@ use super::model::{Names, persistent};
 use super::senders::COUNTERS;
 use super::visitor::Visitor;
 use crate::store::sets::ACTIVE;
+use crate::store::tests::support::DELETE_DELTAS;
 use crate::values::day::Day;
 
 /// Pages that follow installations from day to day, with filters that do so, too, and pages with stored sums.
@@ -196,7 +197,7 @@ impl Pages<'_> {
             with_changes.push((url, self.visitor.get(url).await));
         }
 
-        self.comparison.store.remove_changes().await.unwrap();
+        self.comparison.store.execute(DELETE_DELTAS).await;
         for (url, page) in with_changes {
             assert!(self.visitor.get(url).await == page, "{url} is different without the stored changes");
         }

@@ -1,0 +1,49 @@
+//! The tables from before migration 15, which exist until `maintenance::upgrade` has converted them.
+
+use sqlx::AssertSqlSafe;
+
+use super::Store;
+use super::driver::Transaction;
+
+/// The setting that exists until step 2 has ended. Migration 15 writes it.
+pub(crate) const UPGRADE_SETTING: &str = "update";
+
+pub(crate) struct OldTable {
+    pub(crate) name: &'static str,
+    /// The column by which SQLite deletes a batch.
+    pub(crate) column: &'static str,
+    pub(crate) rows_in_batch: u32,
+}
+
+pub(crate) const OLD_TABLES: [OldTable; 8] = [
+    OldTable { name: "old_report", column: "rowid", rows_in_batch: 2_000 },
+    OldTable { name: "old_inbox", column: "rowid", rows_in_batch: 2_000 },
+    OldTable { name: "receipt", column: "key", rows_in_batch: 2_000 },
+    OldTable { name: "installation", column: "rowid", rows_in_batch: 2_000 },
+    OldTable { name: "counted_day", column: "rowid", rows_in_batch: 2_000 },
+    // The set of a million installations has up to 128 KiB.
+    OldTable { name: "installation_set", column: "rowid", rows_in_batch: 200 },
+    OldTable { name: "telemetry_fleet", column: "rowid", rows_in_batch: 2_000 },
+    OldTable { name: "telemetry_active", column: "day", rows_in_batch: 2_000 },
+];
+
+impl Store {
+    /// Whether reports of an earlier release have to be moved before anything is counted.
+    pub(crate) async fn has_old_reports(&self) -> sqlx::Result<bool> {
+        Ok(self.setting(UPGRADE_SETTING).await?.is_some())
+    }
+}
+
+impl Transaction {
+    /// Ends the upgrade of a new database, whose old tables are empty: the migrations have just created them.
+    pub(super) async fn skip_upgrade(&mut self) -> sqlx::Result<()> {
+        for table in &OLD_TABLES {
+            self.drop_table(table).await?;
+        }
+        self.delete_setting(UPGRADE_SETTING).await
+    }
+
+    pub(in crate::store) async fn drop_table(&mut self, table: &OldTable) -> sqlx::Result<()> {
+        self.execute(AssertSqlSafe(format!("DROP TABLE {}", table.name)), []).await.map(drop)
+    }
+}
