@@ -38,7 +38,7 @@ pub(crate) struct Stored {
 
 /// The counts since this process started, which all requests share.
 #[derive(Debug, Default)]
-pub(crate) struct Statistics(Mutex<Counts>);
+pub(crate) struct Statistics(Mutex<RequestCounts>);
 
 impl Statistics {
     pub(crate) fn count(&self, status: StatusCode, outcome: Outcome) {
@@ -51,26 +51,26 @@ impl Statistics {
         counts.total.dropped += outcome.dropped;
     }
 
-    pub(crate) fn counts(&self) -> Counts {
+    pub(crate) fn counts(&self) -> RequestCounts {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
 /// The counts at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Counts {
+pub(crate) struct RequestCounts {
     /// The number of responses with each status.
     responses: BTreeMap<u16, u64>,
     total: Outcome,
 }
 
-impl Default for Counts {
+impl Default for RequestCounts {
     fn default() -> Self {
         Self { responses: STATUSES.map(|status| (status, 0)).into(), total: Outcome::default() }
     }
 }
 
-impl Counts {
+impl RequestCounts {
     /// A line for the log with what happened since the earlier counts. `None` if nothing did.
     pub(crate) fn describe_since(&self, earlier: &Self) -> Option<String> {
         if self == earlier {

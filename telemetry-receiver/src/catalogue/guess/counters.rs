@@ -8,7 +8,7 @@
 
 use std::collections::HashMap;
 
-use super::names::{self, Name};
+use super::names::{self, PathWords};
 use super::survey::{INSTALLATIONS, SurveyedPath};
 use super::{Guess, GuessedField, patterns};
 
@@ -17,7 +17,7 @@ const MIN_SPREAD: f64 = 1.5;
 
 /// Whether a field is likely to be a counter. `report_counts` has the number of reports of each sender in its survey.
 pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize, usize>) -> bool {
-    let name = Name::new(&field.path);
+    let name = PathWords::new(&field.path);
     let has_counts = field.is_single() && matches!(field.guess, Guess::Count | Guess::Counts(_));
     // Latencies and percentages vary, too, but their sum means nothing.
     let can_be_added = matches!(names::unit(&field.path), None | Some("bytes"))

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::store::database::Store;
 use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
-use crate::store::sets::{ALL, CHANGES, Sets, is_reported_value};
+use crate::store::sets::{ALL, DELTAS, Sets, is_reported_value};
 use crate::store::tables::sets::StoredSet;
 use crate::values::day::{Day, Days};
 
@@ -86,7 +86,7 @@ async fn damaged_fields(transaction: &mut Transaction, day: Day) -> sqlx::Result
 /// Removes the damaged sets of a day that can be repaired, and marks the day if it has to be counted for that.
 async fn remove_sets(transaction: &mut Transaction, day: Day, damaged: &DamagedDay) -> sqlx::Result<()> {
     transaction.delete_deltas(day).await?;
-    if damaged.fields.iter().all(|field| field.starts_with(CHANGES)) {
+    if damaged.fields.iter().all(|field| field.starts_with(DELTAS)) {
         return Ok(());
     }
 
@@ -99,5 +99,5 @@ async fn remove_sets(transaction: &mut Transaction, day: Day, damaged: &DamagedD
             transaction.execute(delete, [day.into(), field.into()]).await?;
         }
     }
-    transaction.note_changes([day]).await
+    transaction.mark_dirty([day]).await
 }

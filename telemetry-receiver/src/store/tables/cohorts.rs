@@ -10,55 +10,55 @@ use super::counts::DAYS;
 use super::day_states::WEEK;
 use crate::store::database::driver::Transaction;
 use crate::store::database::statement::read_by_name;
-use crate::store::sets::{ALL, NEW, STAYED};
+use crate::store::sets::{ALL, NEW, RETAINED};
 use crate::values::day::Day;
 
 /// The numbers of weeks after which the store counts how many new installations have stayed.
-pub(crate) const STAY_WEEKS: [i64; 3] = [1, 4, 8];
+pub(crate) const COHORT_WEEKS: [i64; 3] = [1, 4, 8];
 
 /// The installations that were new on one day.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Turnover {
+pub(crate) struct DailyCohort {
     pub(crate) day: Day,
     /// `None` is unknown.
     pub(crate) new: Option<u64>,
-    /// How many of the new ones stayed, for each of [`STAY_WEEKS`] that is over and known.
-    pub(crate) stayed: BTreeMap<i64, u64>,
+    /// How many of the new ones stayed, for each of [`COHORT_WEEKS`] that is over and known.
+    pub(crate) retained: BTreeMap<i64, u64>,
 }
 
 /// The day on which it becomes known which of the installations that were new on `new_on` have stayed for `weeks`
 /// weeks.
 ///
 /// An installation stayed 4 weeks if it reported in its fifth week, so this is the last day of that week.
-pub(crate) fn days_until_stay(weeks: i64) -> i64 {
+pub(crate) fn days_until_retained(weeks: i64) -> i64 {
     (weeks + 1) * WEEK - 1
 }
 
 /// A count, added up over all releases.
-struct Total {
+struct TotalRow {
     day: Day,
     field: String,
     value: String,
     active: Option<i64>,
 }
 
-read_by_name!(Total { day, field, value, active });
+read_by_name!(TotalRow { day, field, value, active });
 
 impl Transaction {
     /// The turnover of each day until `last`, the oldest first. The first week of all data has none: who reports then
     /// was there before the receiver.
-    pub(crate) async fn turnover(&mut self, last: Day) -> sqlx::Result<Vec<Turnover>> {
+    pub(crate) async fn daily_cohorts(&mut self, last: Day) -> sqlx::Result<Vec<DailyCohort>> {
         let query = format!(
             "{DAYS} SELECT counts.day, field, value, CAST(SUM(active) AS BIGINT) AS active
             FROM days CROSS JOIN telemetry_count AS counts
-            WHERE counts.day = days.day AND field IN ('{ALL}', '{NEW}', '{STAYED}')
+            WHERE counts.day = days.day AND field IN ('{ALL}', '{NEW}', '{RETAINED}')
             GROUP BY counts.day, field, value"
         );
-        let rows: Vec<Total> = self.fetch(AssertSqlSafe(query), [Day::EPOCH.into(), last.into()]).await?;
+        let rows: Vec<TotalRow> = self.fetch(AssertSqlSafe(query), [Day::EPOCH.into(), last.into()]).await?;
         let Some(first) = rows.iter().map(|row| row.day).min() else { return Ok(Vec::new()) };
 
         let totals = Totals(rows.iter().map(|row| ((row.day, &*row.field, &*row.value), row.active)).collect());
-        Ok((first + WEEK).through(last).map(|day| totals.turnover(day)).collect())
+        Ok((first + WEEK).through(last).map(|day| totals.cohort(day)).collect())
     }
 }
 
@@ -66,23 +66,23 @@ impl Transaction {
 struct Totals<'r>(BTreeMap<(Day, &'r str, &'r str), Option<i64>>);
 
 impl Totals<'_> {
-    fn turnover(&self, day: Day) -> Turnover {
+    fn cohort(&self, day: Day) -> DailyCohort {
         // After a week without any report, a day has no counts.
         if !self.has_counts(day) {
-            return Turnover { day, new: Some(0), stayed: BTreeMap::new() };
+            return DailyCohort { day, new: Some(0), retained: BTreeMap::new() };
         }
 
         let new = self.get(day, NEW, "");
-        let mut stayed = BTreeMap::new();
-        for weeks in STAY_WEEKS {
+        let mut retained = BTreeMap::new();
+        for weeks in COHORT_WEEKS {
             if let Some(new) = new
-                && let Some(count) = self.get(day + days_until_stay(weeks), STAYED, &weeks.to_string())
+                && let Some(count) = self.get(day + days_until_retained(weeks), RETAINED, &weeks.to_string())
             {
                 // An import can make more installations new on a day whose counts no longer change.
-                stayed.insert(weeks, count.min(new));
+                retained.insert(weeks, count.min(new));
             }
         }
-        Turnover { day, new, stayed }
+        DailyCohort { day, new, retained }
     }
 
     fn has_counts(&self, day: Day) -> bool {

@@ -24,7 +24,7 @@ use croaring::Bitmap;
 
 use crate::store::database::driver::Transaction;
 use crate::store::sets::numbers::Numbers;
-use crate::store::sets::{CHANGES, Sets, digits_of};
+use crate::store::sets::{DELTAS, Sets, digits_of};
 use crate::values::day::Day;
 use crate::values::ranges::Scale;
 
@@ -55,7 +55,7 @@ impl StoredSum {
 impl Transaction {
     /// The sum of a counter as it is stored, valid or not. `None` if there is none.
     pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
-        let prefix = format!("{CHANGES}{SUMS}");
+        let prefix = format!("{DELTAS}{SUMS}");
         let fields =
             [&amount_of(path), &overflows_of(path), path, &digits_of(path)].map(|field| format!("{prefix}{field}"));
         let stored = self.sets(day, &fields.each_ref().map(String::as_str)).await?;
@@ -73,7 +73,7 @@ impl Transaction {
         days: RangeInclusive<Day>,
         path: &str,
     ) -> sqlx::Result<BTreeMap<Day, f64>> {
-        let field = format!("{CHANGES}{SUMS}{}", amount_of(path));
+        let field = format!("{DELTAS}{SUMS}{}", amount_of(path));
         let query = "SELECT sets.day, value FROM telemetry_day AS days CROSS JOIN telemetry_set AS sets
             WHERE days.day BETWEEN $1 AND $2 AND sets.day = days.day AND field = $3";
         let parameters = [(*days.start()).into(), (*days.end()).into(), field.as_str().into()];

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::support::{Headline, TestStore, daily, day, report};
+use super::support::{DayCounts, TestStore, daily, day, report};
 use crate::store::rollup;
 use crate::store::sets::ACTIVE;
 
@@ -16,7 +16,7 @@ async fn the_example_in_the_documentation_is_right() {
     let store = TestStore::new().await;
     store.add([weekly, test_system, rare, newcomer, container].concat()).await;
 
-    store.count_through(21).await;
+    store.roll_up_through(21).await;
 
     let mut active = Vec::new();
     for on in 1..=21 {
@@ -24,9 +24,9 @@ async fn the_example_in_the_documentation_is_right() {
     }
     assert_eq!(active, [1, 2, 3, 3, 3, 3, 3, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 2, 2, 2, 2]);
 
-    let mut turnover = store.turnover(day(21)).await;
-    turnover.retain(|_, turnover| turnover.new != Some(0));
-    assert_eq!(turnover.into_keys().collect::<Vec<_>>(), [day(10)]);
+    let mut daily = store.daily_cohorts(day(21)).await;
+    daily.retain(|_, daily| daily.new != Some(0));
+    assert_eq!(daily.into_keys().collect::<Vec<_>>(), [day(10)]);
 }
 
 #[tokio::test]
@@ -35,10 +35,10 @@ async fn test_systems_count_only_in_the_first_week() {
     store.add(daily(1..=5, 1..=9)).await;
     store.add((1..=9).map(|on| report(100 + on as u32, on))).await;
 
-    store.count_through(9).await;
+    store.roll_up_through(9).await;
 
-    assert_eq!(store.headline(7).await, Some(Headline { reported: 6, first_time: 0, active: 12 }));
-    assert_eq!(store.headline(8).await, Some(Headline { reported: 6, first_time: 1, active: 5 }));
+    assert_eq!(store.headline(7).await, Some(DayCounts { reported: 6, first_time: 0, active: 12 }));
+    assert_eq!(store.headline(8).await, Some(DayCounts { reported: 6, first_time: 1, active: 5 }));
 }
 
 #[tokio::test]
@@ -46,10 +46,10 @@ async fn installations_count_for_a_week_without_reports() {
     let store = TestStore::new().await;
     store.add(daily(1..=20, [1, 2, 3, 5, 6])).await;
 
-    store.count_through(20).await;
+    store.roll_up_through(20).await;
 
-    assert_eq!(store.headline(4).await, Some(Headline { reported: 0, first_time: 0, active: 20 }));
-    assert_eq!(store.headline(13).await, Some(Headline { reported: 0, first_time: 0, active: 20 }));
+    assert_eq!(store.headline(4).await, Some(DayCounts { reported: 0, first_time: 0, active: 20 }));
+    assert_eq!(store.headline(13).await, Some(DayCounts { reported: 0, first_time: 0, active: 20 }));
     assert_eq!(store.headline(14).await, None);
 }
 
@@ -63,12 +63,12 @@ async fn old_reports_can_be_imported_month_by_month_in_any_order() {
     for month in months {
         at_once.add(daily(1..=7, month.clone())).await;
         one_by_one.add(daily(1..=7, month)).await;
-        one_by_one.count_through(150).await;
+        one_by_one.roll_up_through(150).await;
     }
-    at_once.count_through(150).await;
+    at_once.roll_up_through(150).await;
 
     for on in 1..=90 {
-        let expected = Some(Headline { reported: 7, first_time: 0, active: 7 });
+        let expected = Some(DayCounts { reported: 7, first_time: 0, active: 7 });
         assert_eq!(one_by_one.headline(on).await, expected, "day {on}");
         assert_eq!(at_once.headline(on).await, expected, "day {on}");
     }
@@ -86,18 +86,18 @@ async fn who_stays_is_counted_although_the_retention_is_shorter() {
         let first_report = |installation| if installation == 1 { 1 } else { 10 };
         let reporting = last_reports.iter().filter(|(number, last)| (first_report(*number)..=*last).contains(&on));
         store.add(reporting.map(|(installation, _)| report(*installation, on))).await;
-        store.count_through(on).await;
+        store.roll_up_through(on).await;
         store.delete_through(on - 2, on + 1).await;
 
         if on == 44 {
-            let too_young = &store.turnover(day(on)).await[&day(11)];
-            assert_eq!(too_young.stayed, BTreeMap::from([(1, 3)]));
+            let too_young = &store.daily_cohorts(day(on)).await[&day(11)];
+            assert_eq!(too_young.retained, BTreeMap::from([(1, 3)]));
         }
     }
 
-    let cohort = &store.turnover(day(80)).await[&day(11)];
+    let cohort = &store.daily_cohorts(day(80)).await[&day(11)];
     assert_eq!(cohort.new, Some(4));
-    assert_eq!(cohort.stayed, BTreeMap::from([(1, 3), (4, 2), (8, 1)]));
+    assert_eq!(cohort.retained, BTreeMap::from([(1, 3), (4, 2), (8, 1)]));
 
     let hashes = "SELECT hash FROM telemetry_installation";
     let hashes: Vec<String> = store.snapshot().await.unwrap().fetch_column(hashes, []).await.unwrap();
@@ -108,22 +108,22 @@ async fn who_stays_is_counted_although_the_retention_is_shorter() {
 async fn who_is_active_is_unknown_after_a_week_without_sets() {
     let store = TestStore::new().await;
     store.add(daily(1..=3, (1..=10).chain(30..=40))).await;
-    store.count_through(40).await;
+    store.roll_up_through(40).await;
     store.delete_through(29, 41).await;
 
     store.add(daily(1..=3, 20..=25)).await;
-    store.count_through(40).await;
+    store.roll_up_through(40).await;
 
     // Days 11 to 17 had active installations, and have lost their sets.
     assert_eq!(store.headline(24).await, None);
-    assert_eq!(store.headline(25).await, Some(Headline { reported: 3, first_time: 0, active: 3 }));
+    assert_eq!(store.headline(25).await, Some(DayCounts { reported: 3, first_time: 0, active: 3 }));
 }
 
 #[tokio::test]
 async fn a_count_writes_only_the_days_that_change() {
     let store = TestStore::new().await;
     store.add(daily(1..=1, 1..=19)).await;
-    store.count_through(19).await;
+    store.roll_up_through(19).await;
     let trigger = format!(
         "CREATE TRIGGER unchanged BEFORE UPDATE ON telemetry_day WHEN OLD.day < {}
         BEGIN SELECT RAISE(ABORT, 'an unchanged day was written'); END",
@@ -132,9 +132,9 @@ async fn a_count_writes_only_the_days_that_change() {
     store.execute(&trigger).await;
 
     store.add([report(1, 20)]).await;
-    store.count_through(20).await;
+    store.roll_up_through(20).await;
 
-    assert_eq!(store.headline(20).await, Some(Headline { reported: 1, first_time: 0, active: 1 }));
+    assert_eq!(store.headline(20).await, Some(DayCounts { reported: 1, first_time: 0, active: 1 }));
 }
 
 #[tokio::test]
@@ -143,7 +143,7 @@ async fn nothing_is_counted_while_an_update_moves_reports() {
     store.add([report(1, 1)]).await;
     store.execute("INSERT INTO setting (name, value) VALUES ('update', 'reports')").await;
 
-    store.count_through(1).await;
+    store.roll_up_through(1).await;
 
     assert_eq!(store.headline(1).await, None);
 }

@@ -1,6 +1,6 @@
 //! What `verify` finds, and what it must not.
 
-use super::support::{Headline, TestStore, daily, day};
+use super::support::{DayCounts, TestStore, daily, day};
 use crate::store::maintenance::verify;
 
 /// Lets a further report of this day arrive whenever a count has written a day.
@@ -20,7 +20,7 @@ async fn let_reports_arrive_during_counts(store: &TestStore, on: i64) {
 async fn each_wrong_count_and_set_is_found_and_corrected() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=5)).await;
-    store.count_through(5).await;
+    store.roll_up_through(5).await;
 
     for damage in [
         "UPDATE telemetry_count SET active = 3 WHERE field = 'version'",
@@ -49,7 +49,7 @@ async fn reports_that_arrive_on_the_first_day_are_no_mistake() {
     let verified = verify::run(&store, day(1)).await.unwrap();
 
     assert_eq!(verified.differences, [""; 0]);
-    assert_eq!(store.headline(1).await, Some(Headline { reported: 6, first_time: 0, active: 6 }));
+    assert_eq!(store.headline(1).await, Some(DayCounts { reported: 6, first_time: 0, active: 6 }));
 }
 
 #[tokio::test]

@@ -5,42 +5,42 @@ use crate::dashboard::audience::Shown;
 use crate::dashboard::format::{long_day, short_day, signed};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Figure, Text};
-use crate::dashboard::query::lifecycle::churn::Movement;
+use crate::dashboard::query::lifecycle::churn::Churn;
 use crate::values::day::Day;
 
 /// New, returned and gone, and whatever else it takes for the figures to add up to the growth.
-pub(super) fn figures(context: &Context<'_>, start: Day, movement: &Movement) -> Vec<Figure> {
+pub(super) fn figures(context: &Context<'_>, start: Day, churn: &Churn) -> Vec<Figure> {
     let gained = |count| with_sign(context, count, 1);
     let lost = |count| with_sign(context, count, -1);
 
     // These filters go by the start of the history, which a filter on a young field does not reach.
-    let link = |words: String, group: &str, count: u64| -> Text {
+    let link = |words: String, segment: &str, count: u64| -> Text {
         if context.query.history_start == Some(start) {
-            context.filter_link(words, &[Condition::exactly(group, "true")], count)
+            context.filter_link(words, &[Condition::exactly(segment, "true")], count)
         } else {
             words.into()
         }
     };
 
     let mut figures = vec![
-        Figure::new("New", link(gained(movement.new), NEWCOMERS, movement.new))
+        Figure::new("New", link(gained(churn.new), NEWCOMERS, churn.new))
             .with_line(format!("since {}, still active", short_day(start))),
-        Figure::new("Returned", gained(movement.returned)).with_line("after being inactive"),
-        Figure::new("Gone", link(lost(movement.gone), GONE, movement.gone)).with_line("no report for 7 days"),
+        Figure::new("Returned", gained(churn.returned)).with_line("after being inactive"),
+        Figure::new("Gone", link(lost(churn.gone), GONE, churn.gone)).with_line("no report for 7 days"),
     ];
 
-    if movement.now_matching > 0 || movement.no_longer_matching > 0 {
-        figures.push(Figure::new("Switched in", gained(movement.now_matching)).with_line("from other values"));
-        figures.push(Figure::new("Switched out", lost(movement.no_longer_matching)).with_line("to other values"));
+    if churn.now_matching > 0 || churn.no_longer_matching > 0 {
+        figures.push(Figure::new("Switched in", gained(churn.now_matching)).with_line("from other values"));
+        figures.push(Figure::new("Switched out", lost(churn.no_longer_matching)).with_line("to other values"));
     }
-    if movement.now_reporting > 0 {
+    if churn.now_reporting > 0 {
         figures.push(
-            Figure::new("Started reporting this field", gained(movement.now_reporting)).with_line("previously unknown"),
+            Figure::new("Started reporting this field", gained(churn.now_reporting)).with_line("previously unknown"),
         );
     }
 
-    let before = movement.unrecognised_at_start;
-    let now = context.comparison.selected.unrecognised();
+    let before = churn.unidentified_at_start;
+    let now = context.comparison.selected.unidentified();
     if before > 0 || now > 0 {
         let difference = if now >= before { gained(now - before) } else { lost(before - now) };
         let line = format!("from {} to {}", context.count(before), context.count(now));

@@ -8,14 +8,14 @@ use croaring::Bitmap;
 use crate::catalogue::filter::Condition;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;
-use crate::dashboard::query::segment::Group;
+use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::segment::comparison::Comparison;
 use crate::store::sets::{ACTIVE, Sets, persistent};
 use crate::values::day::Day;
 
 /// How the selected installations of the last day differ from those of the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Movement {
+pub(crate) struct Churn {
     /// They count on the last day, and first counted after the start.
     pub(crate) new: u64,
     /// They count on the last day, and had a pause at the start.
@@ -29,21 +29,21 @@ pub(crate) struct Movement {
     /// They count on both days, and matched the filter only at the start.
     pub(crate) no_longer_matching: u64,
     /// How many had no persistent identifier at the start. Nothing tells whether they are among those of the last day.
-    pub(crate) unrecognised_at_start: u64,
+    pub(crate) unidentified_at_start: u64,
 }
 
-impl Movement {
+impl Churn {
     /// `selected` is the group of the last day. `None` if `start` or a later day is unknown, because then nothing tells
     /// the new installations from those that are back.
     pub(in crate::dashboard::query) async fn read(
         query: &Query<'_>,
         start: Day,
-        selected: &Group,
+        selected: &Segment,
     ) -> sqlx::Result<Option<Self>> {
         if !query.days.is_in_latest_run(start) {
             return Ok(None);
         }
-        let Some(at_start) = query.group(start, &[]).await? else { return Ok(None) };
+        let Some(at_start) = query.segment(start, &[]).await? else { return Ok(None) };
         let Some((before, now)) = at_start.members().zip(selected.members()) else { return Ok(None) };
 
         let joined = persistent(&now.installations) - &before.installations;
@@ -62,7 +62,7 @@ impl Movement {
             now_matching: changed.cardinality(),
             now_reporting: continuing.cardinality() - changed.cardinality(),
             no_longer_matching: left.cardinality() - gone.cardinality(),
-            unrecognised_at_start: at_start.unrecognised(),
+            unidentified_at_start: at_start.unidentified(),
         }))
     }
 }
@@ -79,8 +79,11 @@ impl Newcomers {
         let Some(start) = query.history_start else { return Ok(None) };
         let newcomers = query.newcomers_after(start).await?;
 
-        let share = |group: &Group| {
-            Some(Share { count: group.members()?.installations.and_cardinality(&newcomers), of: group.recognised() })
+        let share = |segment: &Segment| {
+            Some(Share {
+                count: segment.members()?.installations.and_cardinality(&newcomers),
+                of: segment.persistent(),
+            })
         };
         let shares = share(&comparison.selected).zip(share(&comparison.everybody));
         Ok(shares.map(|(selected, everybody)| Self { selected, everybody }))

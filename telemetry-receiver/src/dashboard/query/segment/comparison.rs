@@ -1,6 +1,6 @@
 //! The two groups of installations that a page puts side by side.
 
-use super::Group;
+use super::Segment;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
 use crate::store::sets::Sets;
@@ -9,16 +9,16 @@ use crate::values::day::Day;
 
 pub(crate) struct Comparison {
     /// The selected installations on the last day.
-    pub(crate) selected: Group,
+    pub(crate) selected: Segment,
     /// All installations on the last day.
-    pub(crate) everybody: Group,
+    pub(crate) everybody: Segment,
     pub(crate) baseline: Baseline,
 }
 
 /// What the selected installations are compared with.
 pub(crate) enum Baseline {
     /// The same selection at the start of the period.
-    Start(Day, Group),
+    Start(Day, Segment),
     /// All installations of the last day.
     Everybody,
     /// Without a filter, there is nothing to compare in the first two weeks.
@@ -29,7 +29,7 @@ impl Comparison {
     /// Reads both groups with their values of these fields.
     pub(crate) async fn read(query: &Query<'_>, fields: &[String]) -> Result<Self, PageError> {
         let fields: Vec<_> = fields.iter().map(String::as_str).collect();
-        let Some(selected) = query.group(query.timeline.last, &fields).await? else {
+        let Some(selected) = query.segment(query.timeline.last, &fields).await? else {
             let is_upgrading = query.snapshot.lock().await.is_upgrading().await?;
             return Err(if is_upgrading { PageError::UPGRADING } else { PageError::DELETED });
         };
@@ -38,7 +38,10 @@ impl Comparison {
         let baseline = match query.past() {
             Some(start) if !is_filtered || query.url.is_against_start => {
                 let fields = comparable_fields(query, start, &fields).await?;
-                query.group(start, &fields).await?.map_or(Baseline::Nothing, |group| Baseline::Start(start, group))
+                query
+                    .segment(start, &fields)
+                    .await?
+                    .map_or(Baseline::Nothing, |segment| Baseline::Start(start, segment))
             }
             _ if is_filtered => Baseline::Everybody,
             _ => Baseline::Nothing,
@@ -49,9 +52,9 @@ impl Comparison {
     }
 
     /// The installations of the baseline.
-    pub(crate) fn other(&self) -> Option<&Group> {
+    pub(crate) fn other(&self) -> Option<&Segment> {
         match &self.baseline {
-            Baseline::Start(_, group) => Some(group),
+            Baseline::Start(_, segment) => Some(segment),
             Baseline::Everybody => Some(&self.everybody),
             Baseline::Nothing => None,
         }
@@ -64,7 +67,7 @@ impl Comparison {
 
     /// Whether any installation can be recognised on another day. Otherwise, nobody is new, gone or staying.
     pub(crate) fn has_persistent_identifiers(&self) -> bool {
-        self.everybody.recognised() > 0
+        self.everybody.persistent() > 0
     }
 
     /// Adds sets that are derived later to both groups of the last day.
@@ -76,9 +79,9 @@ impl Comparison {
     }
 
     /// The groups that decide which rows a field has. Those of all installations are the same with every filter.
-    pub(in crate::dashboard::query) fn row_sources(&self) -> Vec<&Group> {
+    pub(in crate::dashboard::query) fn row_sources(&self) -> Vec<&Segment> {
         match &self.baseline {
-            Baseline::Start(_, group) => vec![&self.everybody, group],
+            Baseline::Start(_, segment) => vec![&self.everybody, segment],
             Baseline::Everybody | Baseline::Nothing => vec![&self.everybody],
         }
     }

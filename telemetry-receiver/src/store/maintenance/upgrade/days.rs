@@ -12,7 +12,7 @@ use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
 use crate::store::database::statement::read_by_name;
 use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets};
-use crate::store::tables::day_states::{Calendar, Counted, DayState, WEEK, week_before, with_week_after};
+use crate::store::tables::day_states::{Calendar, DayState, RolledUp, WEEK, week_before, with_week_after};
 use crate::store::tables::sets::StoredSet;
 use crate::values::day::Day;
 
@@ -20,11 +20,11 @@ use crate::values::day::Day;
 const INSTALLATIONS_AT_ONCE: i64 = if cfg!(test) { 20 } else { 10_000 };
 
 /// A row of the old table `installation`.
-struct Installation {
+struct OldInstallation {
     number: i64,
     first_day: Day,
 }
-read_by_name!(Installation { number, first_day });
+read_by_name!(OldInstallation { number, first_day });
 
 /// A row of the old table `installation_set`.
 struct OldSet {
@@ -43,11 +43,11 @@ pub(super) async fn convert_days(store: &LockedStore, today: Day) -> sqlx::Resul
     for day in days_that_keep_their_sets(store, &calendar, first_with_reports, today).await? {
         let sets = old_sets(&mut store.snapshot().await?, day).await?;
         write_converted_sets(store, day, &sets).await?;
-        days.insert(day, DayState { counted: Some(Counted::WITHOUT_REPORTS), kept: None });
+        days.insert(day, DayState { rolled_up: Some(RolledUp::WITHOUT_REPORTS), kept: None });
     }
 
     for day in days_to_count(&calendar, today) {
-        days.entry(day).or_insert(DayState { counted: None, kept: Some(day) });
+        days.entry(day).or_insert(DayState { rolled_up: None, kept: Some(day) });
     }
 
     let first_with_sets = days.keys().next().copied().unwrap_or(first_with_reports);
@@ -76,13 +76,13 @@ pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> 
         // A wrong clock can put a few reports on a day whose reports are deleted. They must not replace its counts.
         let query = "SELECT COUNT(*) FROM telemetry_report WHERE day = $1";
         let stored: Vec<i64> = store.snapshot().await?.fetch_column(query, [day.into()]).await?;
-        if stored.first() < calendar.counted.get(&day) {
+        if stored.first() < calendar.rolled_up.get(&day) {
             continue;
         }
 
         let mut transaction = store.begin().await?;
-        transaction.write_days([(day, DayState { counted: None, kept: Some(day) })].into_iter()).await?;
-        transaction.note_changes([day]).await?;
+        transaction.write_days([(day, DayState { rolled_up: None, kept: Some(day) })].into_iter()).await?;
+        transaction.mark_dirty([day]).await?;
         transaction.commit().await?;
     }
     Ok(())
@@ -100,7 +100,7 @@ async fn days_that_keep_their_sets(
         WHERE sets.day = fleet.day AND sets.sets = fleet.sets AND sets.field = '' AND sets.value = '')";
     let mut days: BTreeSet<Day> = store.snapshot().await?.fetch_column(query, []).await?.into_iter().collect();
 
-    let lacks_sets = |day| calendar.counted.contains_key(&day) && !days.contains(&day);
+    let lacks_sets = |day| calendar.rolled_up.contains_key(&day) && !days.contains(&day);
     let first_to_count =
         if week_before(first_with_reports).any(lacks_sets) { first_with_reports + WEEK } else { first_with_reports };
 
@@ -119,7 +119,7 @@ async fn earlier_installations(store: &LockedStore, first_with_sets: Day) -> sql
     let mut last_number = -1;
     loop {
         let parameters = [last_number.into(), INSTALLATIONS_AT_ONCE.into()];
-        let installations: Vec<Installation> = store.snapshot().await?.fetch(query, parameters).await?;
+        let installations: Vec<OldInstallation> = store.snapshot().await?.fetch(query, parameters).await?;
         let Some(last) = installations.last() else { return Ok(by_day) };
         last_number = last.number;
 
@@ -142,7 +142,7 @@ fn days_to_count(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
     let mut days: BTreeSet<_> = calendar.reported.keys().copied().flat_map(with_week_after).collect();
 
     // Counting adds a day when it has ended, but not if it has counts. The earlier release may have counted today.
-    days.retain(|day| *day < today || calendar.counted.contains_key(day));
+    days.retain(|day| *day < today || calendar.rolled_up.contains_key(day));
 
     // Counting a day whose reports are deleted would replace its counts by nothing.
     days.retain(|day| calendar.reported.contains_key(day) || !calendar.is_closed(*day));

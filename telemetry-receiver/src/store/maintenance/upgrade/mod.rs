@@ -21,7 +21,7 @@ mod reports;
 mod tests;
 
 use self::days::{convert_days, reopen_frozen_days};
-use self::old_tables::{drop_old_tables, note_old_tables};
+use self::old_tables::{drop_old_tables, list_old_tables};
 use self::reports::move_reports_since;
 use crate::store::database::legacy::UPGRADE_SETTING;
 use crate::store::database::lock::LockedStore;
@@ -39,7 +39,7 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
 
         let mut transaction = store.begin().await?;
         transaction.write_days(days.into_iter()).await?;
-        note_old_tables(&mut transaction).await?;
+        list_old_tables(&mut transaction).await?;
         transaction.delete_setting(UPGRADE_SETTING).await?;
         transaction.delete_setting(FIRST_DAY_SETTING).await?;
         transaction.commit().await?;
@@ -52,8 +52,8 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
 /// The first day whose reports are moved. Those of earlier days are left behind, because the earlier release had
 /// begun to delete them.
 async fn first_day_to_move(store: &LockedStore, today: Day) -> sqlx::Result<Day> {
-    let noted = store.setting(FIRST_DAY_SETTING).await?.and_then(|day| day.parse().ok());
+    let stored = store.setting(FIRST_DAY_SETTING).await?.and_then(|day| day.parse().ok());
 
     // A day in the future was noted while the clock was wrong.
-    Ok(noted.filter(|day| *day <= today).unwrap_or_default())
+    Ok(stored.filter(|day| *day <= today).unwrap_or_default())
 }

@@ -17,8 +17,8 @@ const SETTING: &str = "old tables";
 ///
 /// In PostgreSQL, an analyst's view or a running `pg_dump` can be in the way. Neither is a reason not to count.
 pub(super) async fn drop_old_tables(store: &LockedStore) -> sqlx::Result<()> {
-    let Some(noted) = store.setting(SETTING).await? else { return Ok(()) };
-    let mut left: Vec<_> = noted.split(' ').collect();
+    let Some(stored) = store.setting(SETTING).await? else { return Ok(()) };
+    let mut left: Vec<_> = stored.split(' ').collect();
 
     for table in &OLD_TABLES {
         if !left.contains(&table.name) {
@@ -74,6 +74,6 @@ async fn empty_old_table(store: &LockedStore, table: &OldTable) -> sqlx::Result<
 }
 
 /// Notes that the old tables are not needed any more.
-pub(super) async fn note_old_tables(transaction: &mut Transaction) -> sqlx::Result<()> {
+pub(super) async fn list_old_tables(transaction: &mut Transaction) -> sqlx::Result<()> {
     transaction.set(SETTING, &OLD_TABLES.map(|table| table.name).join(" ")).await
 }

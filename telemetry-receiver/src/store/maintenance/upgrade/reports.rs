@@ -41,7 +41,7 @@ struct NodeName {
 
 /// The nodes of a day from `start` up to, but without, `end`.
 #[derive(Debug)]
-struct Batch {
+struct NodeBatch {
     day: Day,
     start: NodeName,
     end: NodeName,
@@ -141,7 +141,7 @@ async fn move_nodes(store: &LockedStore, day: Day) -> sqlx::Result<()> {
 }
 
 /// The nodes from `start` on that have [`BATCH`] reports together. `None` if the day has no more.
-async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) -> sqlx::Result<Option<Batch>> {
+async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) -> sqlx::Result<Option<NodeBatch>> {
     let mut reports_by_node = BTreeMap::<NodeName, i64>::new();
     for (table, reports) in [("old_report", "reports"), ("old_inbox", "CAST(1 AS BIGINT)")] {
         let query = format!(
@@ -168,11 +168,11 @@ async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) ->
     // In `receipt`, a space and the name of the database that a key was copied from can follow the node.
     // `!` sorts after that space, and before the next node.
     let after = |last: NodeName| NodeName { node: format!("{}!", last.node), ..last };
-    Ok(last.map(|last| Batch { day, start, end: after(last) }))
+    Ok(last.map(|last| NodeBatch { day, start, end: after(last) }))
 }
 
 /// The reports of a batch, the oldest of each node first.
-async fn read_old_reports(transaction: &mut Transaction, batch: &Batch) -> sqlx::Result<Vec<OldReport>> {
+async fn read_old_reports(transaction: &mut Transaction, batch: &NodeBatch) -> sqlx::Result<Vec<OldReport>> {
     let columns = "installation, node, received, COALESCE(cluster, '') AS cluster, release, dropped, fields";
     let condition = batch.condition();
     let query = format!(
@@ -183,7 +183,7 @@ async fn read_old_reports(transaction: &mut Transaction, batch: &Batch) -> sqlx:
     transaction.fetch(AssertSqlSafe(query), batch.parameters()).await
 }
 
-async fn receipts(transaction: &mut Transaction, batch: &Batch) -> sqlx::Result<Vec<Receipt>> {
+async fn receipts(transaction: &mut Transaction, batch: &NodeBatch) -> sqlx::Result<Vec<Receipt>> {
     let query = format!(
         "SELECT installation, SUBSTR(node, 1, 32) AS node, key, COALESCE(content, '') AS content, dropped
         FROM receipt WHERE {}",
@@ -204,7 +204,7 @@ async fn write_moved_reports(transaction: &mut Transaction, reports: &[NewReport
     transaction.execute_rows(&upsert, reports.iter().map(NewReport::columns)).await.map(drop)
 }
 
-impl Batch {
+impl NodeBatch {
     /// Selects the rows of this batch in any of the three tables, with [`Self::parameters`].
     ///
     /// PostgreSQL estimates a comparison of pairs, and ends its scan, by the first column alone. So the condition

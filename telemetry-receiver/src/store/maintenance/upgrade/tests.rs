@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::reports::move_reports_since;
 use crate::store::database::lock::LockedStore;
 use crate::store::database::{Location, Store};
-use crate::store::maintenance::backfill::{self, known_day};
+use crate::store::maintenance::backfill::{self, stored_reports};
 use crate::store::maintenance::erase::reports_of;
 use crate::store::maintenance::{self, retention, verify};
 use crate::store::rollup;
@@ -117,7 +117,7 @@ async fn reports_of_an_earlier_release_move_while_others_arrive() {
 
     // A sender repeats a report that has not moved yet, another one sends a new report, and the process ends.
     let waiting = texts(&store, "SELECT key FROM receipt WHERE node IS NOT NULL ORDER BY day LIMIT 1").await;
-    store.take(&[vec![report(&waiting[0], TODAY), report("new", TODAY)]]).await.unwrap();
+    store.insert(&[vec![report(&waiting[0], TODAY), report("new", TODAY)]]).await.unwrap();
     store.close().await;
 
     let store = archive.open().await;
@@ -303,7 +303,7 @@ async fn importing_known_reports_again_keeps_the_last_one_of_a_node() {
         let store = archive.open().await;
         super::finish(&store).await.unwrap();
 
-        let known = known_day(&store, DAY).await.unwrap();
+        let known = stored_reports(&store, DAY).await.unwrap();
         let earlier = in_file(earlier_key, 3600, "25.1", "Debian");
         let later = in_file(later_key, 7200, "26.0", "Fedora");
         backfill::run(&store, &[(&earlier, &known.standing(&earlier)), (&later, &known.standing(&later))])
@@ -364,10 +364,10 @@ async fn a_stray_report_does_not_reopen_a_day_whose_reports_are_deleted() {
     let archive = Archive::unpack(UPGRADED);
     let store = archive.open().await;
     let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
-    let first_day = *calendar.counted.keys().next().unwrap();
+    let first_day = *calendar.rolled_up.keys().next().unwrap();
     let before = reported(&store, first_day).await;
 
-    store.take(&[vec![report("sent with a wrong clock", first_day)]]).await.unwrap();
+    store.insert(&[vec![report("sent with a wrong clock", first_day)]]).await.unwrap();
     maintenance::run(&store, TODAY, Day::EPOCH).await.unwrap();
     assert_eq!(reported(&store, first_day).await, before);
 }

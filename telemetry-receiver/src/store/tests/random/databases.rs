@@ -15,11 +15,11 @@ use crate::store::tests::support::TestStore;
 #[derive(Clone)]
 pub(super) enum Databases {
     Sqlite,
-    Postgres(Arc<Server>),
+    Postgres(Arc<TestServer>),
 }
 
 /// A server with a temporary directory. Dropping it removes both.
-pub(super) struct Server {
+pub(super) struct TestServer {
     script: Child,
     /// With its socket.
     directory: String,
@@ -38,7 +38,7 @@ impl Databases {
         let mut script = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let directory = BufReader::new(script.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap();
 
-        Some(Self::Postgres(Arc::new(Server { script, directory, databases: AtomicU32::new(0) })))
+        Some(Self::Postgres(Arc::new(TestServer { script, directory, databases: AtomicU32::new(0) })))
     }
 
     /// An empty store that knows the field `version`, and these fields.
@@ -54,13 +54,13 @@ impl Databases {
     }
 }
 
-impl Server {
+impl TestServer {
     fn url(&self, database: &str) -> String {
         format!("postgres:///{database}?host={}&port=5432&user=test", self.directory)
     }
 }
 
-impl Drop for Server {
+impl Drop for TestServer {
     fn drop(&mut self) {
         // Waiting closes the input of the script, which then ends the server.
         let _ = self.script.wait();

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::compare::Comparison;
+use super::compare::Expectation;
 use super::model::{Names, persistent};
 use super::senders::COUNTERS;
 use super::visitor::Visitor;
@@ -15,7 +15,7 @@ use crate::store::tests::support::DELETE_DELTAS;
 use crate::values::day::Day;
 
 /// Pages that follow installations from day to day, with filters that do so, too, and pages with stored sums.
-const PAGES_WITH_CHANGES: [&str; 15] = [
+const PAGES_WITH_DELTAS: [&str; 15] = [
     "/?os=a", "/?_left=os:a", "/?_left=ssl:true", "/?_left=size:1..", "/?_left=size:3..4", "/?_back=25.0",
     "/fields/version", "/fields/os?_mixed=false", "/fields/os?size=3..", "/fields/ssl?_new=true", "/fields/size",
     "/fields/_oldest", "/", "/fields/calls", "/fields/calls?os=a",
@@ -25,7 +25,7 @@ const PAGES_WITH_CHANGES: [&str; 15] = [
 type Filter = Option<(&'static str, &'static str)>;
 
 struct Pages<'a> {
-    comparison: &'a Comparison<'a>,
+    comparison: &'a Expectation<'a>,
     visitor: Visitor,
     /// The newest day with reports.
     last: Day,
@@ -34,12 +34,12 @@ struct Pages<'a> {
 }
 
 /// Checks the pages of a store whose days are all counted. It removes the stored changes.
-pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
-    let Comparison { store, calendar, .. } = comparison;
+pub(super) async fn assert_pages(comparison: &Expectation<'_>, today: Day) {
+    let Expectation { store, calendar, .. } = comparison;
     let with_sets = BTreeSet::from_iter(store.snapshot().await.unwrap().days_with(ACTIVE).await.unwrap());
 
     // On the first day of all, a visit would count by the real clock. And filters need the sets of the last day.
-    let Some((&last, _)) = calendar.counted.iter().rfind(|(_, reports)| **reports > 0) else { return };
+    let Some((&last, _)) = calendar.rolled_up.iter().rfind(|(_, reports)| **reports > 0) else { return };
     if last == today || !calendar.is_open(last) || !with_sets.contains(&last) {
         return;
     }
@@ -48,7 +48,7 @@ pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
     for filter in [None, Some(("os", "a")), Some(("ssl", "true"))] {
         pages.assert_headline(filter).await;
     }
-    pages.assert_followed_groups().await;
+    pages.assert_derived_segments().await;
     pages.assert_download("ssl", "true").await;
     // `_nodes=1..` selects everybody, but its period begins only after a hole.
     for counter in COUNTERS {
@@ -56,7 +56,7 @@ pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
         pages.assert_counter(counter, "_nodes=1..&vs=start", None).await;
     }
     pages.assert_counter("crashes", "ssl=true", Some(("ssl", "true"))).await;
-    pages.assert_equal_without_changes().await;
+    pages.assert_equal_without_deltas().await;
 }
 
 impl Pages<'_> {
@@ -106,14 +106,14 @@ impl Pages<'_> {
     }
 
     /// `_gone`, `_new`, `_left`, and the columns "Ever used" and "Stopped using".
-    async fn assert_followed_groups(&self) {
+    async fn assert_derived_segments(&self) {
         let on_last_day = async |filter| *self.visitor.active_by_day(filter).await.last().unwrap();
 
         // Those who are gone are shown on the day from which installations are followed.
         let (start, gone) = on_last_day("_gone=true").await;
         if start == self.last {
             let week_ago = self.last - 7;
-            let is_old_enough = self.comparison.calendar.counted.keys().any(|first| *first <= week_ago - 14);
+            let is_old_enough = self.comparison.calendar.rolled_up.keys().any(|first| *first <= week_ago - 14);
             let can_follow = self.with_sets.contains(&week_ago) && self.is_whole(week_ago..=self.last);
             return assert!(!(is_old_enough && can_follow), "nobody is followed, not even since {week_ago}");
         }
@@ -191,14 +191,14 @@ impl Pages<'_> {
         assert!((total.number - expected).abs() <= 0.05 * expected, "{counter}?{query}: {total:?}, not {expected}");
     }
 
-    async fn assert_equal_without_changes(&self) {
-        let mut with_changes = Vec::new();
-        for url in PAGES_WITH_CHANGES {
-            with_changes.push((url, self.visitor.get(url).await));
+    async fn assert_equal_without_deltas(&self) {
+        let mut with_deltas = Vec::new();
+        for url in PAGES_WITH_DELTAS {
+            with_deltas.push((url, self.visitor.get(url).await));
         }
 
         self.comparison.store.execute(DELETE_DELTAS).await;
-        for (url, page) in with_changes {
+        for (url, page) in with_deltas {
             assert!(self.visitor.get(url).await == page, "{url} is different without the stored changes");
         }
     }
@@ -219,7 +219,7 @@ impl Pages<'_> {
 
     /// Whether each of these days has its sets, or had no installations.
     fn is_whole(&self, days: RangeInclusive<Day>) -> bool {
-        self.comparison.calendar.counted.range(days).all(|(day, _)| self.with_sets.contains(day))
+        self.comparison.calendar.rolled_up.range(days).all(|(day, _)| self.with_sets.contains(day))
     }
 
     /// Whether the model has the reports that these days were counted from.
@@ -239,7 +239,7 @@ impl Pages<'_> {
         let with_field = self.days_with(field).await;
         let newest = with_field.last().copied().unwrap_or(Day::EPOCH);
 
-        let has_reports = |day: &Day| self.comparison.calendar.counted.get(day).is_some_and(|reports| *reports > 0);
+        let has_reports = |day: &Day| self.comparison.calendar.rolled_up.get(day).is_some_and(|reports| *reports > 0);
         let lacks_field = |day: &Day| {
             let telling = self.with_sets.range(..=day).rfind(|day| has_reports(day) || with_field.contains(day));
             telling.is_none_or(|day| !with_field.contains(day))

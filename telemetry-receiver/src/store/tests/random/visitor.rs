@@ -22,7 +22,7 @@ pub(super) struct Page(String);
 
 /// A large number of a page.
 #[derive(Debug)]
-pub(super) struct Figure {
+pub(super) struct ShownFigure {
     /// Without its sign.
     pub(super) number: f64,
     /// Its name, its number, and what stands beside and below it.
@@ -67,11 +67,11 @@ impl Visitor {
 
 impl Page {
     /// The first figure whose name begins like this.
-    pub(super) fn figure(&self, name: &str) -> Option<Figure> {
+    pub(super) fn figure(&self, name: &str) -> Option<ShownFigure> {
         let html = Html::parse_document(&self.0);
         let figure =
             select(html.root_element(), ".figure").into_iter().find(|figure| words(*figure).starts_with(name))?;
-        Some(Figure { number: leading_number(select(figure, "strong")[0]), text: words(figure) })
+        Some(ShownFigure { number: leading_number(select(figure, "strong")[0]), text: words(figure) })
     }
 
     /// "Ever used" and "Stopped using" of a value, which are the last two columns of its row.
