@@ -15,7 +15,7 @@ use crate::catalogue::value::Dropped;
 use crate::failure::Failure;
 use crate::files::read_text;
 
-/// Why a request is not taken.
+/// Why a request was rejected.
 #[derive(Debug)]
 pub(crate) struct Refusal {
     status: StatusCode,
@@ -27,7 +27,7 @@ impl Refusal {
         Self { status, body: json!({ "error": text.into() }) }
     }
 
-    /// Refuses a report all of whose fields were dropped, and names them.
+    /// Rejects a report whose fields were all dropped, and lists them.
     pub(super) fn no_valid_field(dropped: &Dropped, number_in_list: Option<usize>) -> Self {
         let mut body = dropped.json();
         body["error"] = match number_in_list {
@@ -89,8 +89,8 @@ pub(super) fn with_header(mut response: Response, name: HeaderName, value: &str)
     response
 }
 
-/// The value of `Retry-After`. It varies from 10 to 40, so that senders that were refused together don't return together.
-/// The clock is random enough for that.
+/// Returns the value of `Retry-After`. It varies from 10 to 40, so that senders that were refused together don't return
+/// together. The clock is random enough for that.
 fn seconds_until_retry() -> u32 {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     10 + now.subsec_micros() % 31

@@ -1,4 +1,4 @@
-//! What the headers of a request say: the product, the key of the report, and the sender's country.
+//! Reads the product, the idempotency key and the sender's country from the request headers.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +13,13 @@ use crate::catalogue::COUNTRY;
 use crate::store::database::error::{StoreError, UNAVAILABLE};
 use crate::store::database::{PRODUCT, Store};
 
-/// What proxies say if they don't know the country.
+/// The code that proxies use for an unknown country.
 const UNKNOWN_COUNTRY: &str = "XX";
 
-/// What stands before the product's name in the header `ce-source`.
+/// The prefix of the product name in the `ce-source` header.
 const SOURCE_PREFIX: &str = "urn:telemetry-product:";
 
-/// The one product whose reports a database takes: that of `--product`, or else the first that a report names.
+/// The product whose reports a database accepts: `--product`, or else the first one seen in a report.
 pub(crate) struct Product {
     store: Store,
     /// The name of `--product`.
@@ -29,8 +29,7 @@ pub(crate) struct Product {
 }
 
 impl Product {
-    /// Fails if the database has another product than the configured one. If the database can't be reached yet, the
-    /// first report asks it.
+    /// Fails if the database belongs to a different product. If it is unreachable, the first report does the check.
     pub(crate) async fn open(store: Store, configured: Option<&str>) -> Result<Self, StoreError> {
         let stored = match configured {
             _ if !store.is_ready() => None,
@@ -46,7 +45,7 @@ impl Product {
         Ok(Self { store, configured: configured.map(str::to_owned), stored: OnceCell::new_with(stored) })
     }
 
-    /// Refuses a report that names another product. If the database has none yet, it gets this one.
+    /// Rejects a report from another product. If the database has no product yet, this one is stored.
     pub(crate) async fn check(&self, headers: &HeaderMap) -> Result<(), Refusal> {
         let Some(named) = named_product(headers) else { return Ok(()) };
         let first = self.configured.as_deref().unwrap_or(&named);
@@ -69,30 +68,30 @@ impl Product {
     }
 }
 
-/// Reads a code such as `de` as `DE`. `T1`, which stands for Tor, is no country.
+/// Normalizes a country code, such as `de` to `DE`. Rejects `T1`, which stands for Tor.
 pub(crate) fn read_country(code: &str) -> Option<String> {
     let code = code.to_ascii_uppercase();
     let is_country = code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_alphabetic()) && code != UNKNOWN_COUNTRY;
     is_country.then_some(code)
 }
 
-/// Sets the country from the header of this name. What the report itself says is removed.
+/// Sets the country from this header, discarding any country in the report itself.
 pub(super) fn set_country(fields: &mut BTreeMap<&str, Value>, headers: &HeaderMap, name: &HeaderName) {
     fields.remove(COUNTRY);
 
-    // The last header counts: a proxy may add its own after one that the sender made up.
+    // The last header wins: a proxy may append its own after one that the sender forged.
     let code = headers.get_all(name).iter().next_back().and_then(|code| code.to_str().ok());
     if let Some(country) = code.and_then(read_country) {
         fields.insert(COUNTRY, country.into());
     }
 }
 
-/// The key with which a sender marks all attempts to send one report. An empty one is none.
+/// Returns the key shared by all attempts to send one report. An empty key is ignored.
 pub(super) fn idempotency_key(headers: &HeaderMap) -> Option<&[u8]> {
     headers.get("idempotency-key").map(HeaderValue::as_bytes).filter(|key| !key.is_empty())
 }
 
-/// The product that a request names in its header `ce-source`.
+/// Returns the product in the `ce-source` header.
 fn named_product(headers: &HeaderMap) -> Option<String> {
     let encoded = headers.get("ce-source")?.to_str().ok()?.strip_prefix(SOURCE_PREFIX)?;
 

@@ -30,7 +30,7 @@ pub(crate) struct Outcome {
 pub(crate) struct Stored {
     pub(crate) last_report: Option<SystemTime>,
     pub(crate) last_counted_day: Day,
-    /// The installations that count.
+    /// The number of active installations.
     pub(crate) installations: u64,
     /// Those that first reported on the last complete day.
     pub(crate) first_time: u64,
@@ -71,7 +71,7 @@ impl Default for RequestCounts {
 }
 
 impl RequestCounts {
-    /// A line for the log with what happened since the earlier counts. `None` if nothing did.
+    /// Returns a line for the log with what happened since the earlier counts, or `None` if nothing did.
     pub(crate) fn describe_since(&self, earlier: &Self) -> Option<String> {
         if self == earlier {
             return None;
@@ -100,7 +100,7 @@ impl RequestCounts {
         Some(line)
     }
 
-    /// All metrics in the text format of Prometheus.
+    /// Returns all metrics in the text format of Prometheus.
     pub(crate) fn metrics(&self, stored: &Stored) -> String {
         let last_report = stored.last_report.and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
 
@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_says_what_is_new() {
+    fn the_log_line_covers_only_new_requests() {
         let statistics = Statistics::default();
         statistics.count(StatusCode::UNAUTHORIZED, Outcome::default());
         let earlier = statistics.counts();

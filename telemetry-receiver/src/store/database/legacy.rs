@@ -5,7 +5,7 @@ use sqlx::AssertSqlSafe;
 use super::Store;
 use super::driver::Transaction;
 
-/// The setting that exists until step 2 has ended. Migration 15 writes it.
+/// The setting that exists until the old reports and sets are converted. Migration 15 creates it.
 pub(crate) const UPGRADE_SETTING: &str = "update";
 
 pub(crate) struct OldTable {
@@ -28,7 +28,7 @@ pub(crate) const OLD_TABLES: [OldTable; 8] = [
 ];
 
 impl Store {
-    /// Whether reports of an earlier release have to be moved before anything is counted.
+    /// Returns whether an earlier release's reports must be moved before the next rollup.
     pub(crate) async fn has_old_reports(&self) -> sqlx::Result<bool> {
         Ok(self.setting(UPGRADE_SETTING).await?.is_some())
     }

@@ -12,7 +12,7 @@ use tokio::time;
 
 use crate::values::day::Day;
 
-/// The most time for one statement. A server that accepts connections may still not respond.
+/// The time limit for a statement. A server that accepts connections may still not respond.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The log warns of a statement that takes longer than this, at most once in [`WARNING_INTERVAL`].
@@ -53,8 +53,7 @@ macro_rules! bind {
 
 pub(crate) use bind;
 
-/// Lets a query of either database return this struct. Each field is read from the column of its name, so an
-/// expression needs `AS`.
+/// Implements `FromRow` for both databases. Fields are read by column name, so expressions need `AS`.
 ///
 /// `#[derive(sqlx::FromRow)]` does the same, but each build would compile `sqlx` and SQLite a second time for it.
 macro_rules! read_by_name {
@@ -78,7 +77,7 @@ pub(crate) trait Record: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, Pg
 
 impl<T> Record for T where T: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, PgRow> + Send + Unpin {}
 
-/// Runs a statement within its time limit. One that takes longer fails like a server that is away.
+/// Runs a statement within its time limit. A timeout is treated as an outage.
 pub(super) async fn limited<T>(statement: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
     let began = Instant::now();
     let result = time::timeout(STATEMENT_TIMEOUT, statement).await.unwrap_or(Err(sqlx::Error::PoolTimedOut));

@@ -1,10 +1,10 @@
-//! Finds the stored sets that can't be read, and removes those that a count writes again.
+//! Finds unreadable sets, and removes those that the next rollup can rebuild.
 //!
 //! | damaged set | remedy |
 //! |---|---|
-//! | one of the [changes](crate::store::tables::deltas) | they are worked out again from the other sets |
-//! | any other set of an open day | the day is counted again from its reports |
-//! | who is active, new or has stayed on a closed day | it follows again from who reported |
+//! | one of the [deltas](crate::store::tables::deltas) | they are recomputed from the other sets |
+//! | any other set of an open day | the day is rolled up again from its reports |
+//! | who is active, new or retained on a closed day | it is recomputed from who reported |
 //! | who reported on a closed day, and with which values | none: the operator chooses a backup, or gives up the day |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,13 +19,13 @@ use crate::values::day::{Day, Days};
 /// The days that had damaged sets.
 #[derive(Debug, Default)]
 pub(crate) struct Damage {
-    /// The next count repairs these.
+    /// The next rollup repairs these.
     pub(crate) repairable: Vec<Day>,
-    /// These stay as they are, because they can't be counted again from their reports.
+    /// These stay as they are, because they can't be rolled up again from their reports.
     pub(crate) beyond_repair: Vec<Day>,
 }
 
-/// Reads all sets, and prepares the next count to replace the damaged ones.
+/// Reads all sets, and prepares the next rollup to replace the damaged ones.
 pub(crate) async fn remove_damaged_sets(store: &LockedStore) -> sqlx::Result<Damage> {
     let mut damage = Damage::default();
     for (day, damaged) in damaged_days(store, Days { first: Day::EPOCH, last: Day::MAX }).await? {
@@ -42,7 +42,7 @@ pub(crate) async fn remove_damaged_sets(store: &LockedStore) -> sqlx::Result<Dam
     Ok(damage)
 }
 
-/// Those of these days that have damaged sets, and can't be counted again.
+/// Returns the days in this range whose damaged sets can't be rebuilt.
 pub(crate) async fn days_beyond_repair(store: &Store, days: Days) -> sqlx::Result<Vec<Day>> {
     let damaged = damaged_days(store, days).await?;
     Ok(damaged.into_iter().filter(|(_, damaged)| damaged.is_beyond_repair()).map(|(day, _)| day).collect())
@@ -83,7 +83,7 @@ async fn damaged_fields(transaction: &mut Transaction, day: Day) -> sqlx::Result
     Ok(rows.into_iter().filter(|(_, bytes)| StoredSet::read(bytes).is_none()).map(|(field, _)| field).collect())
 }
 
-/// Removes the damaged sets of a day that can be repaired, and marks the day if it has to be counted for that.
+/// Removes a repairable day's damaged sets, and marks it dirty if necessary.
 async fn remove_sets(transaction: &mut Transaction, day: Day, damaged: &DamagedDay) -> sqlx::Result<()> {
     transaction.delete_deltas(day).await?;
     if damaged.fields.iter().all(|field| field.starts_with(DELTAS)) {
@@ -91,7 +91,7 @@ async fn remove_sets(transaction: &mut Transaction, day: Day, damaged: &DamagedD
     }
 
     if damaged.is_open {
-        // All sets go. Until the count, a filter would take a missing one for an empty one.
+        // Remove all sets. Until the rollup, a filter would mistake a single missing set for an empty one.
         transaction.replace_sets(day, &Sets::default()).await?;
     } else {
         for field in &damaged.fields {

@@ -1,4 +1,4 @@
-//! How many installations were new, and how many of them stayed.
+//! Reads how many installations were new on each day, and how many of them were retained.
 //!
 //! These are stored counts, so they outlast `--retention`.
 
@@ -13,7 +13,7 @@ use crate::store::database::statement::read_by_name;
 use crate::store::sets::{ALL, NEW, RETAINED};
 use crate::values::day::Day;
 
-/// The numbers of weeks after which the store counts how many new installations have stayed.
+/// The ages, in weeks, at which a cohort's retained installations are counted.
 pub(crate) const COHORT_WEEKS: [i64; 3] = [1, 4, 8];
 
 /// The installations that were new on one day.
@@ -22,14 +22,13 @@ pub(crate) struct DailyCohort {
     pub(crate) day: Day,
     /// `None` is unknown.
     pub(crate) new: Option<u64>,
-    /// How many of the new ones stayed, for each of [`COHORT_WEEKS`] that is over and known.
+    /// How many were retained, for each of [`COHORT_WEEKS`] that has ended and is known.
     pub(crate) retained: BTreeMap<i64, u64>,
 }
 
-/// The day on which it becomes known which of the installations that were new on `new_on` have stayed for `weeks`
-/// weeks.
+/// Returns the age in days at which it is known whether an installation was retained for `weeks` weeks.
 ///
-/// An installation stayed 4 weeks if it reported in its fifth week, so this is the last day of that week.
+/// It is retained for 4 weeks if it reports in its fifth week, so this is the last day of that week.
 pub(crate) fn days_until_retained(weeks: i64) -> i64 {
     (weeks + 1) * WEEK - 1
 }
@@ -45,8 +44,7 @@ struct TotalRow {
 read_by_name!(TotalRow { day, field, value, active });
 
 impl Transaction {
-    /// The turnover of each day until `last`, the oldest first. The first week of all data has none: who reports then
-    /// was there before the receiver.
+    /// Loads each day's cohort up to `last`. The first week of data is skipped: its installations predate the receiver.
     pub(crate) async fn daily_cohorts(&mut self, last: Day) -> sqlx::Result<Vec<DailyCohort>> {
         let query = format!(
             "{DAYS} SELECT counts.day, field, value, CAST(SUM(active) AS BIGINT) AS active

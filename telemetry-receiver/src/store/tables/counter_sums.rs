@@ -1,10 +1,9 @@
 //! Stores the sum of each counter on a day, so that a page need not read the number of every installation.
 //!
-//! A page adds what its installations reported on a day. Without a filter, these are all that counted on that day, and
-//! a few newcomers: their first report did not make them count, but a second one has arrived since. The store can't know
-//! yet who will come back. So it adds up those that count as one amount, and keeps the number of each of the others:
+//! An unfiltered page sums the day's active installations, plus a few newcomers that have become active since. The store
+//! can't know who will come back, so it keeps one *amount* for the active ones, and the others individually:
 //!
-//! | installation | counts on the day | reported | is stored |
+//! | installation | active | reported | is stored |
 //! |---|---|---|---|
 //! | 1 | yes | 5 | in the amount, 12 |
 //! | 2 | yes | 7 | in the amount, 12 |
@@ -12,10 +11,9 @@
 //!
 //! That gives the sum of 1 and 2, and the sum of all three. For any other group, a page reads the whole day.
 //!
-//! An installation whose number is an [overflow](crate::store::sets::integer_overflows) is stored like the third one, so that a page can
-//! leave it out, or keep it if the counter is in bytes.
+//! An integer overflow is also stored individually, so that a page can exclude it, or keep it for a counter in bytes.
 //!
-//! The sums are stored among the [changes](crate::store::tables::deltas) of their day, and are valid whenever those are.
+//! The sums are stored with the day's [deltas](super::deltas), and are valid whenever those are.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -28,7 +26,7 @@ use crate::store::sets::{DELTAS, Sets, digits_of};
 use crate::values::day::Day;
 use crate::values::ranges::Scale;
 
-/// Stands before each field that is stored here.
+/// The prefix of the fields stored here.
 pub(crate) const SUMS: &str = ".sum.";
 
 /// The sum of one counter on one day.
@@ -36,7 +34,7 @@ pub(crate) const SUMS: &str = ".sum.";
 pub(crate) struct StoredSum {
     /// The installations whose numbers are overflows.
     pub(crate) overflows: Bitmap,
-    /// What the installations that count on the day reported together, except for overflows.
+    /// The sum over the day's active installations, excluding integer overflows.
     amount: f64,
     /// All other installations that reported on the day.
     others: Bitmap,
@@ -45,7 +43,7 @@ pub(crate) struct StoredSum {
 }
 
 impl StoredSum {
-    /// The sum of `senders`, which are some of those that `reported` on the day. `None` if they lack one of the amount.
+    /// Sums `senders`, a subset of `reported`. Returns `None` unless they include every installation in the amount.
     pub(crate) fn of(&self, path: &str, scale: Scale, senders: &Bitmap, reported: &Bitmap) -> Option<f64> {
         let has_whole_amount = (reported - senders).is_subset(&self.others);
         has_whole_amount.then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
@@ -53,7 +51,7 @@ impl StoredSum {
 }
 
 impl Transaction {
-    /// The sum of a counter as it is stored, valid or not. `None` if there is none.
+    /// Loads the sum of a counter as it is stored, valid or not, or `None` if there is none.
     pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
         let prefix = format!("{DELTAS}{SUMS}");
         let fields =
@@ -67,7 +65,7 @@ impl Transaction {
         Ok(Some(StoredSum { overflows, amount, others: others.clone(), sets }))
     }
 
-    /// The amounts of a counter on these days as they are stored, valid or not. It reads none of their sets.
+    /// Loads the amounts of a counter on these days as they are stored, valid or not. It reads none of their sets.
     pub(crate) async fn stored_amounts(
         &mut self,
         days: RangeInclusive<Day>,
@@ -87,12 +85,12 @@ fn read_amount(value: &str) -> sqlx::Result<f64> {
     value.parse().map_err(|_| sqlx::Error::Decode("a stored sum is damaged".into()))
 }
 
-/// The field of a set whose value is the amount of a counter, and which has the installations that the amount lacks.
+/// Returns the field whose value is a counter's amount, and whose set holds the installations excluded from it.
 pub(crate) fn amount_of(path: &str) -> String {
     format!(".amount.{path}")
 }
 
-/// The field of the set with the installations whose number is an overflow. Most days have none.
+/// Returns the field of the set with the installations whose number is an overflow. Most days have none.
 pub(crate) fn overflows_of(path: &str) -> String {
     format!(".overflows.{path}")
 }

@@ -1,4 +1,4 @@
-//! Which installations count on a day.
+//! Which installations are active on a day.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ async fn the_example_in_the_documentation_is_right() {
 }
 
 #[tokio::test]
-async fn test_systems_count_only_in_the_first_week() {
+async fn test_systems_are_active_only_in_the_first_week() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=9)).await;
     store.add((1..=9).map(|on| report(100 + on as u32, on))).await;
@@ -42,7 +42,7 @@ async fn test_systems_count_only_in_the_first_week() {
 }
 
 #[tokio::test]
-async fn installations_count_for_a_week_without_reports() {
+async fn installations_stay_active_for_a_week_without_reports() {
     let store = TestStore::new().await;
     store.add(daily(1..=20, [1, 2, 3, 5, 6])).await;
 
@@ -78,7 +78,7 @@ async fn old_reports_can_be_imported_month_by_month_in_any_order() {
 
 /// Four installations are new on day 11. They send their last reports on days 17, 18, 39 and 67.
 #[tokio::test]
-async fn who_stays_is_counted_although_the_retention_is_shorter() {
+async fn cohorts_are_measured_after_their_reports_expire() {
     let store = TestStore::new().await;
     let last_reports = [(1, 80), (2, 17), (3, 18), (4, 39), (5, 67)];
 
@@ -120,7 +120,7 @@ async fn who_is_active_is_unknown_after_a_week_without_sets() {
 }
 
 #[tokio::test]
-async fn a_count_writes_only_the_days_that_change() {
+async fn a_rollup_writes_only_the_days_that_change() {
     let store = TestStore::new().await;
     store.add(daily(1..=1, 1..=19)).await;
     store.roll_up_through(19).await;
@@ -138,7 +138,7 @@ async fn a_count_writes_only_the_days_that_change() {
 }
 
 #[tokio::test]
-async fn nothing_is_counted_while_an_update_moves_reports() {
+async fn the_rollup_waits_while_an_upgrade_moves_reports() {
     let store = TestStore::new().await;
     store.add([report(1, 1)]).await;
     store.execute("INSERT INTO setting (name, value) VALUES ('update', 'reports')").await;
@@ -149,7 +149,7 @@ async fn nothing_is_counted_while_an_update_moves_reports() {
 }
 
 #[tokio::test]
-async fn progress_tells_how_many_days_are_left() {
+async fn progress_reports_the_remaining_days() {
     let store = TestStore::new().await;
     store.add(daily(1..=1, 1..=3)).await;
 

@@ -41,7 +41,7 @@ async fn each_wrong_count_and_set_is_found_and_corrected() {
 }
 
 #[tokio::test]
-async fn reports_that_arrive_on_the_first_day_are_no_mistake() {
+async fn reports_arriving_on_the_first_day_are_not_differences() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, [1])).await;
     let_reports_arrive_during_counts(&store, 1).await;
@@ -53,7 +53,7 @@ async fn reports_that_arrive_on_the_first_day_are_no_mistake() {
 }
 
 #[tokio::test]
-async fn reports_of_yesterday_that_are_still_on_their_way_are_no_mistake() {
+async fn late_reports_for_yesterday_are_not_differences() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=3)).await;
     let_reports_arrive_during_counts(&store, 3).await;

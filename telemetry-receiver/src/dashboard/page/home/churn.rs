@@ -1,4 +1,4 @@
-//! The figures beside the headline, which lead from the number at the start to that of the last day.
+//! The figures beside the headline, which account for the growth over the period.
 
 use crate::catalogue::filter::{Condition, GONE, NEWCOMERS};
 use crate::dashboard::audience::Shown;
@@ -8,12 +8,12 @@ use crate::dashboard::page::{Figure, Text};
 use crate::dashboard::query::lifecycle::churn::Churn;
 use crate::values::day::Day;
 
-/// New, returned and gone, and whatever else it takes for the figures to add up to the growth.
+/// Returns "New", "Returned", "Gone" and any other figures needed to add up to the growth.
 pub(super) fn figures(context: &Context<'_>, start: Day, churn: &Churn) -> Vec<Figure> {
     let gained = |count| with_sign(context, count, 1);
     let lost = |count| with_sign(context, count, -1);
 
-    // These filters go by the start of the history, which a filter on a young field does not reach.
+    // These filters use the start of the history, which a filter on a recently added field doesn't reach.
     let link = |words: String, segment: &str, count: u64| -> Text {
         if context.query.history_start == Some(start) {
             context.filter_link(words, &[Condition::exactly(segment, "true")], count)
@@ -49,7 +49,7 @@ pub(super) fn figures(context: &Context<'_>, start: Day, churn: &Churn) -> Vec<F
     figures
 }
 
-/// The sentence that stands in place of the figures if they are unknown.
+/// Returns the sentence shown instead of the figures when they are unknown.
 pub(super) fn why_missing(context: &Context<'_>, start: Day) -> String {
     let reason = format!(
         "New and gone installations can't be counted, because some reports since {} are no longer stored.",
@@ -62,7 +62,7 @@ pub(super) fn why_missing(context: &Context<'_>, start: Day) -> String {
     }
 }
 
-/// Such as `+12` or `−3`. A number that the audience may not see has no sign.
+/// Formats a count as `+12` or `−3`. A count that is hidden from the audience gets no sign.
 fn with_sign(context: &Context<'_>, count: u64, sign: i64) -> String {
     match context.audience().count(count) {
         Shown::Number(count) => signed(sign * count.cast_signed()),

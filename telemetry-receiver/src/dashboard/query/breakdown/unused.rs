@@ -30,7 +30,7 @@ pub(crate) struct Unused<'a> {
     pub(crate) field: &'a Field,
     /// The labels that nobody has. Empty for a flag or a count.
     pub(crate) labels: Vec<&'a str>,
-    /// The releases that report the field, the newest first. `None` if all do.
+    /// The releases that report the field, newest first. `None` if all do.
     pub(crate) releases: Option<Vec<String>>,
     /// How many installations report the field.
     pub(crate) installations: u64,
@@ -38,7 +38,7 @@ pub(crate) struct Unused<'a> {
     pub(crate) since: Day,
 }
 
-/// The labels of a field that users can choose. It is news if nobody has one of them.
+/// Returns the labels that users can choose, which are worth showing even when unused.
 pub(crate) fn options(field: &Field) -> Vec<&str> {
     if !field.kind.has_labels() || !is_chosen_by_users(field) {
         return Vec::new();
@@ -49,7 +49,7 @@ pub(crate) fn options(field: &Field) -> Vec<&str> {
     field.labels.iter().filter(is_option).map(String::as_str).collect()
 }
 
-/// The features without any use in the last 30 days.
+/// Loads the features without any use in the last 30 days.
 pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageError> {
     let mut fields = super::fields_on_cards(query.catalogue);
     fields.retain(|field| is_chosen_by_users(field));
@@ -76,7 +76,7 @@ pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageE
             continue;
         }
 
-        // Every report counts as a use, also that of a single node or of an installation that does not count yet.
+        // Any report is a use, even from a single node or from an installation that isn't active yet.
         let mut counts = query.stored_counts(query.timeline.first..=last, &[&field.path]).await?;
         counts.retain(|count| count.nodes > Some(0) && query.url.selection.accepts_release(&count.release));
         features.retain(|feature| last_use(feature, &counts) < Some(idle_since));
@@ -104,18 +104,18 @@ pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageE
     Ok(found)
 }
 
-/// The catalogue can say so. Otherwise, the name of the field tells.
+/// Returns whether a field is a feature according to the catalogue, or else guesses from its name.
 fn is_chosen_by_users(field: &Field) -> bool {
     let name = field.path.trim_end_matches(".*").rsplit('.').next().unwrap_or_default();
     let is_state = || words(name).iter().any(|word| STATES.contains(&word.as_str()));
     field.is_feature.unwrap_or_else(|| !field.is_size && !is_state())
 }
 
-/// The ways to use a field.
+/// Returns the ways to use a field.
 fn features(field: &Field) -> Vec<RowFilter> {
     match field.kind {
         Kind::Flag => vec![RowFilter::users(field)],
-        // The stored counts have the reports of each day, and not the week of a counter.
+        // The stored counts are daily, so this uses the counter itself rather than its week.
         Kind::Count => {
             vec![RowFilter::new(Condition::new(&field.path, Values::Range(Range::above_zero(Scale::Whole))))]
         }
@@ -123,7 +123,7 @@ fn features(field: &Field) -> Vec<RowFilter> {
     }
 }
 
-/// The last day on which any node reported the feature.
+/// Returns the last day on which any node reported the feature.
 fn last_use(feature: &RowFilter, counts: &[Count]) -> Option<Day> {
     counts.iter().filter(|count| feature.accepts(&count.field, &count.value)).map(|count| count.day).max()
 }

@@ -16,25 +16,25 @@ use crate::values::day::Day;
 /// How the selected installations of the last day differ from those of the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Churn {
-    /// They count on the last day, and first counted after the start.
+    /// Active on the last day, and first active after the start.
     pub(crate) new: u64,
-    /// They count on the last day, and had a pause at the start.
+    /// Active on the last day, after being inactive at the start.
     pub(crate) returned: u64,
-    /// They counted at the start, and don't count on the last day.
+    /// Active at the start, but not on the last day.
     pub(crate) gone: u64,
-    /// They count on both days, and had other values than those of the filter at the start.
+    /// Active on both days, with values that didn't match the filter at the start.
     pub(crate) now_matching: u64,
-    /// They count on both days, and did not report a field of the filter at the start. Their value may be the same.
+    /// Active on both days, but didn't report a filtered field at the start. The actual value may be unchanged.
     pub(crate) now_reporting: u64,
-    /// They count on both days, and matched the filter only at the start.
+    /// Active on both days, but matched the filter only at the start.
     pub(crate) no_longer_matching: u64,
-    /// How many had no persistent identifier at the start. Nothing tells whether they are among those of the last day.
+    /// Installations without a persistent identifier at the start, which can't be matched to those of the last day.
     pub(crate) unidentified_at_start: u64,
 }
 
 impl Churn {
-    /// `selected` is the group of the last day. `None` if `start` or a later day is unknown, because then nothing tells
-    /// the new installations from those that are back.
+    /// Compares `selected`, the last day's segment, with the start. Returns `None` if any day since `start` is unknown,
+    /// because new installations then can't be distinguished from returning ones.
     pub(in crate::dashboard::query) async fn read(
         query: &Query<'_>,
         start: Day,
@@ -90,7 +90,7 @@ impl Newcomers {
     }
 }
 
-/// Those of these installations that have any value in each field of the conditions.
+/// Keeps the installations that report every field used by the conditions.
 fn with_all_fields(sets: &Sets, conditions: &[Condition], mut installations: Bitmap) -> Bitmap {
     for field in conditions.iter().flat_map(Condition::fields) {
         installations &= &*sets.holders(field);

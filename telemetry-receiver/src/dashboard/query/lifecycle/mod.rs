@@ -1,4 +1,4 @@
-//! Follows installations over time.
+//! Follows installations over time: who arrived, who left, and whose values changed. Uses `segment`.
 
 pub(crate) mod churn;
 pub(crate) mod cohorts;

@@ -1,4 +1,4 @@
-//! The two groups of installations that a page puts side by side.
+//! The two segments of installations that a page puts side by side.
 
 use super::Segment;
 use crate::dashboard::error::PageError;
@@ -26,7 +26,7 @@ pub(crate) enum Baseline {
 }
 
 impl Comparison {
-    /// Reads both groups with their values of these fields.
+    /// Reads both segments with their values of these fields.
     pub(crate) async fn read(query: &Query<'_>, fields: &[String]) -> Result<Self, PageError> {
         let fields: Vec<_> = fields.iter().map(String::as_str).collect();
         let Some(selected) = query.segment(query.timeline.last, &fields).await? else {
@@ -51,7 +51,7 @@ impl Comparison {
         Ok(Self { selected, everybody, baseline })
     }
 
-    /// The installations of the baseline.
+    /// Returns the installations of the baseline.
     pub(crate) fn other(&self) -> Option<&Segment> {
         match &self.baseline {
             Baseline::Start(_, segment) => Some(segment),
@@ -60,25 +60,25 @@ impl Comparison {
         }
     }
 
-    /// Whether the baseline is the start of the period, and not all installations.
+    /// Returns whether the baseline is the start of the period, and not all installations.
     pub(crate) fn is_over_time(&self) -> bool {
         matches!(self.baseline, Baseline::Start(..))
     }
 
-    /// Whether any installation can be recognised on another day. Otherwise, nobody is new, gone or staying.
+    /// Returns whether any installation can be followed across days. If not, there is no churn and there are no cohorts.
     pub(crate) fn has_persistent_identifiers(&self) -> bool {
         self.everybody.persistent() > 0
     }
 
-    /// Adds sets that are derived later to both groups of the last day.
+    /// Adds sets that are derived later to both segments of the last day.
     pub(in crate::dashboard::query) fn add_to_last_day(&mut self, sets: Sets) {
-        // While the groups share the sets of the day, a change would copy all of them.
+        // While the segments share the day's sets, modifying them would copy all of them.
         self.everybody.clear();
         self.selected.add_sets(sets);
         self.everybody = self.selected.everybody();
     }
 
-    /// The groups that decide which rows a field has. Those of all installations are the same with every filter.
+    /// Returns the segments that determine a field's rows. Using all installations keeps the rows stable across filters.
     pub(in crate::dashboard::query) fn row_sources(&self) -> Vec<&Segment> {
         match &self.baseline {
             Baseline::Start(_, segment) => vec![&self.everybody, segment],
@@ -87,7 +87,7 @@ impl Comparison {
     }
 }
 
-/// Those of these fields that are not in their [first week](crate::dashboard::query::known_days) at the start.
+/// Drops the fields that are still in their [first week](crate::dashboard::query::known_days) at the start.
 async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]) -> sqlx::Result<Vec<&'f str>> {
     let mut comparable = fields.to_vec();
 

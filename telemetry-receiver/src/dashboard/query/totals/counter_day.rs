@@ -1,7 +1,7 @@
-//! The numbers of one counter on one day, of which a page reads only as much as it needs.
+//! Lazily loads one counter's values on one day.
 //!
-//! For a million installations, the ranges and digits of a counter take up to 2.4 MB a day, and a page adds two weeks of
-//! each counter. So a sum comes from the [stored one](crate::store::tables::counter_sums) wherever that fits.
+//! With a million installations, a counter's buckets and digits take up to 2.4 MB a day, and a page sums two weeks of
+//! each counter. The [stored sum](crate::store::tables::counter_sums) is therefore used wherever possible.
 
 use std::borrow::Cow;
 
@@ -22,7 +22,7 @@ pub(in crate::dashboard::query) struct CounterDay<'a> {
     day: KnownDay,
     /// All installations that reported on the day.
     reported: &'a Bitmap,
-    /// Those among them whose numbers are [overflows](crate::store::sets::integer_overflows). No sum has these.
+    /// The installations whose values are integer overflows, which every sum excludes.
     overflows: Bitmap,
     stored_sum: Option<StoredSum>,
     /// What has been read so far.
@@ -30,7 +30,7 @@ pub(in crate::dashboard::query) struct CounterDay<'a> {
 }
 
 impl<'a> CounterDay<'a> {
-    /// `sets` has whatever the caller has read of the day already.
+    /// Opens a counter's day. `sets` contains whatever the caller has already loaded.
     pub(in crate::dashboard::query) async fn open(
         query: &'a Query<'a>,
         counter: &'a Field,
@@ -51,29 +51,29 @@ impl<'a> CounterDay<'a> {
         Ok(opened)
     }
 
-    /// Sets that have at least the ranges of the counter, or its labels.
+    /// Loads the counter's buckets or labels.
     pub(in crate::dashboard::query) async fn ranges(&mut self) -> sqlx::Result<&Sets> {
         self.read(&self.counter.path).await?;
         Ok(&self.sets)
     }
 
-    /// The ranges and the digits of the counter, for a caller that needs the sums of many groups.
+    /// Loads the buckets and digits of the counter, for a caller that needs the sums of many segments.
     pub(super) async fn into_numbers(mut self) -> sqlx::Result<Sets> {
         self.numbers().await?;
         Ok(self.sets)
     }
 
-    /// Whether any of these installations reported an overflow.
+    /// Returns whether any of these installations reported an overflow.
     pub(in crate::dashboard::query) fn has_overflow(&self, senders: &Bitmap) -> bool {
         senders.intersect(&self.overflows)
     }
 
-    /// These installations, except those that reported an overflow.
+    /// Returns these installations, except those that reported an overflow.
     pub(super) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
         if self.has_overflow(senders) { Cow::Owned(senders - &self.overflows) } else { Cow::Borrowed(senders) }
     }
 
-    /// The sum of some of those that reported on the day, without overflows. It is 0 for a counter with labels.
+    /// Sums the values of `senders`, excluding integer overflows. Returns 0 for a counter with labels.
     pub(in crate::dashboard::query) async fn sum(&mut self, senders: &Bitmap) -> sqlx::Result<f64> {
         let path = &self.counter.path;
         let Some(scale) = self.counter.kind.scale() else { return Ok(0.0) };
@@ -86,13 +86,13 @@ impl<'a> CounterDay<'a> {
         Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
     }
 
-    /// Sets that have at least the ranges and the digits of the counter.
+    /// Loads the counter's buckets and digits.
     async fn numbers(&mut self) -> sqlx::Result<&Sets> {
         self.read(&digits_of(&self.counter.path)).await?;
         self.ranges().await
     }
 
-    /// Reads the sets of a field, unless they are here.
+    /// Loads a field's sets, unless they are cached.
     async fn read(&mut self, field: &str) -> sqlx::Result<()> {
         if self.sets.values(field).next().is_none() {
             self.sets.merge(self.query.stored_sets(self.day, &[field]).await?);

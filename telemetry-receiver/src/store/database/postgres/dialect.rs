@@ -5,9 +5,9 @@ use sqlx::{Arguments, AssertSqlSafe};
 
 use crate::store::database::statement::Value;
 
-/// SQLite's words in a migration, and what PostgreSQL gets instead.
+/// SQLite syntax in migrations, and its PostgreSQL replacement.
 ///
-/// A database has the checksum of each translated migration. So a change here must not alter a released one.
+/// Databases store the checksum of each translated migration, so a change here must not alter a released one.
 const TRANSLATIONS: [(&str, &str); 9] = [
     // Text is sorted by its bytes, as in SQLite, whatever the language of the database is.
     (" TEXT", " TEXT COLLATE \"C\""),

@@ -1,4 +1,4 @@
-//! What only PostgreSQL needs.
+//! PostgreSQL's pools, SQL dialect and URLs.
 
 mod dialect;
 mod pools;

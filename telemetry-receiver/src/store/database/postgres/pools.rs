@@ -1,4 +1,4 @@
-//! The connections to PostgreSQL. If the URL names several servers, they follow the one that can be written.
+//! Connection pools for PostgreSQL. If the URL lists several servers, they follow the writable one.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -17,7 +17,7 @@ use crate::store::database::statement::limited;
 /// The time for a new connection. It is short, because senders get a response within 5 seconds.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The most connections of each pool.
+/// The maximum number of connections of each pool.
 const CONNECTIONS: u32 = 4;
 
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(crate) struct Pools {
     needs_search: Arc<AtomicBool>,
 }
 
-/// Makes the pools. They connect when they are first used.
+/// Creates the pools. They connect when they are first used.
 pub(crate) fn pools(servers: &Servers) -> Pools {
     let needs_search = Arc::new(AtomicBool::new(true));
     Pools {
@@ -81,7 +81,7 @@ fn pool(server: &PgConnectOptions, needs_search: Arc<AtomicBool>) -> PgPool {
         .max_connections(CONNECTIONS)
         .acquire_timeout(CONNECT_TIMEOUT)
         .acquire_slow_threshold(Duration::MAX)
-        // The question below is test enough.
+        // The check in `before_acquire` makes this redundant.
         .test_before_acquire(false)
         // A server that has become read-only was replaced by another one, to which a new connection leads.
         .before_acquire(move |connection, _| {

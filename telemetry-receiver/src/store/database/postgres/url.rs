@@ -1,4 +1,4 @@
-//! Reads the URL of a PostgreSQL database as `psql` does. The driver knows only one server, and trusts more authorities.
+//! Parses a PostgreSQL URL as `psql` does. The driver alone supports only one server, and trusts more authorities.
 //!
 //! No message repeats any part of the URL that could be a password.
 
@@ -33,7 +33,7 @@ pub(crate) struct Servers {
     pub(super) all: Vec<PgConnectOptions>,
 }
 
-/// It hides the options, which can have a password.
+/// Hides the options, which can contain a password.
 impl fmt::Debug for Servers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} servers", self.all.len())
@@ -81,7 +81,7 @@ fn known_parameters(query: &str) -> Vec<Parameter<'_>> {
     let (known, unknown): (Vec<_>, Vec<_>) = parameters.partition(|parameter| PARAMETERS.contains(&parameter.name));
 
     if !unknown.is_empty() {
-        // They are not named, because they could be the rest of a password with a `?` or `&`.
+        // They aren't listed, because they could be the rest of a password that contains `?` or `&`.
         let known_names = PARAMETERS.join(", ");
         tracing::warn!("Ignoring unknown parameters in the database URL (supported: {known_names})");
     }
@@ -115,7 +115,7 @@ fn url_of_each_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<St
 }
 
 impl Parameter<'_> {
-    /// One value for all servers, or one for each.
+    /// Returns one value for all servers, or one for each.
     fn values(&self) -> Vec<String> {
         // The driver would read a plus as a space. `psql` does not.
         let value = self.value.replace('+', "%2B");
@@ -134,7 +134,7 @@ fn value_for(server: usize, values: &[String]) -> Option<&String> {
     }
 }
 
-/// The file that a parameter names, or else a variable.
+/// Returns the path in a URL parameter, or else in an environment variable.
 fn file_parameter(parameters: &[Parameter<'_>], name: &str, variable: &str) -> Option<String> {
     let path = match parameters.iter().rfind(|parameter| parameter.name == name) {
         Some(parameter) => percent_decode_str(parameter.value).decode_utf8_lossy().into_owned(),
@@ -143,9 +143,9 @@ fn file_parameter(parameters: &[Parameter<'_>], name: &str, variable: &str) -> O
     Some(path).filter(|path| !path.is_empty())
 }
 
-/// Checks that a certificate or key can be read. Later, a missing file would look like a server that is away.
+/// Checks that a certificate or key is readable. Later, a missing file would look like an outage.
 fn check_file(name: &str, path: &str) -> Result<(), Failure> {
-    // The driver also takes the text of a file in place of its path.
+    // The driver also accepts PEM text instead of a path.
     if path.starts_with("-----BEGIN") {
         return Ok(());
     }
@@ -159,7 +159,7 @@ fn check_file(name: &str, path: &str) -> Result<(), Failure> {
 fn with_authority(options: PgConnectOptions, authority: Option<&str>) -> PgConnectOptions {
     let is_socket = options.get_socket().is_some() || options.get_host().starts_with('/');
     match authority {
-        // The driver always trusts the system's authorities, and would take the word for the name of a file.
+        // The driver always trusts the system's authorities, and would treat `system` as a file name.
         Some(SYSTEM_AUTHORITIES) if is_socket => options.ssl_root_cert_from_pem(Vec::new()),
         Some(SYSTEM_AUTHORITIES) => options.ssl_root_cert_from_pem(Vec::new()).ssl_mode(PgSslMode::VerifyFull),
         Some(_) if matches!(options.get_ssl_mode(), PgSslMode::Require) => options.ssl_mode(PgSslMode::VerifyCa),
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_url_can_name_several_servers() {
+    fn a_url_can_list_several_servers() {
         for (url, expected) in [
             ("postgres://u:a,b@h/db?", &["postgres://u:a,b@h/db?"][..]),
             ("postgres://u@a:1,b:2/db?user=x,y", &["postgres://u@a:1/db?user=x,y", "postgres://u@b:2/db?user=x,y"]),

@@ -1,8 +1,7 @@
-//! Step 2 of an upgrade: decides which days are counted again, and converts the old sets that this needs.
+//! Step 2 of an upgrade: decides which days are rolled up again, and converts the old sets that this needs.
 //!
-//! A day is counted from its reports and from the sets of the week before it. If the earlier release has the sets of
-//! the week before the first day with reports, or counted nothing then, all days with reports are counted again.
-//! Otherwise the first week of reports keeps its old counts, and its old sets are the start for the days after it.
+//! A day's rollup needs its reports and the previous week's sets. If the week before the first reports has sets or no
+//! data, all days with reports are rolled up again. Otherwise, the first week keeps its old counts and seeds the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +15,7 @@ use crate::store::tables::day_states::{Calendar, DayState, RolledUp, WEEK, week_
 use crate::store::tables::sets::StoredSet;
 use crate::values::day::Day;
 
-/// The most installations that are read with one statement, which has a time limit.
+/// The maximum number of installations read per statement, which has a time limit.
 const INSTALLATIONS_AT_ONCE: i64 = if cfg!(test) { 20 } else { 10_000 };
 
 /// A row of the old table `installation`.
@@ -34,7 +33,7 @@ struct OldSet {
 }
 read_by_name!(OldSet { field, value, installations });
 
-/// Writes the sets that counting starts from, one day at a time. Returns the rows for `telemetry_day`.
+/// Writes the sets that seed the rollup, one day at a time. Returns the rows for `telemetry_day`.
 pub(super) async fn convert_days(store: &LockedStore, today: Day) -> sqlx::Result<BTreeMap<Day, DayState>> {
     let calendar = store.snapshot().await?.calendar().await?;
     let first_with_reports = calendar.reported.keys().next().copied().unwrap_or(today);
@@ -59,10 +58,10 @@ pub(super) async fn convert_days(store: &LockedStore, today: Day) -> sqlx::Resul
     Ok(days)
 }
 
-/// Opens the days again that an earlier upgrade has closed by mistake.
+/// Reopens days that an earlier upgrade closed by mistake.
 ///
-/// Release 8857a919 gave no row in `telemetry_day` to the day of its upgrade. If the release before it had already
-/// counted that day, it looked like a day whose reports are deleted, and kept the counts of its first hours.
+/// Release 8857a919 created no `telemetry_day` row for the day of its upgrade. If that day was already partly counted, it
+/// looked expired, and kept the counts of its first hours.
 pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> {
     let calendar = store.snapshot().await?.calendar().await?;
     let is_frozen = |day: &Day| calendar.is_closed(*day) && !calendar.days.contains_key(day);
@@ -88,14 +87,14 @@ pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> 
     Ok(())
 }
 
-/// The days whose old sets are converted, because they are not counted again from their reports.
+/// Loads the days whose old sets are converted, because they are not rolled up again from their reports.
 async fn days_that_keep_their_sets(
     store: &LockedStore,
     calendar: &Calendar,
     first_with_reports: Day,
     today: Day,
 ) -> sqlx::Result<BTreeSet<Day>> {
-    // The set without a field has the installations that were absent. It is there even if it is empty.
+    // The set with an empty field name holds the absent installations. It exists even if it is empty.
     let query = "SELECT day FROM telemetry_fleet AS fleet WHERE EXISTS (SELECT 1 FROM installation_set AS sets
         WHERE sets.day = fleet.day AND sets.sets = fleet.sets AND sets.field = '' AND sets.value = '')";
     let mut days: BTreeSet<Day> = store.snapshot().await?.fetch_column(query, []).await?.into_iter().collect();
@@ -104,15 +103,15 @@ async fn days_that_keep_their_sets(
     let first_to_count =
         if week_before(first_with_reports).any(lacks_sets) { first_with_reports + WEEK } else { first_with_reports };
 
-    // Today gets more reports, so it has to be counted in any case.
+    // More reports will arrive today, so it must be rolled up regardless.
     days.retain(|day| *day < first_to_count.min(today));
     Ok(days)
 }
 
-/// Installations that reported before the first day with sets, by the days on which they are to appear in `.all`.
+/// Loads installations that reported before the first day with sets, by the days on which they are to appear in `.all`.
 ///
-/// Each appears on its first day, so that it is not new when it reports again. It also appears on the day before
-/// the sets begin, because an installation counts from its second day on.
+/// Each appears on its first day, so that it isn't new when it reports again. It also appears on the day before the sets
+/// begin, because an installation becomes active on its second day.
 async fn earlier_installations(store: &LockedStore, first_with_sets: Day) -> sqlx::Result<BTreeMap<Day, Bitmap>> {
     let query = "SELECT number, first_day FROM installation WHERE number > $1 ORDER BY number LIMIT $2";
     let mut by_day = BTreeMap::<Day, Bitmap>::new();
@@ -137,14 +136,14 @@ async fn write_converted_sets(store: &LockedStore, day: Day, sets: &Sets) -> sql
     transaction.commit().await
 }
 
-/// The days with reports, and the week after each, on which its installations still count.
+/// Returns the days with reports, plus the following week, during which their installations stay active.
 fn days_to_count(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
     let mut days: BTreeSet<_> = calendar.reported.keys().copied().flat_map(with_week_after).collect();
 
-    // Counting adds a day when it has ended, but not if it has counts. The earlier release may have counted today.
+    // The rollup adds a day once it ends, but not if it has counts. The earlier release may have counted today.
     days.retain(|day| *day < today || calendar.rolled_up.contains_key(day));
 
-    // Counting a day whose reports are deleted would replace its counts by nothing.
+    // Rolling up a day whose reports were deleted would wipe its counts.
     days.retain(|day| calendar.reported.contains_key(day) || !calendar.is_closed(*day));
     days
 }

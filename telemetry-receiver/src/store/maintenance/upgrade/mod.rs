@@ -1,15 +1,15 @@
 //! Finishes the upgrade of a database whose tables are older than migration 15.
 //!
-//! That migration creates today's tables and fills all but the largest ones, so that the receiver can take reports
-//! soon. The rest happens here, in short transactions, while new reports arrive:
+//! That migration creates the current tables and fills all but the largest, so that the receiver can soon accept reports.
+//! The rest happens here, in short transactions, while new reports arrive:
 //!
 //! | step | what it does | in |
 //! |---|---|---|
 //! | 1 | moves the old reports to `telemetry_report` | `reports.rs` |
-//! | 2 | converts the old sets that are still needed, and marks all days with reports for counting | `days.rs` |
+//! | 2 | converts the old sets that are still needed, and marks all days with reports dirty | `days.rs` |
 //! | 3 | empties and drops the old tables | `old_tables.rs` |
 //!
-//! Nothing is counted before step 2 has ended, because a day may have only some of its reports until then.
+//! The rollup is suspended until step 2 ends, because a day's reports may be incomplete until then.
 //!
 //! The process can be killed at any moment. Step 1 deletes what it has moved in the same transaction, step 2 can be
 //! repeated, and two settings say which steps are left.
@@ -27,10 +27,10 @@ use crate::store::database::legacy::UPGRADE_SETTING;
 use crate::store::database::lock::LockedStore;
 use crate::values::day::Day;
 
-/// The setting in which earlier releases noted the first day within `--retention`.
+/// The setting in which earlier releases recorded the first day within `--retention`.
 const FIRST_DAY_SETTING: &str = "first day";
 
-/// Does all steps that are left of an upgrade.
+/// Runs the remaining steps of an upgrade.
 pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
     if store.has_old_reports().await? {
         let today = Day::today();
@@ -49,11 +49,10 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
     drop_old_tables(store).await
 }
 
-/// The first day whose reports are moved. Those of earlier days are left behind, because the earlier release had
-/// begun to delete them.
+/// Returns the first day to move. Earlier days are skipped, because the old release had begun to delete them.
 async fn first_day_to_move(store: &LockedStore, today: Day) -> sqlx::Result<Day> {
     let stored = store.setting(FIRST_DAY_SETTING).await?.and_then(|day| day.parse().ok());
 
-    // A day in the future was noted while the clock was wrong.
+    // A day in the future was recorded while the clock was wrong.
     Ok(stored.filter(|day| *day <= today).unwrap_or_default())
 }

@@ -10,12 +10,12 @@ use crate::store::database::error::Problem;
 use crate::store::database::legacy::{OLD_TABLES, OldTable};
 use crate::store::database::lock::LockedStore;
 
-/// The setting with the names of the tables that are left, separated by spaces.
+/// The setting that stores the names of the tables that are left, separated by spaces.
 const SETTING: &str = "old tables";
 
-/// Drops the old tables that are left. One that can't be dropped gets a warning, and another try the next time.
+/// Drops the remaining old tables. A failure is logged and retried next time.
 ///
-/// In PostgreSQL, an analyst's view or a running `pg_dump` can be in the way. Neither is a reason not to count.
+/// In PostgreSQL, an analyst's view or a running `pg_dump` can block this, which must not stop the rollup.
 pub(super) async fn drop_old_tables(store: &LockedStore) -> sqlx::Result<()> {
     let Some(stored) = store.setting(SETTING).await? else { return Ok(()) };
     let mut left: Vec<_> = stored.split(' ').collect();
@@ -73,7 +73,7 @@ async fn empty_old_table(store: &LockedStore, table: &OldTable) -> sqlx::Result<
     }
 }
 
-/// Notes that the old tables are not needed any more.
+/// Records that the old tables are not needed any more.
 pub(super) async fn list_old_tables(transaction: &mut Transaction) -> sqlx::Result<()> {
     transaction.set(SETTING, &OLD_TABLES.map(|table| table.name).join(" ")).await
 }

@@ -8,9 +8,9 @@
 //! | `old_report` | each node and day, with all of its reports merged |
 //! | `receipt` | each key, with the node and day of its report, but without its time |
 //!
-//! So a node with three merged reports and the keys `a`, `b` and `c` gets three rows. The first has the key `a` and
-//! all fields. The others are placeholders: they have the keys `b` and `c`, no fields, and the time
-//! [`UNKNOWN_TIME`]. Which key belonged to which report is not known, and `store/known.rs` allows for that.
+//! So a node with three merged reports and the keys `a`, `b` and `c` gets three rows. The first has the key `a` and all
+//! fields. The others are placeholders: they have the keys `b` and `c`, no fields, and the time [`UNKNOWN_TIME`]. Which
+//! key belonged to which report is not known, and `backfill.rs` allows for that.
 //!
 //! New reports wait for each batch. Therefore every statement here reads one range of an index, which begins where
 //! the batch before ended, and a batch costs the same in a day of any size.
@@ -32,7 +32,7 @@ const BATCH: i64 = if cfg!(test) { 50 } else { 1_000 };
 /// The fields of a row that stands only for a key.
 const NO_FIELDS: &str = "{}";
 
-/// The hashes that name a node. It is ordered like the indexes of the old tables.
+/// The hashes that identify a node, ordered like the old tables' indexes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct NodeName {
     installation: String,
@@ -83,7 +83,7 @@ read_by_name!(RowSize { installation, node, reports });
 pub(super) async fn move_reports_since(store: &LockedStore, first: Day) -> sqlx::Result<()> {
     let mut before = Day::MAX;
     while let Some(day) = newest_old_day(store, before).await?.filter(|day| *day >= first) {
-        // The keys go first: after an interruption, only its reports tell that a day is unfinished.
+        // Move the keys first: after an interruption, only remaining reports show that a day is unfinished.
         move_keys_without_node(store, day).await?;
         move_nodes(store, day).await?;
         before = day;
@@ -98,7 +98,7 @@ async fn newest_old_day(store: &LockedStore, before: Day) -> sqlx::Result<Option
     Ok(newest.into_iter().flatten().next())
 }
 
-/// Keeps the keys that name no node, so that a repeated report is still recognised.
+/// Moves the keys that have no node, so that duplicates are still detected.
 ///
 /// The first releases stored nothing but the key, and later ones cleared the rest when a report was erased. Each
 /// becomes a row like that of an erased report, which is never counted.
@@ -140,7 +140,7 @@ async fn move_nodes(store: &LockedStore, day: Day) -> sqlx::Result<()> {
     }
 }
 
-/// The nodes from `start` on that have [`BATCH`] reports together. `None` if the day has no more.
+/// Loads the nodes from `start` on that have [`BATCH`] reports together, or `None` if the day has no more.
 async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) -> sqlx::Result<Option<NodeBatch>> {
     let mut reports_by_node = BTreeMap::<NodeName, i64>::new();
     for (table, reports) in [("old_report", "reports"), ("old_inbox", "CAST(1 AS BIGINT)")] {
@@ -171,7 +171,7 @@ async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) ->
     Ok(last.map(|last| NodeBatch { day, start, end: after(last) }))
 }
 
-/// The reports of a batch, the oldest of each node first.
+/// Loads the reports of a batch, the oldest of each node first.
 async fn read_old_reports(transaction: &mut Transaction, batch: &NodeBatch) -> sqlx::Result<Vec<OldReport>> {
     let columns = "installation, node, received, COALESCE(cluster, '') AS cluster, release, dropped, fields";
     let condition = batch.condition();

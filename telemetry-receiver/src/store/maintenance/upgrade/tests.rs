@@ -131,7 +131,7 @@ async fn reports_of_an_earlier_release_move_while_others_arrive() {
 }
 
 #[tokio::test]
-async fn the_store_is_upgrading_until_the_moved_days_are_counted() {
+async fn the_store_is_upgrading_until_the_moved_days_are_rolled_up() {
     let archive = Archive::unpack(COUNTED_BY_NODES);
     let store = archive.open().await;
     let is_upgrading = async || store.snapshot().await.unwrap().is_upgrading().await.unwrap();
@@ -327,7 +327,7 @@ async fn freeze(archive: &Archive, Day(day): Day) {
 }
 
 #[tokio::test]
-async fn a_frozen_day_is_counted_again() {
+async fn a_frozen_day_is_rolled_up_again() {
     let frozen = day("2026-12-10");
     let intact = Archive::unpack(UPGRADED);
     let intact_store = intact.open().await;

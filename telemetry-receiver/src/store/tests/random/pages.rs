@@ -33,7 +33,7 @@ struct Pages<'a> {
     with_sets: BTreeSet<Day>,
 }
 
-/// Checks the pages of a store whose days are all counted. It removes the stored changes.
+/// Checks the pages of a store whose days are all counted. It removes the stored deltas.
 pub(super) async fn assert_pages(comparison: &Expectation<'_>, today: Day) {
     let Expectation { store, calendar, .. } = comparison;
     let with_sets = BTreeSet::from_iter(store.snapshot().await.unwrap().days_with(ACTIVE).await.unwrap());

@@ -57,7 +57,7 @@ impl Visitor {
         Page(self.get(url).await)
     }
 
-    /// How many installations a filter selects on each day, the oldest first. `None` is unknown.
+    /// How many installations a filter selects on each day, oldest first. `None` is unknown.
     pub(super) async fn active_by_day(&self, filter: &str) -> Vec<(Day, Option<u64>)> {
         let download = self.get(&format!("/api/v1/installations.json?{filter}")).await;
         let rows: Vec<Value> = serde_json::from_str(&download).unwrap();
