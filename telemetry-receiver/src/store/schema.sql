@@ -2,7 +2,7 @@
 --
 -- PostgreSQL has BYTEA for BLOB, and no WITHOUT ROWID. Days count from 1970-01-01 in UTC. Hashes use the receiver's key.
 
--- Such as the fingerprint of the key, the product, and how fields are counted (`fields.rs`).
+-- Such as the fingerprint of the key, the product, and how fields are counted (`tables/field_rules.rs`).
 CREATE TABLE setting (
     name TEXT PRIMARY KEY,
     value TEXT NOT NULL
@@ -12,7 +12,7 @@ CREATE TABLE setting (
 CREATE TABLE telemetry_report (
     -- Grows with each report.
     number INTEGER PRIMARY KEY,
-    -- The hash of its key, so that a repeated report is known.
+    -- The hash of its key, so that duplicates are detected.
     key TEXT NOT NULL UNIQUE,
     -- The hash of the whole report.
     content TEXT NOT NULL,
@@ -41,27 +41,26 @@ CREATE TABLE telemetry_installation (
     erased BIGINT
 );
 
--- The days that have sets. `calendar.rs` explains their stages.
+-- The days that have sets. `tables/day_states.rs` explains their stages.
 CREATE TABLE telemetry_day (
     day BIGINT PRIMARY KEY,
-    -- The number of the newest report that was counted, with a minus sign while the day lasts. NULL marks the day: it
-    -- has to be counted.
+    -- The number of the newest report that was rolled up, negated while the day is in progress. NULL if the day is dirty.
     counted BIGINT,
     -- --retention begins on this day. NULL if the day is closed: its counts no longer change.
     kept BIGINT
 );
 
--- Which installations count with a value, as a compressed bitmap of their numbers. Kept for a week longer than the reports.
+-- Which installations have a value, as a compressed bitmap of their numbers. Kept for a week longer than the reports.
 CREATE TABLE telemetry_set (
     day BIGINT NOT NULL,
-    -- A path, or one of the built-in or special fields in `sets.rs`. With `.+` before it, see `changes.rs`.
+    -- A path, or one of the built-in or special fields in `sets/mod.rs`. With `.+` before it, see `tables/deltas.rs`.
     field TEXT NOT NULL,
     value TEXT NOT NULL,
     installations BLOB NOT NULL,
     PRIMARY KEY (day, field, value)
 );
 
--- How many installations reported a value on a day, and how many count with it. Kept for ever. NULL is unknown.
+-- How many installations reported a value on a day, and how many are active with it. Kept for ever. NULL is unknown.
 CREATE TABLE telemetry_count (
     day BIGINT NOT NULL,
     field TEXT NOT NULL,
@@ -71,7 +70,7 @@ CREATE TABLE telemetry_count (
     installations BIGINT,
     -- Those among them for which it was the first report.
     first_time BIGINT,
-    -- The installations that count on the day, by the rules in `counting.rs`.
+    -- The installations that are active on the day. See `rollup/active_installations.rs`.
     active BIGINT,
     nodes BIGINT,
     -- The sum of the nodes' numbers. In `.all`, the number of reports.

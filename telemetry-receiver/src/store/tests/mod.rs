@@ -5,6 +5,7 @@ mod aggregate;
 mod counter_sums;
 mod deltas;
 mod erase;
+mod layers;
 mod random;
 mod retention;
 mod rule_changes;

@@ -1,0 +1,46 @@
+//! Enforces the order of the receiver's layers, which Rust's visibility can't express between sibling modules.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use regex_lite::Regex;
+
+/// Paths in `src`, each with the modules that it must not import.
+const FORBIDDEN: [(&str, &str); 14] = [
+    ("ingest", "dashboard|maintenance|rollup"),
+    ("dashboard", "ingest|maintenance"),
+    ("store", "ingest|dashboard"),
+    ("store/rollup", "maintenance|health"),
+    ("store/health.rs", "maintenance|rollup"),
+    ("store/tables", "maintenance|rollup|health"),
+    ("store/sets", "maintenance|rollup|health|tables|database"),
+    ("store/database", "maintenance|rollup|health|tables|sets"),
+    ("dashboard/query/trend.rs", "overview|daily"),
+    ("dashboard/query/breakdown", "overview|daily"),
+    ("dashboard/query/totals", "overview|daily|trend|breakdown"),
+    ("dashboard/query/lifecycle", "overview|daily|trend|breakdown"),
+    ("dashboard/query/segment", "overview|daily|trend|breakdown|totals|lifecycle"),
+    ("dashboard/query/known_days.rs", "overview|daily|trend|breakdown|totals|lifecycle|segment"),
+];
+
+#[test]
+fn no_layer_imports_one_above_it() {
+    for (layer, above) in FORBIDDEN {
+        let upward_import = Regex::new(&format!(r"\buse (crate|super)::[^;]*\b({above})\b")).unwrap();
+
+        for file in files_without_tests(Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(layer)) {
+            let code = fs::read_to_string(&file).unwrap();
+            assert_eq!(upward_import.find(&code).map(|found| found.as_str()), None, "{}", file.display());
+        }
+    }
+}
+
+fn files_without_tests(path: PathBuf) -> Vec<PathBuf> {
+    if path.file_stem().unwrap() == "tests" {
+        Vec::new()
+    } else if path.is_dir() {
+        path.read_dir().unwrap().flat_map(|entry| files_without_tests(entry.unwrap().path())).collect()
+    } else {
+        vec![path]
+    }
+}
