@@ -26,13 +26,14 @@ pub(crate) enum Transport {
 }
 
 impl NodeAddress {
-    /// Parses an address such as `http://127.0.0.1:2113`, or `unix:/var/lib/kurrentdb/kurrent.sock`.
+    /// Parses a URL such as `http://127.0.0.1:2113`, or a socket address such as
+    /// `unix:/var/lib/kurrentdb/kurrent.sock`.
     ///
-    /// `HOST:PORT` means `http://HOST:PORT`, and an absolute path is a socket.
+    /// `HOST:PORT` is short for `http://HOST:PORT`, and an absolute path is treated as a Unix socket.
     ///
     /// # Errors
     ///
-    /// If it is not the address of a node.
+    /// Returns an error if `text` isn't a valid node address.
     pub fn parse(text: &str) -> Result<Self, NodeAddressError> {
         let text = text::http_address(text);
 
@@ -79,13 +80,13 @@ impl NodeAddress {
         &self.transport
     }
 
-    /// Returns the user and the password that were part of the URL.
+    /// Returns the credentials embedded in the URL, if any.
     #[must_use]
     pub fn credentials(&self) -> Option<&Credentials> {
         self.credentials.as_ref()
     }
 
-    /// Returns host and port for the header `Host`.
+    /// Returns the value of the `Host` header.
     pub(crate) fn authority(&self) -> &str {
         match &self.transport {
             Transport::Url(url) => &url[Position::BeforeHost..Position::AfterPort],
@@ -93,7 +94,8 @@ impl NodeAddress {
         }
     }
 
-    /// Whether others can read the password on its way to the node: `http` to another machine.
+    /// Returns `true` if credentials would cross the network unencrypted, because this is an `http` URL on another
+    /// machine.
     #[must_use]
     pub fn shows_what_is_sent(&self) -> bool {
         !self.is_encrypted() && !self.is_on_this_machine()
@@ -103,7 +105,7 @@ impl NodeAddress {
         matches!(&self.transport, Transport::Url(url) if url.scheme() == "https")
     }
 
-    /// Whether the address is one of the machine of this process.
+    /// Returns `true` if the address refers to the local machine.
     pub(crate) fn is_on_this_machine(&self) -> bool {
         let Transport::Url(url) = &self.transport else { return true };
         match url.host() {
@@ -133,7 +135,7 @@ fn take_credentials(url: &mut Url) -> Result<Option<Credentials>, NodeAddressErr
     Ok(credentials)
 }
 
-/// The address without user and password: `http://127.0.0.1:2113`, or `unix:/var/lib/kurrentdb/kurrent.sock`.
+/// Formats the address without its credentials, such as `http://127.0.0.1:2113`.
 impl fmt::Display for NodeAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.transport {
@@ -149,34 +151,34 @@ impl fmt::Debug for NodeAddress {
     }
 }
 
-/// Why an address is invalid. The error does not show the address, which can contain a password.
+/// An error from parsing a [`NodeAddress`]. It never includes the address, which may contain a password.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum NodeAddressError {
-    /// It is not a URL.
+    /// The address isn't a valid URL.
     #[error("expected a URL, such as http://127.0.0.1:2113")]
     Unreadable,
-    /// It begins with another scheme.
+    /// The URL scheme isn't supported.
     #[error("expected a URL that starts with http://, https:// or unix:/, such as http://127.0.0.1:2113")]
     Scheme,
-    /// It contains only a user or only a password, or they are not UTF-8.
+    /// The URL contains only a user name or only a password, or they aren't valid UTF-8.
     #[error("expected a URL with both a user name and a password, or neither")]
     Credentials,
-    /// Something follows the port.
+    /// The URL continues after the port, for example with a path or a query.
     #[error("expected a URL without a path, query or fragment")]
     Path,
-    /// The path of the socket is relative.
+    /// The socket path is relative.
     #[error("expected an absolute socket path, such as unix:/var/lib/kurrentdb/kurrent.sock")]
     Relative,
-    /// The host is a cloud's metadata service, which gives credentials to its clients.
+    /// The URL points to a cloud metadata service, which hands out the machine's credentials.
     #[error("the URL points to a cloud metadata service, not a node")]
     MetadataService,
-    /// The address names a Unix socket, and this system is not Unix.
+    /// Unix sockets aren't supported on this platform.
     #[error("Unix sockets are not supported on Windows. Fix: use the node's URL, such as http://127.0.0.1:2113")]
     SocketUnsupported,
 }
 
-/// Shows the same text as `Display`, because `main` and `unwrap` show errors with `Debug`.
+/// Matches `Display`, because `main` and `unwrap` print errors with `Debug`.
 impl fmt::Debug for NodeAddressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)

@@ -1,4 +1,4 @@
-//! Why there is no connection to a node, in words for its operator.
+//! Connection errors, worded for the node's operator.
 
 use std::error::Error;
 use std::{fmt, io};
@@ -7,59 +7,59 @@ use rustls::CertificateError;
 use telemetry_core::{CollectError, Line};
 use telemetry_http_client::{Explanation, cause, certificate_names, is_other_authority};
 
-/// The reason why a connection to a node failed.
+/// An error from connecting to a node.
 ///
-/// Its text is one line with the cause. The fix depends on the program's options, so the program adds it.
+/// It displays as a single line that states the cause. Your program should add the fix, which depends on its options.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ConnectError {
-    /// This machine has no root certificates.
+    /// No root certificates are installed on this machine.
     NoCertificates,
-    /// `SSL_CERT_FILE` or `SSL_CERT_DIR` names too much.
+    /// The certificates that `SSL_CERT_FILE` or `SSL_CERT_DIR` points to exceed the size limit.
     #[deprecated = "`SSL_CERT_FILE` and `SSL_CERT_DIR` have no file limit"]
     CertificatesOutOfBounds,
-    /// `SSL_CERT_FILE` or `SSL_CERT_DIR` names no usable certificates.
+    /// `SSL_CERT_FILE` or `SSL_CERT_DIR` doesn't point to any usable certificates.
     VariableWithoutCertificates(Line),
     /// The system's root certificates exist, but are unusable.
     SystemCertificates(Line),
-    /// This program has no TLS.
+    /// TLS isn't available in this program.
     NoTls(Line),
-    /// The CA file can't be read any more.
+    /// The CA file is no longer readable.
     Authority(Line),
-    /// The password file can't be read any more.
+    /// The password file is no longer readable.
     Password(Line),
-    /// The node's name resolves to the address of a cloud metadata service.
+    /// The node's host name resolves to a cloud metadata service.
     MetadataService,
-    /// The node's name can't be resolved.
+    /// The node's host name can't be resolved.
     NameNotFound(Line),
-    /// Nothing listens at the node's address.
+    /// The connection was refused.
     Refused,
     /// The socket does not exist.
     NoSocket,
-    /// The path of the socket is something else.
+    /// The socket path exists, but isn't a socket.
     NotASocket,
-    /// This process has no permission to connect to the socket.
+    /// This process isn't permitted to connect to the socket.
     SocketDenied,
     /// The connection failed for another reason.
     Unreachable(Line),
-    /// The node speaks TLS, but its address begins with `http`.
+    /// The node uses TLS, but the URL scheme is `http`.
     Encrypted,
-    /// The node does not speak TLS, but its address begins with `https`.
+    /// The node doesn't use TLS, but the URL scheme is `https`.
     NotEncrypted,
     /// The TLS handshake failed.
     HandshakeRefused(Line),
-    /// The node closed the connection before the end of its answer.
+    /// The node closed the connection before the response was complete.
     BrokenOff,
-    /// The server speaks another protocol.
+    /// The server didn't respond with HTTP.
     NotHttp,
-    /// The certificate is for other names.
+    /// The certificate isn't valid for the node's host name.
     OtherName {
-        /// The name in the node's address.
+        /// The host name in the node's URL.
         expected: Line,
-        /// The names in the certificate.
+        /// The names that the certificate is valid for.
         presented: Line,
     },
-    /// The certificate is not signed by an authority in the CA file.
+    /// The certificate wasn't issued by a CA in the CA file.
     OtherAuthority {
         /// The CA file.
         file: Line,
@@ -67,12 +67,12 @@ pub enum ConnectError {
     /// The same as [`OtherAuthority`](Self::OtherAuthority).
     #[deprecated = "`OtherAuthority` covers a missing certificate, too"]
     MissingIssuer {
-        /// The name of the authority.
+        /// The issuer's name.
         issuer: Line,
         /// The CA file.
         file: Line,
     },
-    /// The certificate is not signed by an authority of the system.
+    /// The certificate wasn't issued by a CA that the system trusts.
     UnknownAuthority,
     /// The certificate has expired.
     Expired,
@@ -109,7 +109,7 @@ impl fmt::Display for ConnectError {
 
 impl Error for ConnectError {}
 
-/// How many characters of a text from outside a message shows.
+/// The maximum number of characters of untrusted text in a message.
 const MAX_SHOWN: usize = 120;
 
 impl ConnectError {
@@ -184,7 +184,7 @@ impl ConnectError {
     }
 }
 
-/// Puts a text from outside on one line, and truncates it.
+/// Reduces untrusted text to a single, truncated line.
 pub(crate) fn shown(text: &impl ToString) -> Line {
     Line::new(text.to_string().chars().take(MAX_SHOWN).collect::<String>())
 }

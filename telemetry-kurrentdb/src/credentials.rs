@@ -9,7 +9,7 @@ use hyper::header::HeaderValue;
 use rustls::RootCertStore;
 use telemetry_http_client::{RootsError, file, roots_of_file};
 
-/// A user and a password. `Debug` shows neither.
+/// A user name and password. The `Debug` output hides both.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credentials {
     user: String,
@@ -38,19 +38,19 @@ impl Credentials {
     ///
     /// # Errors
     ///
-    /// If the file has no password now.
+    /// Returns an error if the file can't be read or doesn't contain a usable password.
     pub fn of_file(user: impl Into<String>, path: &Path) -> Result<Self, PasswordError> {
         read(path)?;
         Ok(Self { user: user.into(), password: Password::File(path.to_owned()) })
     }
 
-    /// Whether every user of this machine can read the password file. A host should warn of it.
+    /// Returns `true` if the password file is world-readable, which your program should warn about.
     #[must_use]
     pub fn are_readable_by_others(&self) -> bool {
         matches!(&self.password, Password::File(path) if file::is_exposed(path))
     }
 
-    /// Returns the value of the header `Authorization` (RFC 7617).
+    /// Returns the value of the `Authorization` header (RFC 7617).
     pub(crate) fn header(&self) -> Result<HeaderValue, PasswordError> {
         let password = match &self.password {
             Password::Known(password) => password.clone(),
@@ -76,30 +76,30 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// Why a password file is unusable.
+/// An error from reading a password file.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PasswordError {
-    /// It can't be read.
+    /// The file can't be read.
     #[error("can't read the password file {}: {cause}", path.display())]
     Unreadable {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// The cause.
+        /// The underlying error.
         cause: io::Error,
     },
-    /// User and password together are too long for a header.
+    /// The user name and password are too long for an HTTP header.
     #[error("the user name and password are too long for an HTTP header")]
     TooLong,
-    /// It is empty.
+    /// The file is empty.
     #[error("the password file {} is empty", path.display())]
     Empty {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
     },
 }
 
-/// A PEM file with authorities for the node's certificate. It replaces the authorities of the system.
+/// A PEM file of CA certificates to trust for the node, instead of the system's root certificates.
 #[derive(Clone, Debug)]
 pub struct Authority(PathBuf);
 
@@ -108,7 +108,7 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// If the file has no usable certificates now.
+    /// Returns an error if the file can't be read or doesn't contain usable certificates.
     pub fn of_file(path: &Path) -> Result<Self, AuthorityError> {
         let authority = Self(path.to_owned());
         authority.roots()?;
@@ -127,30 +127,30 @@ impl Authority {
     }
 }
 
-/// Why a CA file is unusable.
+/// An error from reading a CA file.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AuthorityError {
-    /// It can't be read.
+    /// The file can't be read.
     #[error("can't read the CA file {}: {cause}", path.display())]
     Unreadable {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// The cause.
+        /// The underlying error.
         cause: io::Error,
     },
-    /// Not all of it is certificates in PEM form.
+    /// The file isn't a valid list of PEM certificates.
     #[error("the CA file {} {problem}", path.display())]
     Unusable {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// The problem.
+        /// A description of the problem.
         problem: String,
     },
-    /// It has no certificates. This crate reports that as [`Unusable`](Self::Unusable).
+    /// The file contains no certificates. This crate returns [`Unusable`](Self::Unusable) instead.
     #[error("the CA file {} contains no PEM certificates", path.display())]
     Invalid {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
     },
 }

@@ -4,29 +4,29 @@ use std::fmt;
 
 use telemetry_core::{Line, Version};
 
-/// A message for the operator, from [`Node::on_message`](crate::Node::on_message). Its text is one line for a log.
+/// A message for the operator, passed to [`Node::on_message`](crate::Node::on_message). It displays as one log line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NodeMessage {
-    /// The user has no right to read an endpoint.
+    /// The user isn't authorized to read an endpoint.
     Refused {
-        /// The path of the endpoint.
+        /// The endpoint's path.
         path: &'static str,
-        /// Who can read it.
+        /// The access rights that the endpoint requires.
         right: &'static str,
-        /// The sections and fields that are absent.
+        /// The sections and fields that are omitted as a result.
         feeds: Vec<&'static str>,
     },
-    /// The node returned an unknown value, which the report omits.
+    /// The node returned an unrecognized value, which is omitted from the report.
     Unrecognized(Unrecognized),
-    /// The operator set a value that reports of this release don't have.
+    /// The operator set a value that isn't reported for this node version.
     NotInThisRelease {
-        /// The field of the value.
+        /// The field that was set.
         field: &'static str,
     },
-    /// The user is ignored, because a socket needs none.
+    /// The credentials are ignored, because a Unix socket doesn't require authentication.
     SocketNeedsNoUser,
-    /// The user is ignored, because the node is insecure.
+    /// The credentials are ignored, because the node runs in insecure mode.
     InsecureNeedsNoUser,
 }
 
@@ -63,15 +63,15 @@ impl fmt::Display for NodeMessage {
     }
 }
 
-/// An unknown value in a response. Its text is one line for a log.
+/// An unrecognized value in a response. It displays as one log line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Unrecognized {
-    /// A state of a node.
+    /// An unknown node state.
     State(Line),
-    /// An invalid version.
+    /// A version that can't be parsed.
     Version(Line),
-    /// A release that this crate does not support yet, or no longer.
+    /// A version that is older or newer than those that this crate supports.
     Release(Version),
 }
 

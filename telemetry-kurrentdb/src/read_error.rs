@@ -3,31 +3,31 @@
 use crate::connect_error::ConnectError;
 use crate::endpoint::EndpointError;
 
-/// Why a node can't be read at all: the error of its first endpoint, `/info`.
+/// An error that makes the whole node unreadable: the first request, for `/info`, failed.
 ///
-/// Its text is one line with the cause. The fix depends on the program's options, so the program adds it.
+/// It displays as a single line that states the cause. Your program should add the fix, which depends on its options.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadError {
     /// The connection failed.
     #[error(transparent)]
     Connect(ConnectError),
-    /// The response took too long.
+    /// The request timed out.
     #[error("no response within 4 s")]
     Late,
-    /// This process has no free file descriptors or threads.
+    /// This process has run out of file descriptors or threads.
     #[error("this process has run out of file descriptors or threads")]
     NoDescriptor,
-    /// The user or the password is wrong.
+    /// The node rejected the credentials.
     #[error("the node rejected the credentials")]
     WrongCredentials,
-    /// The node has just started, and loads its users.
+    /// The node has just started and is still loading its users.
     #[error("the node is still starting and loading its users")]
     Starting,
-    /// The response has an error status.
+    /// The server returned an HTTP error status.
     #[error("/info returned HTTP {0}{hint}", hint = hint(*.0))]
     Status(u16),
-    /// The response is not from a node.
+    /// The response didn't come from a KurrentDB node.
     #[error("/info returned an unexpected response, so this doesn't appear to be a node")]
     Invalid,
 }

@@ -8,17 +8,17 @@ use crate::NodeReader;
 
 /// A section whose values come from a node.
 pub trait FromNode: Section + Sized {
-    /// Reads the section for one report.
+    /// Reads the section from the node. This is called once per report.
     ///
     /// # Errors
     ///
-    /// If there is nothing to report. The report omits the section, and the log has the reason.
+    /// Return an error if there is nothing to report. The section is then omitted, and the reason is logged.
     fn read(node: NodeReader<'_>) -> impl Future<Output = Result<Self, CollectError>>;
 }
 
-/// The provider of a section that implements [`FromNode`].
+/// The provider for any section that implements [`FromNode`].
 ///
-/// If the host supplies the section's values itself, the report has those, and the node is not asked.
+/// If the host supplies the section's values itself, they take precedence and the node isn't queried.
 #[derive(Debug)]
 pub struct NodeProvider<S>(PhantomData<fn() -> S>);
 

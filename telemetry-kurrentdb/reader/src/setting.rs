@@ -8,18 +8,18 @@ use telemetry_core::{CollectError, Context, Providers, Setting};
 
 use crate::source::{PendingResponse, Request, Response, Source};
 
-/// The node that sections read, or why there is none.
+/// The setting that holds the host's node, or the reason there isn't one.
 ///
-/// `telemetry_kurrentdb::supply` adds this setting to a host. A test adds [`NodeSetting::answering`] instead.
+/// `telemetry_kurrentdb::supply` adds this setting for you. In tests, use [`NodeSetting::answering`] instead.
 pub struct NodeSetting {
     source: Result<Arc<dyn Source>, CollectError>,
 }
 
 impl NodeSetting {
-    /// Creates a node for tests from pairs of a path and the JSON that it returns.
+    /// Creates a mock node from pairs of paths and JSON responses.
     ///
-    /// If a path is listed several times, each [uncached](crate::NodeReader::uncached) request moves on to its next
-    /// response, and the last one repeats. A path that is not listed fails with [`CollectError::NotThere`].
+    /// If a path is listed more than once, each [uncached](crate::NodeReader::uncached) request returns the next
+    /// response, and the last one repeats. Unlisted paths fail with [`CollectError::NotThere`].
     #[must_use]
     pub fn answering(responses: &[(&'static str, &str)]) -> Self {
         let mut by_path = BTreeMap::<_, VecDeque<_>>::new();

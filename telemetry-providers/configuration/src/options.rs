@@ -4,22 +4,22 @@ use telemetry_core::{CollectError, Label};
 
 use crate::{AuthenticationType, AuthorizationType, RunProjections};
 
-/// Reads `true` or `false` in any case. Ignores spaces around it.
+/// Parses `true` or `false`, ignoring case and surrounding whitespace.
 ///
 /// # Errors
 ///
-/// [`CollectError::Invalid`] for anything else.
+/// Returns [`CollectError::Invalid`] for any other input.
 pub fn read_flag(text: &str) -> Result<bool, CollectError> {
     text.trim().to_ascii_lowercase().parse().map_err(|_| NO_FLAG)
 }
 
 const NO_FLAG: CollectError = CollectError::Invalid("expected the server option to be true or false");
 
-/// Reads a number. Ignores spaces around it.
+/// Parses a number, ignoring surrounding whitespace.
 ///
 /// # Errors
 ///
-/// [`CollectError::Invalid`] for anything else.
+/// Returns [`CollectError::Invalid`] for any other input.
 pub fn read_number(text: &str) -> Result<u32, CollectError> {
     text.trim().parse().map_err(|_| NO_NUMBER)
 }
@@ -27,11 +27,11 @@ pub fn read_number(text: &str) -> Result<u32, CollectError> {
 const NO_NUMBER: CollectError = CollectError::Invalid("expected the server option to be an integer");
 
 impl RunProjections {
-    /// Reads the option: a name in any case, or its number.
+    /// Parses the option's value, which is either a case-insensitive name or its numeric equivalent.
     ///
     /// # Errors
     ///
-    /// [`CollectError::Invalid`] for anything else.
+    /// Returns [`CollectError::Invalid`] for any other input.
     pub fn read(text: &str) -> Result<Self, CollectError> {
         Self::parse(text.trim()).or_else(|| Self::numbered(text)).ok_or(NO_PROJECTIONS)
     }
@@ -45,7 +45,7 @@ impl RunProjections {
 const NO_PROJECTIONS: CollectError = CollectError::Invalid("expected the server option to be None, System or All");
 
 impl AuthorizationType {
-    /// Reads the option. The name of a plug-in becomes `Other`.
+    /// Parses the option's value. Plugin names map to `Other`.
     #[must_use]
     pub fn read(text: &str) -> Self {
         Self::parse(text.trim()).unwrap_or(Self::Other)
@@ -53,7 +53,7 @@ impl AuthorizationType {
 }
 
 impl AuthenticationType {
-    /// Reads the option. The name of a plug-in becomes `Other`.
+    /// Parses the option's value. Unrecognized plugin names map to `Other`.
     #[must_use]
     pub fn read(text: &str) -> Self {
         Self::parse(text.trim()).unwrap_or(Self::Other)

@@ -2,33 +2,33 @@
 
 use telemetry_core::Label;
 
-/// A processor architecture with its name in .NET.
+/// A CPU architecture, named as in .NET.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]
 pub enum Architecture {
-    /// Intel and compatible, 32 bits.
+    /// 32-bit x86.
     X86,
-    /// Intel and compatible, 64 bits.
+    /// 64-bit x86.
     X64,
-    /// ARM, 32 bits.
+    /// 32-bit ARM.
     Arm,
-    /// ARM, 64 bits.
+    /// 64-bit ARM.
     Arm64,
     /// WebAssembly.
     Wasm,
     /// IBM Z.
     S390x,
-    /// Loongson, 64 bits.
+    /// 64-bit Loongson.
     LoongArch64,
-    /// ARM version 6, 32 bits.
+    /// 32-bit ARM, version 6.
     Armv6,
-    /// POWER, 64 bits, little-endian.
+    /// 64-bit little-endian POWER.
     Ppc64le,
-    /// RISC-V, 64 bits.
+    /// 64-bit RISC-V.
     RiscV64,
 }
 
 impl Architecture {
-    /// Converts a name from [`std::env::consts::ARCH`]. Returns `None` if .NET has no name for the architecture.
+    /// Converts a [`std::env::consts::ARCH`] value. Returns `None` if there is no .NET equivalent.
     #[must_use]
     pub fn of_target(name: &str) -> Option<Self> {
         match name {

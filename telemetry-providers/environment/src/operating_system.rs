@@ -3,7 +3,7 @@
 use sysinfo::System;
 use telemetry_core::{CollectError, Label, Version};
 
-/// An operating system. Linux has the name of its distribution, if it is in this list.
+/// An operating system or a well-known Linux distribution. Each distribution is listed with its `os-release` ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]
 pub enum OperatingSystem {
     /// Debian, `debian`.
@@ -57,7 +57,7 @@ pub enum OperatingSystem {
     /// Linux Mint, `linuxmint`.
     #[label("Linux Mint")]
     Mint,
-    /// Any other Linux.
+    /// Any other Linux distribution.
     Linux,
     /// Microsoft Windows.
     Windows,
@@ -70,7 +70,7 @@ pub enum OperatingSystem {
 }
 
 impl OperatingSystem {
-    /// Converts the `ID` of an `os-release` file. Unknown distributions are [`OperatingSystem::Linux`].
+    /// Converts the `ID` from an `os-release` file. Unknown distributions map to [`OperatingSystem::Linux`].
     #[must_use]
     pub fn of_distribution(id: &str) -> Self {
         match id.to_ascii_lowercase().as_str() {
@@ -97,7 +97,7 @@ impl OperatingSystem {
         }
     }
 
-    /// Converts a name from [`std::env::consts::OS`]. Returns `None` if it is not in this list.
+    /// Converts a [`std::env::consts::OS`] value. Returns `None` if there is no matching label.
     #[must_use]
     pub fn of_target(name: &str) -> Option<Self> {
         match name {

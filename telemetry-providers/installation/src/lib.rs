@@ -1,4 +1,4 @@
-//! The section `installation`: a random identifier for products that have none.
+//! The `installation` section: a random, persistent identifier for products that don't have their own.
 
 use telemetry_core::{CollectError, Context, Identifier, Provider, Section, register_provider};
 
@@ -11,7 +11,7 @@ pub struct Installation {
     pub id: Identifier,
 }
 
-/// Takes the identifier that the host supplies, or else draws one and keeps it in the
+/// The provider for [`Installation`]. Unless the host supplies an identifier, it generates one and stores it in the
 /// [state directory](telemetry_core::Context::installation_id).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct InstallationProvider;
@@ -29,7 +29,7 @@ impl Provider for InstallationProvider {
     }
 }
 
-/// The examples of the README compile.
+/// Compiles the README's examples.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -1,31 +1,31 @@
-//! Labels that several sections of KurrentDB's usage telemetry share.
+//! Labels shared by several sections of KurrentDB's usage report.
 
 use telemetry_core::Label;
 
 /// The state of a node in its cluster.
 ///
-/// The server uses these names in gossip. `GET /info` has them in lower case, which [`Label::parse`] accepts.
+/// The names match those in `/gossip`. `/info` returns them in lowercase, which [`Label::parse`] also accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]
 pub enum NodeState {
     /// The node is starting.
     Initializing,
-    /// The node looks for the leader of the others.
+    /// The node is looking for an existing leader.
     DiscoverLeader,
-    /// The node takes part in an election.
+    /// The node is taking part in an election.
     Unknown,
     /// The node has found a leader and is about to subscribe to it.
     PreReplica,
-    /// The node copies data that it missed.
+    /// The node is replicating data that it missed.
     CatchingUp,
-    /// The node has all data. Writes don't wait for it.
+    /// The node is up to date, but writes don't wait for it.
     Clone,
-    /// The node has all data and confirms writes.
+    /// The node is up to date and acknowledges writes.
     Follower,
-    /// The node has won an election and finishes earlier work.
+    /// The node has won an election and is finishing pending work.
     PreLeader,
     /// The node accepts writes.
     Leader,
-    /// A seed that was never contacted, or a manager of the cluster.
+    /// A cluster manager, or a seed that was never contacted.
     Manager,
     /// The node is stopping.
     ShuttingDown,
@@ -37,18 +37,19 @@ pub enum NodeState {
     PreReadOnlyReplica,
     /// A read-only replica.
     ReadOnlyReplica,
-    /// A leader that hands over.
+    /// The leader is stepping down.
     ResigningLeader,
 }
 
 impl NodeState {
-    /// Whether a node in this state is the leader. False before it takes over and while it hands over.
+    /// Returns `true` for the leader, but not while it is taking over or stepping down.
     #[must_use]
     pub fn is_leader(self) -> bool {
         self == Self::Leader
     }
 
-    /// Whether a node in this state follows a leader or is a read-only replica. Its report has zeros for counts.
+    /// Returns `true` if the node follows a leader or is a read-only replica. Such nodes report zero for cluster-wide
+    /// counts.
     #[must_use]
     pub fn is_follower(self) -> bool {
         use NodeState::{
@@ -62,7 +63,7 @@ impl NodeState {
     }
 }
 
-/// The examples of the README compile.
+/// Compiles the README's examples.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -4,18 +4,18 @@ use std::fmt;
 
 use crate::Projections;
 
-/// A projection as the server lists it.
+/// An entry in the server's projection list.
 #[derive(Clone, Copy)]
 pub struct Projection<'a> {
-    /// Its name. Only a `$` at the start matters.
+    /// The projection's name, which is only checked for a leading `$`.
     pub name: &'a str,
-    /// `Continuous`, `OneTime` or `Transient`.
+    /// The projection's mode: `Continuous`, `OneTime` or `Transient`.
     pub mode: &'a str,
-    /// Such as `Running` or `Faulted (Enabled)`.
+    /// The projection's status, such as `Running` or `Faulted (Enabled)`.
     pub status: &'a str,
 }
 
-/// Omits the name, which must not reach a log.
+/// Hides the name, which must never be logged.
 impl fmt::Debug for Projection<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Projection").finish_non_exhaustive()
@@ -23,10 +23,10 @@ impl fmt::Debug for Projection<'_> {
 }
 
 impl Projections {
-    /// Counts as the server does.
+    /// Creates the section by counting projections the same way as the server.
     ///
-    /// Only continuous projections count. A projection whose name begins with `$` is standard, even if a user wrote it.
-    /// All others are custom. A projection runs if its status contains `Running`, such as `Stopping/Running`.
+    /// Only continuous projections are included. A projection is *standard* if its name starts with `$`, even if a user
+    /// wrote it, and *custom* otherwise. It is *running* if its status contains `Running`, as in `Stopping/Running`.
     #[must_use]
     pub fn count<'a>(projections: impl IntoIterator<Item = Projection<'a>>) -> Self {
         let mut counts = Self::default();
@@ -36,7 +36,7 @@ impl Projections {
         counts
     }
 
-    /// Adds one projection, for lists that are read as a stream.
+    /// Adds one projection to the counts. Use this to process a list without holding it in memory.
     pub fn add(&mut self, projection: Projection<'_>) {
         if !projection.is_continuous() {
             return;
@@ -55,9 +55,10 @@ impl Projections {
         }
     }
 
-    /// Returns the section of a node that is not the leader: zeros.
+    /// Returns all zeros, which every node except the leader should report.
     ///
-    /// Projections run on the leader. Other nodes report zeros, as in KurrentDB, so that the sum over a cluster is right.
+    /// Projections run on the leader. As in KurrentDB, the other nodes report zeros so that the cluster's total is
+    /// correct.
     #[must_use]
     pub fn elsewhere() -> Self {
         Self::default()

@@ -1,4 +1,4 @@
-//! The server's release: `version`, `tag` and `edition`, at the top level of the report.
+//! The `release` section: the server's `version`, `tag` and `edition`, which appear at the top level of the report.
 
 use telemetry_core::{Label, Reading, Section, Supplied, Tag, Version, register_provider};
 
@@ -15,7 +15,7 @@ pub struct Release {
     pub edition: Reading<Edition>,
 }
 
-/// An edition of the server.
+/// A server edition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]
 pub enum Edition {
     /// Built from source.
@@ -32,7 +32,7 @@ pub enum Edition {
     Enterprise,
 }
 
-/// The prefix of a release tag, such as `oss` in `oss-v23.10.0`. It is optional.
+/// The optional prefix of a release tag, such as `oss` in `oss-v23.10.0`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]
 pub enum TagPrefix {
     /// An open-source build.
