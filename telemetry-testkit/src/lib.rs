@@ -1,4 +1,4 @@
-//! Servers for tests: a simulated node, a collector, a proxy and a scripted listener. It also starts the real agent.
+//! Servers for tests: a simulated node, a collector, a proxy and a scripted listener. It also starts the real programs.
 //!
 //! Each server has its own thread and a free loopback port, so synchronous tests can use it with child processes. Dropping a
 //! server closes its connections and ends its thread.
@@ -52,3 +52,5 @@ pub use programs::browser::{Browser, Key};
 pub use programs::clock::stopped_clock;
 pub use programs::manual::{CodeBlock, Page, Place, check_manual};
 pub use programs::packaged::write_manual_pages;
+pub use programs::receiver::Receiver;
+pub use programs::running::Running;

@@ -5,3 +5,5 @@ pub(crate) mod browser;
 pub(crate) mod clock;
 pub(crate) mod manual;
 pub(crate) mod packaged;
+pub(crate) mod receiver;
+pub(crate) mod running;

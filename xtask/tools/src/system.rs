@@ -7,10 +7,7 @@ pub(crate) use self::windows::*;
 
 #[cfg(unix)]
 mod unix {
-    use std::process::Child;
-
-    use anyhow::{Result, ensure};
-    use rustix::process::{Pid, Signal, getuid, kill_process, nice};
+    use rustix::process::{getuid, nice};
 
     pub(crate) fn is_root() -> bool {
         getuid().is_root()
@@ -20,35 +17,15 @@ mod unix {
     pub(crate) fn lower_priority() {
         let _ = nice(10);
     }
-
-    /// Sends SIGTERM, and waits until the process has ended successfully.
-    pub(crate) fn stop(process: &mut Child) -> Result<()> {
-        kill_process(Pid::from_child(process), Signal::TERM)?;
-
-        let status = process.wait()?;
-        ensure!(status.success(), "the command failed with {status}");
-        Ok(())
-    }
 }
 
 #[cfg(windows)]
 mod windows {
-    use std::process::Child;
-
-    use anyhow::Result;
-
     pub(crate) fn is_root() -> bool {
         false
     }
 
     pub(crate) fn lower_priority() {}
-
-    /// Kills the process, because Windows can't ask a single one to stop.
-    pub(crate) fn stop(process: &mut Child) -> Result<()> {
-        process.kill()?;
-        process.wait()?;
-        Ok(())
-    }
 }
 
 /// Moves this thread into the network of another process.
