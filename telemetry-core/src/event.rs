@@ -72,6 +72,7 @@ pub struct Notice {
     pub(crate) summary: Arc<[Line]>,
     pub(crate) parts: Arc<[Line]>,
     pub(crate) is_taken: bool,
+    pub(crate) must_be_shown: bool,
     pub(crate) next_due: Option<SystemTime>,
 }
 
@@ -96,6 +97,13 @@ impl Notice {
     #[must_use]
     pub fn is_taken(&self) -> bool {
         self.is_taken
+    }
+
+    /// Returns `true` if reports can be sent even if this sink hides them, because another local sink may log them. A sink
+    /// with log levels should then raise the notice to a level that operators see.
+    #[must_use]
+    pub fn must_be_shown(&self) -> bool {
+        self.must_be_shown
     }
 
     /// Returns the wall-clock time of the next report, or `None` if only a single report is being sent.

@@ -8,7 +8,7 @@ use telemetry_core::{Absence, Attempt, DeliveryResult, Disposition, Line, LogEve
 use tracing::subscriber::NoSubscriber;
 use tracing::{Level, dispatcher, event, event_enabled};
 
-use crate::{ReportText, logger};
+use crate::{FilterFix, ReportText, logger};
 
 /// Writes one `tracing` event, and returns whether a log took it.
 ///
@@ -28,15 +28,15 @@ macro_rules! emit {
             event!(target: "telemetry", Level::$level, "{}", message);
             message.is_formatted.get()
         } else {
-            !has_subscriber() && logger::write(Level::$level, &message)
+            !has_subscriber() && logger::write(Level::$level, &message) && message.is_formatted.get()
         }
     }};
 }
 
-/// The message of an event, which notes whether a layer has formatted it.
+/// The message of an event, which notes whether a layer or a logger has formatted it.
 ///
 /// An event can be enabled although nothing prints it: the layer that prints has a filter of its own, and another layer,
-/// such as `ErrorLayer`, has none.
+/// such as `ErrorLayer`, has none. Likewise, `simplelog` enables every target, and filters only when it writes.
 struct Message<'a> {
     text: &'a dyn fmt::Display,
     is_formatted: Cell<bool>,
@@ -78,12 +78,13 @@ pub(crate) fn are_reports_hidden() -> bool {
 }
 
 /// Why no log takes an event.
-pub(crate) fn why_hidden() -> &'static str {
-    if has_subscriber() || logger::is_installed() {
-        "the log filter hides the `telemetry` target. Fix: add telemetry=info to the filter, for example in RUST_LOG"
-    } else {
-        logger::NO_LOG
+pub(crate) fn why_hidden(fix: Option<FilterFix>) -> Line {
+    if !has_subscriber() && !logger::is_installed() {
+        return logger::NO_LOG.into();
     }
+
+    let FilterFix(fix) = fix.unwrap_or(FilterFix("enable INFO for that target"));
+    Line::new(format_args!("the log filter hides the `telemetry` target. Fix: {fix}"))
 }
 
 fn has_subscriber() -> bool {
@@ -94,10 +95,10 @@ fn write_notice(notice: &Notice, form: Option<ReportText>) -> bool {
     let lines: Vec<_> = notice.lines().map(Line::as_str).collect();
     let whole_notice = lines.join("\n");
 
-    // A log that hides INFO still has to show the notice, because another local sink may take the reports.
-    let is_taken = lines.iter().all(|line| emit!(form, INFO, "notice", line))
-        || emit!(form, WARN, "notice", whole_notice)
-        || emit!(form, ERROR, "notice", whole_notice);
+    let mut is_taken = lines.iter().all(|line| emit!(form, INFO, "notice", line));
+    if !is_taken && notice.must_be_shown() {
+        is_taken = emit!(form, WARN, "notice", whole_notice) || emit!(form, ERROR, "notice", whole_notice);
+    }
 
     // The list of sections and sinks is for debugging. The notice counts as taken without it.
     for part in notice.parts() {

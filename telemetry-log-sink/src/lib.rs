@@ -2,9 +2,9 @@
 //!
 //! The host, which is the program that embeds telemetry, chooses the subscriber. A report is treated as logged if the
 //! subscriber enables the `telemetry` target at INFO and one of its layers formats the message. Otherwise the report is
-//! sent only if another local sink accepts it, such as the report history. In that case the notice is logged as a
-//! single event at WARN or, failing that, at ERROR. If the log hides those levels too, the notice is written to
-//! standard error before the first report is sent.
+//! sent only if another local sink accepts it, such as the report history. If reports can be sent that way, the
+//! notice is logged as a single event at WARN or, failing that, at ERROR. If the log hides those levels too, the notice
+//! is written to standard error before the first report is sent.
 //!
 //! Some layers format events without printing them, such as Sentry's layer and OpenTelemetry's log bridge. The sink can't
 //! distinguish them from a log, so if you use one, add `telemetry=info` to the filter of the layer that prints.
@@ -22,7 +22,7 @@
 //!
 //! | `kind` | level | meaning |
 //! |---|---|---|
-//! | `notice` | INFO | A line of the notice. If the log hides INFO, the whole notice is one event at WARN or ERROR. |
+//! | `notice` | INFO | A line of the notice. If the log hides INFO and reports can be sent, the whole notice is one event at WARN or ERROR. |
 //! | `notice` | DEBUG | Which sections and sinks the program has. |
 //! | `warning` | WARN | Something that the operator should fix. |
 //! | `report` | INFO | A report, before it is sent. |
@@ -74,6 +74,7 @@ use telemetry_core::{
 pub struct LogSink {
     errors: Option<WriteErrors>,
     report_text: Option<ReportText>,
+    filter_fix: Option<FilterFix>,
 }
 
 /// The setting that controls where an event carries the report's text. By default, it is in both the message and the
@@ -118,13 +119,26 @@ impl WriteErrors {
     }
 }
 
+/// The setting that tells operators how to change the log filter, in words that follow "Fix:". For the agent.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct FilterFix(pub &'static str);
+
+impl Setting for FilterFix {
+    type Reader = Sinks;
+}
+
 register_sink!(LogSink);
 
 impl Sink for LogSink {
     type Channel = Local;
 
     fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
-        Ok(Some(Self { errors: cx.setting().cloned(), report_text: cx.setting().copied() }))
+        Ok(Some(Self {
+            errors: cx.setting().cloned(),
+            report_text: cx.setting().copied(),
+            filter_fix: cx.setting().copied(),
+        }))
     }
 }
 
@@ -141,13 +155,13 @@ impl LocalSink for LogSink {
             return Err(DeliverError::Unreachable(error));
         }
         if !is_taken {
-            return Err(DeliverError::Refused(events::why_hidden().into()));
+            return Err(DeliverError::Refused(events::why_hidden(self.filter_fix)));
         }
         Ok(Receipt::new("logged"))
     }
 
-    fn obstacle(_cx: &SinkContext) -> Option<Line> {
-        events::are_reports_hidden().then(|| events::why_hidden().into())
+    fn obstacle(cx: &SinkContext) -> Option<Line> {
+        events::are_reports_hidden().then(|| events::why_hidden(cx.setting().copied()))
     }
 }
 

@@ -24,7 +24,7 @@ mod backend {
         log::log_enabled!(target: TARGET, converted(level))
     }
 
-    /// Writes a line and returns whether the logger took it.
+    /// Writes a line and returns whether the logger enables its level.
     pub(crate) fn write(level: Level, text: &dyn fmt::Display) -> bool {
         log::log!(target: TARGET, converted(level), "{text}");
         takes(level)

@@ -137,7 +137,7 @@ fn a_log_that_hides_reports_is_one_line_on_standard_error() {
         tracing_subscriber::registry().with(hidden).with(fmt::layer().with_writer(io::sink)).init();
 
         let hidden = "telemetry reports must be logged before they are sent, but no log accepts them: the log filter \
-                      hides the `telemetry` target. Fix: add telemetry=info to the filter, for example in RUST_LOG";
+                      hides the `telemetry` target. Fix: enable INFO for that target";
         assert_eq!(host(&Transcript::new()).check().unwrap_err().to_string(), hidden);
         let _ = report(None);
         return;

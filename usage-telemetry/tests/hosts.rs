@@ -74,6 +74,21 @@ mod layers {
     }
 
     #[test]
+    fn without_a_report_history_that_layer_gets_a_warning_that_nothing_is_sent() {
+        let Some(printed) = in_child(|| {
+            start_log(only_the_server().with_default(LevelFilter::WARN));
+            let collector = Collector::start().unwrap();
+            wait_for_start(&orbit().endpoint(&collector.url()).builder().start());
+        }) else {
+            return;
+        };
+
+        assert!(!printed.log.contains("will be sent"), "{printed:?}");
+        assert_eq!(printed.log.matches("Telemetry reports will not be sent").count(), 1, "{printed:?}");
+        assert_eq!(printed.errors, "");
+    }
+
+    #[test]
     fn a_layer_that_prints_telemetry_is_enough() {
         let Some(printed) = in_child(|| {
             start_log(only_the_server().with_target("telemetry", LevelFilter::INFO));
@@ -90,6 +105,49 @@ mod layers {
     fn send_with_history() -> &'static str {
         let collector = Collector::start().unwrap();
         status_of_report(&orbit().data_dir(directory()).endpoint(&collector.url()).builder().start())
+    }
+}
+
+mod log_of_errors {
+    use usage_telemetry::Consent;
+
+    use super::*;
+
+    #[test]
+    fn it_stays_empty_if_no_report_can_be_sent() {
+        let Some(printed) = in_child(|| {
+            fmt().with_max_level(LevelFilter::ERROR).init();
+            let collector = Collector::start().unwrap();
+            let opted_out = orbit().data_dir(directory().join("one")).endpoint(&collector.url()).builder().opt_out();
+            let without_endpoint = orbit().data_dir(directory().join("other")).builder();
+
+            assert_eq!(status_of_report(&opted_out.start()), "opted_out");
+            assert_eq!(status_of_report(&without_endpoint.start()), "no_endpoint");
+        }) else {
+            return;
+        };
+
+        assert!(!printed.log.contains("ERROR"), "{printed:?}");
+        assert_eq!(printed.errors, "");
+    }
+
+    #[test]
+    fn it_gets_the_notice_when_users_switch_reports_on() {
+        let Some(printed) = in_child(|| {
+            fmt().with_max_level(LevelFilter::ERROR).init();
+            let collector = Collector::start().unwrap();
+            let builder = orbit().data_dir(directory()).endpoint(&collector.url()).builder();
+            let telemetry = builder.initial_consent(Consent::opted_out("on the page")).start();
+            wait_for_start(&telemetry);
+
+            telemetry.set_consent(Consent::Granted);
+            assert_eq!(status_of_report(&telemetry), "sent");
+        }) else {
+            return;
+        };
+
+        assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+        assert_eq!(printed.errors, "");
     }
 }
 
@@ -252,7 +310,6 @@ fn orbit() -> Setup {
 }
 
 /// Previews are answered only after the start.
-#[cfg(unix)]
 fn wait_for_start(telemetry: &Telemetry) {
     telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
 }

@@ -39,6 +39,37 @@ mod hidden_log {
         );
     }
 
+    /// Like `simplelog` with a list of allowed targets, it enables every target, and filters only when it writes.
+    struct LateFilter(Logger);
+
+    impl Log for LateFilter {
+        fn enabled(&self, _metadata: &Metadata<'_>) -> bool {
+            true
+        }
+
+        fn log(&self, record: &Record<'_>) {
+            self.0.log(record);
+        }
+
+        fn flush(&self) {}
+    }
+
+    #[test]
+    fn a_report_that_the_logger_enables_but_does_not_write_is_not_sent() {
+        let Some(printed) = in_child(|| {
+            log::set_logger(&LateFilter(Logger { target: "my_server" })).unwrap();
+            log::set_max_level(LevelFilter::Info);
+            let collector = Collector::start().unwrap();
+
+            assert!(!is_delivered(&orbit().endpoint(&collector.url()).builder().start()));
+            assert_eq!(collector.connections(), 0);
+        }) else {
+            return;
+        };
+
+        assert!(printed.errors.starts_with("Telemetry reports will not be sent"), "{printed:?}");
+    }
+
     #[test]
     fn the_notice_is_written_once() {
         let Some(printed) = in_child(|| {

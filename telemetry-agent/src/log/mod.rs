@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use telemetry_core::Builder;
 #[cfg(feature = "log-sink")]
-use telemetry_log_sink::WriteErrors;
+use telemetry_log_sink::{FilterFix, WriteErrors};
 use tracing::field::Field;
 use tracing::{Level, Metadata};
 use tracing_subscriber::filter::{FilterFn, LevelFilter, filter_fn};
@@ -58,10 +58,10 @@ impl Log {
         Ok(Self { file, errors: WriteErrors::default() })
     }
 
-    /// Tells the log sink about write errors, so that an unlogged report is not sent.
+    /// Tells the log sink about write errors, so that an unlogged report is not sent, and which flag sets the filter.
     #[cfg(feature = "log-sink")]
     pub(crate) fn configure(&self, builder: Builder) -> Builder {
-        builder.setting(self.errors.clone())
+        builder.setting(self.errors.clone()).setting(FilterFix("set --log-level to warn, info or debug"))
     }
 
     /// Logs the notice, which would otherwise be only in the report history, where no operator looks for it.

@@ -109,6 +109,12 @@ impl Log<'_> {
         false
     }
 
+    /// Whether a report that one sink refuses can still be logged by another.
+    pub(super) fn has_several_sinks(&self) -> bool {
+        let sinks = self.listeners.iter().filter(|listener| matches!(listener.role, Role::Sink { .. }));
+        sinks.filter(|sink| sink.opened == Ok(true)).count() > 1
+    }
+
     /// Whether a sink has failed since this log was opened.
     pub(super) fn has_failed(&self) -> bool {
         self.listeners.iter().any(|listener| matches!(listener.role, Role::Sink { .. }) && listener.failure.is_some())
