@@ -84,7 +84,7 @@ impl Engine {
             self.state.save(self.next_due.spread_waited(), &self.threads).await
         };
         for snapshot in timeout(LAST_SAVE_TIMEOUT, saving).await.unwrap_or_default() {
-            snapshot.subtract();
+            snapshot.leave_to_file();
         }
 
         // A withdrawal also counts if the disk did not answer in time.

@@ -122,6 +122,14 @@ impl Value {
             _ => Vec::new(),
         }
     }
+
+    /// Replaces the counts of a counter. They have the order of [`Value::counts`].
+    pub(crate) fn set_counts(&mut self, mut counts: impl Iterator<Item = u64>) {
+        self.form = match self.kind.labels() {
+            Some(labels) => Form::Counts(labels.iter().copied().zip(counts).filter(|(_, count)| *count > 0).collect()),
+            None => Form::Count(counts.next().unwrap_or_default()),
+        };
+    }
 }
 
 impl Form {

@@ -186,12 +186,83 @@ fn counts_from_while_telemetry_was_disabled_are_never_reported() {
     drop(disabled);
 
     let enabled = start(host());
-    enabled.report();
-    assert_eq!(posted(&transcript.written()), [ALPHA]);
-
     IMPORTS.files.add(2);
     enabled.report();
+
     assert_eq!(last_posted(&transcript)["imports"]["files"], 2);
+}
+
+#[test]
+fn a_single_report_has_no_counts_from_while_telemetry_was_disabled() {
+    counter!(IMPORTS);
+    let transcript = Transcript::to(nearby());
+    let host = || host(&transcript).counters(&IMPORTS);
+
+    assert!(!host().disable().report_once(pending()).is_delivered());
+    IMPORTS.files.add(40);
+    assert!(host().report_once(pending()).is_delivered());
+
+    assert_eq!(last_posted(&transcript)["imports"]["files"], 0);
+}
+
+#[test]
+fn disabling_affects_no_preview() {
+    counter!(IMPORTS);
+    IMPORTS.files.add(3);
+
+    drop(bare().counters(&IMPORTS).disable().start());
+
+    check_report(bare().counters(&IMPORTS), "{\n  \"imports\": {\n    \"files\": 3\n  }\n}", "");
+}
+
+#[test]
+fn disabling_affects_no_running_handle() {
+    counter!(IMPORTS);
+    let transcript = Transcript::to(nearby());
+    let running = start(host(&transcript).counters(&IMPORTS));
+    IMPORTS.files.add(3);
+
+    // Like two other tests of the host, which run in the same process.
+    drop(bare().counters(&IMPORTS).disable().start());
+    let _another = start(host(&Transcript::new()).counters(&IMPORTS));
+    running.report();
+
+    assert_eq!(last_posted(&transcript)["imports"]["files"], 3);
+}
+
+#[test]
+fn a_reload_that_disables_telemetry_keeps_the_saved_counts() {
+    counter!(IMPORTS);
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    let host = || host(&transcript).counters(&IMPORTS);
+    let old = running_in(directory.path(), host());
+    IMPORTS.files.add(3);
+
+    let _disabled = host().state_dir(directory.path()).disable().start();
+    drop(old);
+    assert_eq!(state(directory.path())["counts"], json!({ "imports.files": 3 }));
+
+    IMPORTS.files.add(40);
+    running_in(directory.path(), host()).report();
+    assert_eq!(last_posted(&transcript)["imports"]["files"], 3);
+}
+
+#[test]
+fn sending_pauses_while_the_lock_file_can_not_be_opened() {
+    let directory = tempfile::tempdir().unwrap();
+    let transcript = Transcript::to(nearby());
+    // Root could open another user's file, but not a directory.
+    let lock = directory.path().join("telemetry.lock");
+    fs::create_dir(&lock).unwrap();
+    let telemetry = running_in(directory.path(), host(&transcript));
+
+    assert_eq!(telemetry.report().status().name(), "consent_unknown");
+    let warning = warnings(&transcript.written()).concat();
+    assert!(warning.starts_with(&format!("Telemetry is paused: can't open {}: ", lock.display())), "{warning}");
+
+    fs::remove_dir(&lock).unwrap();
+    assert!(telemetry.report().is_delivered());
 }
 
 #[test]

@@ -18,20 +18,33 @@ pub(super) struct Lock {
     file: File,
 }
 
+/// Why the lock was not taken.
+pub(super) enum LockError {
+    /// Another process or handle has it.
+    Held,
+    /// The file can't be opened or created.
+    Open(io::Error),
+    /// The file system has no locks.
+    #[cfg_attr(windows, expect(dead_code, reason = "Windows locks a file by opening it"))]
+    Unsupported,
+}
+
 #[cfg(unix)]
 impl Lock {
-    /// Returns `None` if another process or handle has the lock.
-    pub(super) fn try_take(directory: &Path) -> io::Result<Option<Self>> {
-        let file = telemetry_files::open_path(&directory.join(FILE), telemetry_files::Access::Append)?;
+    pub(super) fn try_take(directory: &Path) -> Result<Self, LockError> {
+        let file = telemetry_files::open_path(&directory.join(FILE), telemetry_files::Access::Append)
+            .map_err(LockError::Open)?;
+
         // After a run as root, the server's own user must still be able to open it.
-        if telemetry_files::check_owner(&file, &directory.metadata()?).is_ok() {
-            telemetry_files::give_to_owner(&file, &directory.metadata()?);
+        let directory = directory.metadata().map_err(LockError::Open)?;
+        if telemetry_files::check_owner(&file, &directory).is_ok() {
+            telemetry_files::give_to_owner(&file, &directory);
         }
 
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Some(Self { file })),
-            Err(rustix::io::Errno::WOULDBLOCK) => Ok(None),
-            Err(error) => Err(error.into()),
+            Ok(()) => Ok(Self { file }),
+            Err(rustix::io::Errno::WOULDBLOCK) => Err(LockError::Held),
+            Err(_) => Err(LockError::Unsupported),
         }
     }
 }
@@ -46,24 +59,24 @@ impl Drop for Lock {
 
 #[cfg(windows)]
 impl Lock {
-    /// Returns `None` if another process or handle has the lock, which is to have the file open.
-    pub(super) fn try_take(directory: &Path) -> io::Result<Option<Self>> {
+    /// Whoever has the file open has the lock.
+    pub(super) fn try_take(directory: &Path) -> Result<Self, LockError> {
         use std::os::windows::fs::OpenOptionsExt;
 
         const SHARING_VIOLATION: i32 = 32;
 
         match File::options().write(true).create(true).truncate(false).share_mode(0).open(directory.join(FILE)) {
-            Ok(file) => Ok(Some(Self { file })),
-            Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Ok(None),
-            Err(error) => Err(error),
+            Ok(file) => Ok(Self { file }),
+            Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Err(LockError::Held),
+            Err(error) => Err(LockError::Open(error)),
         }
     }
 }
 
 #[cfg(not(any(unix, windows)))]
 impl Lock {
-    pub(super) fn try_take(_directory: &Path) -> io::Result<Option<Self>> {
-        Err(io::ErrorKind::Unsupported.into())
+    pub(super) fn try_take(_directory: &Path) -> Result<Self, LockError> {
+        Err(LockError::Unsupported)
     }
 }
 
