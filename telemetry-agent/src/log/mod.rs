@@ -20,6 +20,8 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, Registry};
 
 use self::daily_file::DailyFile;
+#[cfg(target_os = "linux")]
+pub(crate) use self::daily_file::{LOCK, name_at};
 pub(crate) use self::daily_file::{lock, probe};
 use crate::files::DirectoryError;
 use crate::options::{LogFormat, LogLevel, LogOptions, Reports};

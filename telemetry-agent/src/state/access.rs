@@ -1,34 +1,36 @@
-//! Finds out whether a running agent can still write its report history. Linux only.
+//! Finds out whether a running agent can still write the files that a report needs. Linux only.
 //!
 //! `check` can't find that out by trying, because root can write everything. The status file doesn't show it either, because
 //! an agent that has lost its directory can't update that file. So this module compares owners and modes with the agent's
 //! user. It reads them through `/proc/PID/root`, because a service with `DynamicUser=` can have an ID-mapped mount, and then
 //! sees other owners than the rest of the system.
 
-use std::fs::{self, Metadata};
+use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use rustix::fs::getxattr;
 
 use super::folders::LOCK;
+#[cfg(feature = "record-sink")]
 use super::record::RECORD;
 use crate::findings::Problem;
+use crate::log;
 
-/// Returns why the agent with this process ID can't write the history in this folder; `None` if it can, or if that is unknown.
+/// Returns why the agent with this folder and process ID can't send its next report; `None` if it can, or if that is unknown.
 pub(crate) fn problem(folder: &Path, process_id: u64) -> Option<Problem> {
-    let agent = Agent::holding(folder, &PathBuf::from(format!("/proc/{process_id}")))?;
-    let denied = agent.first_denied(folder)?;
+    let agent = Agent::holding(folder, PathBuf::from(format!("/proc/{process_id}")))?;
 
-    let user = agent.user;
-    let reason = format!("the running agent (user {user}) has no access to {}", denied.display());
-    let fix = if denied.is_dir() {
-        format!("make user {user} the owner of it and its contents, with write permission")
-    } else {
-        format!("make user {user} its owner, with write permission")
-    };
-    Some(Problem::new(reason, fix))
+    #[cfg(feature = "record-sink")]
+    if let Some(problem) = agent.history_problem() {
+        return Some(problem);
+    }
+    agent.state_lock_problem().or_else(|| agent.log_problem())
 }
+
+/// The file that the core locks in the agent's folder.
+const STATE_LOCK: &str = "telemetry.lock";
 
 // The permission bits of a mode, for one class of users.
 const READ: u32 = 0o4;
@@ -38,12 +40,32 @@ const SEARCH: u32 = 0o1;
 /// The bit of the capability that overrides all modes.
 const CAP_DAC_OVERRIDE: u64 = 1 << 1;
 
-/// A running agent whose access depends on owners and modes.
+/// A running agent.
 struct Agent {
+    /// Its directory in `/proc`.
+    process: PathBuf,
     user: u32,
     groups: Vec<u32>,
-    /// The path that leads to its folder through its own mounts.
-    folder: PathBuf,
+    overrides_modes: bool,
+    folder: Location,
+}
+
+/// A file or directory of the agent.
+struct Location {
+    /// The path that leads there through the agent's own mounts.
+    path: PathBuf,
+    /// The path for messages.
+    shown: PathBuf,
+}
+
+impl Location {
+    fn join(&self, name: impl AsRef<Path>) -> Self {
+        Self { path: self.path.join(&name), shown: self.shown.join(&name) }
+    }
+
+    fn parent(&self) -> Option<Self> {
+        Some(Self { path: self.path.parent()?.to_owned(), shown: self.shown.parent()?.to_owned() })
+    }
 }
 
 impl Agent {
@@ -51,52 +73,85 @@ impl Agent {
     ///
     /// An agent in a container has stored an ID that belongs to another process here. So the process has to have the folder's
     /// lock file open.
-    fn holding(folder: &Path, process: &Path) -> Option<Self> {
-        let lock = fs::metadata(folder.join(LOCK)).ok()?;
-        let is_lock = |path: &Path| fs::metadata(path).is_ok_and(|file| is_same_file(&file, &lock));
-
-        let descriptors = fs::read_dir(process.join("fd")).ok()?;
-        let descriptor = descriptors.flatten().map(|entry| entry.path()).find(|path| is_lock(path))?;
-        let own_lock = process.join("root").join(fs::read_link(descriptor).ok()?.strip_prefix("/").ok()?);
-        if !is_lock(&own_lock) {
-            return None;
-        }
+    fn holding(folder: &Path, process: PathBuf) -> Option<Self> {
+        let lock = open_files(&process).find(|file| is_same_file(&file.path, &folder.join(LOCK)))?;
+        let folder = Location { shown: folder.to_owned(), ..lock.parent()? };
 
         let status = fs::read_to_string(process.join("status")).ok()?;
         let values = |name| status.lines().find_map(|line| line.strip_prefix(name)).map(str::split_whitespace);
         let capabilities = u64::from_str_radix(values("CapEff:")?.next()?, 16).ok()?;
-        if capabilities & CAP_DAC_OVERRIDE != 0 {
-            return None;
-        }
+        let overrides_modes = capabilities & CAP_DAC_OVERRIDE != 0;
 
         // Of the four IDs in each line, the last one applies to files.
         let user = values("Uid:")?.next_back()?.parse().ok()?;
         let groups = values("Groups:")?.chain(values("Gid:")?.next_back()).filter_map(|id| id.parse().ok()).collect();
-        Some(Self { user, groups, folder: own_lock.parent()?.to_owned() })
+        Some(Self { process, user, groups, overrides_modes, folder })
     }
 
-    /// Returns the outermost path that the next report needs and the agent can't use. `folder` is the path to show.
-    fn first_denied(&self, folder: &Path) -> Option<PathBuf> {
-        if self.lacks(self.folder.parent()?, SEARCH) {
-            return folder.parent().map(Path::to_owned);
-        }
-
+    /// Names the outermost path of the report history that the agent can't use.
+    #[cfg(feature = "record-sink")]
+    fn history_problem(&self) -> Option<Problem> {
         let history = self.folder.join(RECORD);
-        let needed = if history.exists() { SEARCH } else { WRITE | SEARCH };
-        if self.lacks(&self.folder, needed) {
-            return Some(folder.to_owned());
+        let needed_in_folder = if history.path.exists() { SEARCH } else { WRITE | SEARCH };
+
+        self.mode_problem(&self.folder.parent()?, SEARCH)
+            .or_else(|| self.mode_problem(&self.folder, needed_in_folder))
+            .or_else(|| self.mode_problem(&history, READ | WRITE | SEARCH))
+            .or_else(|| self.append_problem(&history.join(LOCK)))
+            .or_else(|| self.append_problem(&history.join(newest_file(&history.path)?.file_name()?)))
+    }
+
+    /// The core pauses until it can open its lock file, and then keeps it open.
+    fn state_lock_problem(&self) -> Option<Problem> {
+        let lock = self.folder.join(STATE_LOCK);
+        if open_files(&self.process).any(|file| is_same_file(&file.path, &lock.path)) {
+            return None;
         }
-        if self.lacks(&history, READ | WRITE | SEARCH) {
-            return Some(folder.join(RECORD));
+        self.mode_problem(&lock, READ | WRITE)
+    }
+
+    /// Finds the log directory by its lock file, because `check` need not repeat the agent's `--log-dir`.
+    fn log_problem(&self) -> Option<Problem> {
+        // Without the log sink, reports don't depend on the log.
+        if !cfg!(feature = "log-sink") {
+            return None;
         }
 
-        // The history also rejects a file that belongs to neither the writer nor the directory's owner.
-        let trusted = [self.user, fs::metadata(&history).ok()?.uid()];
-        let is_rejected = |path: &Path| fs::metadata(path).is_ok_and(|file| !trusted.contains(&file.uid()));
+        let directory = open_files(&self.process).find(|file| file.path.ends_with(log::LOCK))?.parent()?;
+        self.mode_problem(&directory, WRITE | SEARCH)
+            .or_else(|| self.append_problem(&directory.join(log::name_at(SystemTime::now()))))
+    }
 
-        let mut files = [Some(history.join(LOCK)), newest_file(&history)].into_iter().flatten();
-        let denied = files.find(|file| self.lacks(file, READ | WRITE) || is_rejected(file))?;
-        Some(folder.join(RECORD).join(denied.file_name()?))
+    /// Applies the rules of [`telemetry_files::check_owner`] for the agent's user, if the file exists.
+    fn append_problem(&self, file: &Location) -> Option<Problem> {
+        let metadata = fs::metadata(&file.path).ok()?;
+        let trusted_users = [self.user, fs::metadata(file.path.parent()?).ok()?.uid()];
+        if !trusted_users.contains(&metadata.uid()) {
+            return Some(self.no_access(file));
+        }
+
+        if metadata.is_file() && metadata.nlink() > 1 {
+            let path = file.shown.display();
+            let reason = format!("the running agent can't write to {path} (the file has multiple hard links)");
+            return Some(Problem::new(reason, "remove the other links"));
+        }
+        self.mode_problem(file, READ | WRITE)
+    }
+
+    fn mode_problem(&self, location: &Location, permissions: u32) -> Option<Problem> {
+        let is_denied = !self.overrides_modes && self.lacks(&location.path, permissions);
+        is_denied.then(|| self.no_access(location))
+    }
+
+    fn no_access(&self, location: &Location) -> Problem {
+        let user = self.user;
+        let reason = format!("the running agent (user {user}) has no access to {}", location.shown.display());
+        let fix = if location.path.is_dir() {
+            format!("make user {user} the owner of it and its contents, with write permission")
+        } else {
+            format!("make user {user} its owner, with write permission")
+        };
+        Problem::new(reason, fix)
     }
 
     /// Whether the path exists, and its mode denies the agent one of these permissions.
@@ -117,7 +172,19 @@ impl Agent {
     }
 }
 
-fn is_same_file(one: &Metadata, other: &Metadata) -> bool {
+/// The files that a process has open, and that are still where it opened them. `process` is its directory in `/proc`.
+fn open_files(process: &Path) -> impl Iterator<Item = Location> {
+    let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
+
+    descriptors.filter_map(|descriptor| {
+        let shown = fs::read_link(descriptor.path()).ok()?;
+        let path = process.join("root").join(shown.strip_prefix("/").ok()?);
+        is_same_file(&path, &descriptor.path()).then_some(Location { path, shown })
+    })
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    let (Ok(one), Ok(other)) = (fs::metadata(one), fs::metadata(other)) else { return false };
     (one.dev(), one.ino()) == (other.dev(), other.ino())
 }
 
@@ -127,6 +194,7 @@ fn has_access_control_list(path: &Path) -> bool {
 }
 
 /// The file that the history continues. Earlier months may belong to earlier users.
+#[cfg(feature = "record-sink")]
 fn newest_file(history: &Path) -> Option<PathBuf> {
     let paths = fs::read_dir(history).ok()?.flatten().map(|entry| entry.path());
     let months = paths.filter(|path| path.extension().is_some_and(|extension| extension == "jsonl"));
