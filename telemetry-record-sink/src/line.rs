@@ -9,9 +9,8 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
-use jiff::Timestamp;
 use serde_json::Value;
 use sha2::Digest;
 use telemetry_core::hex;
@@ -104,9 +103,11 @@ pub(crate) fn previous(line: &[u8]) -> Option<Sha256> {
 
 /// The time as text. Times out of range become the first or last valid second.
 pub(crate) fn date_time(time: SystemTime) -> String {
-    let since = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let seconds = since.as_secs().try_into().unwrap_or(i64::MAX);
-    Timestamp::from_second(seconds).unwrap_or(Timestamp::MAX).strftime("%FT%TZ").to_string()
+    // 9999-12-30T22:00:00Z, the last time that readers with `jiff` can parse.
+    const LATEST: Duration = Duration::from_secs(253_402_207_200);
+
+    let time = time.clamp(SystemTime::UNIX_EPOCH, SystemTime::UNIX_EPOCH + LATEST);
+    humantime::format_rfc3339_seconds(time).to_string()
 }
 
 /// Splits off the digits of the hash at the end.
@@ -166,8 +167,6 @@ impl FromStr for Sha256 {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]

@@ -9,8 +9,6 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::SystemTime;
 
-use jiff::civil::Date;
-
 #[cfg(not(unix))]
 pub(crate) use self::elsewhere::Directory;
 #[cfg(unix)]
@@ -67,7 +65,7 @@ impl FromStr for FileName {
         let (month, number) = stem.split_once('.').unwrap_or((stem, "1"));
         let name = Self { month: month.to_owned(), number: number.parse().map_err(drop)? };
 
-        let is_month = month.len() == MONTH && format!("{month}-01").parse::<Date>().is_ok();
+        let is_month = month.len() == MONTH && humantime::parse_rfc3339(&format!("{month}-01T00:00:00Z")).is_ok();
         // Another spelling, such as `2026-01.02.jsonl`, would be opened under a name that does not exist.
         let is_own_spelling = name.to_string() == text;
         if is_month && is_own_spelling { Ok(name) } else { Err(()) }

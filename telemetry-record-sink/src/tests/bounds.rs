@@ -3,8 +3,6 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use jiff::Timestamp;
-
 use super::{DAY, Fixture, NO_DAMAGE, START, damages, kinds};
 use crate::record::TOTAL_LIMIT;
 use crate::writer::FILE_LIMIT;
@@ -31,7 +29,7 @@ fn check_bounds(fixture: &Fixture, day: u32, kept: usize) {
     let record = fixture.record();
     assert_eq!(damages(&record), NO_DAMAGE, "day {day}");
 
-    let oldest = SystemTime::from(record.events().next().unwrap().time().parse::<Timestamp>().unwrap());
+    let oldest = humantime::parse_rfc3339(record.events().next().unwrap().time()).unwrap();
     let age = (SystemTime::UNIX_EPOCH + START + DAY * day).duration_since(oldest).unwrap();
     assert!(age <= DAY * 400, "day {day}: the oldest line is {age:?} old");
 
