@@ -16,7 +16,7 @@ const SOURCES: &[&str] = &[
     "../examples/light-server/src/main.rs",
     "../examples/light-server/src/links.rs",
     "../examples/light-server/src/usage_reports.rs",
-    "../examples/light-server/tests/async_client.rs",
+    "../examples/light-server/tests/recipes.rs",
     "../examples/provider/src/lib.rs",
     "../examples/server/src/imports.rs",
     "../examples/server/src/main.rs",

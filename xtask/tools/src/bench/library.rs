@@ -28,7 +28,7 @@ pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
     let mut table = "| Build | Crates | Binary size | Build time |\n|---|---:|---:|---:|\n".to_owned();
     table += &none.row("without telemetry");
     table += &counters.row_above("counters only, with telemetry compiled out", &none);
-    table += &light.row_above("the light build", &none);
+    table += &light.row_above("`usage-telemetry-light` without `environment`", &none);
     table += &full.row_above("`usage-telemetry` with its default features", &none);
     replace_table("library", &table)
 }
