@@ -1,4 +1,4 @@
-//! Sinks: the sinks that log and send reports.
+//! The traits that a sink implements to log or send reports.
 
 use std::any::TypeId;
 use std::fmt;
