@@ -145,7 +145,8 @@ fn check_cut_off(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &
     end(&telemetry);
     let written = transcript.after_outcomes(1, TIMEOUT);
 
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
+    // If the host grants consent again only after the outcome, the log goes on with that change.
+    assert_eq!(steps(&written)[..6], [Notice, Report, Opened, Posted, Attempt, Outcome]);
     assert_eq!(outcomes(&written), [outcome]);
     let attempt = "Telemetry delivery attempt 1 to http://localhost:8080 failed, retrying in 200.0 s: HTTP 503";
     assert!(written.contains(&Written::Attempt(attempt.to_owned())), "{written:#?}");
