@@ -101,7 +101,7 @@ fn invalid_requests_are_told_what_is_wrong() {
 
     check(&[], "", 400, "not valid JSON");
     check(&[], "{", 400, "not valid JSON");
-    check(&[], "[]", 400, "a JSON object");
+    check(&[], "[]", 400, "the array contains no reports");
     check(&[], "[5]", 400, "or an array of objects");
     check(&[], &"[".repeat(100_000), 400, "recursion limit");
 
