@@ -18,6 +18,11 @@ pub(crate) fn suffix(unit: Option<&str>) -> String {
     }
 }
 
+/// The form of a [`suffix`] that follows the number 1. Abbreviations such as `ms` have no other form.
+pub(crate) fn singular(suffix: &str) -> &str {
+    if MEASURES.contains(&suffix.trim_start()) { suffix.trim_end_matches('s') } else { suffix }
+}
+
 /// The bytes of a unit as a power of two: 20 for `MB` and `MiB`, and 28 for `256 MB`. `None` for other units.
 pub(crate) fn exponent_of_bytes(unit: &str) -> Option<i64> {
     if let Some((factor, unit)) = unit.split_once(' ') {
