@@ -20,7 +20,7 @@ fn every_option_is_known() {
     );
     check("serve --answer answer.json --country-header CF-IPCountry");
     check("import export.jsonl --catalogue a.json --retention 90d");
-    check("import a.jsonl b.jsonl --time received_at --report body --replace");
+    check("import a.jsonl b.jsonl --time received_at --report body --replace --skip-retries");
     check(&format!("export --since 2026-11-28 --installation {}", uuid(1)));
     check(&format!("hash {}", uuid(1)));
     check("verify --catalogue a.json");

@@ -169,9 +169,18 @@ fn equal_reports_of_one_node_and_day_are_named_as_likely_retries() {
     assert_eq!(
         receiver.import(&TABLE, rows.clone()),
         "Imported 7 reports\n2 reports duplicated an earlier one from the same node and day. \
-        If these were retries, their counters were added twice\n"
+        If these were retries, their counters were added twice. \
+        Fix: erase those days and import them again with --skip-retries\n"
     );
-    assert_eq!(receiver.import(&TABLE, rows), "Imported 0 reports; skipped 7 already stored\n");
+    assert_eq!(receiver.import(&TABLE, rows.clone()), "Imported 0 reports; skipped 7 already stored\n");
+
+    // The option doesn't claim to leave out what an earlier import has stored.
+    let skipping = [&TABLE[..], &["--skip-retries"]].concat();
+    assert_eq!(receiver.import(&skipping, rows.clone()), "Imported 0 reports; skipped 7 already stored\n");
+
+    let fresh = Receiver::start();
+    assert_eq!(fresh.import(&skipping, rows), "Imported 5 reports; skipped 2 because of --skip-retries\n");
+    fresh.verify(5);
 }
 
 #[test]

@@ -53,24 +53,20 @@ impl EqualReports {
         !is_first
     }
 
+    /// Whether the database or an earlier file has this report, which came without a key.
+    pub(super) fn is_known(&mut self, from_file: &FileReport) -> bool {
+        let occurrence = self.find_occurrence(from_file);
+        self.keys.contains_key(&occurrence)
+    }
+
     /// Returns the report with the key of the same one in the database or an earlier file, or else with a new key.
     pub(super) fn with_key(&mut self, from_file: FileReport, key: &Key) -> NewReport {
-        let FileReport { mut report, has_key, file, content_with_time } = from_file;
-        if has_key {
-            return report;
-        }
-        if file != self.file {
-            self.file = file;
-            self.seen_in_file.clear();
+        if from_file.has_key {
+            return from_file.report;
         }
 
-        let mut occurrence = self.next_occurrence(&report.content);
-        if !self.keys.contains_key(&occurrence)
-            && let Some(with_time) = content_with_time.map(|content| self.next_occurrence(&content))
-            && self.keys.contains_key(&with_time)
-        {
-            occurrence = with_time;
-        }
+        let occurrence = self.find_occurrence(&from_file);
+        let mut report = from_file.report;
         self.mark_as_seen(occurrence);
 
         // The report's own key is the hash of its day and text, so equal reports need different ones.
@@ -86,6 +82,23 @@ impl EqualReports {
         }
         report.key = new_key;
         report
+    }
+
+    /// Moves on to the report's file, and returns what the report is there. It can be known with or without its time.
+    fn find_occurrence(&mut self, from_file: &FileReport) -> Occurrence {
+        if from_file.file != self.file {
+            self.file = from_file.file;
+            self.seen_in_file.clear();
+        }
+
+        let occurrence = self.next_occurrence(&from_file.report.content);
+        if !self.keys.contains_key(&occurrence)
+            && let Some(with_time) = from_file.content_with_time.as_ref().map(|content| self.next_occurrence(content))
+            && self.keys.contains_key(&with_time)
+        {
+            return with_time;
+        }
+        occurrence
     }
 
     /// What a report with this content would be, if it came next in the current file.
