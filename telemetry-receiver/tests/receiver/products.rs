@@ -311,6 +311,45 @@ fn samples_can_be_in_a_column_or_a_field() {
 }
 
 #[test]
+fn a_report_beside_its_time_leads_to_the_option_that_selects_it() {
+    let suggests =
+        |line: fn(Value) -> Value| propose(library_reports().into_iter().map(line)).notes.contains("--report body");
+
+    assert!(suggests(|report| json!({ "at": "2025-01-10T08:00:00Z", "body": report })));
+    assert!(suggests(|report| json!({ "at": 1_736_496_000, "body": report.to_string() })));
+    assert!(suggests(|report| json!({ "at": "2025-01-10", "country": "DE", "body": report })));
+
+    assert!(!suggests(|report| json!({ "workers": 4, "body": report })));
+    assert!(!suggests(|report| json!({ "at": "2025-01-10", "id": report["id"], "body": report["search"] })));
+}
+
+#[test]
+fn likely_retries_lead_to_the_option_that_skips_them() {
+    let suggests = |repeated: &Value, repeated_at: &str| {
+        let reports = library_reports().into_iter().chain([json!({ "appVersion": "v3.1.0" })]);
+        let mut lines: Vec<_> = reports.map(|report| json!({ "at": "2025-01-10 08:00", "body": report })).collect();
+        lines.push(json!({ "at": repeated_at, "body": repeated }));
+
+        let text = json_lines(lines);
+        [&["reports"][..], &["reports", "--report", "body"]]
+            .map(|arguments| propose_from(&[("reports", &text)], arguments).notes.contains("--skip-retries"))
+    };
+
+    assert_eq!(suggests(&library_reports()[0], "2025-01-10 08:01"), [true; 2]);
+    assert_eq!(suggests(&library_reports()[0], "2025-01-11 08:00"), [false; 2]);
+    assert_eq!(suggests(&json!({ "appVersion": "v3.1.0" }), "2025-01-10 08:01"), [false; 2]);
+}
+
+#[test]
+fn a_column_with_digit_groups_is_a_count_unless_all_of_it_could_be_decimals() {
+    let table = "books,loans,load\n12,7,\"1,250\"\n\"1,206\",1 206,\"2,125\"\n";
+    let catalogue = propose_from(&[("reports", table)], &["reports"]).catalogue;
+
+    let is_count = |path| catalogue.contains(&format!(r#""{path}", "type": "count""#));
+    assert_eq!(["books", "loans", "load"].map(is_count), [true, true, false], "{catalogue}");
+}
+
+#[test]
 fn an_installation_is_erased_by_its_own_text() {
     let fields = json!([
         { "path": "url", "type": "identifier", "installation": true },

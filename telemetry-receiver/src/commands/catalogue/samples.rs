@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use serde_json::Value;
 
+use super::retries::Retries;
 use crate::catalogue::Catalogue;
 use crate::cli::options::SampleOptions;
 use crate::commands::report_files::{Files, Format, Object};
@@ -19,6 +20,7 @@ pub(super) struct Samples {
     pub(super) reports: Vec<Object>,
     /// How many reports the files have.
     pub(super) total: usize,
+    pub(super) retries: Retries,
 }
 
 impl Samples {
@@ -31,7 +33,9 @@ impl Samples {
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let mut kept = BTreeMap::new();
         let mut total = 0;
+        let mut retries = Retries::default();
         let unreadable = files.each(known, |entry| {
+            retries.add(&entry);
             if entry.has_consent
                 && let Value::Object(report) = entry.report
             {
@@ -52,6 +56,6 @@ impl Samples {
                 Fix: if each report is nested in a field, select that field with --report"
                 .into());
         }
-        Ok(Self { reports: kept.into_values().collect(), total })
+        Ok(Self { reports: kept.into_values().collect(), total, retries })
     }
 }

@@ -9,6 +9,9 @@ use jiff::fmt::strtime::BrokenDownTime;
 use jiff::tz::TimeZone;
 use serde_json::Value;
 
+use super::Object;
+use crate::values::day::Days;
+
 /// Forms of dates in which nobody confuses the day with the month. `01/02/2025` is not among them.
 const DATES: [&str; 8] =
     ["%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d", "%d.%m.%Y", "%d %b %Y", "%a, %d %b %Y", "%b %d, %Y", "%d-%b-%y"];
@@ -23,7 +26,7 @@ const SPREADSHEET_DAYS: Range<f64> = 36_526.0..73_051.0;
 const MAX_SECONDS: f64 = 1e11;
 
 /// Reads a time. One without a time zone is in UTC.
-pub(super) fn read(value: &Value) -> Option<SystemTime> {
+pub(crate) fn read(value: &Value) -> Option<SystemTime> {
     let text = match value {
         Value::String(text) => text.trim(),
         Value::Number(number) => &number.to_string(),
@@ -34,6 +37,13 @@ pub(super) fn read(value: &Value) -> Option<SystemTime> {
         Some(time) => Some(time.into()),
         None => from_number(text.replace(',', ".").parse().ok()?),
     }
+}
+
+/// Guesses which field has the time of a line. Other times, such as that of the installation, are earlier.
+pub(crate) fn guess_field(line: &Object) -> Option<&str> {
+    let possible_days = Days::of_reports();
+    let times = line.iter().filter_map(|(name, value)| Some((read(value)?, name.as_str())));
+    times.filter(|(time, _)| possible_days.contains((*time).into())).max().map(|(_, name)| name)
 }
 
 fn from_iso_8601(text: &str) -> Option<Timestamp> {

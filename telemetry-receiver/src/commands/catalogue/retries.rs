@@ -1,0 +1,63 @@
+//! Looks for the likely retries that `import --skip-retries` would leave out.
+//!
+//! It sees all reports, because a random sample rarely contains both a report and its retry.
+
+use std::collections::{HashMap, HashSet};
+use std::hash::BuildHasher;
+
+use crate::catalogue::guess::installation::identify;
+use crate::commands::report_files::{Entry, Object, time};
+use crate::values::day::Day;
+
+/// The search starts afresh after this many reports, to limit its memory. A retry is usually close to its report.
+const MAX_SEEN: usize = 500_000;
+
+/// The search ends after this many duplicates.
+const MAX_DUPLICATES: usize = 1000;
+
+#[derive(Default)]
+pub(super) struct Retries {
+    /// The field with the time, by the number of the file. `catalogue` has no `--time`, so this is a guess.
+    time_fields: HashMap<usize, Option<String>>,
+    /// A hash of each report's file, day and content.
+    seen: HashSet<u64>,
+    /// They are kept whole, because the field that identifies their sender is not known yet.
+    duplicates: Vec<Object>,
+}
+
+impl Retries {
+    pub(super) fn add(&mut self, entry: &Entry) {
+        if entry.key.is_some() || self.duplicates.len() == MAX_DUPLICATES {
+            return;
+        }
+        if self.seen.len() == MAX_SEEN {
+            self.seen.clear();
+        }
+
+        if let Some(hash) = self.hash(entry)
+            && !self.seen.insert(hash)
+        {
+            self.duplicates.extend(entry.report.as_object().cloned());
+        }
+    }
+
+    /// Returns whether a duplicate has one of these identifiers. Without one, equal reports can come from equal servers.
+    pub(super) fn any(&self, identifiers: &[String]) -> bool {
+        self.duplicates.iter().any(|report| identify(report, identifiers).is_some())
+    }
+
+    /// Returns `None` if the report's day is unknown.
+    fn hash(&mut self, entry: &Entry) -> Option<u64> {
+        let report = entry.report.as_object()?;
+        let is_whole_line = entry.others.is_empty();
+        let line = if is_whole_line { report } else { &entry.others };
+
+        let guess = || time::guess_field(line).map(str::to_owned);
+        let time_field = self.time_fields.entry(entry.file).or_insert_with(guess).as_ref()?;
+        let day = Day::from(time::read(line.get(time_field)?)?);
+
+        // A retry arrives later, so the time of its line differs.
+        let content: Vec<_> = report.iter().filter(|(name, _)| !is_whole_line || *name != time_field).collect();
+        Some(self.seen.hasher().hash_one((entry.file, day, content)))
+    }
+}
