@@ -93,7 +93,7 @@ fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
     let page = Page::open(&receiver, "/fields/shop.sales");
 
     assert_eq!(page.number("Daily total"), "878");
-    assert_eq!(page.rows("By version"), ["2.0.0 | – | 14 | 100% | 10", "1.0.0 | – | 6.4 | 100% | 22"]);
+    assert_eq!(page.rows("By version"), ["2.0.0 | – | – | 14 | 100% | 10", "1.0.0 | – | – | 6.4 | 100% | 22"]);
     assert!(!page.text().contains("Ever used"));
 
     let days = page.texts(".plot title");

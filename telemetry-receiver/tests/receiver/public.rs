@@ -139,11 +139,11 @@ fn pages_have_no_totals_and_no_outlier_count() {
     // The 90th percentile of 45 installations would describe four of them.
     let page = Page::open(&receiver, "/");
     assert_eq!(page.row("Shop", "Users"), "3 | 0% | –");
-    assert_eq!(page.row("Shop", "Sales"), "50 100%");
+    assert_eq!(page.row("Counters", "Sales"), "50 100%");
 
     for url in ["/", "/fields/shop.users", "/fields/shop.sales", "/fields/_reports"] {
         let main = Page::open(&receiver, url).texts("main").concat();
-        for private in ["Total", "Daily total", "of which", "outlier", "9,000", "10,000"] {
+        for private in ["Total", "Daily total", "of which", "from 1 installation", "outlier", "9,000", "10,000"] {
             assert!(!main.contains(private), "{url} has {private}: {main}");
         }
     }

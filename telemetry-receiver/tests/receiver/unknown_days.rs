@@ -53,17 +53,17 @@ fn installations_are_followed_only_after_a_hole() {
 #[test]
 fn a_counter_is_not_compared_with_a_part_of_a_week() {
     let receiver = shops(1..=22, |_, day| json!({ "sales": if matches!(day % 7, 1 | 2) { 1 } else { 8 } }));
-    assert_eq!(Page::open(&receiver, "/").row("Shop", "Sales"), "20 100% | 120 | 0%");
+    assert_eq!(Page::open(&receiver, "/").row("Counters", "Sales"), "20 100% | 120 | 0%");
 
     expire(&receiver, 17..=22);
-    assert_eq!(Page::open(&receiver, "/").row("Shop", "Sales"), "20 100% | 120");
+    assert_eq!(Page::open(&receiver, "/").row("Counters", "Sales"), "20 100% | 120");
 }
 
 #[test]
 fn a_new_counter_has_the_average_of_the_days_on_which_it_was_stored() {
     let receiver = shops(1..=15, |_, day| if day <= 2 { json!({ "sales": 7 }) } else { json!({}) });
 
-    assert_eq!(Page::open(&receiver, "/").row("Shop", "Sales"), "20 100% | 140");
+    assert_eq!(Page::open(&receiver, "/").row("Counters", "Sales"), "20 100% | 140");
 }
 
 /// Earlier releases had no `_oldest` and no `_nodes`, and closed days are not counted again.
@@ -203,6 +203,7 @@ fn a_counter_is_left_out_if_its_week_is_partly_deleted() {
     expire(&receiver, 31..=36);
 
     assert_eq!(Page::open(&receiver, "/?_gone=true").rows("Shop"), ["TLS | 20 100%"]);
+    assert_eq!(Page::open(&receiver, "/?_gone=true").rows("Counters"), [""; 0]);
     let page = Page::open(&receiver, "/fields/shop.sales?_gone=true");
     assert_eq!(page.texts(".figure"), [""; 0]);
     check_has(&page.text(), "some reports from the 7 days ending 23 November have been deleted");
