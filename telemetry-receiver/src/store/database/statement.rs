@@ -10,6 +10,7 @@ use sqlx::sqlite::SqliteRow;
 use sqlx::{Database, Decode, FromRow, Type};
 use tokio::time;
 
+use super::error::Problem;
 use crate::values::day::Day;
 
 /// The time limit for a statement. A server that accepts connections may still not respond.
@@ -80,7 +81,12 @@ impl<T> Record for T where T: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'
 /// Runs a statement within its time limit. A timeout is treated as an outage.
 pub(super) async fn limited<T>(statement: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
     let began = Instant::now();
-    let result = time::timeout(STATEMENT_TIMEOUT, statement).await.unwrap_or(Err(sqlx::Error::PoolTimedOut));
+    let Ok(result) = time::timeout(STATEMENT_TIMEOUT, statement).await else {
+        let seconds = STATEMENT_TIMEOUT.as_secs();
+        return Err(
+            Problem::Outage(format!("timed out waiting for a query to finish (the limit is {seconds} s)")).into()
+        );
+    };
 
     if result.is_ok() && began.elapsed() > SLOW {
         warn_of_slowness(began.elapsed());

@@ -1,124 +1,184 @@
-//! Connection pools for PostgreSQL. If the URL lists several servers, they follow the writable one.
+//! Connection pools for PostgreSQL, which follow the first writable server of the URL.
+//!
+//! The driver's pool knows only one server, reads certificates and `.pgpass` only once, and reports most failures as a
+//! timeout. So whenever a pool fails, a [search](super::search) connects to each server afresh. It either gives the pools
+//! options that work, or finds the real cause.
 
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
-use sqlx::postgres::{PgConnectOptions, PgConnection, PgPoolOptions};
-use sqlx::{Connection, PgPool, Postgres, Row, Transaction};
-use tokio::task::JoinSet;
+use sqlx::postgres::{PgConnection, PgPoolOptions};
+use sqlx::{Connection, PgPool, Postgres, Transaction};
 use tokio::time;
 
 use super::Servers;
+use super::search::{self, CONNECT_TIMEOUT, Found, Status, is_writable};
 use crate::store::database::error::Problem;
 use crate::store::database::statement::limited;
 
-/// The time for a new connection. It is short, because senders get a response within 5 seconds.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// The maximum number of connections of each pool.
+/// The maximum number of connections for reading, and for writing. The manual states the total.
 const CONNECTIONS: u32 = 4;
 
 #[derive(Debug)]
 pub(crate) struct Pools {
     pub(crate) reading: PgPool,
     pub(crate) writing: PgPool,
+    /// The connection that holds the lock. It must lead to the same server as the others.
+    pub(crate) locking: PgPool,
     servers: Servers,
-    /// Whether it is unknown which server can be written: at the start, and after one was away or read-only.
-    needs_search: Arc<AtomicBool>,
+    state: SharedState,
+    /// The result of the last search. It is locked while a search runs.
+    last_search: tokio::sync::Mutex<Result<(), Problem>>,
 }
 
 /// Creates the pools. They connect when they are first used.
 pub(crate) fn pools(servers: &Servers) -> Pools {
-    let needs_search = Arc::new(AtomicBool::new(true));
+    let state = SharedState::default();
+    state.lock().needs_search = servers.all.len() > 1;
+
+    let options = servers.all[0].options();
+    let pool = |connections| pool_options(&state).max_connections(connections).connect_lazy_with(options.clone());
     Pools {
-        reading: pool(&servers.all[0], Arc::clone(&needs_search)),
-        writing: pool(&servers.all[0], Arc::clone(&needs_search)),
+        reading: pool(CONNECTIONS),
+        writing: pool(CONNECTIONS),
+        locking: pool(1),
         servers: servers.clone(),
-        needs_search,
+        state,
+        last_search: Ok(()).into(),
     }
 }
 
 impl Pools {
-    /// Begins a transaction in one of the two pools, with this statement.
-    pub(crate) async fn begin(
+    /// Begins a read-only transaction with this statement.
+    pub(crate) async fn begin_reading(&self, statement: &'static str) -> sqlx::Result<Transaction<'static, Postgres>> {
+        if self.needs_search() {
+            // Reading may work even though no server is writable.
+            let _ = self.search().await;
+        }
+        self.begin(&self.reading, statement).await
+    }
+
+    /// Begins a transaction that needs the primary, in one of these pools.
+    pub(crate) async fn begin_on_primary(
         &self,
         pool: &PgPool,
         statement: &'static str,
     ) -> sqlx::Result<Transaction<'static, Postgres>> {
-        if self.servers.all.len() > 1 && self.needs_search.load(Relaxed) {
-            self.find_writable_server().await;
+        if self.needs_search() {
+            self.search().await?;
         }
-
-        let result = limited(pool.begin_with(statement)).await;
-        if result.as_ref().is_err_and(|cause| matches!(Problem::new(cause), Problem::Outage(_))) {
-            self.needs_search.store(true, Relaxed);
-        }
-        result
+        self.begin(pool, statement).await
     }
 
-    /// Asks all servers at once, and lets new connections lead to the first that can be written.
-    async fn find_writable_server(&self) {
-        let mut attempts = JoinSet::new();
-        for server in &self.servers.all {
-            attempts.spawn(if_writable(server.clone()));
+    async fn begin(&self, pool: &PgPool, statement: &'static str) -> sqlx::Result<Transaction<'static, Postgres>> {
+        match limited(pool.begin_with(statement)).await {
+            Err(cause) if !matches!(Problem::new(&cause), Problem::Locked) => {
+                self.search().await?;
+                limited(pool.begin_with(statement)).await
+            }
+            result => result,
+        }
+    }
+
+    fn needs_search(&self) -> bool {
+        self.state.lock().needs_search
+    }
+
+    /// Points the pools at the first writable server, or explains why nothing can be written.
+    async fn search(&self) -> Result<(), Problem> {
+        // Concurrent callers share one search, so that they don't open a connection each.
+        let Ok(mut result) = self.last_search.try_lock() else { return self.last_search.lock().await.clone() };
+
+        let outcome = search::run(&self.servers).await;
+        if let Some(found) = outcome.found {
+            self.switch_to(&found);
+        }
+        *result = outcome.problem.map_or(Ok(()), Err);
+        result.clone()
+    }
+
+    fn switch_to(&self, found: &Found) {
+        let mut state = self.state.lock();
+        let is_standby = found.status == Status::ReadOnly;
+        // A standby can lag behind, and a rollup must see what it has written.
+        if is_standby && state.primary.is_some() {
+            return;
         }
 
-        while let Some(attempt) = attempts.join_next().await {
-            if let Ok(Some(server)) = attempt {
-                self.reading.set_connect_options(server.clone());
-                self.writing.set_connect_options(server);
-                self.needs_search.store(false, Relaxed);
-                return;
-            }
+        for pool in [&self.reading, &self.writing, &self.locking] {
+            pool.set_connect_options(found.options.clone());
+        }
+        state.needs_search = found.status != Status::Writable;
+
+        if !is_standby && state.primary.is_none_or(|primary| primary.index != found.index) {
+            state.primary = Some(Primary { index: found.index, since: Instant::now() });
         }
     }
 }
 
-fn pool(server: &PgConnectOptions, needs_search: Arc<AtomicBool>) -> PgPool {
+/// What the pools and their callbacks know about the servers.
+#[derive(Debug, Default)]
+struct State {
+    /// Whether a search must succeed before the next write. A failure to connect doesn't set it, because at a connection
+    /// limit, the search would fail while the open connections still work.
+    needs_search: bool,
+    primary: Option<Primary>,
+}
+
+/// The writable server that a search found last.
+#[derive(Clone, Copy, Debug)]
+struct Primary {
+    /// Its position in the URL.
+    index: usize,
+    /// Connections from before this time may lead to another server.
+    since: Instant,
+}
+
+#[derive(Clone, Debug, Default)]
+struct SharedState(Arc<Mutex<State>>);
+
+impl SharedState {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn pool_options(state: &SharedState) -> PgPoolOptions {
+    let for_acquire = state.clone();
+    let for_release = state.clone();
+
     PgPoolOptions::new()
-        .max_connections(CONNECTIONS)
         .acquire_timeout(CONNECT_TIMEOUT)
         .acquire_slow_threshold(Duration::MAX)
         // The check in `before_acquire` makes this redundant.
         .test_before_acquire(false)
-        // A server that has become read-only was replaced by another one, to which a new connection leads.
-        .before_acquire(move |connection, _| {
-            let needs_search = Arc::clone(&needs_search);
-            Box::pin(async move {
-                let is_writable = is_writable(connection).await;
-                if !is_writable {
-                    needs_search.store(true, Relaxed);
-                }
-                Ok(is_writable)
-            })
+        .before_acquire(move |connection, metadata| {
+            Box::pin(is_reusable(connection, metadata.age, for_acquire.clone()))
         })
-        .after_release(|connection, _| Box::pin(ping(connection)))
-        .connect_lazy_with(server.clone())
+        .after_release(move |connection, _| Box::pin(ping(connection, for_release.clone())))
 }
 
-/// Returns the server if it responds in time and can be written.
-async fn if_writable(server: PgConnectOptions) -> Option<PgConnectOptions> {
-    let ask = async {
-        match PgConnection::connect_with(&server).await {
-            Ok(mut connection) => is_writable(&mut connection).await,
-            Err(_) => false,
-        }
-    };
-    let is_writable = time::timeout(CONNECT_TIMEOUT, ask).await.unwrap_or(false);
-    is_writable.then_some(server)
-}
+/// Returns whether an idle connection still leads to the primary.
+async fn is_reusable(connection: &mut PgConnection, age: Duration, state: SharedState) -> sqlx::Result<bool> {
+    if state.lock().primary.is_some_and(|primary| age > primary.since.elapsed()) {
+        return Ok(false);
+    }
 
-async fn is_writable(connection: &mut PgConnection) -> bool {
-    // A raw statement is one message, so PgBouncer can't spread it over several connections.
-    let row = sqlx::raw_sql("SHOW transaction_read_only").fetch_one(connection).await;
-    row.and_then(|row| row.try_get::<String, _>(0)).is_ok_and(|read_only| read_only == "off")
+    // The pool would log an error, but a closed connection is normal after a restart of the server.
+    let Ok(is_writable) = is_writable(connection).await else { return Ok(false) };
+    if !is_writable {
+        state.lock().needs_search = true;
+    }
+    Ok(is_writable)
 }
 
 /// Checks that a connection still works. The pool's own ping has no time limit, so a server that does not respond would
 /// keep the connection's place for ever.
-async fn ping(connection: &mut PgConnection) -> sqlx::Result<bool> {
-    time::timeout(CONNECT_TIMEOUT, connection.ping()).await.map_err(|_| sqlx::Error::PoolTimedOut)??;
-    Ok(true)
+async fn ping(connection: &mut PgConnection, state: SharedState) -> sqlx::Result<bool> {
+    let Ok(result) = time::timeout(CONNECT_TIMEOUT, connection.ping()).await else {
+        // The session may live on in the server. The search finds out whether further ones would get stuck, too.
+        state.lock().needs_search = true;
+        return Err(Problem::Outage("closing a connection that doesn't respond".to_owned()).into());
+    };
+    Ok(result.is_ok())
 }

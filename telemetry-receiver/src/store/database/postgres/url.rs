@@ -27,10 +27,21 @@ const SYSTEM_AUTHORITIES: &str = "system";
 const INVALID: &str =
     "invalid database URL: expected postgres://USER@HOST/NAME, with special characters percent-encoded";
 
-/// The servers of a URL. There is at least one, and only one of them can be written.
+/// The servers of a URL. There is at least one.
 #[derive(Clone)]
 pub(crate) struct Servers {
-    pub(super) all: Vec<PgConnectOptions>,
+    pub(super) all: Vec<Server>,
+}
+
+#[derive(Clone)]
+pub(super) struct Server {
+    /// What messages call it, such as `db1:5432`.
+    pub(super) name: String,
+    url: String,
+    /// The value of `sslrootcert`.
+    authority: Option<String>,
+    /// The options as they were parsed at the start.
+    initial: PgConnectOptions,
 }
 
 /// Hides the options, which can contain a password.
@@ -56,15 +67,41 @@ impl Servers {
             system::trust_only_given_authority()?;
         }
 
+        // The driver doesn't reveal a `hostaddr`, so the host would be the wrong name.
+        let can_show_hosts = !has_stray_at_sign(url) && parameters.iter().all(|parameter| parameter.name != "hostaddr");
+
         let mut all = Vec::new();
         for url in url_of_each_server(base, &parameters).ok_or(INVALID)? {
-            let options: PgConnectOptions = url.parse().map_err(|_| INVALID)?;
-            // PgBouncer refuses `extra_float_digits`. It changes only fractions in text, which the driver never asks for.
-            let options = options.extra_float_digits(None).disable_statement_logging();
-            all.push(with_authority(options, authority.as_deref()));
+            let initial = url.parse().map_err(|_| INVALID)?;
+            let name = if can_show_hosts { host_and_port(&initial) } else { format!("server {}", all.len() + 1) };
+            all.push(Server { name, url, authority: authority.clone(), initial });
         }
         Ok(Self { all })
     }
+}
+
+impl Server {
+    /// Returns options with the current `.pgpass` and certificates. Clones of earlier options would keep the old ones.
+    pub(super) fn options(&self) -> PgConnectOptions {
+        let options = self.url.parse().unwrap_or_else(|_| self.initial.clone());
+
+        // PgBouncer refuses `extra_float_digits`. It changes only fractions in text, which the driver never asks for.
+        let options = options.extra_float_digits(None).disable_statement_logging();
+        with_authority(options, self.authority.as_deref())
+    }
+}
+
+fn host_and_port(options: &PgConnectOptions) -> String {
+    match options.get_socket() {
+        Some(directory) => format!("{}:{}", directory.display(), options.get_port()),
+        None => format!("{}:{}", options.get_host(), options.get_port()),
+    }
+}
+
+/// Returns whether an `@` follows the hosts. They may then be part of a password, as in `postgres://user:12/34@host`.
+fn has_stray_at_sign(url: &str) -> bool {
+    let after_scheme = url.split_once("://").map_or(url, |(_, rest)| rest);
+    after_scheme.split_once(['/', '?', '#']).is_some_and(|(_, after_hosts)| after_hosts.contains('@'))
 }
 
 /// A parameter of a URL. Its value is still encoded.
@@ -187,6 +224,14 @@ mod tests {
         ] {
             assert_eq!(split(url).unwrap(), expected, "{url}");
         }
+    }
+
+    #[test]
+    fn the_name_of_a_server_is_never_part_of_a_password() {
+        let name = |url| Servers::read(url).unwrap().all[0].name.clone();
+
+        assert_eq!(name("postgres://user:1234@host:5/db"), "host:5");
+        assert_eq!(name("postgres://user:12/34@host:5/db"), "server 1");
     }
 
     #[test]

@@ -1,0 +1,139 @@
+//! Finds the first writable server of a URL, or what is wrong with each one.
+
+use std::time::Duration;
+
+use sqlx::postgres::{PgConnectOptions, PgConnection};
+use sqlx::{Connection, Row};
+use tokio::task::JoinHandle;
+use tokio::time;
+
+use super::url::{Server, Servers};
+use crate::store::database::error::Problem;
+
+/// The time for a new connection. It is short, because senders get a response within 5 seconds.
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Finds this role's commits that have waited for a standby long enough for a pool to give up on them.
+const STALLED_COMMITS: &str = "SELECT 1 FROM pg_stat_activity
+    WHERE usename = session_user AND wait_event = 'SyncRep' AND query_start < now() - INTERVAL '3 seconds'";
+
+const STALLED: &str =
+    "commits are waiting for a synchronous standby. Fix: start the standby or change synchronous_standby_names";
+
+/// The result of a search.
+pub(super) struct Outcome {
+    /// The first primary, or else the first read-only server.
+    pub(super) found: Option<Found>,
+    /// Why nothing can be written.
+    pub(super) problem: Option<Problem>,
+}
+
+/// A server that accepted a connection.
+pub(super) struct Found {
+    /// Its position in the URL.
+    pub(super) index: usize,
+    pub(super) options: PgConnectOptions,
+    pub(super) status: Status,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Status {
+    Writable,
+    /// A primary whose synchronous standby is away. Each further commit would occupy a connection until the standby
+    /// returns, even if its client disconnects.
+    Stalled,
+    ReadOnly,
+}
+
+/// Connects to all servers at once, and considers their responses in the order of the URL.
+pub(super) async fn run(servers: &Servers) -> Outcome {
+    let probes: Vec<_> = servers.all.iter().map(Probe::start).collect();
+    let mut probes = probes.into_iter().enumerate();
+    let mut standby = None;
+    let mut problems = Vec::new();
+
+    while let Some((index, mut probe)) = probes.next() {
+        match probe.finish().await {
+            Ok(status @ (Status::Writable | Status::Stalled)) => {
+                let problem =
+                    (status == Status::Stalled).then(|| Problem::Outage(format!("{}: {STALLED}", probe.name)));
+                // A silent standby must not delay the reports.
+                tokio::spawn(warn_of_other_primaries(probe.name, probes.map(|(_, probe)| probe).collect()));
+                return Outcome { found: Some(Found { index, options: probe.options, status }), problem };
+            }
+            Ok(status @ Status::ReadOnly) => {
+                standby.get_or_insert(Found { index, options: probe.options, status });
+                problems.push((probe.name, Problem::Outage("the server is read-only".to_owned())));
+            }
+            Err(problem) => problems.push((probe.name, problem)),
+        }
+    }
+    Outcome { found: standby, problem: Some(combine(&problems)) }
+}
+
+pub(super) async fn is_writable(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    // A raw statement is one message, so PgBouncer can't spread it over several connections.
+    let row = sqlx::raw_sql("SHOW transaction_read_only").fetch_one(connection).await?;
+    Ok(row.try_get::<String, _>(0)? == "off")
+}
+
+/// A running attempt to connect to one server.
+struct Probe {
+    name: String,
+    options: PgConnectOptions,
+    task: JoinHandle<Result<sqlx::Result<Status>, time::error::Elapsed>>,
+}
+
+impl Probe {
+    fn start(server: &Server) -> Self {
+        let options = server.options();
+        let task = tokio::spawn(time::timeout(CONNECT_TIMEOUT, query_status(options.clone())));
+        Self { name: server.name.clone(), options, task }
+    }
+
+    async fn finish(&mut self) -> Result<Status, Problem> {
+        match (&mut self.task).await {
+            Ok(Ok(status)) => status.map_err(|cause| Problem::new(&cause)),
+            _ => Err(Problem::Outage("timed out waiting for the server to respond".to_owned())),
+        }
+    }
+}
+
+async fn query_status(options: PgConnectOptions) -> sqlx::Result<Status> {
+    let mut connection = PgConnection::connect_with(&options).await?;
+
+    let status = if is_writable(&mut connection).await? {
+        // An administrator may have revoked access to the view, which must not stop all writes.
+        let stalled = sqlx::raw_sql(STALLED_COMMITS).fetch_all(&mut connection).await.unwrap_or_default();
+        if stalled.is_empty() { Status::Writable } else { Status::Stalled }
+    } else {
+        Status::ReadOnly
+    };
+
+    let _ = connection.close().await;
+    Ok(status)
+}
+
+async fn warn_of_other_primaries(first: String, others: Vec<Probe>) {
+    for mut other in others {
+        if matches!(other.finish().await, Ok(Status::Writable | Status::Stalled)) {
+            tracing::warn!(
+                "Two database servers are writable: using {first}, which comes before {} in the URL. \
+                Fix: if one is a former primary, stop it or make it a standby",
+                other.name
+            );
+        }
+    }
+}
+
+/// Lists each server's problem after its name. The first server decides whether the receiver waits or exits.
+fn combine(problems: &[(String, Problem)]) -> Problem {
+    let causes: Vec<_> = problems.iter().map(|(name, problem)| format!("{name}: {problem}")).collect();
+    let message = causes.join("; ");
+
+    match problems.first() {
+        Some((_, Problem::Outage(_))) => Problem::Outage(message),
+        Some((_, Problem::Settings(_))) => Problem::Settings(message),
+        _ => Problem::Other(message),
+    }
+}
