@@ -39,6 +39,11 @@ pub(crate) fn location(directory: &Path) -> String {
     SERVER.as_ref().map_or_else(file, |server| server.url(name(directory)))
 }
 
+/// Returns its URL for another role. All tests share the server's roles, so each test needs its own.
+pub(crate) fn location_as(directory: &Path, role: &str) -> String {
+    location(directory).replace("user=test", &format!("user={role}"))
+}
+
 /// The first column of what a query finds.
 pub(crate) fn query(directory: &Path, query: &'static str) -> Vec<String> {
     let Some(server) = &*SERVER else { return query_file(&directory.join("telemetry.sqlite"), query) };

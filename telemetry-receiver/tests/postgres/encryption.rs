@@ -1,11 +1,13 @@
 //! TLS between the receiver and its database.
 
+use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use telemetry_testkit::{Authority, Flaw, ReservedPort};
 
 use crate::server::{Server, installed};
-use crate::support::Receiver;
+use crate::support::{Receiver, is_missing, report, wait_until};
 
 const PASSWORD: &str = "g3heim";
 
@@ -76,4 +78,59 @@ fn a_certificate_for_another_name_is_refused() {
         let text = verify(&receiver, &port, &parameters, &[]);
         assert!(text.contains(expected), "{mode}: {text}");
     }
+}
+
+#[test]
+fn a_renewed_authority_is_used_without_a_restart() {
+    let Some(()) = installed() else { return };
+    let old = Authority::new().unwrap();
+    let new = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.url().rsplit(':').next().unwrap().to_owned();
+    let server = Server::encrypted(&port, &old.certificate(Flaw::None).unwrap());
+    let url =
+        format!("postgres://test@127.0.0.1:{port}/postgres?sslmode=verify-full&sslrootcert={}", old.file().display());
+    let receiver = Receiver::with(&["--database", &url]);
+    wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).is_stored());
+
+    fs::copy(new.file(), old.file()).unwrap();
+    replace_certificate(&server, new.certificate(Flaw::None).unwrap().pem());
+    server.disconnect_clients();
+
+    wait_until(|| receiver.post(&[], &report(2, 2, "26.1.0")).is_stored());
+}
+
+#[test]
+fn unusable_certificates_are_explained() {
+    let Some(()) = installed() else { return };
+    if is_missing("openssl", "openssl") {
+        return;
+    }
+    let authority = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.url().rsplit(':').next().unwrap().to_owned();
+    let server = Server::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
+    let receiver = Receiver::start();
+
+    // Before OpenSSL 3.2, which added `-x509v1`, any certificate without extensions had version 1.
+    let request =
+        "openssl req -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=db -config /dev/null -keyout -";
+    let version_1 = Command::new("sh").args(["-c", &format!("{request} -x509v1 || {request} -x509")]).output().unwrap();
+
+    let parameters = format!("sslmode=verify-ca&sslrootcert={}", authority.file().display());
+    for (pem, expected) in [
+        (str::from_utf8(&version_1.stdout).unwrap(), "X.509 v1"),
+        (authority.certificate(Flaw::OfAuthority).unwrap().pem(), "CA:FALSE"),
+        (authority.certificate(Flaw::Expired).unwrap().pem(), "has expired). Fix: renew it"),
+    ] {
+        replace_certificate(&server, pem);
+        let text = verify(&receiver, &port, &parameters, &[]);
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+}
+
+fn replace_certificate(server: &Server, pem: &str) {
+    server.set("ssl", "off");
+    fs::write(server.directory.join("data/server.pem"), pem).unwrap();
+    server.set("ssl", "on");
 }

@@ -5,6 +5,7 @@
 
 #[path = "../receiver/answers.rs"]
 mod answers;
+mod commits;
 mod copying;
 #[path = "../receiver/damage.rs"]
 mod damage;
@@ -21,12 +22,16 @@ mod outages;
 #[path = "../receiver/page.rs"]
 mod page;
 mod passwords;
+mod plans;
 mod pooling;
 #[allow(dead_code, reason = "some of it is for the tests of single fields")]
 #[path = "../receiver/recount.rs"]
 mod recount;
 #[path = "../receiver/released.rs"]
 mod released;
+mod roles;
+mod schemas;
+mod sequences;
 mod server;
 mod several;
 #[path = "../receiver/storing.rs"]

@@ -5,7 +5,9 @@ use std::os::unix::fs::symlink;
 use std::process::{Child, Output};
 
 use rustix::process::{Pid, Signal, kill_process};
+use telemetry_testkit::ReservedPort;
 
+use crate::database;
 use crate::server::{Server, installed};
 use crate::support::{Receiver, get, report, wait_until};
 
@@ -138,4 +140,55 @@ fn the_next_server_of_the_url_takes_over() {
     let verified = receiver.succeed(&["verify", "--database", &url]);
     assert!(verified.starts_with("Recounted 2 reports"), "{verified}");
     assert_eq!(first.sql("postgres", "SELECT COUNT(*) FROM usage"), "1\n");
+}
+
+#[test]
+fn the_first_of_two_writable_servers_is_used_even_if_it_is_slower() {
+    let Some(()) = installed() else { return };
+    let first = Server::start();
+    let second = Server::start();
+    first.set("pre_auth_delay", "1s");
+    let url =
+        format!("postgres:///postgres?host={},{}&user=test", first.directory.display(), second.directory.display());
+
+    let receiver = Receiver::with(&["--database", &url]);
+    wait_until(|| receiver.post(&["Idempotency-Key: 1"], &report(1, 1, "26.1.0")).is_stored());
+
+    assert_eq!(first.sql("postgres", "SELECT COUNT(*) FROM usage"), "1\n");
+    wait_until(|| receiver.log().contains("Two database servers are writable"));
+}
+
+#[test]
+fn a_connection_error_gives_the_cause_for_each_server() {
+    let Some(()) = installed() else { return };
+    let receiver = Receiver::start();
+    receiver.query("CREATE ROLE limited LOGIN CONNECTION LIMIT 0");
+    let url = database::location_as(receiver.directory.path(), "limited");
+
+    let message = receiver.fail(&["verify", "--database", &url]);
+    assert!(message.contains("too many connections for role"), "{message}");
+
+    let closed = ReservedPort::new().unwrap();
+    let port = closed.url().rsplit(':').next().unwrap().to_owned();
+    let both = url.replace("host=", &format!("port={port},5432&host=127.0.0.1,"));
+    let message = receiver.fail(&["verify", "--database", &both]);
+    assert!(message.contains(&format!("127.0.0.1:{port}: Connection refused")), "{message}");
+    assert!(message.contains(":5432: too many connections for role"), "{message}");
+}
+
+#[test]
+fn a_lasting_failure_is_logged_again_when_its_cause_changes() {
+    let Some(()) = installed() else { return };
+    let receiver = Receiver::start();
+    let post = || assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 503);
+
+    receiver.query("ALTER TABLE telemetry_report ADD CONSTRAINT first_cause CHECK (FALSE)");
+    post();
+    post();
+    wait_until(|| receiver.log().contains("first_cause"));
+    receiver.query("ALTER TABLE telemetry_report RENAME CONSTRAINT first_cause TO second_cause");
+    post();
+
+    wait_until(|| receiver.log().contains("second_cause"));
+    assert_eq!(receiver.log().matches("first_cause").count(), 1);
 }

@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use crate::database;
-use crate::server::installed;
-use crate::support::Receiver;
+use crate::server::{Server, installed};
+use crate::support::{Receiver, fail, report, wait_until};
 
 /// The password `g3+heim!` in a URL. `psql` does not read the plus as a space.
 const PASSWORD: &str = "g3+heim%21";
@@ -72,4 +72,45 @@ fn no_message_shows_a_password() {
         let (_, text) = run(receiver.command(&["serve", "--help"]).env("TELEMETRY_RECEIVER_DATABASE", &database));
         assert!(!text.contains(PASSWORD), "{text}");
     }
+}
+
+#[test]
+fn a_renewed_password_file_is_used_without_a_restart() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    server.sql("postgres", "CREATE ROLE guarded LOGIN SUPERUSER PASSWORD 'old'");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, "*:*:*:guarded:old\n").unwrap();
+    let url = server.url("postgres").replace("user=test", "user=guarded");
+    let variable = format!("PGPASSFILE={}", file.path().display());
+    let receiver = Receiver::traced(&["/usr/bin/env", &variable], &["--database", &url]);
+
+    fs::write(&file, "*:*:*:guarded:new\n").unwrap();
+    server.sql("postgres", "ALTER ROLE guarded PASSWORD 'new'");
+    server.disconnect_clients();
+
+    wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).is_stored());
+    // On the first day, the dashboard triggers a rollup, which needs the lock's connection.
+    wait_until(|| receiver.get("/").status == 200);
+    wait_until(|| receiver.days().len() == 1);
+}
+
+#[test]
+fn a_keyword_connection_string_is_rejected_unless_it_is_a_file() {
+    let receiver = Receiver::start();
+    let keywords = "host=localhost password=g3heim";
+    fs::write(receiver.path("empty"), "").unwrap();
+
+    for arguments in [
+        &["verify", "--database", keywords][..],
+        &["import", "empty", "--database", "connect_timeout=5 password = g3heim"],
+        &["copy", "--from", keywords, "--to", "other"],
+    ] {
+        let message = fail(&mut receiver.command(arguments));
+        assert!(message.contains("postgres://USER@HOST/NAME"), "{message}");
+        assert!(!message.contains("g3heim"), "{message}");
+    }
+
+    fs::write(receiver.path(keywords), "").unwrap();
+    receiver.succeed(&["verify", "--database", keywords, "--key-file", "telemetry.key"]);
 }

@@ -77,7 +77,8 @@ fn a_pool_of_transactions_loses_no_report() {
     let send = |sender: usize| {
         for number in sender * 30..(sender + 1) * 30 {
             let report = report(1, number as u128, "26.1.0");
-            wait_until(|| receivers[sender % 2].post(&[], &report).is_stored());
+            let key = format!("Idempotency-Key: {number}");
+            wait_until(|| receivers[sender % 2].post(&[&key], &report).is_stored());
         }
     };
     thread::scope(|scope| {
@@ -91,8 +92,7 @@ fn a_pool_of_transactions_loses_no_report() {
     other.wait().unwrap();
 
     let log = receivers.each_ref().map(Receiver::log).concat();
-    let is_other_failure =
-        |line: &&str| line.contains("Can't store reports") && !line.contains("waiting for a database connection");
+    let is_other_failure = |line: &&str| line.contains("Can't store reports") && !line.contains("timed out");
     assert_eq!(log.lines().find(is_other_failure), None);
 
     let verified = receivers[0].succeed(&["verify", "--database", &url]);

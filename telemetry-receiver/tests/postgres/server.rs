@@ -86,10 +86,17 @@ impl Server {
 
     /// Changes a setting, also for the sessions that exist.
     pub(crate) fn set(&self, name: &str, value: &str) {
-        self.sql("postgres", &format!("ALTER SYSTEM SET {name} = {value}"));
+        self.sql("postgres", &format!("ALTER SYSTEM SET {name} = '{value}'"));
         self.sql("postgres", "SELECT pg_reload_conf()");
         // The server reads the file later. It tells the old sessions before it starts one with the new value.
         wait_until(|| self.sql("postgres", &format!("SHOW {name}")).trim_end() == value);
+    }
+
+    /// Ends the sessions of all other clients, and waits until they are gone.
+    pub(crate) fn disconnect_clients(&self) {
+        let terminate = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
+            WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()";
+        self.sql("postgres", terminate);
     }
 
     /// Begins a transaction, which lasts until the end of the returned program.

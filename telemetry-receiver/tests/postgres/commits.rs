@@ -1,0 +1,46 @@
+//! What a commit waits for: the server's disk, and a synchronous standby.
+
+use crate::database;
+use crate::server::{Server, installed};
+use crate::support::{Receiver, report, wait_until};
+
+#[test]
+fn synchronous_commit_is_raised_only_if_it_is_off() {
+    let Some(()) = installed() else { return };
+
+    for (configured, expected) in [("off", "on"), ("remote_apply", "remote_apply")] {
+        let owner = Receiver::start();
+        owner.query("ALTER TABLE telemetry_report ADD mode TEXT DEFAULT current_setting('synchronous_commit')");
+        let url = format!("{}&options=--synchronous_commit%3D{configured}", database::location(owner.directory.path()));
+        let receiver = Receiver::beside(&owner, &["--database", &url]);
+
+        wait_until(|| receiver.post(&["Idempotency-Key: 1"], &report(1, 1, "26.1.0")).is_stored());
+        assert_eq!(owner.query("SELECT mode FROM telemetry_report"), [expected]);
+    }
+}
+
+#[test]
+fn commits_do_not_pile_up_while_the_synchronous_standby_is_away() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let receiver = Receiver::with(&["--database", &server.url("postgres")]);
+    let mut node = 0;
+    let mut post = || {
+        node += 1;
+        receiver.post(&[], &report(1, node, "26.1.0"))
+    };
+    wait_until(|| post().is_stored());
+
+    server.set("synchronous_standby_names", "absent");
+    wait_until(|| {
+        post();
+        let waiting = server.sql("postgres", "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+        assert!(waiting.lines().count() <= 4, "{waiting}");
+        receiver.log().contains("commits are waiting for a synchronous standby")
+    });
+    assert!(receiver.log().contains("timed out waiting for a query"), "{}", receiver.log());
+
+    server.sql("postgres", "ALTER SYSTEM RESET synchronous_standby_names");
+    server.sql("postgres", "SELECT pg_reload_conf()");
+    wait_until(|| post().is_stored());
+}

@@ -1,0 +1,41 @@
+//! A statement that needs the reports of one day must not read those of other days.
+
+use std::fs;
+
+use crate::server::{Server, installed};
+use crate::support::Receiver;
+
+/// Adds 15,000 reports to each of the last four days. They are erased ones, which take the least time to roll up.
+const FILL: &str = "INSERT INTO telemetry_report
+        (key, content, day, received, installation, cluster, node, release, dropped, fields)
+    SELECT n, '', DATE '2026-12-18' - DATE '1970-01-01' + n / 15000, 0, '', '', '', '', 0, '{}'
+    FROM generate_series(0, 59999) AS n;
+    ANALYZE";
+
+const LOG_PLANS: &str = "ALTER ROLE test SET session_preload_libraries = auto_explain;
+    ALTER ROLE test SET auto_explain.log_min_duration = 0;
+    ALTER ROLE test SET auto_explain.log_analyze = on;
+    ALTER ROLE test SET auto_explain.log_timing = off";
+
+#[test]
+fn no_statement_of_the_rollup_or_of_verify_scans_other_days() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let receiver = Receiver::start();
+    let verify = ["verify", "--database", &server.url("postgres")];
+    receiver.succeed(&verify);
+    server.sql("postgres", FILL);
+    server.sql("postgres", LOG_PLANS);
+
+    receiver.succeed(&verify);
+
+    let log = fs::read_to_string(server.directory.join("log")).unwrap();
+    assert!(log.contains("telemetry_report_day"), "no plans were logged");
+    let wasteful: Vec<_> = log.split("Query Text:").filter(|plan| discarded_rows(plan) > 1000).collect();
+    assert!(wasteful.is_empty(), "{}", wasteful.concat());
+}
+
+fn discarded_rows(plan: &str) -> u32 {
+    let numbers = plan.lines().filter_map(|line| line.trim().strip_prefix("Rows Removed by Filter: "));
+    numbers.map(|number| number.parse::<u32>().unwrap()).sum()
+}

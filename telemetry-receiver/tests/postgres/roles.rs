@@ -1,0 +1,99 @@
+//! Roles with limited privileges or time, and standbys.
+
+use std::fs;
+
+use crate::database::location_as;
+use crate::server::{Server, installed};
+use crate::support::{Receiver, exported, report, wait_until};
+
+#[test]
+fn table_privileges_are_enough_if_no_migration_is_due() {
+    let Some(()) = installed() else { return };
+    let owner = Receiver::start();
+    owner.query(
+        "REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE service LOGIN;
+        GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO service",
+    );
+    let options = ["--database", &location_as(owner.directory.path(), "service")];
+
+    owner.import(&options, [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+    let receiver = Receiver::beside(&owner, &options);
+    wait_until(|| receiver.post(&["Idempotency-Key: 2"], &report(2, 2, "26.1.0")).is_stored());
+
+    receiver.verify(2);
+}
+
+#[test]
+fn a_denied_migration_gives_the_grant() {
+    let Some(()) = installed() else { return };
+    let owner = Receiver::start();
+    owner.query(
+        "CREATE ROLE newcomer LOGIN; CREATE SCHEMA empty; GRANT USAGE ON SCHEMA empty TO newcomer;
+        ALTER ROLE newcomer SET search_path = empty",
+    );
+    let verify = ["verify", "--database", &location_as(owner.directory.path(), "newcomer")];
+
+    let grant = "GRANT CREATE ON SCHEMA empty TO newcomer";
+    let message = owner.fail(&verify);
+    assert!(message.contains(grant), "{message}");
+    owner.query(grant);
+    owner.succeed(&verify);
+
+    // Only their owner can alter existing tables.
+    owner.query(
+        "REASSIGN OWNED BY newcomer TO test; GRANT ALL ON ALL TABLES IN SCHEMA empty TO newcomer;
+        DELETE FROM empty._sqlx_migrations WHERE version = 15",
+    );
+    let message = owner.fail(&verify);
+    assert!(message.contains("GRANT test TO newcomer"), "{message}");
+}
+
+#[test]
+fn a_read_only_role_can_export_hash_and_copy() {
+    let Some(()) = installed() else { return };
+    let owner = Receiver::start();
+    owner.query("CREATE ROLE analyst LOGIN; GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst");
+    let url = location_as(owner.directory.path(), "analyst");
+    owner.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+    // These installations have no numbers until today is rolled up.
+    for (installation, node) in [(2, 2), (3, 3), (2, 4)] {
+        let key = format!("Idempotency-Key: {node}");
+        wait_until(|| owner.post(&[&key], &report(installation, node, "26.1.0")).is_stored());
+    }
+
+    assert_eq!(owner.export(&["--database", &url]).len(), 4);
+    owner.succeed(&["hash", "some-installation", "--database", &url]);
+    fs::write(owner.path("copy.sqlite"), "").unwrap();
+    owner.succeed(&["copy", "--from", &url, "--to", "copy.sqlite"]);
+
+    owner.succeed(&["key", "other.key"]);
+    let message = owner.fail(&["export", "--database", &url, "--key-file", "other.key"]);
+    assert!(message.contains("the key file doesn't match"), "{message}");
+}
+
+#[test]
+fn a_standby_can_export() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let url = server.url("postgres");
+    let receiver = Receiver::start();
+    receiver.import(&["--database", &url], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+
+    server.tell("kill");
+    fs::write(server.directory.join("data/standby.signal"), "").unwrap();
+    server.tell("start");
+
+    assert_eq!(receiver.export(&["--database", &url]).len(), 1);
+    let with_missing_primary = url.replace("host=", &format!("host={},", receiver.directory.path().display()));
+    assert_eq!(receiver.export(&["--database", &with_missing_primary]).len(), 1);
+}
+
+#[test]
+fn verify_outlasts_a_timeout_for_idle_transactions() {
+    let Some(()) = installed() else { return };
+    let owner = Receiver::start();
+    owner.import(&[], [exported(&report(1, 1, "26.1.0"), 2, 1)]);
+    owner.query("CREATE ROLE hasty LOGIN SUPERUSER; ALTER ROLE hasty SET idle_in_transaction_session_timeout = '1ms'");
+
+    owner.succeed(&["verify", "--database", &location_as(owner.directory.path(), "hasty")]);
+}
