@@ -107,7 +107,11 @@ impl Page {
                 continue;
             };
 
-            let days = receiver.get(&format!("/api/v1/installations.json?{filter}")).json();
+            // Only the last day is compared, so download fewer days, unless the filter depends on the period.
+            let needs_period = filter.split('&').any(|name| name.starts_with('_') || name.starts_with("period="));
+            let period = if needs_period { "" } else { "&period=30d" };
+
+            let days = receiver.get(&format!("/api/v1/installations.json?{filter}{period}")).json();
             assert_eq!(days.as_array().unwrap().last().unwrap()["active"], count, "{} leads to {filter}", self.url);
             checked += 1;
         }
