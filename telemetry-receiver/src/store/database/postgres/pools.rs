@@ -1,7 +1,7 @@
 //! Connection pools for PostgreSQL, which follow the first writable server of the URL.
 //!
 //! The driver's pool knows only one server, reads certificates and `.pgpass` only once, and reports most failures as a
-//! timeout. So whenever a pool fails, a [search](super::search) connects to each server afresh. It either gives the pools
+//! timeout. So whenever a pool fails, a [search] connects to each server afresh. It either gives the pools
 //! options that work, or finds the real cause.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
