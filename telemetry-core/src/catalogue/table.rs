@@ -2,7 +2,7 @@
 
 use super::{Catalogue, CatalogueField};
 
-const HEADINGS: [&str; 6] = ["FIELD", "TYPE", "UNIT", "SAYS", "EXAMPLE", "MEANING"];
+const HEADINGS: [&str; 6] = ["FIELD", "TYPE", "UNIT", "SENSITIVITY", "EXAMPLE", "MEANING"];
 
 impl Catalogue {
     /// Returns the catalogue as a plain-text table for display in a terminal.
