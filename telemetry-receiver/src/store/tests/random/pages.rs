@@ -199,11 +199,11 @@ impl Pages<'_> {
 
         self.comparison.store.execute(DELETE_DELTAS).await;
         for (url, page) in with_deltas {
-            assert!(self.visitor.get(url).await == page, "{url} is different without the stored changes");
+            assert!(self.visitor.get(url).await == page, "{url} is different without the stored deltas");
         }
     }
 
-    /// The installations that count on a day and match the filter.
+    /// The installations that are active on a day and match the filter.
     fn selected(&self, day: Day, filter: Filter) -> Names {
         let timeline = &self.comparison.timeline;
         let mut names = timeline.active(day);
