@@ -19,6 +19,9 @@ use crate::store::database::statement::limited;
 /// The maximum number of connections for reading, and for writing. The manual states the total.
 const CONNECTIONS: u32 = 4;
 
+/// The time for ending the sessions. No data depends on it.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+
 #[derive(Debug)]
 pub(crate) struct Pools {
     pub(crate) reading: PgPool,
@@ -68,6 +71,12 @@ impl Pools {
             self.search().await?;
         }
         self.begin(pool, statement).await
+    }
+
+    /// Ends the sessions. A pool would wait for all of its connections, even one to a server that has stopped responding.
+    pub(crate) async fn close(&self) {
+        let close = async { tokio::join!(self.reading.close(), self.writing.close()) };
+        let _ = time::timeout(CLOSE_TIMEOUT, close).await;
     }
 
     async fn begin(&self, pool: &PgPool, statement: &'static str) -> sqlx::Result<Transaction<'static, Postgres>> {
