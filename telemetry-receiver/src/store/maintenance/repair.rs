@@ -95,8 +95,7 @@ async fn remove_sets(transaction: &mut Transaction, day: Day, damaged: &DamagedD
         transaction.replace_sets(day, &Sets::default()).await?;
     } else {
         for field in &damaged.fields {
-            let delete = "DELETE FROM telemetry_set WHERE day = $1 AND field = $2";
-            transaction.execute(delete, [day.into(), field.into()]).await?;
+            transaction.delete_sets(day, field).await?;
         }
     }
     transaction.mark_dirty([day]).await

@@ -39,6 +39,8 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
 
         let mut transaction = store.begin().await?;
         transaction.write_days(days.into_iter()).await?;
+        // Only now can the dashboard find the converted sets.
+        transaction.increase_sets_revision().await?;
         list_old_tables(&mut transaction).await?;
         transaction.delete_setting(UPGRADE_SETTING).await?;
         transaction.delete_setting(FIRST_DAY_SETTING).await?;

@@ -85,10 +85,10 @@ async fn texts(store: &Store, query: &'static str) -> Vec<String> {
     store.snapshot().await.unwrap().fetch_column(query, []).await.unwrap()
 }
 
-/// All that an upgrade writes, as lines of text.
+/// All that an upgrade writes, as lines of text. The revision of the sets also counts repeated steps, so it is left out.
 async fn contents(store: &Store) -> Vec<String> {
     let query = "SELECT name FROM sqlite_master
-        UNION ALL SELECT name || value FROM setting
+        UNION ALL SELECT name || value FROM setting WHERE name <> 'sets revision'
         UNION ALL SELECT format('%s %s %d %d %s %s', key, content, day, received, node, fields) FROM telemetry_report
         UNION ALL SELECT format('%d %s %s', day, counted, kept) FROM telemetry_day
         UNION ALL SELECT format('%d %s %s %s', day, field, value, hex(installations)) FROM telemetry_set
