@@ -43,6 +43,7 @@ use self::page::home::HomePage;
 use self::page::setup::FirstSteps;
 use self::query::Query;
 pub(crate) use self::query::timeline::latest_count;
+pub(crate) use self::query::totals::by_version::ByVersionCache;
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::counted_field;
 use crate::files::live::Live;
@@ -64,6 +65,7 @@ pub(crate) struct Dashboard {
     /// Where reports are sent, such as `http://0.0.0.0:8480`.
     pub(crate) url: String,
     pub(crate) token_file: Option<PathBuf>,
+    pub(crate) by_version: ByVersionCache,
 }
 
 pub(crate) fn router(dashboard: Dashboard) -> Router {
@@ -137,7 +139,7 @@ impl Dashboard {
     async fn home_page(&self, parameters: &[(String, String)]) -> Result<Response, PageError> {
         let catalogue = self.catalogue.current();
         let markup = match Query::open(&self.store, self.audience, &catalogue, parameters).await? {
-            Some(query) => html::home(&HomePage::read(&query, self.catalogue_file.as_deref()).await?),
+            Some(query) => html::home(&HomePage::read(&query, &self.by_version, self.catalogue_file.as_deref()).await?),
             None => html::first_steps(&FirstSteps::read(self, &catalogue).await?),
         };
         Ok(Html(markup.into_string()).into_response())
@@ -150,7 +152,7 @@ impl Dashboard {
 
         let query =
             Query::open(&self.store, self.audience, &catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
-        let page = FieldPage::read(&query, field).await?;
+        let page = FieldPage::read(&query, &self.by_version, field).await?;
         Ok(Html(html::field(&page).into_string()).into_response())
     }
 

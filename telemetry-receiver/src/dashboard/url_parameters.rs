@@ -29,7 +29,7 @@ pub(super) struct UrlParameters {
 }
 
 /// How many days a page looks back.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Period {
     /// Its value in a URL.
     parameter: &'static str,

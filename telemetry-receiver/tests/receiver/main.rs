@@ -14,6 +14,7 @@ mod damage;
 mod dashboard;
 mod database;
 mod details;
+mod highlights;
 mod interfaces;
 mod kills;
 mod maintenance;

@@ -19,7 +19,12 @@ pub(crate) struct Link {
 impl Page {
     #[track_caller]
     pub(crate) fn open(receiver: &Receiver, url: &str) -> Self {
-        let reply = receiver.get(url);
+        // On a busy machine, the overview needs several requests. Each one compares at least one more counter.
+        let mut reply = receiver.get(url);
+        while reply.body.contains("not compared yet") {
+            reply = receiver.get(url);
+        }
+
         assert_eq!(reply.status, 200, "{url}: {}", text(&reply.body));
         Self { html: Html::parse_document(&reply.body), url: url.to_owned() }
     }
@@ -83,7 +88,8 @@ impl Page {
         let (folder, _) = path.rsplit_once('/').unwrap();
 
         let link = |element: ElementRef<'_>| {
-            let href = element.attr("href").unwrap();
+            // A browser doesn't send the fragment.
+            let href = element.attr("href").unwrap().split('#').next().unwrap();
             assert!(!href.starts_with('/') && !href.contains("://"), "{href} would not work behind a proxy");
             let url = match href.strip_prefix("../") {
                 Some(rest) => format!("/{rest}"),

@@ -260,7 +260,15 @@ impl Recount {
             let cells = self.stays(|new_on, seen| new_on.first_of_month() == month && filter(seen));
             format!("{} | {cells}", month.strftime("%B"))
         });
-        rows.filter(|row| !row.contains(" | 0 | ")).collect()
+        let mut rows: Vec<_> = rows.filter(|row| !row.contains(" | 0 | ")).collect();
+
+        // A column without any figure is omitted.
+        while !rows.is_empty() && rows.iter().all(|row| row.ends_with(" | –")) {
+            for row in &mut rows {
+                row.truncate(row.len() - " | –".len());
+            }
+        }
+        rows
     }
 
     /// The row of "Retention" for those that matched a filter on the day on which they were new.

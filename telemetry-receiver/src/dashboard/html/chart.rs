@@ -15,6 +15,8 @@ const DATES: usize = 4;
 /// The label of a band takes about this part of the chart's height, and twice this part of its width.
 const LABEL_SHARE: usize = 20;
 
+const NO_REPORTS: &str = "No reports received";
+
 /// The height of a series on each day. `None` is a gap.
 type Heights = Vec<Option<f64>>;
 
@@ -30,15 +32,18 @@ impl Render for Chart {
         let edges = upper_edges(self);
         let top = round_top(edges.iter().flatten().flatten().copied().fold(0.0, f64::max));
         let dates = width.min(DATES);
-        let has_legend = self.kind != ChartKind::Bands && self.series.len() > 1;
+        let needs_keys = self.kind != ChartKind::Bands && self.series.len() > 1;
+        let has_shading = !self.days_without_reports.is_empty();
 
         html! {
+            @if let Some(title) = &self.axis_title { p.axis aria-hidden="true" { (title) } }
             div.plot {
                 div.y aria-hidden="true" { @for height in [top, top / 2.0, 0.0] { span { (self.unit.amount(height, ALL_DIGITS)) } } }
                 svg role="img" aria-label=(description(self)) {
                     svg viewBox={ "0 0 " (width) " " (HEIGHT) } preserveAspectRatio="none" {
                         path.rule d=(format!("M0 0H{width}M0 {}H{width}M0 {HEIGHT}H{width}", HEIGHT / 2.0)) {}
                         (shapes(self, &edges, top))
+                        (shading(&self.days_without_reports, width))
                         @for index in 0..=width { (tooltip(self, index)) }
                     }
                     @if self.kind == ChartKind::Bands {
@@ -47,9 +52,12 @@ impl Render for Chart {
                 }
                 div.x aria-hidden="true" { @for step in 0..=dates { span { (short_day(self.days[width * step / dates])) } } }
             }
-            @if has_legend {
+            @if needs_keys || has_shading {
                 p.legend {
-                    @for series in &self.series { span { span class={ "key " (colour_class(series.colour)) } {} bdi { (series.name) } } }
+                    @if needs_keys {
+                        @for series in &self.series { span { span class={ "key " (colour_class(series.colour)) } {} bdi { (series.name) } } }
+                    }
+                    @if has_shading { span { span.key.shading {} (NO_REPORTS) } }
                 }
             }
         }
@@ -68,6 +76,7 @@ impl Render for Sparkline {
                 svg role="img" aria-label=(self.description) viewBox={ "0 0 " (width) " " (HEIGHT) } preserveAspectRatio="none" {
                     path.area d=(area(&heights, top)) {}
                     path.line d=(line(&heights, top)) {}
+                    (shading(&self.days_without_reports, width))
                 }
             }
         }
@@ -96,9 +105,25 @@ fn upper_edges(chart: &Chart) -> Vec<Heights> {
 /// The top of the vertical axis. It is at least `highest`, and both it and its half are round numbers, because both get a
 /// label.
 fn round_top(highest: f64) -> f64 {
-    let steps = [2.0, 4.0, 6.0, 8.0, 10.0, 12.0, 16.0];
-    let mut tops = (0..=f64::MAX_10_EXP).flat_map(|power| steps.map(|step| step * 10_f64.powi(power)));
-    tops.find(|top| *top >= highest).unwrap_or(highest)
+    let steps = [2.0, 4.0, 6.0, 8.0, 10.0, 12.0, 14.0, 16.0, 24.0, 30.0, 50.0];
+    let tops = (0..=f64::MAX_10_EXP).flat_map(|power| steps.map(|step| step * 10_f64.powi(power)));
+    tops.filter(|top| *top >= highest).reduce(f64::min).unwrap_or(highest)
+}
+
+/// Shades the days without reports, so that their gap doesn't look like a rendering bug.
+fn shading(days: &[usize], width: usize) -> Markup {
+    let column = |index: &usize| {
+        let (left, right) = edges_of_day(*index, width);
+        format!("M{left} 0H{right}V{HEIGHT}H{left}Z")
+    };
+    html! {
+        @if !days.is_empty() { path.shading d=(days.iter().map(column).collect::<String>()) {} }
+    }
+}
+
+/// The left and right edge of the column around a day.
+fn edges_of_day(index: usize, width: usize) -> (f64, f64) {
+    ((index as f64 - 0.5).max(0.0), (index as f64 + 0.5).min(width as f64))
 }
 
 /// The lines or bands of a chart. Each band reaches down to 0, and the next one is drawn over its lower part.
@@ -163,10 +188,12 @@ fn band_label(series: &Series, edge: &Heights, top: f64) -> Markup {
 
 /// The numbers of a day, which a browser shows where the pointer is.
 fn tooltip(chart: &Chart, index: usize) -> Markup {
-    let left = (index as f64 - 0.5).max(0.0);
-    let right = (index as f64 + 0.5).min((chart.days.len() - 1) as f64);
+    let (left, right) = edges_of_day(index, chart.days.len() - 1);
 
     let mut lines = vec![short_day(chart.days[index])];
+    if chart.days_without_reports.contains(&index) {
+        lines.push(NO_REPORTS.to_owned());
+    }
     for series in &chart.series {
         let Some(text) = series.points[index].map(|point| point.text(&chart.unit)) else { continue };
         if chart.kind != ChartKind::Bands || text != "0" {
@@ -192,6 +219,14 @@ fn description(chart: &Chart) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_axis_ends_soon_after_the_peak_and_has_a_whole_half() {
+        assert_eq!(round_top(203_000.0), 240_000.0);
+        assert_eq!(round_top(41.0), 50.0);
+        assert_eq!(round_top(17.0), 20.0);
+        assert_eq!(round_top(2.1), 4.0);
+    }
 
     #[test]
     fn an_unknown_day_is_a_gap_and_no_0() {

@@ -2,11 +2,8 @@
 
 use std::path::Path;
 
-use serde_json::{Value, json};
-
 use super::{frame, warnings};
 use crate::catalogue::Catalogue;
-use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::guess::Line;
 use crate::dashboard::Dashboard;
 use crate::dashboard::audience::Audience;
@@ -15,12 +12,13 @@ use crate::dashboard::query::timeline::REPORT;
 use crate::store::database::PRODUCT;
 use crate::values::day::Day;
 
-/// Commands that send a first report. They work as they are printed.
+/// Commands that check the receiver and send a first report. They work as they are printed.
 #[derive(Debug)]
 pub(crate) struct FirstSteps {
     pub(crate) title: String,
     /// There can be reports that the receiver was never able to count.
     pub(crate) warnings: Vec<String>,
+    /// It stores nothing, because a made-up report would stay among the real ones.
     pub(crate) curl: String,
     /// `None` if the catalogue describes another product than KurrentDB.
     pub(crate) agent: Option<String>,
@@ -53,7 +51,7 @@ impl FirstSteps {
         if let Some(file) = &dashboard.token_file {
             curl += &format!(" --oauth2-bearer \"$(head -n 1 '{}')\"", file.display());
         }
-        curl += &format!(" --json '{}' {endpoint}", example_report(catalogue));
+        curl += &format!(" {endpoint}");
 
         let is_kurrentdb = catalogue.fields().iter().all(|field| field.is_built_in);
         let agent =
@@ -101,32 +99,5 @@ impl NewFields {
             return Ok(Some(Self::Command(command)));
         }
         Ok(None)
-    }
-}
-
-/// A report with the release and one more field of the product.
-fn example_report(catalogue: &Catalogue) -> Value {
-    let mut own_fields =
-        catalogue.fields().iter().filter(|field| !field.is_built_in && !field.path.contains(['*', '[']));
-    let own = own_fields.find_map(|field| Some((field.path.as_str(), example_value(field)?)));
-
-    let mut report = json!({});
-    for (path, value) in [(catalogue.release(), json!("26.1.0")), own.unwrap_or(("environment.coreCount", json!(8)))] {
-        let mut place = &mut report;
-        for name in path.split('.') {
-            place = &mut place[name];
-        }
-        *place = value;
-    }
-    report
-}
-
-/// A valid value of a field, if its type has a simple one.
-fn example_value(field: &Field) -> Option<Value> {
-    match field.kind {
-        Kind::Flag => Some(json!(true)),
-        Kind::Count | Kind::Integer => Some(json!(8)),
-        Kind::Label => field.labels.first().map(|label| json!(label)),
-        _ => None,
     }
 }

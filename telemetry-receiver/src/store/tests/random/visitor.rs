@@ -39,6 +39,7 @@ impl Visitor {
             audience: Audience::Private,
             url: String::new(),
             token_file: None,
+            by_version: dashboard::ByVersionCache::default(),
         });
         Self(TowerToHyperService::new(router))
     }

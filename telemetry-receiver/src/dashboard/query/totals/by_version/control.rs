@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
-use super::pairs::{Pairs, Subset, left_out, outliers};
+use super::outliers::{Subset, outliers};
+use super::pairs::Pairs;
 use super::reports::{Reports, VersionReports};
 
 /// It contains most of a fleet, so it is summed once for all versions, each of which then subtracts its own part.
@@ -32,9 +33,12 @@ impl<'r> ControlGroup<'r> {
             }
         }
         installations &= selected;
+        installations -= &earlier.isolated_outliers | &later.isolated_outliers;
 
-        let [before, after] = [earlier, later].map(|reports| Subset { reports, installations: installations.clone() });
-        installations -= left_out(&[before], &outliers(&[after]));
+        // No upgrade has caused these outliers, so none of them is a victim.
+        let [before, after] =
+            [earlier, later].map(|reports| outliers(&[Subset { reports, installations: &installations }]));
+        installations -= before | after;
 
         let pairs = Pairs::new(earlier, later, &installations);
         Self { earlier, later, installations, pairs }

@@ -1,13 +1,9 @@
-//! Sums of reports and of pairs of reports, and the outliers that they leave out.
+//! Sums of reports and of pairs of reports.
 
 use croaring::Bitmap;
 
 use super::reports::Reports;
 use super::{Averages, MIN_COMPARED_REPORTS, MIN_INSTALLATIONS};
-use crate::dashboard::query::totals::{Outliers, Summands};
-
-/// From this many outliers on, the version is taken to be their cause. Fewer are chance, such as a full disk.
-const MIN_VICTIMS: u64 = 3;
 
 /// The sums of some reports, each of which is paired with an earlier one of the same installation.
 #[derive(Default)]
@@ -25,12 +21,6 @@ pub(super) struct Rate {
     days: f64,
     /// It measures how much evidence there is, so it is never weighted.
     reports_with_any: u64,
-}
-
-/// The reports of some installations on one day.
-pub(super) struct Subset<'r> {
-    pub(super) reports: &'r Reports<'r>,
-    pub(super) installations: Bitmap,
 }
 
 impl Pairs {
@@ -102,29 +92,4 @@ impl Rate {
     fn weighted(self, weight: f64) -> Self {
         Self { sum: weight * self.sum, days: weight * self.days, ..self }
     }
-}
-
-/// Returns the installations whose pairs are left out. `before` contains the earlier reports.
-pub(super) fn left_out(before: &[Subset<'_>], later_outliers: &Bitmap) -> Bitmap {
-    let mut left_out = outliers(before);
-    if later_outliers.cardinality() < MIN_VICTIMS {
-        left_out |= later_outliers;
-    }
-    left_out
-}
-
-/// Finds the outliers across these subsets.
-pub(super) fn outliers(batches: &[Subset<'_>]) -> Bitmap {
-    let mut outliers = Bitmap::new();
-    let Some(counter) = batches.first().map(|batch| batch.reports.counter) else { return outliers };
-
-    let summands =
-        batches.iter().map(|batch| Summands { sets: &batch.reports.numbers, installations: &batch.installations });
-    let reporting = batches.iter().map(|batch| batch.installations.cardinality()).sum();
-    for part in Outliers::find(counter, &summands.collect::<Vec<_>>(), reporting) {
-        for batch in batches {
-            outliers |= part.on_day(counter, &batch.reports.numbers) & &batch.installations;
-        }
-    }
-    outliers
 }

@@ -1,0 +1,73 @@
+//! Decides which outliers are chance, such as a full disk, and which are the *victims* of a version.
+//!
+//! Outliers are found separately for each day, at three levels:
+//!
+//! 1. In the whole fleet, before any filter, one or two outliers are dropped. A small version or segment has too few
+//!    installations to show that a machine in a crash loop is an outlier.
+//! 2. A version's average drops the outliers of that version, because a few large customers would make it look bad.
+//! 3. Pairs drop the outliers of both days. Only upgraders keep their later ones, if these [are victims](are_victims).
+
+use croaring::Bitmap;
+
+use super::reports::Reports;
+use crate::dashboard::query::totals::{Outliers, Summands};
+
+/// Fewer outliers than this are chance.
+const MIN_VICTIMS: u64 = 3;
+
+/// Values as high as those of victims must be this many times as frequent as they were in the whole fleet.
+const VICTIM_FREQUENCY: u64 = 3;
+
+/// The reports of some installations on one day.
+#[derive(Clone, Copy)]
+pub(super) struct Subset<'r> {
+    pub(super) reports: &'r Reports<'r>,
+    pub(super) installations: &'r Bitmap,
+}
+
+/// Finds the outliers across these subsets.
+pub(super) fn outliers(subsets: &[Subset<'_>]) -> Bitmap {
+    let mut outliers = Bitmap::new();
+    let Some(counter) = subsets.first().map(|subset| subset.reports.counter) else { return outliers };
+
+    let summands =
+        subsets.iter().map(|subset| Summands { sets: &subset.reports.numbers, installations: subset.installations });
+    let reporting = subsets.iter().map(|subset| subset.installations.cardinality()).sum();
+    for part in Outliers::find(counter, &summands.collect::<Vec<_>>(), reporting) {
+        for subset in subsets {
+            outliers |= part.on_day(counter, &subset.reports.numbers) & subset.installations;
+        }
+    }
+    outliers
+}
+
+/// Returns the outliers of the whole fleet, unless there are enough of them to be victims.
+pub(super) fn isolated_outliers(reports: &Reports<'_>) -> Bitmap {
+    let outliers = outliers(&[Subset { reports, installations: &reports.attributed }]);
+    if outliers.cardinality() < MIN_VICTIMS { outliers } else { Bitmap::new() }
+}
+
+/// Returns whether a version caused the `outliers` among its reports. If some installations of the fleet have such a
+/// burst every day, it didn't.
+pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, week_ago: Option<&Reports<'_>>) -> bool {
+    if outliers.cardinality() < MIN_VICTIMS {
+        return false;
+    }
+    let Some(week_ago) = week_ago else { return true };
+
+    let with_outliers = buckets(version.reports).filter(|(_, bucket)| bucket.intersect(outliers));
+    let Some(lowest) = with_outliers.map(|(index, _)| index).min() else { return false };
+
+    let as_high = buckets(week_ago).filter(|(index, _)| *index >= lowest);
+    let as_high: u64 = as_high.map(|(_, bucket)| bucket.and_cardinality(&week_ago.attributed)).sum();
+
+    // The two shares are cross-multiplied, because the earlier day can be empty.
+    outliers.cardinality() * week_ago.attributed.cardinality()
+        >= VICTIM_FREQUENCY * as_high * version.installations.cardinality()
+}
+
+/// Returns the index and the installations of each of the counter's buckets.
+fn buckets<'r>(reports: &'r Reports<'_>) -> impl Iterator<Item = (i64, &'r Bitmap)> {
+    let values = reports.numbers.values(&reports.counter.path);
+    values.filter_map(|(index, installations)| Some((index.parse().ok()?, installations)))
+}

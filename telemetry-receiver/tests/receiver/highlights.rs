@@ -1,0 +1,143 @@
+//! The overview shows the highlight of each counter's "By version" table, and both stay current although they are cached.
+
+use std::fs;
+use std::ops::RangeInclusive;
+
+use serde_json::{Value, json};
+
+use crate::dashboard::{check_has, shop_line, with_lines};
+use crate::page::Page;
+use crate::support::{Receiver, time, uuid, wait_until};
+
+const HIGHLIGHT: &str = ".remark .high";
+
+fn fields() -> Value {
+    json!([
+        { "path": "shop.crashes", "type": "count", "accumulates": true },
+        { "path": "shop.sales", "type": "count", "accumulates": true },
+    ])
+}
+
+/// Every installation upgrades to 2.0.0 a week ago. The first 12 then crash three times as often, and all others five
+/// times as often.
+fn lines(installations: RangeInclusive<u128>) -> Vec<Value> {
+    let mut lines = Vec::new();
+    for days_ago in 1..=16 {
+        for number in installations.clone() {
+            let (version, crashes) = match (days_ago, number) {
+                (8.., _) => ("1.0.0", 1),
+                (_, ..=12) => ("2.0.0", 3),
+                _ => ("2.0.0", 5),
+            };
+            lines.push(shop_line(number, days_ago, version, json!({ "crashes": crashes, "sales": 4 })));
+        }
+    }
+    lines
+}
+
+fn highlights(receiver: &Receiver) -> Vec<String> {
+    Page::open(receiver, "/").texts(HIGHLIGHT)
+}
+
+fn new_version(receiver: &Receiver) -> String {
+    Page::open(receiver, "/fields/shop.crashes").row("By version", "2.0.0")
+}
+
+#[test]
+fn the_overview_links_to_the_highlighted_version_of_a_counter() {
+    let receiver = with_lines(&fields(), &[], lines(1..=12));
+    let page = Page::open(&receiver, "/?period=30d");
+
+    check_has(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0");
+    assert_eq!(page.texts(HIGHLIGHT).len(), 1);
+    assert_eq!(page.attributes(".remark a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
+    assert_eq!(Page::open(&receiver, "/fields/shop.crashes").texts("#by-version h2"), ["By version"]);
+}
+
+#[test]
+fn the_overview_shows_the_largest_of_several_highlights() {
+    let mut lines = Vec::new();
+    for days_ago in 1..=16 {
+        for number in 0..36 {
+            let upgrade = [("2.0.0", 2), ("2.1.0", 4), ("2.2.0", 3)][number % 3];
+            let (version, crashes) = if days_ago < 8 { upgrade } else { ("1.0.0", 1) };
+            lines.push(shop_line(number as u128 + 1, days_ago, version, json!({ "crashes": crashes })));
+        }
+    }
+    let receiver = with_lines(&fields(), &[], lines);
+
+    assert_eq!(Page::open(&receiver, "/fields/shop.crashes").texts(".high"), ["+200%", "+300%", "+100%"]);
+    assert_eq!(highlights(&receiver), ["+300% after upgrading to 2.1.0"]);
+}
+
+#[test]
+fn filtered_and_public_overviews_have_no_highlights() {
+    let private = with_lines(&fields(), &[], lines(1..=12));
+    let public = with_lines(&fields(), &["--public"], lines(1..=12));
+    assert_eq!(highlights(&private).len(), 1);
+
+    assert_eq!(Page::open(&private, "/?version=2.0").texts(".remark"), [""; 0]);
+    assert_eq!(Page::open(&public, "/").texts(".remark"), [""; 0]);
+}
+
+#[test]
+fn filters_and_periods_do_not_share_a_cached_table() {
+    let old_lines = (40..=42)
+        .flat_map(|days_ago| (1..=12).map(move |number| shop_line(number, days_ago, "0.9.0", json!({ "crashes": 1 }))));
+    let receiver = with_lines(&fields(), &[], old_lines.chain(lines(1..=12)));
+    let versions =
+        |query| Page::open(&receiver, &format!("/fields/shop.crashes?{query}")).texts("#by-version tbody th");
+
+    assert_eq!(versions(""), ["2.0.0", "1.0.0", "0.9.0"]);
+    assert_eq!(versions("period=30d"), ["2.0.0", "1.0.0"]);
+    assert_eq!(versions("version=2.0"), ["2.0.0"]);
+}
+
+#[test]
+fn a_rollup_by_another_process_invalidates_the_cache() {
+    let receiver = with_lines(&fields(), &[], lines(1..=12));
+    assert_eq!(highlights(&receiver), ["+200% after upgrading to 2.0.0"]);
+
+    receiver.import(&["--catalogue", "catalogue"], lines(13..=24));
+    assert_eq!(highlights(&receiver), ["+300% after upgrading to 2.0.0"]);
+    assert_eq!(new_version(&receiver), "+300% | – | 4 | 100% | 24");
+}
+
+#[test]
+fn an_import_that_only_adds_fields_invalidates_the_cache() {
+    let receiver = with_lines(&fields(), &[], lines(1..=12));
+    fs::write(receiver.path("only-sales"), json!([fields()[1]]).to_string()).unwrap();
+    receiver.import(&["--catalogue", "only-sales"], lines(13..=24));
+    assert_eq!(highlights(&receiver), ["+200% after upgrading to 2.0.0"]);
+
+    receiver.import(&["--catalogue", "catalogue"], lines(13..=24));
+    assert_eq!(highlights(&receiver), ["+300% after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn an_erasure_by_another_process_invalidates_the_cache() {
+    let receiver = with_lines(&fields(), &[], lines(1..=12));
+    assert_eq!(new_version(&receiver), "+200% | – | 3 | 100% | 12");
+
+    receiver.succeed(&["erase", "--installation", &uuid(1), "--catalogue", "catalogue"]);
+    assert_eq!(new_version(&receiver), "+200% | – | 3 | 100% | 11");
+
+    let days_before_upgrade = format!("{}..{}", &time(16)[..10], &time(8)[..10]);
+    receiver.succeed(&["erase", "--day", &days_before_upgrade, "--catalogue", "catalogue"]);
+    assert_eq!(highlights(&receiver), [""; 0]);
+}
+
+/// The store knows no units, so this edit changes no set. In bytes, 2³² is a size and not an integer overflow.
+#[test]
+fn editing_the_catalogue_invalidates_the_cache() {
+    let large = (1..=3).map(|days_ago| shop_line(13, days_ago, "2.0.0", json!({ "crashes": 1_u64 << 32 })));
+    let receiver = with_lines(&fields(), &[], large.chain(lines(1..=12)));
+    assert_eq!(new_version(&receiver), "+200% | – | 3 | 100% | 12");
+
+    let mut in_bytes = fields();
+    in_bytes[0]["unit"] = json!("bytes");
+    fs::write(receiver.path("catalogue"), in_bytes.to_string()).unwrap();
+    wait_until(|| receiver.log().contains("Reloaded"));
+
+    check_has(&new_version(&receiver), "100% | 13");
+}
