@@ -39,10 +39,10 @@ macro_rules! register_provider {
 /// Registers a section and the function that reads its values, so that [`Builder::discover`](crate::Builder::discover)
 /// finds it.
 ///
-/// The function is called for each report, on its own thread and with a 5 s deadline. If the host
-/// [supplies](crate::Builder::values) the section, the host's values are used instead. If you need settings, other
-/// sections or `async`, implement [`Provider`](crate::Provider). See the [crate documentation](crate#add-a-section) for
-/// an example.
+/// The function is called for each report, on its own thread and with a 5 s deadline. It may block, as in `tokio`'s
+/// `spawn_blocking`. If the host [supplies](crate::Builder::values) the section, the host's values are used instead. If
+/// you need settings, other sections or `async`, implement [`Provider`](crate::Provider). See the
+/// [crate documentation](crate#add-a-section) for an example.
 #[macro_export]
 macro_rules! register_values {
     ($section:ty, $read:expr) => {

@@ -15,7 +15,8 @@ register_provider!(BetaProvider);
 register_sink!(LocalTranscript);
 register_sink!(RemoteTranscript);
 
-register_values!(Delta, || Err(CollectError::NotApplicable));
+// The function may block on an async lock.
+register_values!(Delta, || Err(*tokio::sync::Mutex::new(CollectError::NotApplicable).blocking_lock()));
 
 /// A section that a function reads.
 #[derive(Section)]

@@ -151,6 +151,66 @@ fn tokio_and_futures_without_send_work() {
 }
 
 #[test]
+fn values_function_can_block_on_an_async_lock() {
+    let count = tokio::sync::RwLock::new(7);
+
+    check_report(bare().values(move || Ok(Alpha { count: *count.blocking_read() })), ALPHA, "");
+}
+
+#[test]
+fn values_function_can_block_on_the_hosts_runtime() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let host = runtime.handle().clone();
+    let read = move || Ok(Alpha { count: host.block_on(host.spawn(async { 7 })).unwrap() });
+
+    check_report(bare().values(read), ALPHA, "");
+}
+
+#[test]
+fn values_function_can_block_on_the_current_runtime() {
+    let query = async || {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+        tokio::net::TcpStream::connect(listener.local_addr()?).await?;
+        Ok(Alpha { count: 7 })
+    };
+
+    check_report(bare().values(move || tokio::runtime::Handle::current().block_on(query())), ALPHA, "");
+}
+
+#[test]
+fn log_function_can_block_on_an_async_channel() {
+    let (sender, mut lines) = tokio::sync::mpsc::channel(100);
+    let log = move |text: &str| sender.blocking_send(text.to_owned()).map_err(std::io::Error::other);
+
+    start(bare().provider(alpha()).log_to(log)).report();
+
+    assert!(lines.try_recv().unwrap().starts_with("Telemetry\n"));
+}
+
+#[test]
+fn provider_that_spins_on_a_closed_channel_is_cancelled() {
+    let (alive, dropped) = mpsc::channel::<()>();
+    let alive = std::sync::Mutex::new(Some(alive));
+    let spinning = Gate::default();
+    let has_started = spinning.clone();
+    let spins = by::<Alpha, _>(async move |_| {
+        let _alive = alive.lock().unwrap().take();
+        let (_, mut closed) = tokio::sync::mpsc::channel::<()>(1);
+        has_started.open();
+        loop {
+            closed.recv().await;
+        }
+    });
+    let telemetry = start(with_sinks(&Transcript::new()).provider(spins));
+
+    let _report = telemetry.report_now();
+    spinning.wait();
+    drop(telemetry);
+
+    assert_eq!(dropped.recv_timeout(TIMEOUT), Err(mpsc::RecvTimeoutError::Disconnected));
+}
+
+#[test]
 fn spawned_tasks_outlive_the_report() {
     let (sender, receiver) = mpsc::channel();
     let spawns = by(async move |_| {
