@@ -13,7 +13,8 @@ use crate::{Absence, AbsenceCause, Disclosable, Identifier, Reading};
 /// [`Reading`](crate::Reading) for a field that may be absent.
 ///
 /// The struct and each of its fields need a doc comment, which operators read when deciding whether to allow telemetry.
-/// The whole comment is copied into the catalogue, so put examples and links elsewhere.
+/// The comment is copied into the catalogue up to its first heading or code fence, or whole if it starts with one. Text from
+/// `#[doc = concat!(…)]` or `#[doc = include_str!(…)]` is copied unchanged.
 ///
 /// ```
 /// use telemetry_core::{Reading, Section};

@@ -1,11 +1,11 @@
-//! The attributes `#[section(…)]` and `#[label(…)]`, and doc comments, which become descriptions in the catalogue.
+//! The attributes `#[section(…)]` and `#[label(…)]`.
 
 use std::ops::RangeInclusive;
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, format_ident, quote};
 use syn::meta::ParseNestedMeta;
-use syn::{Attribute, Error, Expr, ExprLit, Ident, Lit, LitInt, LitStr, Meta, Path, Result, Token};
+use syn::{Attribute, Error, Ident, Lit, LitInt, LitStr, Path, Result, Token};
 
 use crate::errors::Errors;
 
@@ -176,23 +176,6 @@ impl Vocabulary {
         let one_of = if all.len() > 1 { "one of " } else { "" };
         format!("invalid argument for {}: expected {one_of}{}", self.item, all.join(", "))
     }
-}
-
-/// The doc comment as one line. `what` names the item in the error for a missing comment.
-pub(crate) fn meaning(attributes: &[Attribute], at: impl ToTokens, what: &str) -> Result<String> {
-    let lines: Vec<_> = attributes.iter().filter_map(doc_line).collect();
-    let text = lines.join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
-    if text.is_empty() {
-        let message = format!("{what} has no doc comment. Fix: add a `/// …` comment that explains it to operators");
-        return Err(Error::new_spanned(at, message));
-    }
-    Ok(text)
-}
-
-fn doc_line(attribute: &Attribute) -> Option<String> {
-    let Meta::NameValue(pair) = &attribute.meta else { return None };
-    let Expr::Lit(ExprLit { lit: Lit::Str(text), .. }) = &pair.value else { return None };
-    pair.path.is_ident("doc").then(|| text.value())
 }
 
 /// The allowed length of a reason: a short sentence.

@@ -5,7 +5,7 @@ use quote::quote;
 use syn::ext::IdentExt;
 use syn::{Data, DeriveInput, Error, Fields, Ident, LitStr, Result, Variant};
 
-use crate::attributes::{Attributes, Library, is_printable};
+use crate::attributes::is_printable;
 use crate::errors::{Errors, refuse_generics};
 
 /// A variant, and its name in a report.
@@ -14,9 +14,7 @@ struct Label<'a> {
     name: LitStr,
 }
 
-pub(crate) fn expand(input: &DeriveInput, library: Library) -> Result<TokenStream> {
-    let core = Attributes::from_label(&input.attrs)?.core_path(library)?;
-
+pub(crate) fn expand(input: &DeriveInput, core: &TokenStream) -> Result<TokenStream> {
     let mut errors = Errors::default();
     errors.check(refuse_generics(input, "a label enum"));
     let labels = errors.finish_with(labels(input))?;
@@ -36,6 +34,22 @@ pub(crate) fn expand(input: &DeriveInput, library: Library) -> Result<TokenStrea
             }
         }
     })
+}
+
+/// An empty implementation for an enum with errors.
+pub(crate) fn stand_in(input: &DeriveInput, core: &TokenStream) -> TokenStream {
+    let ident = &input.ident;
+    quote! {
+        #[automatically_derived]
+        impl #core::Label for #ident {
+            const ALL: &'static [Self] = &[];
+            const NAMES: &'static [&'static str] = &[];
+
+            fn index(self) -> usize {
+                0
+            }
+        }
+    }
 }
 
 fn labels(input: &DeriveInput) -> Result<Vec<Label<'_>>> {
@@ -69,7 +83,9 @@ fn name(variant: &Variant) -> Result<LitStr> {
     let attributes: Vec<_> = variant.attrs.iter().filter(|attribute| attribute.path().is_ident("label")).collect();
     match attributes[..] {
         [] => Ok(LitStr::new(&variant.ident.unraw().to_string(), variant.ident.span())),
-        [only] => only.parse_args(),
+        [only] => only.parse_args().map_err(|_| {
+            Error::new_spanned(only, "expected the label's name in the report, such as `#[label(\"no-eviction\")]`")
+        }),
         [_, second, ..] => Err(Error::new_spanned(second, "duplicate `#[label]` attribute. Fix: remove one of them")),
     }
 }

@@ -4,6 +4,7 @@
 //! `telemetry-core` or `usage-telemetry`.
 
 mod attributes;
+mod description;
 mod errors;
 mod label;
 mod name;
@@ -13,32 +14,32 @@ mod section;
 use proc_macro::TokenStream;
 use syn::{DeriveInput, parse_macro_input};
 
-use crate::attributes::Library;
+use crate::attributes::{Attributes, Library};
 
 /// Declares a report section. See the `Section` trait for an example and the list of attributes.
 #[proc_macro_derive(Section, attributes(section))]
 pub fn derive_section(input: TokenStream) -> TokenStream {
-    derive(input, section::expand, Library::Core)
+    derive(input, Trait::Section, Library::Core)
 }
 
 /// The derive `Section` of `usage-telemetry`.
 #[doc(hidden)]
 #[proc_macro_derive(FacadeSection, attributes(section))]
 pub fn derive_facade_section(input: TokenStream) -> TokenStream {
-    derive(input, section::expand, Library::Facade)
+    derive(input, Trait::Section, Library::Facade)
 }
 
 /// Declares an enum as a fixed list of labels. See the `Label` trait for an example.
 #[proc_macro_derive(Label, attributes(label))]
 pub fn derive_label(input: TokenStream) -> TokenStream {
-    derive(input, label::expand, Library::Core)
+    derive(input, Trait::Label, Library::Core)
 }
 
 /// The derive `Label` of `usage-telemetry`.
 #[doc(hidden)]
 #[proc_macro_derive(FacadeLabel, attributes(label))]
 pub fn derive_facade_label(input: TokenStream) -> TokenStream {
-    derive(input, label::expand, Library::Facade)
+    derive(input, Trait::Label, Library::Facade)
 }
 
 /// Declares a label type with one label per numeric range. See `telemetry_core::ranges`.
@@ -47,10 +48,45 @@ pub fn ranges(input: TokenStream) -> TokenStream {
     parse_macro_input!(input as ranges::Ranges).expand().into()
 }
 
-fn derive(
-    input: TokenStream,
-    expand: fn(&DeriveInput, Library) -> syn::Result<proc_macro2::TokenStream>,
-    library: Library,
+/// A trait that this crate derives.
+#[derive(Clone, Copy)]
+enum Trait {
+    Section,
+    Label,
+}
+
+fn derive(input: TokenStream, derived: Trait, library: Library) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+
+    let attributes = match derived {
+        Trait::Section => Attributes::from_section(&input.attrs),
+        Trait::Label => Attributes::from_label(&input.attrs),
+    };
+    let (core, attributes) = match attributes.and_then(|attributes| Ok((attributes.core_path(library)?, attributes))) {
+        Ok(read) => read,
+        Err(error) => return error_with_stand_in(error, &input, derived, &library.path()),
+    };
+
+    let expanded = match derived {
+        Trait::Section => section::expand(&input, &core, &attributes),
+        Trait::Label => label::expand(&input, &core),
+    };
+    expanded.map_or_else(|error| error_with_stand_in(error, &input, derived, &core), Into::into)
+}
+
+/// Returns the error and an empty implementation of the trait, without which each use of the type would be a further error.
+fn error_with_stand_in(
+    error: syn::Error,
+    input: &DeriveInput,
+    derived: Trait,
+    core: &proc_macro2::TokenStream,
 ) -> TokenStream {
-    expand(&parse_macro_input!(input), library).unwrap_or_else(syn::Error::into_compile_error).into()
+    let mut tokens = error.into_compile_error();
+    if input.generics.params.is_empty() {
+        tokens.extend(match derived {
+            Trait::Section => section::stand_in(input, core),
+            Trait::Label => label::stand_in(input, core),
+        });
+    }
+    tokens.into()
 }

@@ -8,30 +8,25 @@ use quote::{ToTokens, quote, quote_spanned};
 use syn::spanned::Spanned;
 use syn::{Data, DeriveInput, Error, Field, Fields, FieldsNamed, Ident, Lit, Result, Type};
 
-use crate::attributes::{Attributes, Library, TEXT_LENGTH, annotations, meaning, require_reason};
+use crate::attributes::{Attributes, TEXT_LENGTH, annotations, require_reason};
+use crate::description::meaning;
 use crate::errors::{Errors, refuse_generics};
 use crate::name::{self, Name, Style};
 
-pub(crate) fn expand(input: &DeriveInput, library: Library) -> Result<TokenStream> {
-    let attributes = Attributes::from_section(&input.attrs)?;
-    let core = attributes.core_path(library)?;
+pub(crate) fn expand(input: &DeriveInput, core: &TokenStream, attributes: &Attributes) -> Result<TokenStream> {
     let ident = &input.ident;
 
     // Each check returns `None` after an error. Such a value is never used, because `finish` comes first.
     let mut errors = Errors::default();
     errors.check(refuse_generics(input, "a section"));
-    let style = errors.check(Style::read(&attributes)).unwrap_or_default();
-    let name = errors.check(name::in_report(ident, &attributes, style)).map(|name| name.text);
+    let style = errors.check(Style::read(attributes)).unwrap_or_default();
+    let name = errors.check(name::in_report(ident, attributes, style)).map(|name| name.text);
     let meaning = errors.check(meaning(&input.attrs, ident, "this section"));
-    errors.check(require_reason(&attributes, ident));
-    let annotations = errors.check(annotations(&attributes));
-    let Body { shape, values } = errors.check(body(input, &attributes, &core, style)).unwrap_or_default();
-    let counters = errors.check(expand_counters(input, &core));
-    if let Err(error) = errors.finish() {
-        let error = error.into_compile_error();
-        let stand_in = stand_in(input, &core, counters.as_ref());
-        return Ok(quote! { #error #stand_in });
-    }
+    errors.check(require_reason(attributes, ident));
+    let annotations = errors.check(annotations(attributes));
+    let Body { shape, values } = errors.check(body(input, attributes, core, style)).unwrap_or_default();
+    let counters = errors.check(expand_counters(input, core));
+    errors.finish()?;
 
     let placement = if attributes.name("top_level").is_some() { quote!(TopLevel) } else { quote!(Object) };
 
@@ -60,13 +55,10 @@ pub(crate) fn expand(input: &DeriveInput, library: Library) -> Result<TokenStrea
     })
 }
 
-/// An empty implementation for a section with errors. Without it, each use of the section would be a further error.
-fn stand_in(input: &DeriveInput, core: &TokenStream, counters: Option<&TokenStream>) -> TokenStream {
-    if !input.generics.params.is_empty() {
-        return TokenStream::new();
-    }
-
+/// An empty implementation for a section with errors.
+pub(crate) fn stand_in(input: &DeriveInput, core: &TokenStream) -> TokenStream {
     let ident = &input.ident;
+    let counters = expand_counters(input, core).ok();
     quote! {
         #[automatically_derived]
         impl #core::Section for #ident {
@@ -246,6 +238,12 @@ fn expand_counters(input: &DeriveInput, core: &TokenStream) -> Result<TokenStrea
 
 /// A counter is recognized by the name of its type, so an alias of one is not.
 fn is_counter(ty: &Type) -> bool {
-    let Type::Path(path) = ty else { return false };
-    path.path.segments.last().is_some_and(|last| last.ident == "Counter" || last.ident == "CounterBy")
+    match ty {
+        Type::Path(path) => {
+            path.path.segments.last().is_some_and(|last| last.ident == "Counter" || last.ident == "CounterBy")
+        }
+        // A macro's `$kind:ty` arrives in an invisible group.
+        Type::Group(group) => is_counter(&group.elem),
+        _ => false,
+    }
 }

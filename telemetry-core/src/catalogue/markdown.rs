@@ -1,7 +1,7 @@
 //! The catalogue as a Markdown document.
 
 use super::fields::{Catalogue, CatalogueField, ListedSection};
-use crate::text::joined;
+use crate::text::{joined, unwrapped};
 use crate::{Declaration, Kind};
 
 const TABLE_HEAD: &str = "| field | type | unit | says | meaning | example |\n|---|---|---|---|---|---|\n";
@@ -66,7 +66,7 @@ fn kind(field: &CatalogueField) -> String {
 fn meaning(section: &Declaration, field: &CatalogueField) -> String {
     let annotations = field.annotations().without_those_of(section);
 
-    let mut sentences = vec![field.meaning.to_owned()];
+    let mut sentences = vec![unwrapped(field.meaning)];
     sentences.extend(annotations.roles.iter().map(|role| format!("{role}.")));
     sentences.extend(sentence("Reason:", annotations.reason));
     sentences.extend(sentence("Since", annotations.since));

@@ -13,6 +13,7 @@ mod config_errors;
 mod consent;
 mod counters;
 mod delivery;
+mod descriptions;
 mod excluded;
 mod features;
 mod handle;
