@@ -6,7 +6,7 @@
 //! No template is called `Cargo.toml`, because Cargo reads each file of that name for users who depend on this repository.
 
 use std::fs;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Component, MAIN_SEPARATOR, Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
@@ -27,25 +27,37 @@ const NODE_SECTION: Template = &[
 ];
 
 /// The code of a sink is that of an example, with other names.
-const SINK: Template = &[
+const LOCAL_SINK: Template = &[
     ("README.md", include_str!("../templates/sink/README.md")),
     ("src/lib.rs", include_str!("../../examples/channel/src/lib.rs")),
     ("tests/alone.rs", include_str!("../../examples/channel/tests/alone.rs")),
 ];
 
-/// The names in that example.
-const EXAMPLE_SINK_CRATE: &str = "acme_journal";
-const EXAMPLE_SINK_TYPE: &str = "Journal";
+const REMOTE_SINK: Template = &[
+    ("README.md", include_str!("../templates/remote-sink/README.md")),
+    ("src/lib.rs", include_str!("../../examples/relay/src/lib.rs")),
+    ("tests/alone.rs", include_str!("../../examples/relay/tests/alone.rs")),
+];
+
+/// The names in the example of a sink.
+struct ExampleNames {
+    crate_name: &'static str,
+    type_name: &'static str,
+}
+
+/// What a remote sink needs from `tokio`.
+const TOKIO_FEATURES: &str = r#"features = ["io-util", "net"]"#;
 
 /// Writes a crate into a directory outside this workspace, or else as a member of it.
 pub(crate) fn write(new: &NewCrate) -> Result<()> {
     let name = new.name.as_str();
-    let is_word = |word: &str| !word.is_empty() && word.bytes().all(|letter| letter.is_ascii_lowercase());
+    let is_word = |word: &str| !word.is_empty() && word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9'));
     ensure!(
-        name.split('-').all(is_word),
-        "invalid name {name:?}: expected lowercase letters and hyphens, such as disk-caches"
+        name.starts_with(|first: char| first.is_ascii_lowercase()) && name.split('-').all(is_word),
+        "invalid name {name:?}: expected a lowercase letter, then letters, digits and hyphens, such as disk-caches"
     );
     ensure!(new.kind == Kind::Section || !new.reads_node, "only a section can read the node. Fix: remove --reads-node");
+    ensure!(new.kind == Kind::Sink || !new.remote, "only a sink can be remote. Fix: remove --remote");
 
     match (&new.path, new.kind) {
         (Some(directory), _) => write_outside(new, directory),
@@ -66,12 +78,29 @@ fn write_outside(new: &NewCrate, directory: &Path) -> Result<()> {
     if new.reads_node {
         dependencies += &format!("\ntelemetry-node-reader = {{ path = \"{workspace}/telemetry-kurrentdb/reader\" }}");
     }
+    if new.remote {
+        dependencies += &format!("\ntokio = {{ version = \"1\", {TOKIO_FEATURES} }}");
+    }
     let manifest = fill(include_str!("../templates/outside.toml"), new, &package);
     let manifest = manifest.replace("WORKSPACE", &workspace).replace("DEPENDENCIES", &dependencies);
     fs::write(directory.join("Cargo.toml"), manifest)?;
 
-    line(format_args!("Created {0}. To test it: cd {0} && cargo test", directory.display()));
+    line(format_args!("Created {}. To test it: cd {} && cargo test", directory.display(), quoted(directory)));
     Ok(())
+}
+
+/// Returns a path as one argument for this system's shell.
+fn quoted(path: &Path) -> String {
+    let text = path.display().to_string();
+
+    let is_plain = |letter: char| letter.is_alphanumeric() || "-_.:/".contains(letter) || letter == MAIN_SEPARATOR;
+    if text.chars().all(is_plain) {
+        text
+    } else if cfg!(windows) {
+        format!("\"{text}\"")
+    } else {
+        format!("'{}'", text.replace('\'', r"'\''"))
+    }
 }
 
 fn write_built_in_section(new: &NewCrate) -> Result<()> {
@@ -128,6 +157,9 @@ fn write_member(new: &NewCrate, package: &str, directory: &str, group: &str) -> 
     if new.reads_node {
         dependencies += "\ntelemetry-node-reader.workspace = true";
     }
+    if new.remote {
+        dependencies += &format!("\ntokio = {{ workspace = true, {TOKIO_FEATURES} }}");
+    }
     let manifest = fill(include_str!("../templates/member.toml"), new, &package).replace("DEPENDENCIES", &dependencies);
     fs::write(package.directory.join("Cargo.toml"), manifest)?;
 
@@ -145,16 +177,22 @@ struct Package {
 /// Creates the crate's directory with all files except the manifest.
 fn write_sources(new: &NewCrate, package: &Package) -> Result<()> {
     let directory = &package.directory;
-    ensure!(!directory.exists(), "{} already exists. Fix: choose a different name", directory.display());
+    let is_empty = fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_none());
+    ensure!(
+        is_empty || !directory.exists(),
+        "{} already exists and is not an empty directory. Fix: choose a different name",
+        directory.display()
+    );
 
     let template = match new.kind {
         Kind::Section if new.reads_node => NODE_SECTION,
         Kind::Section => SECTION,
-        Kind::Sink => SINK,
+        Kind::Sink if new.remote => REMOTE_SINK,
+        Kind::Sink => LOCAL_SINK,
     };
     let type_name = type_name(new.kind, &new.name);
     ensure!(
-        type_name == EXAMPLE_SINK_TYPE || !has_word(template, &type_name),
+        type_name == example_names(new).type_name || !has_word(template, &type_name),
         "the type {type_name} already exists. Fix: choose a longer name, such as acme-{}",
         new.name
     );
@@ -184,15 +222,24 @@ fn fill(template: &str, new: &NewCrate, package: &Package) -> String {
     };
 
     // The example's names come first, because the new names can contain them.
+    let example = example_names(new);
     template
-        .replace(EXAMPLE_SINK_CRATE, &crate_name)
-        .replace(EXAMPLE_SINK_TYPE, &type_name)
+        .replace(example.crate_name, &crate_name)
+        .replace(example.type_name, &type_name)
         .replace("CRATE", &crate_name)
         .replace("DESCRIPTION", &description)
         .replace("FIELD", &camel_case(&new.name))
         .replace("PACKAGE", &package.name)
         .replace("SOURCE", &package.source)
         .replace("TYPE", &type_name)
+}
+
+fn example_names(new: &NewCrate) -> ExampleNames {
+    if new.remote {
+        ExampleNames { crate_name: "acme_relay", type_name: "Relay" }
+    } else {
+        ExampleNames { crate_name: "acme_journal", type_name: "Journal" }
+    }
 }
 
 /// Adds a line to a file of the workspace, after the first line that begins with `anchor`.

@@ -19,6 +19,19 @@ fn tests_enable_no_extra_features_in_the_programs() {
     assert!(rebuilt.is_empty(), "tests add features to {rebuilt:?}. Fix: enable them in xtask/workspace-hack");
 }
 
+/// The `cargo xtask` alias selects only its own package, so that it also works in a member's directory. Other systems enable
+/// other features than the manifest lists.
+#[test]
+#[cfg(target_os = "linux")]
+fn xtask_alone_has_the_features_of_the_workspace() {
+    let alone = crates(&["--package=xtask", "--edges=no-dev"]);
+    let together = crates(&["--workspace", "--edges=no-dev"]);
+
+    let rebuilt: Vec<_> = alone.difference(&together).collect();
+
+    assert!(rebuilt.is_empty(), "the workspace adds features to {rebuilt:?}. Fix: enable them in xtask/Cargo.toml");
+}
+
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Crate {
     package: String,

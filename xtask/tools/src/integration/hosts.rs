@@ -19,6 +19,7 @@ pub(super) fn released_programs_still_work() -> Result<()> {
 
 pub(super) fn a_server_has_the_section_and_the_sink_of_others() -> Result<()> {
     Package::sharing_dependencies("examples/channel")?.cargo(&["test"])?;
+    Package::sharing_dependencies("examples/relay")?.cargo(&["test"])?;
     let host = Package::sharing_dependencies("examples/host")?.build("acme-host")?;
     let collector = Collector::start()?;
     let data = tempfile::tempdir()?;

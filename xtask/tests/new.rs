@@ -1,0 +1,93 @@
+//! `cargo xtask new`, for crates outside this workspace.
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+#[test]
+fn name_can_contain_digits() {
+    let directory = scratch("digits");
+
+    new(&["sink", "acme-s3"], &directory).unwrap();
+
+    assert!(read(&directory, "src/lib.rs").contains("register_sink!(AcmeS3);"));
+}
+
+#[test]
+fn name_cannot_start_with_a_digit() {
+    let error = new(&["section", "3d"], &scratch("leading-digit")).unwrap_err();
+
+    assert!(error.contains("invalid name \"3d\""), "{error}");
+}
+
+#[test]
+fn empty_directory_is_used() {
+    let directory = scratch("empty");
+    fs::create_dir_all(&directory).unwrap();
+
+    new(&["section", "acme-disks"], &directory).unwrap();
+
+    assert!(read(&directory, "Cargo.toml").contains("name = \"acme-disks\""));
+}
+
+#[test]
+fn existing_files_are_not_overwritten() {
+    let directory = scratch("occupied");
+    fs::create_dir_all(&directory).unwrap();
+    fs::write(directory.join("README.md"), "mine").unwrap();
+
+    new(&["section", "acme-disks"], &directory).unwrap_err();
+
+    assert_eq!(read(&directory, "README.md"), "mine");
+}
+
+#[test]
+#[cfg(unix)]
+fn cd_hint_works_in_a_shell() {
+    let directory = scratch("it's my $crate");
+
+    let output = new(&["section", "acme-disks"], &directory).unwrap();
+
+    let (_, hint) = output.split_once("To test it: ").unwrap();
+    let listing = Command::new("sh").args(["-c", &hint.replace("cargo test", "ls src")]).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&listing.stdout), "lib.rs\n");
+}
+
+#[test]
+fn remote_sink_gets_its_own_names_and_tokio() {
+    let directory = scratch("remote");
+
+    new(&["sink", "acme-nats", "--remote"], &directory).unwrap();
+
+    assert!(read(&directory, "src/lib.rs").contains("impl RemoteSink for AcmeNats {"));
+    assert!(read(&directory, "tests/alone.rs").contains("use acme_nats::{AcmeNats, AcmeNatsAddress};"));
+    assert!(read(&directory, "Cargo.toml").contains("\ntokio = "));
+}
+
+#[test]
+fn section_cannot_be_remote() {
+    let error = new(&["section", "acme-disks", "--remote"], &scratch("remote-section")).unwrap_err();
+
+    assert_eq!(error, "xtask: only a sink can be remote. Fix: remove --remote\n");
+}
+
+/// Runs the command, and returns its output, as an error if it failed.
+fn new(arguments: &[&str], directory: &Path) -> Result<String, String> {
+    let mut xtask = Command::new(env!("CARGO_BIN_EXE_xtask"));
+    let output = xtask.arg("new").args(arguments).arg("--path").arg(directory).output().unwrap();
+
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    if output.status.success() { Ok(text) } else { Err(text) }
+}
+
+/// Returns a path that doesn't exist.
+fn scratch(name: &str) -> PathBuf {
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("xtask-new").join(name);
+    let _ = fs::remove_dir_all(&directory);
+    directory
+}
+
+fn read(directory: &Path, file: &str) -> String {
+    fs::read_to_string(directory.join(file)).unwrap()
+}
