@@ -5,9 +5,9 @@ use std::error::Error;
 use std::path::Path;
 use std::time::Duration;
 
-use telemetry_core::testing::{PRODUCT, without_waits};
+use telemetry_core::testing::{self, PRODUCT, without_waits};
 use telemetry_core::{
-    CollectError, Context, Provider, Providers, Section, Setting, register_provider, register_values,
+    CollectError, Context, Provider, Providers, Section, Setting, Telemetry, register_provider, register_values,
 };
 use telemetry_testkit::{Answer, Authority, Collector, Flaw};
 use usage_telemetry::http::{HttpEndpoint, HttpProxy, ParseEndpointError};
@@ -35,7 +35,7 @@ impl Provider for GpuProvider {
     type Section = AcmeGpu;
 
     async fn collect(&self, cx: &Context) -> Result<AcmeGpu, CollectError> {
-        let GpuCount(count) = cx.setting().ok_or(CollectError::NotSupplied)?;
+        let GpuCount(count) = cx.setting().ok_or(CollectError::NotApplicable)?;
         Ok(AcmeGpu { device_count: *count })
     }
 }
@@ -71,8 +71,8 @@ usage_telemetry::ranges! {
     pub Accounts: 1, 10, 100
 }
 
-fn uploads(max_size: Option<u64>, timeout: Duration, accounts: u64) -> Uploads {
-    Uploads { max_size: max_size.into(), timeout: timeout.as_secs(), accounts: accounts.into() }
+fn uploads(max_size: Option<u64>, timeout: Duration, accounts: &[&str]) -> Uploads {
+    Uploads { max_size: max_size.into(), timeout: timeout.as_secs(), accounts: (accounts.len() as u64).into() }
 }
 
 fn with_flag(telemetry: Builder, no_telemetry: bool) -> Builder {
@@ -126,6 +126,13 @@ fn a_provider_reads_a_setting() {
 }
 
 #[test]
+fn a_provider_is_tested_without_a_server() {
+    let host = Telemetry::builder(PRODUCT).setting(GpuCount(2));
+    let section = testing::collect_in(host, &GpuProvider).unwrap();
+    assert_eq!(section.device_count, 2);
+}
+
+#[test]
 fn a_field_joins_the_section_of_another_crate() {
     let environment = &report()["environment"];
 
@@ -155,7 +162,8 @@ fn a_product_has_its_own_variables_and_its_own_introduction() {
 #[test]
 fn a_section_has_units_buckets_and_optional_values() {
     let section = |max_size| {
-        let preview = orbit("").values(move || Ok(uploads(max_size, Duration::from_secs(30), 42))).preview().unwrap();
+        let read = move || Ok(uploads(max_size, Duration::from_secs(30), &["account"; 42]));
+        let preview = orbit("").values(read).preview().unwrap();
         serde_json::from_str::<serde_json::Value>(preview.report().text()).unwrap()["uploads"].take()
     };
 

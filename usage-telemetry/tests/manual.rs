@@ -23,7 +23,8 @@ const SOURCES: &[&str] = &[
     "../examples/server/src/usage_reports.rs",
     "../examples/own-agent/src/main.rs",
     "../examples/node-provider/src/lib.rs",
-    "../xtask/fixtures/git-agent/src/main.rs",
+    "../examples/relay/src/lib.rs",
+    "../examples/relay/tests/alone.rs",
 ];
 
 /// How imports are used.
