@@ -50,7 +50,8 @@ fn the_manual_has_compiled_code() {
 
 #[test]
 fn the_first_program_prints_the_report_of_the_manual() {
-    let preview = orbit().preview().unwrap();
+    let parent = tempfile::tempdir().unwrap();
+    let preview = orbit(&parent.path().join("data")).preview().unwrap();
 
     outputs("docs/library/embedding.md")[0].check_output(preview.report().text()).unwrap();
 }
@@ -60,15 +61,16 @@ fn a_counter_makes_the_section_of_the_manual() {
     static IMPORTS: Imports = Imports::new();
     IMPORTS.files.add(1);
 
-    let preview = orbit().counters(&IMPORTS).preview().unwrap();
+    let parent = tempfile::tempdir().unwrap();
+    let preview = orbit(&parent.path().join("data")).counters(&IMPORTS).preview().unwrap();
 
     outputs("docs/library/embedding.md")[1].check_output(preview.report().text()).unwrap();
 }
 
 /// The manual's server, which has only the default features.
-fn orbit() -> Builder {
+fn orbit(data_dir: &Path) -> Builder {
     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
-    let telemetry = Setup::new(product, "0.1.0").builder();
+    let telemetry = Setup::new(product, "0.1.0").data_dir(data_dir).builder().env_vars([("DO_NOT_TRACK", "0")].into());
 
     // The other optional sections are omitted anyway, because nothing supplies their values.
     if cfg!(feature = "uptime") { telemetry.without("uptime") } else { telemetry }

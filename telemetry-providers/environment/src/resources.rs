@@ -1,12 +1,13 @@
 //! What a process can use: processor cores, memory, and the file system of its data.
 
-use std::path::Path;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use sysinfo::{MemoryRefreshKind, System};
 use telemetry_core::{CollectError, Context};
 
-use crate::file;
+use crate::{CreatedAtStart, file};
 
 const MAX_FILE_BYTES: usize = 64 * 1024;
 
@@ -91,8 +92,24 @@ const NO_RESPONSE: CollectError = CollectError::Unavailable("timed out accessing
 
 /// Returns the size of the file system with `path`, in bytes.
 pub(crate) async fn disk_size(cx: &Context, path: &Path) -> Result<u64, CollectError> {
+    let is_created_at_start = cx.setting().is_some_and(|CreatedAtStart(directory)| directory == path);
     let path = path.to_owned();
-    cx.blocking(DATA_DIR_TIMEOUT, move || file_system_size(&path), NO_RESPONSE).await?
+
+    let measure = move || {
+        let path = if is_created_at_start { nearest_existing(&path) } else { path };
+        file_system_size(&path)
+    };
+    cx.blocking(DATA_DIR_TIMEOUT, measure, NO_RESPONSE).await?
+}
+
+/// Returns `path` if it exists, or else the parent on whose file system it will be created.
+fn nearest_existing(path: &Path) -> PathBuf {
+    // Without the dot, the last ancestor of a relative path would be empty instead of the working directory.
+    let path = Path::new(".").join(path);
+
+    // A broken link ends the search, because its target may be on another file system.
+    let is_missing = |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    path.ancestors().find(|ancestor| !is_missing(ancestor)).unwrap_or(&path).to_owned()
 }
 
 #[cfg(unix)]

@@ -26,7 +26,9 @@ pub fn with_defaults(builder: Builder, data_dir: Option<PathBuf>) -> Builder {
 /// Adds the settings that contain the path of the data directory.
 fn with_settings_for(builder: Builder, data_dir: &Path) -> Builder {
     #[cfg(feature = "environment")]
-    let builder = builder.default_setting(crate::environment::DataDirectory(data_dir.to_owned()));
+    let builder = builder
+        .default_setting(crate::environment::DataDirectory(data_dir.to_owned()))
+        .default_setting(crate::environment::CreatedAtStart(data_dir.to_owned()));
 
     builder.default_setting(RecordDirectory::new(data_dir.join("telemetry-reports")))
 }

@@ -1,0 +1,162 @@
+//! Users see every field before it is sent, and their "no" is respected. Each test covers both packages.
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+use std::path::Path;
+use std::time::Duration;
+
+use telemetry_testkit::Collector;
+use usage_telemetry::{Builder, EnvVars, Outcome, Product, Setup};
+use usage_telemetry_light::{Response, Setup as LightSetup};
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+#[cfg(all(feature = "environment", feature = "installation"))]
+mod first_preview {
+    use std::future::pending;
+    use std::sync::mpsc::{Receiver, channel};
+
+    use serde_json::Value;
+    use usage_telemetry::LogEvent;
+
+    use super::*;
+
+    const NIL: &str = "00000000-0000-0000-0000-000000000000";
+
+    #[test]
+    fn a_preview_has_the_fields_of_the_first_report() {
+        for server in PACKAGES {
+            let collector = Collector::start().unwrap();
+            let parent = tempfile::tempdir().unwrap();
+            let data_dir = parent.path().join("orbit/data");
+
+            let preview = previewed(server(Some(&data_dir), &collector.url()));
+            assert_eq!(parent.path().read_dir().unwrap().count(), 0, "a preview writes nothing");
+
+            let (telemetry, reports) = observed(server(Some(&data_dir), &collector.url()));
+            assert!(report(telemetry).is_delivered());
+            let first_report = reports.try_recv().unwrap();
+
+            assert_eq!(field_paths(&preview), field_paths(&first_report));
+            assert_eq!(preview["installation"]["id"], NIL);
+            assert_ne!(first_report["installation"]["id"], NIL);
+            assert!(preview["environment"]["totalDiskSpace"].is_u64(), "{preview}");
+        }
+    }
+
+    #[test]
+    fn a_single_report_never_has_the_nil_uuid() {
+        for server in PACKAGES {
+            let collector = Collector::start().unwrap();
+            let data_dir = tempfile::tempdir().unwrap();
+            let (telemetry, reports) = observed(server(Some(data_dir.path()), &collector.url()));
+
+            assert!(telemetry.report_once(pending()).is_delivered());
+            assert_eq!(reports.try_recv().unwrap().get("installation"), None);
+        }
+    }
+
+    #[test]
+    fn a_preview_has_no_identifier_if_the_report_has_none() {
+        for server in PACKAGES {
+            let data_dir = tempfile::tempdir().unwrap();
+
+            assert_eq!(previewed(server(None, "")).get("installation"), None);
+            assert_eq!(previewed(server(Some(data_dir.path()), "").opt_out()).get("installation"), None);
+        }
+    }
+
+    #[test]
+    fn a_missing_directory_that_telemetry_does_not_create_is_not_measured() {
+        for server in PACKAGES {
+            let parent = tempfile::tempdir().unwrap();
+            let mistyped = usage_telemetry::environment::DataDirectory(parent.path().join("dtaa"));
+
+            let preview = previewed(server(Some(&parent.path().join("data")), "").setting(mistyped));
+            assert_eq!(preview["environment"].get("totalDiskSpace"), None);
+        }
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_link_to_an_unmounted_volume_is_not_measured() {
+        for server in PACKAGES {
+            let parent = tempfile::tempdir().unwrap();
+            let link = parent.path().join("volume");
+            std::os::unix::fs::symlink("/no/such/volume", &link).unwrap();
+
+            let preview = previewed(server(Some(&link.join("data")), ""));
+            assert_eq!(preview["environment"].get("totalDiskSpace"), None);
+        }
+    }
+
+    #[test]
+    fn a_missing_relative_directory_is_measured_at_the_working_directory() {
+        for server in PACKAGES {
+            let preview = previewed(server(Some(Path::new("missing-data")), ""));
+            assert!(preview["environment"]["totalDiskSpace"].is_u64(), "{preview}");
+        }
+    }
+
+    fn previewed(telemetry: Builder) -> Value {
+        serde_json::from_str(telemetry.preview().unwrap().report().text()).unwrap()
+    }
+
+    /// Adds an observer, and returns a channel with each report.
+    fn observed(telemetry: Builder) -> (Builder, Receiver<Value>) {
+        let (sender, reports) = channel();
+        let telemetry = telemetry.observe(move |event| {
+            if let LogEvent::Report(event) = event {
+                sender.send(serde_json::from_str(event.report().text()).unwrap()).unwrap();
+            }
+        });
+        (telemetry, reports)
+    }
+
+    fn field_paths(report: &Value) -> Vec<String> {
+        let mut paths = Vec::new();
+        for (name, value) in report.as_object().unwrap() {
+            match value.as_object() {
+                Some(section) => paths.extend(section.keys().map(|field| format!("{name}.{field}"))),
+                None => paths.push(name.clone()),
+            }
+        }
+        paths
+    }
+}
+
+/// A server that is built with `usage-telemetry`, and one that is built with `usage-telemetry-light`.
+const PACKAGES: [fn(Option<&Path>, &str) -> Builder; 2] = [full_server, light_server];
+
+fn full_server(data_dir: Option<&Path>, endpoint: &str) -> Builder {
+    let mut setup = Setup::new(orbit(), "4.2.0").endpoint(endpoint);
+    if let Some(data_dir) = data_dir {
+        setup = setup.data_dir(data_dir);
+    }
+    isolated(setup.builder())
+}
+
+/// Its HTTP client accepts each report without connecting.
+fn light_server(data_dir: Option<&Path>, endpoint: &str) -> Builder {
+    let mut setup = LightSetup::new(orbit(), "4.2.0").endpoint(endpoint, |_| Ok(Response::new(())));
+    if let Some(data_dir) = data_dir {
+        setup = setup.data_dir(data_dir);
+    }
+    isolated(setup.builder())
+}
+
+fn orbit() -> Product {
+    Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry")
+}
+
+/// Makes a server independent of this process's environment variables and log.
+fn isolated(telemetry: Builder) -> Builder {
+    telemetry.env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).log_to(|_| Ok(()))
+}
+
+/// Starts telemetry, makes one report, and stops it.
+fn report(telemetry: Builder) -> Outcome {
+    let telemetry = telemetry.start();
+    let outcome = telemetry.report_now().wait(TIMEOUT).unwrap();
+    let _ = telemetry.stop(TIMEOUT);
+    outcome
+}
