@@ -124,6 +124,84 @@ mod first_preview {
     }
 }
 
+mod lookalike_variables {
+    use std::sync::mpsc::channel;
+
+    use usage_telemetry::{Consent, LogEvent};
+
+    use super::*;
+
+    const LOOKALIKES: [(&str, &str); 5] = [
+        ("ORBIT_TELEMETRY", "false"),
+        ("ORBIT_TELEMETRY_ENABLED", "0"),
+        ("ORBIT_TELEMETRY_DISABLED", "1"),
+        ("ORBIT_DISABLE_TELEMETRY", "1"),
+        ("ORBIT_NO_TELEMETRY", "1"),
+    ];
+
+    #[test]
+    fn a_lookalike_stops_reports_and_the_log_names_the_real_variable() {
+        for (name, value) in LOOKALIKES {
+            let warning = format!(
+                "Telemetry will not be sent: {name}={value} looks like an opt-out. Fix: set ORBIT_TELEMETRY_OPTOUT=true to \
+                 opt out, or set it to false to send reports"
+            );
+            check(|telemetry| telemetry.env_vars([(name, value)].into()), "consent_unknown", &[&warning]);
+        }
+    }
+
+    #[test]
+    fn an_explicit_opt_in_overrides_a_lookalike() {
+        for lookalike in LOOKALIKES {
+            let variables = [lookalike, ("ORBIT_TELEMETRY_OPTOUT", "false")];
+            check(|telemetry| telemetry.env_vars(variables.into()), "sent", &[]);
+        }
+    }
+
+    #[test]
+    fn a_user_who_has_opted_out_is_not_warned() {
+        let lookalike = ("ORBIT_TELEMETRY", "false");
+
+        for opt_out in [("ORBIT_TELEMETRY_OPTOUT", "true"), ("DO_NOT_TRACK", "1")] {
+            check(|telemetry| telemetry.env_vars([lookalike, opt_out].into()), "opted_out", &[]);
+        }
+        check(|telemetry| telemetry.env_vars([lookalike].into()).opt_out(), "opted_out", &[]);
+
+        let switched_off = Consent::opted_out("on the page");
+        check(|telemetry| telemetry.env_vars([lookalike].into()).initial_consent(switched_off), "opted_out", &[]);
+    }
+
+    #[test]
+    fn a_lookalike_still_stops_reports_after_they_are_switched_on() {
+        for server in PACKAGES {
+            let collector = Collector::start().unwrap();
+            let telemetry = server(None, &collector.url()).env_vars([("ORBIT_TELEMETRY", "false")].into());
+            let telemetry = telemetry.initial_consent(Consent::opted_out("on the page")).start();
+
+            telemetry.set_consent(Consent::Granted);
+            assert_eq!(telemetry.report_now().wait(TIMEOUT).unwrap().status().name(), "consent_unknown");
+        }
+    }
+
+    /// Checks the status of a server's first report, and its warnings.
+    #[track_caller]
+    fn check(configure: impl Fn(Builder) -> Builder, expected_status: &str, expected_warnings: &[&str]) {
+        for server in PACKAGES {
+            let collector = Collector::start().unwrap();
+            let data_dir = tempfile::tempdir().unwrap();
+            let (sender, warnings) = channel();
+            let telemetry = server(Some(data_dir.path()), &collector.url()).observe(move |event| {
+                if let LogEvent::Warning(line) = event {
+                    sender.send(line.to_string()).unwrap();
+                }
+            });
+
+            assert_eq!(report(configure(telemetry)).status().name(), expected_status);
+            assert_eq!(warnings.try_iter().collect::<Vec<_>>(), expected_warnings);
+        }
+    }
+}
+
 /// A server that is built with `usage-telemetry`, and one that is built with `usage-telemetry-light`.
 const PACKAGES: [fn(Option<&Path>, &str) -> Builder; 2] = [full_server, light_server];
 

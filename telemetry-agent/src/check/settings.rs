@@ -102,6 +102,11 @@ pub(super) fn opt_out_variable(variable: &OptOutVariable) -> Setting {
             let reason = format!("{name} looks like a misspelling of {meant}");
             setting.with(Effect::ConsentUnknown, Problem::new(reason, format!("rename it to {meant}")))
         }
+        Consent::Unknown(Doubt::Lookalike { meant, .. }) => {
+            let reason = format!("{name}={} looks like an opt-out", value.unwrap_or_default());
+            let fix = format!("set {meant}=true to opt out, or set it to false to send reports");
+            setting.with(Effect::ConsentUnknown, Problem::new(reason, fix))
+        }
         Consent::Unknown(_) => {
             let reason = format!("{name} is neither true nor false");
             setting.with(Effect::ConsentUnknown, Problem::new(reason, "set it to true or false"))

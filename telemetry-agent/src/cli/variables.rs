@@ -40,9 +40,14 @@ pub(crate) fn is_opt_out(name: &str) -> bool {
     ["OPTOUT", "DONOTTRACK"].iter().any(|words| letters.contains(words))
 }
 
+/// Whether this variable can stop reports: an opt-out, or a lookalike such as `KURRENTDB_TELEMETRY`.
+pub(crate) fn affects_consent(name: &str) -> bool {
+    is_opt_out(name) || PRODUCT.is_opt_out_lookalike(name)
+}
+
 /// Whether the agent reads this variable.
 pub(crate) fn is_of_agent(name: &str) -> bool {
-    name.starts_with(PREFIX) || is_opt_out(name)
+    name.starts_with(PREFIX) || affects_consent(name)
 }
 
 /// Whether systemd accepts this name.

@@ -13,7 +13,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 
 use self::unit::{Process, Unit, Variables};
-use crate::cli::variables::{self, PASSWORD_VARIABLE, is_opt_out};
+use crate::cli::variables::{self, PASSWORD_VARIABLE, affects_consent};
 use crate::options::PRODUCT;
 use crate::{output, system};
 
@@ -116,7 +116,7 @@ fn run_like_process(
         variables.insert(name.to_owned(), value);
     }
     if command == "send" {
-        variables.extend(configured.clone().into_iter().filter(|(name, _)| is_opt_out(name)));
+        variables.extend(configured.clone().into_iter().filter(|(name, _)| affects_consent(name)));
     }
 
     run_again(&variables, &changes)

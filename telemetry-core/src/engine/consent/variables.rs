@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 
+use super::lookalike::{Lookalike, lookalikes};
 use super::misspelling::intended_variable;
 use super::{Consent, DO_NOT_TRACK, Doubt, OptOut};
 use crate::{Line, Product};
 
-/// The values that opt out, and those that don't. With any other value, consent is unknown.
+/// The values that opt out, and those that don't. A blank variable is treated as unset. With any other value, consent
+/// is unknown.
 const TRUE_VALUES: [&str; 4] = ["true", "1", "yes", "on"];
-const FALSE_VALUES: [&str; 5] = ["false", "0", "no", "off", ""];
+const FALSE_VALUES: [&str; 4] = ["false", "0", "no", "off"];
 
 /// The environment variables that telemetry reads: either those of this process or a fixed set.
 ///
@@ -57,7 +59,7 @@ impl<K: Into<OsString>, V: Into<OsString>, const N: usize> From<[(K, V); N]> for
     }
 }
 
-/// An opt-out environment variable, or one that looks like a misspelling of one.
+/// An opt-out environment variable, or one that looks like one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OptOutVariable {
     name: Line,
@@ -84,7 +86,7 @@ impl OptOutVariable {
         self.consent
     }
 
-    /// Returns the warning that telemetry logs if the value is invalid or the name is misspelled.
+    /// Returns the warning that telemetry logs if the value is invalid or the name is wrong.
     #[must_use]
     pub fn warning(&self) -> Option<Line> {
         let name = &self.name;
@@ -92,6 +94,12 @@ impl OptOutVariable {
             Consent::Granted | Consent::OptedOut(_) => None,
             Consent::Unknown(Doubt::Mistyped { meant }) => Some(Line::new(format_args!(
                 "Telemetry will not be sent: {name} looks like a misspelling of {meant}. Fix: set {meant} instead"
+            ))),
+            // The fix has the value, because a user who only renamed `ORBIT_TELEMETRY=false` would opt in.
+            Consent::Unknown(Doubt::Lookalike { meant, .. }) => Some(Line::new(format_args!(
+                "Telemetry will not be sent: {name}={} looks like an opt-out. Fix: set {meant}=true to opt out, or set it to \
+                 false to send reports",
+                self.value.as_ref()?
             ))),
             Consent::Unknown(_) => Some(Line::new(format_args!(
                 "Telemetry will not be sent: {name} is neither true nor false. Fix: set it to true or false"
@@ -107,31 +115,41 @@ impl OptOutVariable {
 /// The decision at the start. The variables are read once, so that the notice, the reports and the status agree.
 pub(crate) struct Decision {
     pub(crate) consent: Consent,
-    pub(crate) warnings: Vec<Line>,
+    variables: Vec<OptOutVariable>,
 }
 
 impl Decision {
     pub(crate) fn from_variables(product: &Product, environment: &EnvVars) -> Self {
         let variables = opt_out_variables(product, environment);
-        Self {
-            consent: variables.iter().map(OptOutVariable::consent).fold(Consent::Granted, Consent::and),
-            warnings: variables.iter().filter_map(OptOutVariable::warning).collect(),
-        }
+        let consent = variables.iter().map(OptOutVariable::consent).fold(Consent::Granted, Consent::and);
+        Self { consent, variables }
     }
 
     pub(crate) fn and(self, consent: Consent) -> Self {
         Self { consent: self.consent.and(consent), ..self }
     }
+
+    /// The variables to show to the user. Someone who has opted out anyway needs no advice about lookalikes.
+    pub(crate) fn into_variables(mut self) -> Vec<OptOutVariable> {
+        if self.consent.is_opted_out() {
+            self.variables.retain(|variable| !matches!(variable.consent, Consent::Unknown(Doubt::Lookalike { .. })));
+        }
+        self.variables
+    }
+
+    pub(crate) fn into_warnings(self) -> Vec<Line> {
+        self.into_variables().iter().filter_map(OptOutVariable::warning).collect()
+    }
 }
 
-/// All variables that can opt out, set or not, then those that look mistyped.
-pub(crate) fn opt_out_variables(product: &Product, environment: &EnvVars) -> Vec<OptOutVariable> {
+/// All variables that can opt out, set or not, then those that look mistyped, then the lookalikes.
+fn opt_out_variables(product: &Product, environment: &EnvVars) -> Vec<OptOutVariable> {
     let known_names = [&[product.opt_out], product.older_opt_outs, &[DO_NOT_TRACK]].concat();
 
     let known = known_names.iter().map(|name| known_variable(name, environment));
     let mistyped =
         environment.names().into_iter().filter_map(|name| mistyped_variable(name.to_str()?, &known_names, environment));
-    known.chain(mistyped).collect()
+    known.chain(mistyped).chain(lookalike_variables(product, environment)).collect()
 }
 
 fn known_variable(name: &'static str, environment: &EnvVars) -> OptOutVariable {
@@ -150,18 +168,44 @@ fn mistyped_variable(name: &str, known_names: &[&'static str], environment: &Env
     Some(OptOutVariable::new(name, Some(&value), Consent::Unknown(Doubt::Mistyped { meant })))
 }
 
-fn consent_of(name: &'static str, value: &OsStr) -> Consent {
-    let text = value.to_string_lossy();
-    let find_in =
-        |values: &[&'static str]| values.iter().copied().find(|value| value.eq_ignore_ascii_case(text.trim()));
+/// The lookalikes that turn telemetry off, unless the user has given the product's own variable a value.
+fn lookalike_variables(product: &Product, environment: &EnvVars) -> Vec<OptOutVariable> {
+    let meant = product.opt_out;
+    if environment.get(meant).is_some_and(|value| !is_blank(&value)) {
+        return Vec::new();
+    }
 
-    if let Some(value) = find_in(&TRUE_VALUES) {
+    let mut variables = Vec::new();
+    for Lookalike { name, off } in lookalikes(meant) {
+        let Some(value) = environment.get(name) else { continue };
+        let off_values = if off { &TRUE_VALUES } else { &FALSE_VALUES };
+
+        // A former name of the product's variable keeps its meaning.
+        if find_in(off_values, &value).is_some() && !product.older_opt_outs.contains(&name) {
+            variables.push(OptOutVariable::new(name, Some(&value), Consent::Unknown(Doubt::Lookalike { name, meant })));
+        }
+    }
+    variables
+}
+
+fn consent_of(name: &'static str, value: &OsStr) -> Consent {
+    if let Some(value) = find_in(&TRUE_VALUES, value) {
         Consent::OptedOut(OptOut::Variable { name, value })
-    } else if find_in(&FALSE_VALUES).is_some() {
+    } else if find_in(&FALSE_VALUES, value).is_some() || is_blank(value) {
         Consent::Granted
     } else {
         Consent::Unknown(Doubt::Variable { name })
     }
+}
+
+/// Returns the canonical spelling of `value`, if it is one of `values`.
+fn find_in(values: &[&'static str], value: &OsStr) -> Option<&'static str> {
+    let text = value.to_string_lossy();
+    values.iter().copied().find(|known| known.eq_ignore_ascii_case(text.trim()))
+}
+
+fn is_blank(value: &OsStr) -> bool {
+    value.to_string_lossy().trim().is_empty()
 }
 
 #[cfg(test)]
@@ -181,7 +225,7 @@ mod tests {
 
         assert_eq!(decision.consent, expected, "{name}={value:?}");
         let expected_warnings = usize::from(matches!(expected, Consent::Unknown(_)));
-        assert_eq!(decision.warnings.len(), expected_warnings, "{name}={value:?}");
+        assert_eq!(decision.into_warnings().len(), expected_warnings, "{name}={value:?}");
     }
 
     fn opted_out(name: &'static str, value: &'static str) -> Consent {
@@ -238,6 +282,65 @@ mod tests {
         check("ACME_TELEMETRYOPTOUT", "false", Consent::Granted);
         check("ACME_TELEMETRYOPTOUT", "", Consent::Granted);
         check("DOTNET_CLI_TELEMETRY_OPTOUT", "1", Consent::Granted);
+    }
+
+    fn lookalike(name: &'static str) -> Consent {
+        Consent::Unknown(Doubt::Lookalike { name, meant: OWN })
+    }
+
+    #[test]
+    fn a_lookalike_matters_only_if_its_value_turns_telemetry_off() {
+        for name in ["ACME_TELEMETRY", "ACME_TELEMETRY_ENABLED"] {
+            for value in ["false", "0", "No", " OFF "] {
+                check(name, value, lookalike(name));
+            }
+            for value in ["true", "1", "/var/log/otel", "", " "] {
+                check(name, value, Consent::Granted);
+            }
+        }
+
+        for name in ["ACME_TELEMETRY_DISABLED", "ACME_DISABLE_TELEMETRY", "ACME_NO_TELEMETRY"] {
+            for value in ["true", "1", "Yes", " ON "] {
+                check(name, value, lookalike(name));
+            }
+            for value in ["false", "0", "/var/log/otel", "", " "] {
+                check(name, value, Consent::Granted);
+            }
+        }
+    }
+
+    #[test]
+    fn a_lookalike_needs_the_prefix_of_the_products_variable() {
+        for name in ["TELEMETRY", "OTHER_TELEMETRY", "OLD_ACME_TELEMETRY", "ACME_TELEMETRY_TRACES"] {
+            check(name, "false", Consent::Granted);
+        }
+
+        let environment = EnvVars::from([("TELEMETRY", "0"), ("_TELEMETRY", "0"), ("ACME_TELEMETRY", "0")]);
+        for opt_out in ["TELEMETRY_OPTOUT", "_TELEMETRY_OPTOUT", "ACME_NO_REPORTS"] {
+            let decision = Decision::from_variables(&Product { opt_out, ..PRODUCT }, &environment);
+            assert_eq!(decision.consent, Consent::Granted, "{opt_out}");
+        }
+    }
+
+    #[test]
+    fn only_a_value_of_the_products_variable_overrides_a_lookalike() {
+        for (variable, expected) in [
+            ((OWN, "false"), Consent::Granted),
+            ((OWN, "0"), Consent::Granted),
+            ((OWN, ""), lookalike("ACME_TELEMETRY")),
+            ((DO_NOT_TRACK, "0"), lookalike("ACME_TELEMETRY")),
+        ] {
+            let decision = Decision::from_variables(&PRODUCT, &EnvVars::from([("ACME_TELEMETRY", "false"), variable]));
+            assert_eq!(decision.consent, expected, "{variable:?}");
+        }
+    }
+
+    #[test]
+    fn a_former_name_is_not_a_lookalike() {
+        let product = Product { older_opt_outs: &["ACME_TELEMETRY"], ..PRODUCT };
+        let decision = Decision::from_variables(&product, &EnvVars::from([("ACME_TELEMETRY", "false")]));
+
+        assert_eq!(decision.consent, Consent::Granted);
     }
 
     #[test]
