@@ -11,6 +11,7 @@ use usage_telemetry::{Builder, Counter, Product, Section, Setup};
 const SOURCES: &[&str] = &[
     "src/lib.rs",
     "tests/extending.rs",
+    "tests/transparency.rs",
     "../examples/channel/src/lib.rs",
     "../examples/host/src/main.rs",
     "../examples/light-server/src/main.rs",

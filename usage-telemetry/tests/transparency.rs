@@ -202,6 +202,63 @@ mod lookalike_variables {
     }
 }
 
+mod do_not_track {
+    use std::fs;
+    use std::sync::mpsc::channel;
+
+    use usage_telemetry::Consent;
+
+    use super::*;
+
+    fn disable_if_opted_out(telemetry: Builder) -> Builder {
+        if matches!(telemetry.decided(), Consent::OptedOut(_)) { telemetry.disable() } else { telemetry }
+    }
+
+    fn opted_out(telemetry: Builder) -> Builder {
+        telemetry.env_vars(EnvVars::from([("DO_NOT_TRACK", "1")]))
+    }
+
+    #[test]
+    fn reports_are_still_logged_by_default() {
+        for server in PACKAGES {
+            let (sender, events) = channel();
+            let telemetry = opted_out(server(None, "")).observe(move |event| sender.send(event.to_string()).unwrap());
+            report(telemetry);
+
+            assert!(events.try_iter().any(|event| event.contains(r#""version": "4.2.0""#)));
+        }
+    }
+
+    #[test]
+    fn the_recipe_logs_and_writes_nothing() {
+        for server in PACKAGES {
+            let data_dir = tempfile::tempdir().unwrap();
+            let (sender, events) = channel();
+            let telemetry = opted_out(server(Some(data_dir.path()), ""));
+            report(disable_if_opted_out(telemetry.observe(move |event| sender.send(event.to_string()).unwrap())));
+
+            assert_eq!(events.try_iter().count(), 0);
+            assert_eq!(data_dir.path().read_dir().unwrap().count(), 0);
+        }
+    }
+
+    #[test]
+    fn the_recipe_keeps_the_state_of_earlier_runs() {
+        for server in PACKAGES {
+            let collector = Collector::start().unwrap();
+            let data_dir = tempfile::tempdir().unwrap();
+            let telemetry = || server(Some(data_dir.path()), &collector.url());
+            let state = || fs::read_to_string(data_dir.path().join("telemetry.json")).unwrap();
+
+            assert!(report(disable_if_opted_out(telemetry())).is_delivered());
+            let earlier_state = state();
+
+            report(disable_if_opted_out(opted_out(telemetry())));
+            assert_eq!(state(), earlier_state);
+        }
+    }
+}
+
 /// A server that is built with `usage-telemetry`, and one that is built with `usage-telemetry-light`.
 const PACKAGES: [fn(Option<&Path>, &str) -> Builder; 2] = [full_server, light_server];
 
