@@ -259,6 +259,28 @@ mod do_not_track {
     }
 }
 
+mod state_directory {
+    use super::*;
+
+    fn without_subdirectory(telemetry: Builder, data_dir: &Path) -> Builder {
+        telemetry.state_dir(data_dir)
+    }
+
+    #[test]
+    fn a_state_directory_gets_only_files() {
+        for server in PACKAGES {
+            let collector = Collector::start().unwrap();
+            let data_dir = tempfile::tempdir().unwrap();
+            assert!(report(without_subdirectory(server(None, &collector.url()), data_dir.path())).is_delivered());
+
+            let mut names: Vec<_> =
+                data_dir.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
+            names.sort();
+            assert_eq!(names, ["telemetry.json", "telemetry.lock"]);
+        }
+    }
+}
+
 /// A server that is built with `usage-telemetry`, and one that is built with `usage-telemetry-light`.
 const PACKAGES: [fn(Option<&Path>, &str) -> Builder; 2] = [full_server, light_server];
 

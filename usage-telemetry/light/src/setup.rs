@@ -32,6 +32,9 @@ impl Setup {
     /// If telemetry can't write there, no reports are sent. Never use a directory that your server serves, because anyone
     /// could download the installation's identifier. Without a data directory, a receiver counts reports instead of
     /// installations, and reports are sent only if the log shows them.
+    ///
+    /// The history is a subdirectory, `telemetry-reports`. If your server treats every subdirectory as its own, use
+    /// [`Builder::state_dir`] instead, which creates only files.
     pub fn data_dir(mut self, directory: impl Into<PathBuf>) -> Self {
         self.data_dir = Some(directory.into());
         self
