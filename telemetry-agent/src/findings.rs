@@ -40,10 +40,12 @@ pub(crate) enum Effect {
 
 /// Why reports can't be sent, and the fix. Neither ends with a full stop.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{reason}. Fix: {fix}")]
+#[error("{reason}. {}", self.advice())]
 pub(crate) struct Problem {
     pub(crate) reason: String,
     pub(crate) fix: String,
+    /// An opt-out is a choice and not a fault, so its advice is not called a fix.
+    is_opt_out: bool,
 }
 
 impl Setting {
@@ -63,7 +65,24 @@ impl Setting {
 
 impl Problem {
     pub(crate) fn new(reason: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { reason: reason.into(), fix: fix.into() }
+        Self { reason: reason.into(), fix: fix.into(), is_opt_out: false }
+    }
+
+    /// Creates an opt-out. `how_to_send` completes the sentence "To send reports anyway, …".
+    pub(crate) fn opt_out(reason: impl Into<String>, how_to_send: impl Into<String>) -> Self {
+        Self { is_opt_out: true, ..Self::new(reason, how_to_send) }
+    }
+
+    /// Returns the sentence that follows the reason.
+    pub(crate) fn advice(&self) -> String {
+        let fix = &self.fix;
+        if self.is_opt_out { format!("To send reports anyway, {fix}") } else { format!("Fix: {fix}") }
+    }
+
+    /// Returns the value of the JSON key `fix`, which has to make sense on its own.
+    pub(crate) fn json_fix(&self) -> String {
+        let fix = &self.fix;
+        if self.is_opt_out { format!("to send reports anyway, {fix}") } else { fix.clone() }
     }
 }
 

@@ -5,7 +5,7 @@ use telemetry_core::{Absence, Consent};
 
 use super::Findings;
 use super::receiver::Receiver;
-use crate::findings::EndpointSummary;
+use crate::findings::{EndpointSummary, Problem};
 
 /// One object, with its keys in alphabetical order.
 pub(super) fn render(findings: &Findings) -> String {
@@ -23,7 +23,7 @@ pub(super) fn render(findings: &Findings) -> String {
         "absent": findings.report.absent().iter().map(absence).collect::<Vec<_>>(),
         "consent": consent,
         "consentReason": consent_reason,
-        "fix": problem.map(|problem| &problem.fix),
+        "fix": problem.map(Problem::json_fix),
         "inputs": inputs.collect::<Vec<_>>(),
         "lastFailure": findings.last_failure,
         "logged": findings.is_logged,

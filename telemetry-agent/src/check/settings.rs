@@ -43,8 +43,8 @@ pub(super) fn explain_missing_consent(settings: &mut Vec<Setting>, consent: Cons
     match consent {
         Consent::Granted => {}
         Consent::OptedOut(how) => {
-            let fix = format!("to send reports, see the {program} documentation");
-            let problem = Problem::new(format!("you have opted out {how}"), fix);
+            let fix = format!("see the {program} documentation");
+            let problem = Problem::opt_out(format!("you have opted out {how}"), fix);
             settings.push(Setting::new("consent", "opted out").with(Effect::OptOut, problem));
         }
         Consent::Unknown(_) => {
@@ -93,10 +93,10 @@ pub(super) fn opt_out_variable(variable: &OptOutVariable) -> Setting {
         Consent::OptedOut(_) => {
             let reason = format!("{name} is {}", value.unwrap_or_default());
             let fix = match service::in_use().and_then(|unit| unit.source(name.as_str())) {
-                Some(source) => format!("to send reports, remove it from {source}, then {RESTART}"),
-                None => "unset it if you want to send reports".to_owned(),
+                Some(source) => format!("remove it from {source}, then {RESTART}"),
+                None => "unset it".to_owned(),
             };
-            setting.with(Effect::OptOut, Problem::new(reason, fix))
+            setting.with(Effect::OptOut, Problem::opt_out(reason, fix))
         }
         Consent::Unknown(Doubt::Mistyped { meant }) => {
             let reason = format!("{name} looks like a misspelling of {meant}");

@@ -111,13 +111,14 @@ impl NodeMonitor {
         NodeProblem::new(&self.node, probe.options, self.has_user)
     }
 
-    /// Logs the state of the node. If it is opted out, the same line has the fix. If that is unknown, a warning follows.
+    /// Logs the state of the node. If it is opted out, the same line says how to send anyway. If that is unknown, a
+    /// warning follows.
     fn log_probe(&self, probe: &Probe, problem: Option<NodeProblem>) {
-        let fix = match &problem {
-            Some(optout) if !optout.is_doubt() => format!(". Fix: {}", optout.problem.fix),
+        let advice = match &problem {
+            Some(optout) if !optout.is_doubt() => format!(". {}", optout.problem.advice()),
             _ => String::new(),
         };
-        tracing::info!(target: "telemetry", "The node at {} is {probe}{fix}", self.node.address());
+        tracing::info!(target: "telemetry", "The node at {} is {probe}{advice}", self.node.address());
 
         self.update(problem.filter(NodeProblem::is_doubt).as_ref(), 0);
     }

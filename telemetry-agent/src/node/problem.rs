@@ -42,11 +42,11 @@ impl NodeProblem {
 
         match (optout, node.read_error()) {
             (OptionsProbe::NotOptedOut, _) => None,
-            (OptionsProbe::OptedOut, _) => problem(
-                Kind::OptOut,
-                "the node's TelemetryOptout option is true",
-                "set --node-optout=ignore to send anyway",
-            ),
+            (OptionsProbe::OptedOut, _) => Some(Self {
+                problem: Problem::opt_out("the node's TelemetryOptout option is true", "set --node-optout=ignore"),
+                kind: Kind::OptOut,
+                subject: "",
+            }),
             (OptionsProbe::Doubtful, _) => problem(
                 Kind::Doubt,
                 "the node's TelemetryOptout option is neither true nor false",

@@ -55,6 +55,12 @@ fn only_readable_options_grant_consent() {
 }
 
 #[test]
+fn an_opt_out_is_not_described_as_a_fault() {
+    let reason = "since the node's TelemetryOptout option is true. To send reports anyway, ignore the node's opt-out";
+    assert_eq!(Consent::from(crate::OptionsProbe::OptedOut), Consent::opted_out(reason));
+}
+
+#[test]
 fn a_host_can_probe_a_node_in_its_runtime() {
     let node = loaded().start().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
