@@ -3,6 +3,7 @@
 pub(crate) mod compare;
 mod credentials;
 mod error;
+mod hidden_opt_out;
 mod monitor;
 mod problem;
 mod summary;
@@ -30,6 +31,13 @@ pub(crate) fn add(
     status: &Arc<StatusFiles>,
 ) -> Result<Builder, NodeError> {
     let node = configure(&options.node, log)?;
+
+    if let Some(node) = &node
+        && sending.is_on()
+        && sending.honours_node
+    {
+        builder = builder.observe(hidden_opt_out::observer(Arc::clone(node)));
+    }
 
     if let (Some(node), Reports::Scheduled) = (&node, reports) {
         let monitor = Arc::new(NodeMonitor::new(node, options, sending));

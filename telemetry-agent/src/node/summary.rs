@@ -7,6 +7,7 @@ use std::sync::mpsc::Receiver;
 use telemetry_core::{CollectError, Label};
 use telemetry_kurrentdb::{Finding, Found, Node, OptionsProbe, ReadError};
 
+use super::hidden_opt_out;
 use super::problem::NodeProblem;
 use crate::findings::{EndpointSummary, NodeSummary, Problem, Setting};
 use crate::options::node::{NodeOptions, NodeOptout};
@@ -102,12 +103,11 @@ fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> 
 
 /// Says that the node reports to its vendor, because its options show no opt-out. Releases before 23.10 have no such report.
 fn own_report(node: &Node) -> Option<String> {
-    let is_before = |release: &[u32]| node.last_version().is_some_and(|version| !version.is_at_least(release));
-    if is_before(&[23, 10]) {
+    if node.last_version().is_some_and(|version| !version.is_at_least(&[23, 10])) {
         return None;
     }
 
-    let exception = if is_before(&[24]) {
+    let exception = if hidden_opt_out::is_possible(node) {
         ", unless it was started with EVENTSTORE_TELEMETRYOPTOUT=true (a spelling that the agent can't detect on 23.10)"
     } else {
         ""

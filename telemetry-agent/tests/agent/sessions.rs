@@ -174,6 +174,21 @@ fn messages_about_the_node() {
     assert_eq!(unasked.connections(), 0);
 }
 
+#[test]
+fn undetectable_opt_out() {
+    let hiding = Node::recorded("23.10/optout-other-spelling").started_ago(Duration::from_secs(7200)).start().unwrap();
+    let opted_out = with_optout("true").start().unwrap();
+    let newer = Node::recorded("25.0/defaults").option("TelemetryOptout", "False").start().unwrap();
+    let receiver = Collector::start().unwrap();
+
+    Session::new()
+        .set("HIDING", hiding.url())
+        .set("OPTED_OUT", opted_out.url())
+        .set("NEWER", newer.url())
+        .set("ENDPOINT", receiver.url())
+        .check("undetectable");
+}
+
 /// No other node gets the service's password.
 #[test]
 fn installed_service() {

@@ -1,0 +1,40 @@
+//! EventStoreDB 23.10 obeys `EVENTSTORE_TELEMETRYOPTOUT`, but still lists its `TelemetryOptout` option as `False`.
+//!
+//! The notice promises that nothing is sent if the node has opted out, so the log has to state this exception.
+
+use std::sync::{Arc, Once};
+
+use telemetry_core::LogEvent;
+use telemetry_kurrentdb::{Node, OptionsProbe};
+
+/// Whether the node may be opted out although its options say that it isn't.
+pub(super) fn is_possible(node: &Node) -> bool {
+    let is_23_10 =
+        node.last_version().is_some_and(|version| version.is_at_least(&[23, 10]) && !version.is_at_least(&[24]));
+    is_23_10 && node.last_optout() == Some(OptionsProbe::NotOptedOut)
+}
+
+/// Returns an observer that logs the exception once.
+///
+/// Usually it follows the notice. If the node hasn't responded by then, it follows the first report, which is sent only after
+/// the observers have returned.
+pub(super) fn observer(node: Arc<Node>) -> impl Fn(&LogEvent) {
+    let once = Once::new();
+
+    move |event| {
+        if matches!(event, LogEvent::Notice(_) | LogEvent::Report(_)) && is_possible(&node) {
+            once.call_once(|| log(&node));
+        }
+    }
+}
+
+/// With the field `kind`, the line is logged at every level that the notice is.
+fn log(node: &Node) {
+    tracing::info!(
+        target: "telemetry",
+        kind = "notice",
+        "Can't detect EVENTSTORE_TELEMETRYOPTOUT on a 23.10 node, so reports will be sent even if it is set. To opt out, set \
+         {}=true for the node",
+        node.opt_out_variable()
+    );
+}
