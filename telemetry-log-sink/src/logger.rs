@@ -9,7 +9,9 @@ mod backend {
     use log::LevelFilter;
     use tracing::Level;
 
-    pub(crate) const NO_LOG: &str = "this program hasn't set up a `tracing` subscriber or a `log` logger";
+    /// `log` can't tell a missing logger from one that is turned off, such as `env_logger` with `RUST_LOG=off`.
+    pub(crate) const NO_LOG: &str =
+        "logging is turned off, or this program hasn't set up a `tracing` subscriber or a `log` logger";
 
     /// The target of all events.
     const TARGET: &str = "telemetry";

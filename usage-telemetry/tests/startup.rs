@@ -70,6 +70,26 @@ mod hidden_log {
         assert!(printed.errors.starts_with("Telemetry reports will not be sent"), "{printed:?}");
     }
 
+    /// `env_logger` is installed like this if `RUST_LOG` is `off`.
+    #[test]
+    fn a_logger_that_is_turned_off_is_not_reported_as_missing() {
+        let Some(printed) = in_child(|| {
+            start_log("telemetry");
+            log::set_max_level(LevelFilter::Off);
+
+            let url = "http://127.0.0.1:9/v1/reports";
+            let light = usage_telemetry_light::Setup::new(*orbit().builder().product(), "4.2.0")
+                .endpoint(url, |_| Ok(usage_telemetry_light::Response::new(())));
+            wait_for_start(&light.builder().start());
+            wait_for_start(&orbit().endpoint(url).builder().start());
+        }) else {
+            return;
+        };
+
+        let reason = "logging is turned off, or this program hasn't set up a `tracing` subscriber or a `log` logger";
+        assert_eq!(printed.errors.matches(reason).count(), 2, "{printed:?}");
+    }
+
     #[test]
     fn the_notice_is_written_once() {
         let Some(printed) = in_child(|| {
