@@ -13,7 +13,7 @@ use std::process::ExitCode;
 use std::{env, fs};
 
 use telemetry_core::{
-    Builder, DeliverError, Delivery, Destination, OpenError, Receipt, Remote, RemoteSink, Section, Setting, Sink,
+    Builder, DeliverError, Delivery, Destination, Line, OpenError, Receipt, Remote, RemoteSink, Section, Setting, Sink,
     SinkContext, Sinks, register_sink,
 };
 
@@ -91,6 +91,10 @@ impl Sink for Relay {
 impl RemoteSink for Relay {
     fn destination(cx: &SinkContext) -> Option<Destination> {
         cx.setting().map(|RelayFile(path)| Destination::socket("unix", path))
+    }
+
+    fn obstacle(_cx: &SinkContext) -> Option<Line> {
+        env::var_os("NO_TOKEN").map(|_| Line::from("no token is set. Fix: set RELAY_TOKEN"))
     }
 
     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {

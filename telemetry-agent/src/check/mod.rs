@@ -51,6 +51,8 @@ struct Findings {
     consent: Consent,
     is_logged: bool,
     receivers: Vec<Receiver>,
+    /// The problems that third parties' sinks expect. They are only notes, because a sink is tried in spite of them.
+    sink_notes: Vec<String>,
     /// When the running agent makes its next report.
     next_due: Option<String>,
     /// Why the last report did not arrive, although the next one can.
@@ -71,6 +73,7 @@ impl Findings {
         let variables = builder.opt_out_variables();
         let own_consent = builder.decided();
         let third_party_parts = settings::third_party_parts(&builder);
+        let sink_notes = if own_consent.is_granted() { sink_notes(&builder) } else { Vec::new() };
         let preview = host::preview(builder)?;
         let consent = preview.consent();
         let sending = Sending::new(options, own_consent, preview.destinations());
@@ -107,6 +110,7 @@ impl Findings {
             consent,
             is_logged: options.log.level.has_reports(),
             receivers,
+            sink_notes,
             next_due: agent.next_due().map(str::to_owned),
             last_failure: agent.last_failure(&sending.destinations),
             settings: all_settings,
@@ -167,4 +171,10 @@ impl Findings {
         let others = [is_consent_a_problem, !self.is_logged];
         of_node + of_receivers + others.into_iter().filter(|is_problem| *is_problem).count()
     }
+}
+
+/// Asks third parties' remote sinks for their obstacles. The HTTP sink's obstacle is already the endpoint's problem.
+fn sink_notes(builder: &Builder) -> Vec<String> {
+    let obstacles = builder.remote_obstacles(|sink| !settings::is_built_in(sink));
+    obstacles.iter().map(|(destination, why)| format!("The sink for {destination} reports a problem: {why}")).collect()
 }

@@ -173,7 +173,7 @@ pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
 }
 
 /// Whether a part such as `uptime (telemetry-provider-uptime 0.1.0)` comes from a crate of this workspace.
-fn is_built_in(part: &str) -> bool {
+pub(super) fn is_built_in(part: &str) -> bool {
     const SINKS: [&str; 3] = ["telemetry-http-sink", "telemetry-log-sink", "telemetry-record-sink"];
 
     let origin = part.rsplit('(').next().unwrap_or_default();

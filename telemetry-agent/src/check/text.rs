@@ -60,6 +60,7 @@ fn details(findings: &Findings) -> Vec<String> {
             ));
         }
     }
+    lines.extend(findings.sink_notes.iter().cloned());
 
     match &findings.node {
         Some(node) => lines.extend(node.notes.iter().cloned()),

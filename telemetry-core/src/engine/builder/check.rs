@@ -4,6 +4,7 @@ use super::Builder;
 use crate::engine::config_error::{ConfigError, ConfigErrors};
 use crate::engine::registry::{RegisteredSink, SinkCheck, check_sinks};
 use crate::engine::run;
+use crate::engine::worker::{CALL_TIMEOUT, InFlight};
 use crate::sink::Opener;
 use crate::text::joined;
 use crate::{Destination, Line, SinkContext};
@@ -39,6 +40,36 @@ impl Builder {
         let mut sinks: Vec<_> = self.registry.sinks.iter().zip(self.ask_sinks(Opener::is_remote)).collect();
         sinks.sort_by_key(|(sink, _)| sink.to_string());
         sinks.into_iter().filter_map(|(_, check)| check.destination.ok()?).collect()
+    }
+
+    /// Returns the destination and the [obstacle](crate::RemoteSink::obstacle) of each remote sink that has both. It makes no
+    /// connection, and takes at most 10 s.
+    ///
+    /// `is_asked` selects the sinks by their names in [`Builder::channels`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn remote_obstacles(&self, is_asked: fn(&str) -> bool) -> Vec<(Destination, Line)> {
+        let sinks = self.registry.sinks.iter().filter(|sink| is_asked(&sink.to_string()));
+        let openers: Vec<_> = sinks.map(|sink| sink.opener).collect();
+        let cx = SinkContext::new(self.settings.clone());
+
+        let obstacles = run::with_threads(async |threads| {
+            // Each call starts when it is made, so collecting them first lets them run side by side.
+            let mut calls = Vec::new();
+            for opener in openers {
+                let Opener::Remote { destination, obstacle, .. } = opener else { continue };
+                let cx = cx.clone();
+                let ask = async move || Some((destination(&cx)?, obstacle(&cx)?));
+                calls.push(threads.call("check", &InFlight::default(), CALL_TIMEOUT, ask));
+            }
+
+            let mut obstacles = Vec::new();
+            for call in calls {
+                obstacles.extend(call.await.ok().flatten());
+            }
+            obstacles
+        });
+        obstacles.unwrap_or_default()
     }
 
     /// Each sink with its crate, such as `Journal (acme-journal 1.0.0)`.
