@@ -349,6 +349,85 @@ fn a_column_with_digit_groups_is_a_count_unless_all_of_it_could_be_decimals() {
     assert_eq!(["books", "loans", "load"].map(is_count), [true, true, false], "{catalogue}");
 }
 
+/// Returns a table in which each installation has one of these values in the column `name`.
+fn table_of(name: &str, values: &[impl AsRef<str>]) -> String {
+    let rows = (1..=60)
+        .zip(values.iter().cycle())
+        .map(|(number, value)| format!("2026-12-21 08:00,{},\"{}\"\n", uuid(0xfeed_0000 + number), value.as_ref()));
+    format!("at,id,{name}\n{}", rows.collect::<String>())
+}
+
+impl Proposal {
+    fn type_of(&self, path: &str) -> String {
+        let fields: Vec<Value> = serde_json::from_str(&self.catalogue).unwrap();
+        let field = fields.iter().find(|field| field["path"] == path).unwrap();
+        field["type"].as_str().unwrap().to_owned()
+    }
+}
+
+#[test]
+fn digit_groups_in_json_are_text() {
+    let reports = [json!({ "ports": "443", "retryOn": "502,503,504" }), json!({ "ports": "80,443" })];
+    let rows = json_lines(reports.clone());
+    let column = format!("at\tbody\n{}", reports.map(|report| format!("2026-12-21\t{report}\n")).concat());
+
+    for (text, arguments) in [
+        (&rows, &["reports"][..]),
+        (&format!("body\n{rows}"), &["reports"]),
+        (&column, &["reports", "--report", "body"]),
+    ] {
+        let proposal = propose_from(&[("reports", text)], arguments);
+        assert_eq!(proposal.type_of("ports"), "label", "{text}");
+        assert_eq!(proposal.type_of("retryOn"), "label", "{text}");
+    }
+}
+
+#[test]
+fn digit_groups_do_not_make_an_identifying_column_a_count() {
+    let same_length: Vec<_> = (0..30).map(|number| format!("923 609 {number:03}")).collect();
+    let any_length: Vec<_> = (0..60).map(|number| format!("{} 206", number + 1)).collect();
+
+    for (name, values, expected) in [
+        ("registry", &same_length, "ignored"),
+        ("customer", &any_length, "ignored"),
+        ("diskBytes", &same_length, "count"),
+        ("books", &any_length, "count"),
+    ] {
+        let proposal = propose_from(&[("reports", &table_of(name, values))], &["reports"]);
+        assert_eq!(proposal.type_of(name), expected, "{name}");
+    }
+}
+
+#[test]
+fn a_column_with_ambiguous_commas_gets_a_note() {
+    for (values, has_note) in [(["443", "80,443"], true), (["503", "502,503,504"], true), (["12", "1 206"], false)] {
+        let proposal = propose_from(&[("reports", &table_of("codes", &values))], &["reports"]);
+
+        assert_eq!(proposal.type_of("codes"), "count", "{values:?}");
+        assert_eq!(proposal.notes.contains("list items: codes"), has_note, "{}", proposal.notes);
+    }
+}
+
+#[test]
+fn the_proposed_type_reads_every_grouped_value_of_a_column() {
+    for (name, values, expected) in [
+        ("uptimeSeconds", ["410", "86,410"], "count"),
+        ("uptimeSeconds", ["410", "86 410"], "time span"),
+        ("memory", ["512", "16 384,25"], "number"),
+        ("load", ["1,206.5", "1,206"], "label"),
+        ("growth", ["12%", "1,206%"], "label"),
+    ] {
+        let table = table_of(name, &values);
+        let proposal = propose_from(&[("reports", &table)], &["reports"]);
+        assert_eq!(proposal.type_of(name), expected, "{values:?}");
+
+        let receiver = Receiver::with_files(&[("--catalogue", &proposal.catalogue)], &[]);
+        fs::write(receiver.path("table"), table).unwrap();
+        let imported = receiver.succeed(&["import", "table", "--time", "at", "--catalogue", "catalogue"]);
+        assert_eq!(imported, "Imported 60 reports\n", "{values:?}");
+    }
+}
+
 #[test]
 fn an_installation_is_erased_by_its_own_text() {
     let fields = json!([

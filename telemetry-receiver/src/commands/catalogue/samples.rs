@@ -1,6 +1,6 @@
 //! Reads the reports from which `catalogue` guesses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use serde_json::Value;
@@ -20,6 +20,8 @@ pub(super) struct Samples {
     pub(super) reports: Vec<Object>,
     /// How many reports the files have.
     pub(super) total: usize,
+    /// The fields that are columns of a table.
+    pub(super) columns: BTreeSet<String>,
     pub(super) retries: Retries,
 }
 
@@ -33,12 +35,17 @@ impl Samples {
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let mut kept = BTreeMap::new();
         let mut total = 0;
+        let mut columns = BTreeSet::new();
         let mut retries = Retries::default();
         let unreadable = files.each(known, |entry| {
             retries.add(&entry);
             if entry.has_consent
                 && let Value::Object(report) = entry.report
             {
+                if entry.has_cells && options.report.is_none() {
+                    columns.extend(report.keys().cloned());
+                }
+
                 total += 1;
                 kept.insert(hasher.hash_one(total), report);
                 if kept.len() > MAX_REPORTS {
@@ -56,6 +63,6 @@ impl Samples {
                 Fix: if each report is nested in a field, select that field with --report"
                 .into());
         }
-        Ok(Self { reports: kept.into_values().collect(), total, retries })
+        Ok(Self { reports: kept.into_values().collect(), total, columns, retries })
     }
 }

@@ -38,6 +38,8 @@ pub(crate) enum Format {
 pub(crate) struct Entry {
     /// The number of its file, from 1.
     pub(crate) file: usize,
+    /// Whether its line is a row with a cell for each column, rather than a JSON object.
+    pub(crate) has_cells: bool,
     pub(crate) time: SystemTime,
     pub(crate) has_consent: bool,
     /// Its `Idempotency-Key`.
@@ -83,6 +85,7 @@ impl Entry {
     fn new(time: SystemTime, report: Value) -> Self {
         Self {
             file: 0,
+            has_cells: false,
             time,
             has_consent: true,
             key: None,
