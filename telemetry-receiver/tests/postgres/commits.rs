@@ -4,11 +4,13 @@ use crate::database;
 use crate::server::{Server, installed};
 use crate::support::{Receiver, report, wait_until};
 
+const WAITING_COMMITS: &str = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+
 #[test]
 fn synchronous_commit_is_raised_only_if_it_is_off() {
     let Some(()) = installed() else { return };
 
-    for (configured, expected) in [("off", "on"), ("remote_apply", "remote_apply")] {
+    for (configured, expected) in [("off", "local"), ("remote_apply", "remote_apply")] {
         let owner = Receiver::start();
         owner.query("ALTER TABLE telemetry_report ADD mode TEXT DEFAULT current_setting('synchronous_commit')");
         let url = format!("{}&options=--synchronous_commit%3D{configured}", database::location(owner.directory.path()));
@@ -23,6 +25,28 @@ fn synchronous_commit_is_raised_only_if_it_is_off() {
 fn commits_do_not_pile_up_while_the_synchronous_standby_is_away() {
     let Some(()) = installed() else { return };
     let server = Server::start();
+    let receiver = stalled_receiver(&server);
+
+    server.sql("postgres", "ALTER SYSTEM RESET synchronous_standby_names");
+    server.sql("postgres", "SELECT pg_reload_conf()");
+
+    wait_until(|| receiver.post(&["Idempotency-Key: 2"], &report(2, 0, "26.1.0")).is_stored());
+}
+
+#[test]
+fn local_commits_resume_intake_although_earlier_commits_still_wait() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let receiver = stalled_receiver(&server);
+
+    server.set("synchronous_commit", "local");
+
+    wait_until(|| receiver.post(&["Idempotency-Key: 2"], &report(2, 0, "26.1.0")).is_stored());
+    assert_ne!(server.sql("postgres", WAITING_COMMITS), "");
+}
+
+/// Starts a receiver, and sends it reports until it notices that the synchronous standby is away.
+fn stalled_receiver(server: &Server) -> Receiver {
     let receiver = Receiver::with(&["--database", &server.url("postgres")]);
     let mut node = 0;
     let mut post = || {
@@ -34,13 +58,11 @@ fn commits_do_not_pile_up_while_the_synchronous_standby_is_away() {
     server.set("synchronous_standby_names", "absent");
     wait_until(|| {
         post();
-        let waiting = server.sql("postgres", "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+        let waiting = server.sql("postgres", WAITING_COMMITS);
         assert!(waiting.lines().count() <= 4, "{waiting}");
         receiver.log().contains("commits are waiting for a synchronous standby")
     });
     assert!(receiver.log().contains("timed out waiting for a query"), "{}", receiver.log());
 
-    server.sql("postgres", "ALTER SYSTEM RESET synchronous_standby_names");
-    server.sql("postgres", "SELECT pg_reload_conf()");
-    wait_until(|| post().is_stored());
+    receiver
 }

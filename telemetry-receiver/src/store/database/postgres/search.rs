@@ -14,8 +14,11 @@ use crate::store::database::error::Problem;
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Finds this role's commits that have waited for a standby long enough for a pool to give up on them.
+///
+/// They go on waiting if `synchronous_commit` is lowered afterwards, but then say nothing about new commits.
 const STALLED_COMMITS: &str = "SELECT 1 FROM pg_stat_activity
-    WHERE usename = session_user AND wait_event = 'SyncRep' AND query_start < now() - INTERVAL '3 seconds'";
+    WHERE usename = session_user AND wait_event = 'SyncRep' AND query_start < now() - INTERVAL '3 seconds'
+        AND current_setting('synchronous_commit') NOT IN ('local', 'off')";
 
 const STALLED: &str =
     "commits are waiting for a synchronous standby. Fix: start the standby or change synchronous_standby_names";
