@@ -1,15 +1,18 @@
 //! The server is away, silent, or read-only.
 
 use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::symlink;
 use std::process::{Child, Output};
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use telemetry_testkit::ReservedPort;
 
 use crate::database;
 use crate::server::{Server, installed};
-use crate::support::{Receiver, get, report, wait_until};
+use crate::support::{Receiver, exported, get, report, wait_until};
 
 #[test]
 fn reports_are_refused_until_the_server_answers() {
@@ -191,4 +194,55 @@ fn a_lasting_failure_is_logged_again_when_its_cause_changes() {
 
     wait_until(|| receiver.log().contains("second_cause"));
     assert_eq!(receiver.log().matches("first_cause").count(), 1);
+}
+
+#[test]
+fn an_abandoned_page_does_not_stop_writes_at_the_connection_limit() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    server.sql("postgres", "CREATE ROLE service LOGIN; GRANT CREATE ON SCHEMA public TO service");
+    let receiver = Receiver::with(&["--database", &server.url("postgres").replace("user=test", "user=service")]);
+    let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
+    wait_until(|| post(1).is_stored());
+    wait_until(|| receiver.get("/").status == 200);
+
+    server.sql("postgres", "ALTER ROLE service CONNECTION LIMIT 0");
+    let mut lock = server.transaction("postgres", "LOCK TABLE telemetry_count, telemetry_day");
+    wait_until(|| {
+        let mut visitor = TcpStream::connect(&receiver.dashboard).unwrap();
+        visitor.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+        visitor.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
+        let _ = visitor.read(&mut [0]);
+        receiver.log().contains("closing a connection that doesn't respond")
+    });
+    lock.kill().unwrap();
+    lock.wait().unwrap();
+
+    wait_until(|| post(2).is_stored());
+}
+
+#[test]
+fn a_command_waits_for_a_silent_server_once() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let url = server.url("postgres");
+    let receiver = Receiver::start();
+    receiver.import(&["--database", &url], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+
+    // The system queues each connection, and nobody responds to it.
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    silent.set_nonblocking(true).unwrap();
+    let both = url.replace("host=", &format!("port={},5432&host=127.0.0.1,", silent.local_addr().unwrap().port()));
+    let attempts = |command| {
+        receiver.succeed(&[command, "--database", &both]);
+        silent.incoming().map_while(Result::ok).count()
+    };
+
+    let beside_primary = attempts("verify");
+    server.tell("kill");
+    fs::write(server.directory.join("data/standby.signal"), "").unwrap();
+    server.tell("start");
+    let beside_standby = attempts("export");
+
+    assert_eq!([beside_primary, beside_standby], [1, 1]);
 }

@@ -13,6 +13,7 @@ use tokio::time;
 
 use super::Servers;
 use super::search::{self, CONNECT_TIMEOUT, Found, Status, is_writable};
+use crate::store::database::driver::Access;
 use crate::store::database::error::Problem;
 use crate::store::database::statement::limited;
 
@@ -36,15 +37,18 @@ pub(crate) struct Pools {
 
 /// Creates the pools. They connect when they are first used.
 pub(crate) fn pools(servers: &Servers) -> Pools {
-    let state = SharedState::default();
-    state.lock().needs_search = servers.all.len() > 1;
+    let primary = servers.first_primary.get().map(|&index| Primary { index, since: Instant::now() });
+    let needs_search = primary.is_none() && servers.all.len() > 1;
+    let state = SharedState(Arc::new(Mutex::new(State { needs_search, primary, uses_standby: false })));
 
-    let options = servers.all[0].options();
-    let pool = |connections| pool_options(&state).max_connections(connections).connect_lazy_with(options.clone());
+    let options = servers.all[primary.map_or(0, |primary| primary.index)].options();
+    let pool = |access, connections| {
+        pool_options(&state, access).max_connections(connections).connect_lazy_with(options.clone())
+    };
     Pools {
-        reading: pool(CONNECTIONS),
-        writing: pool(CONNECTIONS),
-        locking: pool(1),
+        reading: pool(Access::Read, CONNECTIONS),
+        writing: pool(Access::Write, CONNECTIONS),
+        locking: pool(Access::Write, 1),
         servers: servers.clone(),
         state,
         last_search: Ok(()).into(),
@@ -54,7 +58,8 @@ pub(crate) fn pools(servers: &Servers) -> Pools {
 impl Pools {
     /// Begins a read-only transaction with this statement.
     pub(crate) async fn begin_reading(&self, statement: &'static str) -> sqlx::Result<Transaction<'static, Postgres>> {
-        if self.needs_search() {
+        let uses_standby = self.state.lock().uses_standby;
+        if self.needs_search() && !uses_standby {
             // Reading may work even though no server is writable.
             let _ = self.search().await;
         }
@@ -118,6 +123,10 @@ impl Pools {
             pool.set_connect_options(found.options.clone());
         }
         state.needs_search = found.status != Status::Writable;
+        state.uses_standby = is_standby;
+        if found.status == Status::Writable {
+            self.servers.first_primary.get_or_init(|| found.index);
+        }
 
         if !is_standby && state.primary.is_none_or(|primary| primary.index != found.index) {
             state.primary = Some(Primary { index: found.index, since: Instant::now() });
@@ -126,12 +135,14 @@ impl Pools {
 }
 
 /// What the pools and their callbacks know about the servers.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct State {
     /// Whether a search must succeed before the next write. A failure to connect doesn't set it, because at a connection
     /// limit, the search would fail while the open connections still work.
     needs_search: bool,
     primary: Option<Primary>,
+    /// Whether the pools lead to a standby, because no search has found a primary yet. That is enough for reading.
+    uses_standby: bool,
 }
 
 /// The writable server that a search found last.
@@ -143,7 +154,7 @@ struct Primary {
     since: Instant,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 struct SharedState(Arc<Mutex<State>>);
 
 impl SharedState {
@@ -152,7 +163,7 @@ impl SharedState {
     }
 }
 
-fn pool_options(state: &SharedState) -> PgPoolOptions {
+fn pool_options(state: &SharedState, access: Access) -> PgPoolOptions {
     let for_acquire = state.clone();
     let for_release = state.clone();
 
@@ -164,7 +175,7 @@ fn pool_options(state: &SharedState) -> PgPoolOptions {
         .before_acquire(move |connection, metadata| {
             Box::pin(is_reusable(connection, metadata.age, for_acquire.clone()))
         })
-        .after_release(move |connection, _| Box::pin(ping(connection, for_release.clone())))
+        .after_release(move |connection, _| Box::pin(ping(connection, access, for_release.clone())))
 }
 
 /// Returns whether an idle connection still leads to the primary.
@@ -183,10 +194,13 @@ async fn is_reusable(connection: &mut PgConnection, age: Duration, state: Shared
 
 /// Checks that a connection still works. The pool's own ping has no time limit, so a server that does not respond would
 /// keep the connection's place for ever.
-async fn ping(connection: &mut PgConnection, state: SharedState) -> sqlx::Result<bool> {
+async fn ping(connection: &mut PgConnection, access: Access, state: SharedState) -> sqlx::Result<bool> {
     let Ok(result) = time::timeout(CONNECT_TIMEOUT, connection.ping()).await else {
-        // The session may live on in the server. The search finds out whether further ones would get stuck, too.
-        state.lock().needs_search = true;
+        // A commit may live on in the server. The search finds out whether further ones would get stuck, too. A slow
+        // read says nothing about that.
+        if access != Access::Read {
+            state.lock().needs_search = true;
+        }
         return Err(Problem::Outage("closing a connection that doesn't respond".to_owned()).into());
     };
     Ok(result.is_ok())

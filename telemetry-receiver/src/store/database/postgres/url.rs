@@ -3,6 +3,7 @@
 //! No message repeats any part of the URL that could be a password.
 
 use std::fs::File;
+use std::sync::{Arc, OnceLock};
 use std::{env, fmt};
 
 use percent_encoding::percent_decode_str;
@@ -31,6 +32,9 @@ const INVALID: &str =
 #[derive(Clone)]
 pub(crate) struct Servers {
     pub(super) all: Vec<Server>,
+    /// The position of the server that was first found writable. Clones share it, so that a command's lock and its
+    /// store use the same server, and only one of them waits for a silent server.
+    pub(super) first_primary: Arc<OnceLock<usize>>,
 }
 
 #[derive(Clone)]
@@ -76,7 +80,7 @@ impl Servers {
             let name = if can_show_hosts { host_and_port(&initial) } else { format!("server {}", all.len() + 1) };
             all.push(Server { name, url, authority: authority.clone(), initial });
         }
-        Ok(Self { all })
+        Ok(Self { all, first_primary: Arc::default() })
     }
 }
 
