@@ -38,14 +38,33 @@ fn a_denied_migration_gives_the_grant() {
     assert!(message.contains(grant), "{message}");
     owner.query(grant);
     owner.succeed(&verify);
+}
 
-    // Only their owner can alter existing tables.
-    owner.query(
-        "REASSIGN OWNED BY newcomer TO test; GRANT ALL ON ALL TABLES IN SCHEMA empty TO newcomer;
-        DELETE FROM empty._sqlx_migrations WHERE version = 15",
-    );
-    let message = owner.fail(&verify);
-    assert!(message.contains("GRANT test TO newcomer"), "{message}");
+#[test]
+fn the_owner_migrates_tables_that_the_role_can_only_use() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let sql = |statement: &str| server.sql("postgres", statement);
+    sql(include_str!("../data/postgres-bee869b.sql"));
+    // The owner's search path doesn't lead to the tables.
+    sql(r#"ALTER SCHEMA public RENAME TO "Usage"; CREATE SCHEMA public;
+        CREATE ROLE service LOGIN; ALTER ROLE service SET search_path = "Usage";
+        GRANT ALL ON SCHEMA "Usage" TO service; GRANT ALL ON ALL TABLES IN SCHEMA "Usage" TO service"#);
+    let receiver = Receiver::start();
+    let owner_url = server.url("postgres");
+    let verify = ["verify", "--database", &owner_url.replace("user=test", "user=service")];
+
+    let message = receiver.fail(&verify);
+    let command = r#"`PGOPTIONS='--search_path="Usage"' telemetry-receiver verify` once as their owner, test,"#;
+    let grant = r#"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA "Usage" TO service"#;
+    assert!(message.contains(command), "{message}");
+    assert!(message.contains(grant), "{message}");
+
+    let mut as_owner = receiver.command(&["verify", "--database", &owner_url]);
+    let output = as_owner.env("PGOPTIONS", r#"--search_path="Usage""#).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    sql(grant);
+    receiver.succeed(&verify);
 }
 
 #[test]

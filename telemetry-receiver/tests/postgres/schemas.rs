@@ -1,7 +1,7 @@
 //! The receiver shares its database with other schemas and programs.
 
 use crate::database;
-use crate::server::installed;
+use crate::server::{Server, installed};
 use crate::support::{Receiver, exported, report};
 
 #[test]
@@ -15,6 +15,36 @@ fn the_tables_are_found_behind_a_new_schema() {
 
     receiver.verify(1);
     assert_eq!(receiver.export(&[]).len(), 1);
+    let log = String::from_utf8(receiver.run(&["verify"]).stderr).unwrap();
+    assert!(log.contains("Found the tables in schema public"), "{log}");
+}
+
+#[test]
+fn inaccessible_tables_lead_to_a_grant_or_a_separate_schema() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let receiver = Receiver::start();
+    let url = |role| server.url("postgres").replace("user=test", &format!("user={role}"));
+    receiver.import(&["--database", &url("test")], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+
+    let alter_role = "ALTER ROLE staging IN DATABASE postgres SET search_path = staging";
+    for (role, command, fix, reports) in [
+        ("analyst", "export", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst", 1),
+        ("second", "verify", "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO second", 1),
+        ("staging", "verify", alter_role, 0),
+    ] {
+        server.sql("postgres", &format!("CREATE ROLE {role} LOGIN; CREATE SCHEMA AUTHORIZATION {role}"));
+        let arguments = [command, "--database", &url(role)];
+
+        let output = receiver.run(&arguments);
+        let message = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(2), "{message}");
+        assert!(message.contains(&format!("`{fix}`")), "{message}");
+
+        server.sql("postgres", fix);
+        receiver.succeed(&arguments);
+        assert_eq!(receiver.export(&["--database", &url(role)]).len(), reports, "{role}");
+    }
 }
 
 #[test]

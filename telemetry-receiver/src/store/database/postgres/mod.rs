@@ -9,6 +9,6 @@ mod url;
 
 pub(super) use self::dialect::{bind_rows, translate};
 pub(crate) use self::pools::{Pools, pools};
-pub(super) use self::schema::{migration_grant, select_schema};
+pub(super) use self::schema::Schema;
 pub(super) use self::sequences::{advance_sequences, is_sequence_key};
 pub(crate) use self::url::Servers;

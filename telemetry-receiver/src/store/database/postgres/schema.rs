@@ -1,27 +1,80 @@
-//! Finds the PostgreSQL schema with the receiver's tables, and the privilege needed to migrate it.
+//! Finds the PostgreSQL schema with the receiver's tables, and says what to do if the role lacks a privilege there.
 
-use crate::store::database::driver::Transaction;
+use crate::store::database::driver::{Access, Transaction};
+use crate::store::database::statement::read_by_name;
 
-/// Makes the first schema in the search path that contains the receiver's tables the transaction's current schema.
-///
-/// Queries look through the whole path, but migrations see only the current schema, and would create all tables again.
-pub(crate) async fn select_schema(transaction: &mut Transaction) -> sqlx::Result<()> {
-    // Depending on its version, a database has `receipt`, `telemetry_report` or both.
-    let select = "SELECT set_config('search_path', quote_ident(name), TRUE) FROM (
-        SELECT name FROM UNNEST(current_schemas(FALSE)) WITH ORDINALITY AS path (name, place)
-        WHERE 3 <= (SELECT COUNT(*) FROM pg_tables WHERE schemaname = path.name
-            AND tablename IN ('_sqlx_migrations', 'setting', 'receipt', 'telemetry_report'))
-        ORDER BY place LIMIT 1
-    ) AS own";
-    transaction.execute(select, []).await.map(drop)
+/// Depending on its version, a database has `receipt`, `telemetry_report` or both.
+const FIND: &str = "SELECT quote_ident(name) AS name, has_tables, quote_ident(current_schema()) AS first_in_path,
+        quote_ident(current_user) AS role, format('%I IN DATABASE %I', session_user, current_database()) AS login,
+        (SELECT quote_ident(tableowner) FROM pg_tables WHERE schemaname = name AND tablename = 'setting'
+            AND has_tables AND NOT pg_has_role(tableowner, 'USAGE')) AS other_owner
+    FROM UNNEST(current_schemas(FALSE)) WITH ORDINALITY AS path (name, place),
+        LATERAL (SELECT COUNT(*) >= 3 AS has_tables FROM pg_tables WHERE schemaname = name
+            AND tablename IN ('_sqlx_migrations', 'setting', 'receipt', 'telemetry_report')) AS tables
+    ORDER BY has_tables DESC, place LIMIT 1";
+
+/// The first schema in the search path that contains the receiver's tables, or else the one that will get them. All
+/// names are quoted for SQL.
+pub(crate) struct Schema {
+    name: String,
+    has_tables: bool,
+    first_in_path: String,
+    role: String,
+    /// The role and the database whose settings apply to the session, as `ALTER ROLE` expects them.
+    login: String,
+    /// The owner of the tables, unless the role has its privileges.
+    other_owner: Option<String>,
 }
 
-/// Returns the `GRANT` that would let this role migrate. Existing tables can be altered only by their owner.
-pub(crate) async fn migration_grant(transaction: &mut Transaction) -> sqlx::Result<Option<String>> {
-    let query = "SELECT COALESCE(
-        (SELECT format('GRANT %I TO %I', tableowner, current_user) FROM pg_tables
-            WHERE schemaname = current_schema() AND tablename = 'setting' AND NOT pg_has_role(tableowner, 'USAGE')),
-        format('GRANT CREATE ON SCHEMA %I TO %I', current_schema(), current_user)
-    ) WHERE current_schema() IS NOT NULL";
-    Ok(transaction.fetch_column(query, []).await?.pop())
+read_by_name!(Schema { name, has_tables, first_in_path, role, login, other_owner });
+
+impl Schema {
+    /// Finds the schema, and makes it the transaction's current one. `None` for SQLite, or if the search path is empty.
+    ///
+    /// Queries look through the whole path, but migrations see only the current schema, and would create all tables
+    /// again.
+    pub(crate) async fn select(transaction: &mut Transaction) -> sqlx::Result<Option<Self>> {
+        let Transaction::Postgres(_) = transaction else { return Ok(None) };
+        let Some(schema) = transaction.fetch::<Self>(FIND, []).await?.pop() else { return Ok(None) };
+
+        let Self { name, first_in_path, .. } = &schema;
+        if name != first_in_path {
+            tracing::info!("Found the tables in schema {name}, although {first_in_path} is first in the search path");
+        }
+        transaction.execute("SELECT set_config('search_path', $1, TRUE)", [name.into()]).await?;
+        Ok(Some(schema))
+    }
+
+    /// Returns the fix for a role that may not use the tables. They could also belong to another receiver.
+    pub(crate) fn access_fix(&self, access: Access) -> Option<String> {
+        let Self { name, first_in_path, login, .. } = self;
+        if !self.has_tables {
+            return None;
+        }
+
+        let grant = format!("as an administrator, run `{}`", self.grant(access));
+        if name == first_in_path {
+            return Some(grant);
+        }
+        let separate = format!("ALTER ROLE {login} SET search_path = {first_in_path}");
+        Some(format!("{grant} to use the tables in {name}, or `{separate}` to get separate tables"))
+    }
+
+    /// Returns the fix for a role that may not migrate. Only their owner can alter existing tables, but membership in
+    /// that role is no fix, because it may be a superuser.
+    pub(crate) fn migration_fix(&self) -> String {
+        let Self { name, role, .. } = self;
+        let Some(owner) = &self.other_owner else {
+            return format!("run `GRANT CREATE ON SCHEMA {name} TO {role}` as an administrator");
+        };
+
+        // With its own search path, the owner might not find the tables, and would create new ones.
+        let verify = format!("PGOPTIONS='--search_path={name}' telemetry-receiver verify");
+        format!("run `{verify}` once as their owner, {owner}, and then `{}`", self.grant(Access::Write))
+    }
+
+    fn grant(&self, access: Access) -> String {
+        let privileges = if access == Access::Read { "SELECT" } else { "SELECT, INSERT, UPDATE, DELETE" };
+        format!("GRANT {privileges} ON ALL TABLES IN SCHEMA {} TO {}", self.name, self.role)
+    }
 }
