@@ -13,6 +13,8 @@ mod damage;
 mod dashboard;
 mod database;
 mod encryption;
+#[path = "../receiver/highlights.rs"]
+mod highlights;
 #[path = "../receiver/kills.rs"]
 mod kills;
 mod manual;
