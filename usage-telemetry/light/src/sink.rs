@@ -77,7 +77,7 @@ impl RemoteSink for OwnClientSink {
         let attempt = mem::replace(&mut self.attempt, Attempt::Retry);
         let call = || (self.call)(protocol::request(&self.url, &delivery)?);
 
-        // This thread is inside telemetry's runtime, where `Handle::block_on` and `reqwest::blocking` would panic.
+        // On this thread, telemetry's runtime is the current one, and connections opened there would die with it.
         let response = thread::scope(|scope| {
             let thread = thread::Builder::new().name("telemetry send".to_owned()).stack_size(STACK_SIZE);
             thread.spawn_scoped(scope, call)?.join().unwrap_or_else(|panic| resume_unwind(panic))

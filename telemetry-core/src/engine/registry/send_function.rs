@@ -54,7 +54,7 @@ impl RemoteSink for SendFunction {
     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
         let send = || (self.send)(delivery.body(), delivery.idempotency_key());
 
-        // A sink's thread is inside telemetry's runtime, where `Handle::block_on` and `reqwest::blocking` would panic. So the
+        // On a sink's thread, telemetry's runtime is the current one, and connections opened there would die with it. So the
         // function gets a plain thread. This one blocks meanwhile, so the engine never overlaps two calls.
         let result = thread::scope(|scope| {
             let sender = thread_named("telemetry send").spawn_scoped(scope, send)?;
