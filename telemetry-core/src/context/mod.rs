@@ -95,11 +95,13 @@ impl Context {
     }
 
     /// Returns this installation's random identifier. It persists across restarts, but changes after an opt-out.
+    /// In a preview before the identifier exists, it returns [`Identifier::ZERO`], so don't cache the result.
     ///
     /// # Errors
     ///
-    /// Returns [`CollectError::NotThere`] if the host has no state directory, if telemetry has never run in that
-    /// directory, or while reports are turned off. Returns [`CollectError::Unavailable`] if the directory is unusable.
+    /// Returns [`CollectError::NotThere`] if the host has no state directory, for a single report from a directory that
+    /// has no identifier yet, or while reports are turned off. Returns [`CollectError::Unavailable`] if the directory is
+    /// unusable.
     pub fn installation_id(&self) -> Result<Identifier, CollectError> {
         (self.installation)()
     }
