@@ -45,6 +45,23 @@ fn local_commits_resume_intake_although_earlier_commits_still_wait() {
     assert_ne!(server.sql("postgres", WAITING_COMMITS), "");
 }
 
+/// Kubernetes sends no reports to a receiver that isn't ready, so the probe has to recover on its own.
+#[test]
+fn local_commits_restore_readiness_although_an_earlier_probe_still_waits() {
+    let Some(()) = installed() else { return };
+    let server = Server::start();
+    let receiver = Receiver::with(&["--database", &server.url("postgres")]);
+    let is_ready = || receiver.get("/readyz").status == 200;
+    wait_until(is_ready);
+
+    server.set("synchronous_standby_names", "absent");
+    wait_until(|| !is_ready() && receiver.log().contains("commits are waiting for a synchronous standby"));
+    server.set("synchronous_commit", "local");
+
+    wait_until(is_ready);
+    assert_ne!(server.sql("postgres", WAITING_COMMITS), "");
+}
+
 /// Starts a receiver, and sends it reports until it notices that the synchronous standby is away.
 fn stalled_receiver(server: &Server) -> Receiver {
     let receiver = Receiver::with(&["--database", &server.url("postgres")]);
