@@ -4,8 +4,7 @@ use std::fmt;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::{AGAINST, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, WENT_BACK, is_ignored};
-use crate::store::tables::day_states::WEEK;
-use crate::values::day::Day;
+use crate::values::day::{Day, WEEK};
 
 /// Pages show the whole weeks of a period, and downloads all of its days.
 pub(super) const PERIODS: [Period; 4] = [

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use sqlx::AssertSqlSafe;
 
 use super::counts::DAYS;
-use super::day_states::WEEK;
+use crate::policy::ACTIVE_DAYS;
 use crate::store::database::driver::Transaction;
 use crate::store::database::statement::read_by_name;
 use crate::store::sets::{ALL, NEW, RETAINED};
-use crate::values::day::Day;
+use crate::values::day::{Day, WEEK};
 
 /// The ages, in weeks, at which a cohort's retained installations are counted.
 pub(crate) const COHORT_WEEKS: [i64; 3] = [1, 4, 8];
@@ -56,7 +56,7 @@ impl Transaction {
         let Some(first) = rows.iter().map(|row| row.day).min() else { return Ok(Vec::new()) };
 
         let totals = Totals(rows.iter().map(|row| ((row.day, &*row.field, &*row.value), row.active)).collect());
-        Ok((first + WEEK).through(last).map(|day| totals.cohort(day)).collect())
+        Ok((first + ACTIVE_DAYS).through(last).map(|day| totals.cohort(day)).collect())
     }
 }
 

@@ -66,6 +66,6 @@ pub(super) fn why_missing(context: &Context<'_>, start: Day) -> String {
 fn with_sign(context: &Context<'_>, count: u64, sign: i64) -> String {
     match context.audience().count(count) {
         Shown::Number(count) => signed(sign * count.cast_signed()),
-        hidden @ Shown::FewerThanTen => hidden.to_string(),
+        hidden @ Shown::BelowMinimum => hidden.to_string(),
     }
 }

@@ -4,8 +4,7 @@ use super::Segment;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
 use crate::store::sets::Sets;
-use crate::store::tables::day_states::WEEK;
-use crate::values::day::Day;
+use crate::values::day::{Day, WEEK};
 
 pub(crate) struct Comparison {
     /// The selected installations on the last day.

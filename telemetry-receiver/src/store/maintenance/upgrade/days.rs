@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
+use crate::policy::ACTIVE_DAYS;
 use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
 use crate::store::database::statement::read_by_name;
 use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets};
-use crate::store::tables::day_states::{Calendar, DayState, RolledUp, WEEK, week_before, with_week_after};
+use crate::store::tables::day_states::{Calendar, DayState, RolledUp, week_before, with_week_after};
 use crate::store::tables::sets::StoredSet;
 use crate::values::day::Day;
 
@@ -100,8 +101,11 @@ async fn days_that_keep_their_sets(
     let mut days: BTreeSet<Day> = store.snapshot().await?.fetch_column(query, []).await?.into_iter().collect();
 
     let lacks_sets = |day| calendar.rolled_up.contains_key(&day) && !days.contains(&day);
-    let first_to_count =
-        if week_before(first_with_reports).any(lacks_sets) { first_with_reports + WEEK } else { first_with_reports };
+    let first_to_count = if week_before(first_with_reports).any(lacks_sets) {
+        first_with_reports + ACTIVE_DAYS
+    } else {
+        first_with_reports
+    };
 
     // More reports will arrive today, so it must be rolled up regardless.
     days.retain(|day| *day < first_to_count.min(today));
