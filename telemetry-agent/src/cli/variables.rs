@@ -6,6 +6,8 @@ use std::{env, fs};
 
 use strsim::osa_distance;
 
+use telemetry_files::systemd::is_name;
+
 use crate::findings::Problem;
 use crate::options::PRODUCT;
 use crate::output;
@@ -48,12 +50,6 @@ pub(crate) fn affects_consent(name: &str) -> bool {
 /// Whether the agent reads this variable.
 pub(crate) fn is_of_agent(name: &str) -> bool {
     name.starts_with(PREFIX) || affects_consent(name)
-}
-
-/// Whether systemd accepts this name.
-pub(crate) fn is_name(name: &str) -> bool {
-    let is_word = |character: char| character.is_ascii_alphanumeric() || character == '_';
-    !name.is_empty() && name.chars().all(is_word) && !name.starts_with(|first: char| first.is_ascii_digit())
 }
 
 fn closest<'a>(name: &str, known: &'a [String]) -> Option<&'a str> {

@@ -3,7 +3,6 @@
 //! Libraries read their own variables, such as `SSL_CERT_FILE`. So the configuration is not passed around: the command
 //! starts itself again with the service's variables, and [`SERVICE_VARIABLE`] tells the second process that it has them.
 
-mod assignments;
 mod unit;
 
 use std::process::Command;

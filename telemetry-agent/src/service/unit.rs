@@ -6,7 +6,8 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{fs, io, iter};
 
-use super::assignments::{assignment, assignments, pair};
+use telemetry_files::systemd;
+
 use super::{RESTART, UNIT};
 use crate::cli::variables;
 use crate::files::{CREDENTIALS, found, rights_hint};
@@ -151,7 +152,7 @@ impl Unit {
         let command_line = read(&directory.join("cmdline"))?.unwrap_or_default();
 
         Ok(Some(Process {
-            variables: environment.split('\0').filter_map(pair).collect(),
+            variables: environment.split('\0').filter_map(systemd::pair).collect(),
             arguments: command_line.split_terminator('\0').map(str::to_owned).collect(),
         }))
     }
@@ -168,14 +169,14 @@ impl Unit {
             directories.into_iter().chain(manager_variables()).chain(self.own_variables()).collect();
 
         for path in self.environment_files() {
-            variables.extend(read(path.as_ref())?.unwrap_or_default().lines().filter_map(assignment));
+            variables.extend(systemd::environment_file(&read(path.as_ref())?.unwrap_or_default()));
         }
         Ok(variables)
     }
 
     /// The variables in the unit's files.
     fn own_variables(&self) -> impl Iterator<Item = (String, String)> {
-        assignments(self.value("Environment"))
+        systemd::assignments(self.value("Environment"))
     }
 
     /// Whether systemd has to read the unit's files again. It does not see a new directory of drop-ins.
@@ -245,5 +246,5 @@ fn read(path: &Path) -> io::Result<Option<String>> {
 /// Whether an environment file sets this variable.
 fn assigns(path: &str, name: &str) -> bool {
     let text = read(path.as_ref()).ok().flatten().unwrap_or_default();
-    text.lines().filter_map(assignment).any(|(variable, _)| variable == name)
+    systemd::environment_file(&text).any(|(variable, _)| variable == name)
 }

@@ -7,6 +7,9 @@ mod durable;
 #[cfg_attr(unix, path = "unix.rs")]
 #[cfg_attr(not(unix), path = "windows.rs")]
 mod system;
+// Only for the agent and the receiver.
+#[doc(hidden)]
+pub mod systemd;
 
 use std::fs::{File, Metadata};
 use std::io;

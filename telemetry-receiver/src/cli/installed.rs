@@ -1,11 +1,13 @@
 //! Lets a command such as `sudo telemetry-receiver verify` use the database and the catalogue of the installed service.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
+use telemetry_files::systemd;
 
 /// The variables that systemd gives to the service.
 const ENVIRONMENT_FILE: &str = "/etc/telemetry-receiver/telemetry-receiver.env";
@@ -35,12 +37,13 @@ pub(super) fn missing_arguments(definition: &clap::Command, matches: &ArgMatches
 }
 
 fn arguments(environment_file: &str, options: &[&Arg]) -> Vec<OsString> {
-    options.iter().filter_map(|option| argument(environment_file, option)).map(OsString::from).collect()
+    let variables = systemd::environment_file(environment_file).collect();
+    options.iter().filter_map(|option| argument(&variables, option)).map(OsString::from).collect()
 }
 
-/// The argument for one option, if the service's environment file sets its variable. Relative paths become absolute.
-fn argument(environment_file: &str, option: &Arg) -> Option<String> {
-    let value = value_of(environment_file, option.get_env()?.to_str()?)?;
+/// The argument for one option, if the service gives its variable a value. Relative paths become absolute.
+fn argument(variables: &BTreeMap<String, String>, option: &Arg) -> Option<String> {
+    let value = variables.get(option.get_env()?.to_str()?).filter(|value| !value.is_empty())?;
 
     let is_file = option.get_value_names().is_some_and(|names| names.iter().any(|name| name == "FILE"));
     let value = match option.get_value_delimiter() {
@@ -49,20 +52,6 @@ fn argument(environment_file: &str, option: &Arg) -> Option<String> {
         _ => value.to_owned(),
     };
     Some(format!("--{}={value}", option.get_long()?))
-}
-
-/// The last value that a line such as `NAME="value"` gives to this variable. Empty values don't count.
-fn value_of<'a>(environment_file: &'a str, variable: &str) -> Option<&'a str> {
-    environment_file
-        .lines()
-        .filter_map(|line| line.split_once('='))
-        .filter(|(name, _)| name.trim() == variable)
-        .map(|(_, value)| unquote(value.trim()))
-        .rfind(|value| !value.is_empty())
-}
-
-fn unquote(value: &str) -> &str {
-    ['"', '\''].into_iter().find_map(|quote| value.strip_prefix(quote)?.strip_suffix(quote)).unwrap_or(value)
 }
 
 /// Completes a relative path. The URL of a database stays as it is.
@@ -100,6 +89,18 @@ mod tests {
             "--database=/var/lib/telemetry-receiver/reports.sqlite",
         ];
         assert_eq!(arguments_of_import(environment_file), expected);
+    }
+
+    #[test]
+    fn a_later_empty_assignment_unsets_an_option() {
+        let environment_file = "TELEMETRY_RECEIVER_RETENTION=30d\nTELEMETRY_RECEIVER_RETENTION=";
+        assert_eq!(arguments_of_import(environment_file), [""; 0]);
+    }
+
+    #[test]
+    fn backslashes_escape_as_they_do_for_the_service() {
+        let environment_file = r"TELEMETRY_RECEIVER_DATABASE=/srv/usage\ data.sqlite";
+        assert_eq!(arguments_of_import(environment_file), ["--database=/srv/usage data.sqlite"]);
     }
 
     #[test]

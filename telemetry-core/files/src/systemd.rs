@@ -3,24 +3,33 @@
 use std::iter;
 use std::str::Chars;
 
-use crate::cli::variables;
+/// Returns the assignments of an environment file in order. If a name is repeated, the last one applies.
+pub fn environment_file(text: &str) -> impl Iterator<Item = (String, String)> {
+    text.lines().filter_map(assignment)
+}
+
+/// Returns `true` if systemd accepts this name for a variable.
+pub fn is_name(name: &str) -> bool {
+    let is_word = |character: char| character.is_ascii_alphanumeric() || character == '_';
+    !name.is_empty() && name.chars().all(is_word) && !name.starts_with(|first: char| first.is_ascii_digit())
+}
 
 /// Splits `NAME=value`, without any rules for quotes.
-pub(super) fn pair(text: &str) -> Option<(String, String)> {
+pub fn pair(text: &str) -> Option<(String, String)> {
     text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
 }
 
-/// Reads a line such as `NAME="value"`. systemd ignores lines with an invalid name.
-pub(super) fn assignment(line: &str) -> Option<(String, String)> {
-    let (name, value) = line.split_once('=').map(|(name, value)| (name.trim(), value.trim()))?;
-    variables::is_name(name).then(|| (name.to_owned(), unquoted(&mut value.chars(), None)))
-}
-
 /// Reads assignments such as `A=1 "B=2 \"3\""`, as `systemctl show` prints them.
-pub(super) fn assignments(line: &str) -> impl Iterator<Item = (String, String)> {
+pub fn assignments(line: &str) -> impl Iterator<Item = (String, String)> {
     let mut rest = line.chars();
     let words = iter::from_fn(move || Some(unquoted(&mut rest, Some(' '))).filter(|word| !word.is_empty()));
     words.filter_map(|word| pair(&word))
+}
+
+/// Reads a line such as `NAME="value"`. systemd ignores lines with an invalid name.
+fn assignment(line: &str) -> Option<(String, String)> {
+    let (name, value) = line.split_once('=').map(|(name, value)| (name.trim(), value.trim()))?;
+    is_name(name).then(|| (name.to_owned(), unquoted(&mut value.chars(), None)))
 }
 
 /// Reads a value up to `end` by systemd's rules for quotes and backslashes.
