@@ -32,10 +32,20 @@ pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) ->
 
 /// The wait is random, so that a fleet does not retry at the same time.
 fn random_wait(attempt: u32, key: Identifier) -> Duration {
-    // The report's key is random already. Each attempt uses 16 other bits of it.
-    let bits = u16::try_from((key.bits() >> (16 * attempt)) & 0xffff).unwrap_or(0);
+    // The report's key is random already. Each attempt uses the next 16 of its 128 bits, which repeat after eight.
+    let bits = u16::try_from(key.bits().rotate_right(16 * attempt) & 0xffff).unwrap_or(0);
     let fraction = f64::from(bits) / f64::from(u16::MAX);
 
     let longest = if attempt == 1 { LONGEST_FIRST_WAIT } else { LONGEST_LATER_WAIT };
     SHORTEST_WAIT + (longest - SHORTEST_WAIT).mul_f64(fraction)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wait_does_not_overflow_after_the_last_bits_of_the_key() {
+        assert_eq!(random_wait(8, Identifier::ZERO), SHORTEST_WAIT);
+    }
 }
