@@ -9,7 +9,7 @@ use telemetry_http_client::file;
 use crate::cloud_event::EVENT_HEADERS;
 
 /// The largest file, in bytes. Servers accept fewer headers.
-const LARGEST_FILE: u64 = 1024 * 1024;
+const MAX_FILE_SIZE: u64 = 1024 * 1024;
 
 /// Headers that the sink or HTTP itself sets. CloudEvents adds others.
 const RESERVED: [&str; 17] = [
@@ -25,7 +25,7 @@ const RESERVED: [&str; 17] = [
 /// If the file is unreadable or invalid. The error shows no values.
 pub(crate) fn read(path: &Path) -> Result<HeaderMap, OpenError> {
     let name = path.display();
-    let text = file::read(path, LARGEST_FILE)
+    let text = file::read(path, MAX_FILE_SIZE)
         .map_err(|cause| OpenError::new(format_args!("can't read the header file {name}: {cause}")))?;
     parse(&text).map_err(|error| OpenError::new(format_args!("invalid header file {name}: {error}")))
 }

@@ -12,16 +12,16 @@ use telemetry_core::Line;
 use tokio::time::{Instant, timeout_at};
 
 /// The largest body that is read, in bytes.
-const LARGEST_BODY: usize = 64 * 1024;
+const MAX_BODY_SIZE: usize = 64 * 1024;
 
 /// The number of dropped fields that a message names.
-const MOST_NAMED: usize = 5;
+const MAX_NAMED: usize = 5;
 
 /// The longest error of a receiver, in characters, so that a message keeps its end.
-const LONGEST_ERROR: usize = 200;
+const MAX_ERROR_LENGTH: usize = 200;
 
 /// The longest name and the longest reason of a dropped field.
-const LONGEST_NAME: usize = 80;
+const MAX_NAME_LENGTH: usize = 80;
 
 /// The body of a response, such as `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`.
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ impl Remarks {
             return Self::default();
         }
 
-        let body = Limited::new(response.into_body(), LARGEST_BODY);
+        let body = Limited::new(response.into_body(), MAX_BODY_SIZE);
         match timeout_at(deadline, body.collect()).await {
             Ok(Ok(body)) => Self::parse(&body.to_bytes()),
             _ => Self::default(),
@@ -59,8 +59,8 @@ impl Remarks {
         let dropped = body["dropped"].as_array().map(Vec::as_slice).unwrap_or_default();
 
         Self {
-            error: printable(&body["error"], LONGEST_ERROR),
-            dropped: dropped.iter().filter_map(dropped_field).take(MOST_NAMED).collect(),
+            error: printable(&body["error"], MAX_ERROR_LENGTH),
+            dropped: dropped.iter().filter_map(dropped_field).take(MAX_NAMED).collect(),
             dropped_count: body["droppedCount"].as_u64().unwrap_or(dropped.len() as u64),
         }
     }
@@ -92,8 +92,8 @@ impl fmt::Display for Remarks {
 }
 
 fn dropped_field(entry: &Value) -> Option<String> {
-    let name = printable(&entry["field"], LONGEST_NAME)?;
-    match printable(&entry["reason"], LONGEST_NAME) {
+    let name = printable(&entry["field"], MAX_NAME_LENGTH)?;
+    match printable(&entry["reason"], MAX_NAME_LENGTH) {
         Some(reason) => Some(format!("{name}: {reason}")),
         None => Some(name),
     }
@@ -136,7 +136,7 @@ mod tests {
         assert_eq!(shown(with_controls), r": too\nbad\u{1b} (the receiver dropped 7 fields)");
 
         let long = format!(r#"{{"error": "{}"}}"#, "x".repeat(1000));
-        assert_eq!(shown(&long), format!(": {}", "x".repeat(LONGEST_ERROR)));
+        assert_eq!(shown(&long), format!(": {}", "x".repeat(MAX_ERROR_LENGTH)));
     }
 
     #[test]

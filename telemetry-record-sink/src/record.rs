@@ -238,7 +238,7 @@ pub enum RecordError {
 pub(crate) const FORMAT: u32 = 1;
 
 /// More bytes than the first line of a file needs.
-const LONGEST_FIRST_LINE: u64 = 4096;
+const MAX_FIRST_LINE_SIZE: u64 = 4096;
 
 /// Fails if a newer release wrote a file that this release can't read.
 pub(crate) fn check_format(directory: &Directory, path: &Path) -> Result<(), RecordError> {
@@ -257,7 +257,7 @@ pub(crate) fn check_format(directory: &Directory, path: &Path) -> Result<(), Rec
 /// The format that the first line of a file names. A damaged line names none: that is for verification to report.
 fn format_of(file: File) -> u64 {
     let mut first_line = Vec::new();
-    let _ = BufReader::new(file.take(LONGEST_FIRST_LINE)).read_until(b'\n', &mut first_line);
+    let _ = BufReader::new(file.take(MAX_FIRST_LINE_SIZE)).read_until(b'\n', &mut first_line);
 
     let fields: Value = serde_json::from_slice(&first_line).unwrap_or_default();
     fields["format"].as_u64().unwrap_or(1)

@@ -6,12 +6,12 @@ use crate::{DeliverError, Identifier};
 
 const MAX_ATTEMPTS: u32 = 3;
 
-const SHORTEST_WAIT: Duration = Duration::from_secs(1);
-const LONGEST_FIRST_WAIT: Duration = Duration::from_secs(8);
-const LONGEST_LATER_WAIT: Duration = Duration::from_secs(30);
+const MIN_WAIT: Duration = Duration::from_secs(1);
+const MAX_FIRST_WAIT: Duration = Duration::from_secs(8);
+const MAX_LATER_WAIT: Duration = Duration::from_secs(30);
 
 /// A receiver that asks for a longer wait gets no further attempt.
-const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(300);
+const MAX_RETRY_AFTER: Duration = Duration::from_secs(300);
 
 /// The wait after a failed attempt; `None` if it was the last one. Attempts count from 1.
 pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) -> Option<Duration> {
@@ -20,9 +20,7 @@ pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) ->
     }
 
     match error {
-        DeliverError::Busy { retry_after: Some(wait), .. } => {
-            (*wait <= LONGEST_RETRY_AFTER).then_some(SHORTEST_WAIT.max(*wait))
-        }
+        DeliverError::Busy { retry_after: Some(wait), .. } => (*wait <= MAX_RETRY_AFTER).then_some(MIN_WAIT.max(*wait)),
         DeliverError::Unreachable(_) | DeliverError::Unanswered(_) | DeliverError::Busy { .. } => {
             Some(random_wait(attempt, key))
         }
@@ -36,8 +34,8 @@ fn random_wait(attempt: u32, key: Identifier) -> Duration {
     let bits = u16::try_from(key.bits().rotate_right(16 * attempt) & 0xffff).unwrap_or(0);
     let fraction = f64::from(bits) / f64::from(u16::MAX);
 
-    let longest = if attempt == 1 { LONGEST_FIRST_WAIT } else { LONGEST_LATER_WAIT };
-    SHORTEST_WAIT + (longest - SHORTEST_WAIT).mul_f64(fraction)
+    let longest = if attempt == 1 { MAX_FIRST_WAIT } else { MAX_LATER_WAIT };
+    MIN_WAIT + (longest - MIN_WAIT).mul_f64(fraction)
 }
 
 #[cfg(test)]
@@ -46,6 +44,6 @@ mod tests {
 
     #[test]
     fn the_wait_does_not_overflow_after_the_last_bits_of_the_key() {
-        assert_eq!(random_wait(8, Identifier::ZERO), SHORTEST_WAIT);
+        assert_eq!(random_wait(8, Identifier::ZERO), MIN_WAIT);
     }
 }

@@ -13,7 +13,7 @@ use crate::file;
 use crate::text::{self, TextError};
 
 /// The largest file, in bytes. The bundle of a system has about 200 KiB.
-const LARGEST_FILE: u64 = 1024 * 1024;
+const MAX_FILE_SIZE: u64 = 1024 * 1024;
 
 /// The reason why there are no root certificates. Convert it to an [`Explanation`] for the fix.
 #[derive(Debug, thiserror::Error)]
@@ -131,7 +131,7 @@ pub fn roots_of_file(path: &Path) -> Result<Arc<RootCertStore>, RootsError> {
 }
 
 pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, RootsError> {
-    file::read_bytes(path, LARGEST_FILE).map_err(RootsError::Unreadable)
+    file::read_bytes(path, MAX_FILE_SIZE).map_err(RootsError::Unreadable)
 }
 
 /// Says what a file has instead of certificates in PEM form.

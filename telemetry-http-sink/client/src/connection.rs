@@ -74,7 +74,7 @@ impl Connection {
 }
 
 /// The most interim responses, such as `103 Early Hints`, before a response.
-const MOST_INTERIM: usize = 50;
+const MAX_INTERIM_RESPONSES: usize = 50;
 
 /// Fails after too many interim responses. `hyper` ignores them, and would read them without end.
 struct LimitedStream {
@@ -84,7 +84,7 @@ struct LimitedStream {
 
 impl AsyncRead for LimitedStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        if self.interim_responses.load(Ordering::Relaxed) > MOST_INTERIM {
+        if self.interim_responses.load(Ordering::Relaxed) > MAX_INTERIM_RESPONSES {
             let endless = "the server sent too many interim responses (HTTP 1xx)";
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, endless)));
         }

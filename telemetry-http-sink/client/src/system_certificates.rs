@@ -157,7 +157,7 @@ fn load(places: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError>
 #[cfg(all(unix, not(target_os = "macos")))]
 fn load_system(paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
     /// In bytes. A company can add any number of authorities to the system's bundle.
-    const LARGEST_BUNDLE: u64 = 64 * 1024 * 1024;
+    const MAX_BUNDLE_SIZE: u64 = 64 * 1024 * 1024;
 
     let mut roots = RootCertStore::empty();
     let mut first_problem = None;
@@ -165,7 +165,7 @@ fn load_system(paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
         let problem = if path.is_dir() {
             fs::read_dir(path).err().map(RootsError::Unreadable)
         } else {
-            let file = crate::file::read_bytes(path, LARGEST_BUNDLE).map_err(RootsError::Unreadable);
+            let file = crate::file::read_bytes(path, MAX_BUNDLE_SIZE).map_err(RootsError::Unreadable);
             match file.and_then(|file| add_file(&mut roots, &file)) {
                 // This matters only if no roots are found.
                 Ok(()) => Some(RootsError::Damaged { number: 1 }),

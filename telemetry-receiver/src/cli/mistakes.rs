@@ -11,7 +11,7 @@ use strsim::osa_distance;
 const PREFIX: &str = "TELEMETRY_RECEIVER_";
 
 /// The most edits between a mistyped variable and its correct name.
-const MOST_TYPOS: usize = 2;
+const MAX_TYPOS: usize = 2;
 
 /// Prints the help after `--help` and without a command, and otherwise one line about the mistake.
 pub(super) fn exit(error: &clap::Error, definition: &clap::Command) -> ! {
@@ -77,7 +77,7 @@ fn warning(name: &str, known: &[&str]) -> Option<String> {
         return None;
     }
 
-    let mistyped = known.iter().find(|known| osa_distance(name, known) <= MOST_TYPOS);
+    let mistyped = known.iter().find(|known| osa_distance(name, known) <= MAX_TYPOS);
     // Such as TOKEN for TOKEN_FILE.
     let shortened = known.iter().find(|known| known[PREFIX.len()..].split('_').any(|word| word == short_name));
     Some(match mistyped.or(shortened) {

@@ -39,7 +39,7 @@ const OPEN_FILES: u32 = 1024;
 const OTHER_FILES: u32 = 128;
 
 /// An address takes this many connections even if the system allows hardly any open files.
-const FEWEST_CONNECTIONS: u32 = 8;
+const MIN_CONNECTIONS: u32 = 8;
 
 /// The largest headers, and how much of a body is read at once.
 const BUFFER_BYTES: usize = 16 * 1024;
@@ -121,7 +121,7 @@ impl Server {
 /// With more, idle connections could take all files. A new connection would then wait for them instead of closing one.
 fn most_connections(address: SocketAddr) -> u32 {
     let files = system::allow_open_files(OPEN_FILES);
-    let connections = (files.saturating_sub(OTHER_FILES) / 2).max(FEWEST_CONNECTIONS);
+    let connections = (files.saturating_sub(OTHER_FILES) / 2).max(MIN_CONNECTIONS);
 
     if files < OPEN_FILES {
         tracing::warn!(

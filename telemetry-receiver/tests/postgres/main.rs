@@ -6,6 +6,8 @@
 #[path = "../receiver/answers.rs"]
 mod answers;
 mod commits;
+#[path = "../receiver/concurrency.rs"]
+mod concurrency;
 mod copying;
 #[path = "../receiver/damage.rs"]
 mod damage;
@@ -15,11 +17,11 @@ mod database;
 mod encryption;
 #[path = "../receiver/highlights.rs"]
 mod highlights;
+#[path = "../receiver/import_and_erase.rs"]
+mod import_and_erase;
 #[path = "../receiver/kills.rs"]
 mod kills;
 mod manual;
-#[path = "../receiver/moving.rs"]
-mod moving;
 mod outages;
 #[path = "../receiver/page.rs"]
 mod page;
@@ -41,8 +43,6 @@ mod storing;
 #[allow(dead_code, reason = "some of it is for SQLite")]
 #[path = "../receiver/support.rs"]
 mod support;
-#[path = "../receiver/together.rs"]
-mod together;
 mod upgrading;
 
 telemetry_core::link!(telemetry_providers);

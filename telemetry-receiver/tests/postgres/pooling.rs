@@ -54,7 +54,7 @@ impl Drop for Pooler {
 }
 
 #[test]
-fn a_pool_of_transactions_loses_no_report() {
+fn pgbouncer_transaction_pooling_loses_no_reports() {
     let Some(()) = installed() else { return };
     if !fs::exists(PGBOUNCER).unwrap() {
         return skip("pgbouncer");

@@ -6,7 +6,7 @@ use hyper::body::Incoming;
 use hyper::http::request::Parts;
 
 /// In bytes. Reports are much smaller.
-const LARGEST_BODY: usize = 64 * 1024 * 1024;
+const MAX_BODY_SIZE: usize = 64 * 1024 * 1024;
 
 /// A received request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl Request {
 
     pub(crate) async fn read(request: hyper::Request<Incoming>, connection: usize) -> Result<Self> {
         let (head, body) = request.into_parts();
-        let body = Limited::new(body, LARGEST_BODY).collect().await.map_err(Error::from_boxed)?.to_bytes().to_vec();
+        let body = Limited::new(body, MAX_BODY_SIZE).collect().await.map_err(Error::from_boxed)?.to_bytes().to_vec();
         Ok(Self::new(&head, body, connection))
     }
 

@@ -16,7 +16,7 @@ use crate::{cross, integration, libraries, package, public_api};
 const CARGO_DENY: &str = "0.20.2";
 
 /// The integration tests that take longest. Each of them runs beside the others.
-const LONGEST_TESTS: [&str; 3] = ["agent", "postgres", "receiver"];
+const SLOWEST_TESTS: [&str; 3] = ["agent", "postgres", "receiver"];
 
 /// Checks the format, lints all code, and runs the unit tests.
 pub(crate) fn quick(tally: &mut Tally) -> Result<()> {
@@ -101,7 +101,7 @@ fn build_tests(tally: &mut Tally) -> Result<()> {
 /// Runs the unit tests, the examples in the documentation, and these integration tests.
 fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
     let targets = targets.iter().map(String::as_str);
-    let (longest, others): (Vec<_>, Vec<_>) = targets.partition(|name| LONGEST_TESTS.contains(name));
+    let (longest, others): (Vec<_>, Vec<_>) = targets.partition(|name| SLOWEST_TESTS.contains(name));
 
     let others = others.into_iter().flat_map(|name| ["--test", name]);
     let mut runs = vec![["--lib", "--bins"].into_iter().chain(others).collect(), vec!["--doc"]];

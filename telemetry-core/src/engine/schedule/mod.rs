@@ -47,8 +47,8 @@ pub struct Schedule {
 impl Schedule {
     /// The minimum time before the first report and between reports, if a receiver is on another machine.
     pub const SHORTEST_TO_REMOTE: Duration = Duration::from_secs(3600);
-    const SHORTEST_INTERVAL: Duration = Duration::from_secs(1);
-    const LONGEST_INTERVAL: Duration = Duration::from_secs(366 * 24 * 3600);
+    const MIN_INTERVAL: Duration = Duration::from_secs(1);
+    const MAX_INTERVAL: Duration = Duration::from_secs(366 * 24 * 3600);
 
     /// Creates a schedule.
     ///
@@ -60,10 +60,10 @@ impl Schedule {
     ///
     /// Returns an error if the interval is under a second, or if either duration is over 366 days.
     pub fn new(first: Duration, interval: Duration) -> Result<Self, ScheduleError> {
-        if interval < Self::SHORTEST_INTERVAL {
+        if interval < Self::MIN_INTERVAL {
             return Err(ScheduleError::TooShort);
         }
-        if first.max(interval) > Self::LONGEST_INTERVAL {
+        if first.max(interval) > Self::MAX_INTERVAL {
             return Err(ScheduleError::TooLong);
         }
         Ok(Self { first, interval, ..Self::default() })
@@ -92,7 +92,7 @@ impl Schedule {
 
         let nanoseconds = within.as_nanos().saturating_mul(fraction.into()) >> 32;
         let share = Duration::from_nanos(u64::try_from(nanoseconds).unwrap_or(u64::MAX));
-        Self { spread: within, spread_share: share.min(Self::LONGEST_INTERVAL), ..self }
+        Self { spread: within, spread_share: share.min(Self::MAX_INTERVAL), ..self }
     }
 
     /// Resumes the schedule of an earlier process, whose last report was `since_last` ago. The next report is due one
@@ -125,7 +125,7 @@ impl Schedule {
         let delay = after_notice.max(after_last);
 
         // An overdue report still waits for its share. Otherwise a fleet that restarts together would report together.
-        if delay.is_zero() { spread_left } else { delay.min(Self::LONGEST_INTERVAL) }
+        if delay.is_zero() { spread_left } else { delay.min(Self::MAX_INTERVAL) }
     }
 
     /// Returns when the next report after `elapsed` is due. Both times are measured from the start of telemetry.

@@ -13,7 +13,7 @@ use super::{Schedule, next_multiple};
 pub(super) const POSTPONED_PAUSE: Duration = Duration::from_secs(10);
 
 /// A report that ends this long after its due time was held up by a pause, because its attempts take less.
-const LONGEST_REPORT: Duration = Duration::from_secs(15 * 60);
+const MAX_REPORT_DURATION: Duration = Duration::from_secs(15 * 60);
 
 /// When the next report is due.
 #[derive(Debug)]
@@ -107,7 +107,7 @@ impl NextDue {
 
             // A pause can end just before a due time, and a receiver must not get two reports within an hour.
             let is_for_remote = self.schedule.interval >= Schedule::SHORTEST_TO_REMOTE;
-            if is_for_remote && overdue > LONGEST_REPORT && due - now < Schedule::SHORTEST_TO_REMOTE {
+            if is_for_remote && overdue > MAX_REPORT_DURATION && due - now < Schedule::SHORTEST_TO_REMOTE {
                 due += self.schedule.interval;
             }
         }
