@@ -58,7 +58,7 @@ macro_rules! register_values {
                     let read: fn() -> ::std::result::Result<$section, $crate::CollectError> = $read;
                     match cx.supplied().await {
                         ::std::option::Option::Some(supplied) => supplied,
-                        ::std::option::Option::None => read(),
+                        ::std::option::Option::None => $crate::__private::call_blocking(read).await,
                     }
                 }
             }

@@ -67,8 +67,9 @@ impl ToTokens for Part<'_> {
 }
 
 fn is_heading(line: &str) -> bool {
-    // In "# of files", the sign means "number".
-    line.starts_with('#') && line.trim_start_matches('#').starts_with(' ') && !line.starts_with("# of ")
+    // Before a lowercase word, as in "# of files" or "# requests", the sign means "number".
+    let title = line.strip_prefix('#').and_then(|rest| rest.trim_start_matches('#').strip_prefix(' '));
+    title.is_some_and(|title| !title.starts_with(char::is_lowercase))
 }
 
 fn is_code_fence(line: &str) -> bool {

@@ -79,12 +79,13 @@ fn description_that_starts_with_a_heading_is_kept_whole() {
 fn number_signs_and_inline_code_do_not_end_a_description() {
     let description = description! {
         /// The total
-        /// # of files on disk
+        /// # of files, or
+        /// # blocks on disk
         /// #1, as
         /// ```ls``` lists them.
     };
 
-    assert_eq!(description, "The total # of files on disk #1, as ```ls``` lists them.");
+    assert_eq!(description, "The total # of files, or # blocks on disk #1, as ```ls``` lists them.");
 }
 
 #[test]

@@ -150,6 +150,21 @@ fn tokio_and_futures_without_send_work() {
     check_report(bare().provider(local), ALPHA, "");
 }
 
+/// A task may make 128 calls to `tokio` before it has to yield.
+#[test]
+fn values_function_can_poll_more_futures_than_a_task_may() {
+    let is_ready = |lock: &tokio::sync::Mutex<()>| {
+        let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
+        std::pin::pin!(lock.lock()).poll(&mut cx).is_ready()
+    };
+    let read = move || {
+        let lock = tokio::sync::Mutex::new(());
+        Ok(Alpha { count: if (0..200).all(|_| is_ready(&lock)) { 7 } else { 0 } })
+    };
+
+    check_report(bare().values(read), ALPHA, "");
+}
+
 #[test]
 fn values_function_can_block_on_an_async_lock() {
     let count = tokio::sync::RwLock::new(7);
