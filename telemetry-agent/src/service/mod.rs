@@ -118,7 +118,7 @@ fn run_like_process(
         variables.extend(configured.clone().into_iter().filter(|(name, _)| affects_consent(name)));
     }
 
-    run_again(&variables, &changes)
+    run_again(&with_own_lookalikes(command, variables), &changes)
 }
 
 /// Runs this command again with the variables that the stopped service would start with. Returns only if that fails.
@@ -135,7 +135,22 @@ fn run_like_next_start(command: &str, unit: &Unit, configured: &Variables) -> io
         output::warn(&[obstacle.to_string()]);
     }
 
-    run_again(configured, "")
+    run_again(&with_own_lookalikes(command, configured.clone()), "")
+}
+
+/// Passes a shell's variables such as `KURRENTDB_TELEMETRY=false` on to `send`, which must not ignore a "no". The other
+/// commands only describe the service.
+fn with_own_lookalikes(command: &str, mut variables: Variables) -> Variables {
+    if command != "send" {
+        return variables;
+    }
+
+    for (name, value) in env::vars_os() {
+        if let Some(name) = name.to_str().filter(|name| PRODUCT.is_opt_out_lookalike(name)) {
+            variables.entry(name.to_owned()).or_insert_with(|| value.to_string_lossy().into_owned());
+        }
+    }
+    variables
 }
 
 /// The options on the command line of the service, as variables.
