@@ -15,7 +15,7 @@ use crate::dashboard::query::totals::{Outliers, Summands};
 /// Fewer outliers than this are chance.
 const MIN_VICTIMS: u64 = 3;
 
-/// Values as high as those of victims must be this many times as frequent as they were in the whole fleet.
+/// Values as high as those of victims must be this many times as frequent as in each comparison group.
 const VICTIM_FREQUENCY: u64 = 3;
 
 /// The reports of some installations on one day.
@@ -47,23 +47,26 @@ pub(super) fn isolated_outliers(reports: &Reports<'_>) -> Bitmap {
     if outliers.cardinality() < MIN_VICTIMS { outliers } else { Bitmap::new() }
 }
 
-/// Returns whether a version caused the `outliers` among its reports. If some installations of the fleet have such a
-/// burst every day, it didn't.
-pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, week_ago: Option<&Reports<'_>>) -> bool {
+/// Returns whether a version caused the `outliers` among its reports, because such values are rare in all `baselines`.
+///
+/// The whole fleet a week before rules out daily bursts, and the other versions on the same day rule out an outage that
+/// hits only a few installations.
+pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, baselines: &[Subset<'_>]) -> bool {
     if outliers.cardinality() < MIN_VICTIMS {
         return false;
     }
-    let Some(week_ago) = week_ago else { return true };
 
     let with_outliers = buckets(version.reports).filter(|(_, bucket)| bucket.intersect(outliers));
     let Some(lowest) = with_outliers.map(|(index, _)| index).min() else { return false };
 
-    let as_high = buckets(week_ago).filter(|(index, _)| *index >= lowest);
-    let as_high: u64 = as_high.map(|(_, bucket)| bucket.and_cardinality(&week_ago.attributed)).sum();
+    baselines.iter().all(|baseline| {
+        let as_high = buckets(baseline.reports).filter(|(index, _)| *index >= lowest);
+        let as_high: u64 = as_high.map(|(_, bucket)| bucket.and_cardinality(baseline.installations)).sum();
 
-    // The two shares are cross-multiplied, because the earlier day can be empty.
-    outliers.cardinality() * week_ago.attributed.cardinality()
-        >= VICTIM_FREQUENCY * as_high * version.installations.cardinality()
+        // The two shares are cross-multiplied, because a baseline can be empty.
+        outliers.cardinality() * baseline.installations.cardinality()
+            >= VICTIM_FREQUENCY * as_high * version.installations.cardinality()
+    })
 }
 
 /// Returns the index and the installations of each of the counter's buckets.
