@@ -385,6 +385,7 @@ fn digit_groups_in_json_are_text() {
 #[test]
 fn digit_groups_do_not_make_an_identifying_column_a_count() {
     let same_length: Vec<_> = (0..30).map(|number| format!("923 609 {number:03}")).collect();
+    let short: Vec<_> = (0..30).map(|number| format!("3 2{number:02}")).collect();
     let any_length: Vec<_> = (0..60).map(|number| format!("{} 206", number + 1)).collect();
 
     for (name, values, expected) in [
@@ -392,6 +393,8 @@ fn digit_groups_do_not_make_an_identifying_column_a_count() {
         ("customer", &any_length, "ignored"),
         ("diskBytes", &same_length, "count"),
         ("books", &any_length, "count"),
+        ("files_per_user", &any_length, "count"),
+        ("errors", &short, "count"),
     ] {
         let proposal = propose_from(&[("reports", &table_of(name, values))], &["reports"]);
         assert_eq!(proposal.type_of(name), expected, "{name}");
@@ -409,13 +412,18 @@ fn a_column_with_ambiguous_commas_gets_a_note() {
 }
 
 #[test]
+fn one_ambiguous_value_does_not_turn_a_column_of_decimals_into_text() {
+    let proposal = propose_from(&[("reports", &table_of("latency_ms", &["220.2", "18.5", "1,206"]))], &["reports"]);
+
+    assert_eq!(proposal.type_of("latency_ms"), "number");
+}
+
+#[test]
 fn the_proposed_type_reads_every_grouped_value_of_a_column() {
     for (name, values, expected) in [
         ("uptimeSeconds", ["410", "86,410"], "count"),
         ("uptimeSeconds", ["410", "86 410"], "time span"),
         ("memory", ["512", "16 384,25"], "number"),
-        ("load", ["1,206.5", "1,206"], "label"),
-        ("growth", ["12%", "1,206%"], "label"),
     ] {
         let table = table_of(name, &values);
         let proposal = propose_from(&[("reports", &table)], &["reports"]);
