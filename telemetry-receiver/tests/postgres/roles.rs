@@ -60,6 +60,11 @@ fn the_owner_migrates_tables_that_the_role_can_only_use() {
     assert!(message.contains(command), "{message}");
     assert!(message.contains(grant), "{message}");
 
+    sql(r#"CREATE ROLE reader LOGIN; ALTER ROLE reader SET search_path = "Usage";
+        GRANT USAGE ON SCHEMA "Usage" TO reader; GRANT SELECT ON ALL TABLES IN SCHEMA "Usage" TO reader"#);
+    let message = receiver.fail(&["export", "--database", &owner_url.replace("user=test", "user=reader")]);
+    assert!(message.contains(r#"`GRANT SELECT ON ALL TABLES IN SCHEMA "Usage" TO reader`"#), "{message}");
+
     let mut as_owner = receiver.command(&["verify", "--database", &owner_url]);
     let output = as_owner.env("PGOPTIONS", r#"--search_path="Usage""#).output().unwrap();
     assert!(output.status.success(), "{output:?}");

@@ -7,7 +7,9 @@ use crate::store::database::statement::read_by_name;
 const FIND: &str = "SELECT quote_ident(name) AS name, has_tables, quote_ident(current_schema()) AS first_in_path,
         quote_ident(current_user) AS role, format('%I IN DATABASE %I', session_user, current_database()) AS login,
         (SELECT quote_ident(tableowner) FROM pg_tables WHERE schemaname = name AND tablename = 'setting'
-            AND has_tables AND NOT pg_has_role(tableowner, 'USAGE')) AS other_owner
+            AND has_tables AND NOT pg_has_role(tableowner, 'USAGE')) AS other_owner,
+        EXISTS (SELECT 1 FROM pg_class WHERE relnamespace = quote_ident(name)::regnamespace AND relname = 'setting'
+            AND has_table_privilege(oid, 'INSERT')) AS can_write
     FROM UNNEST(current_schemas(FALSE)) WITH ORDINALITY AS path (name, place),
         LATERAL (SELECT COUNT(*) >= 3 AS has_tables FROM pg_tables WHERE schemaname = name
             AND tablename IN ('_sqlx_migrations', 'setting', 'receipt', 'telemetry_report')) AS tables
@@ -24,9 +26,11 @@ pub(crate) struct Schema {
     login: String,
     /// The owner of the tables, unless the role has its privileges.
     other_owner: Option<String>,
+    /// Whether the role may write to the existing tables.
+    can_write: bool,
 }
 
-read_by_name!(Schema { name, has_tables, first_in_path, role, login, other_owner });
+read_by_name!(Schema { name, has_tables, first_in_path, role, login, other_owner, can_write });
 
 impl Schema {
     /// Finds the schema, and makes it the transaction's current one. `None` for SQLite, or if the search path is empty.
@@ -69,8 +73,10 @@ impl Schema {
         };
 
         // With its own search path, the owner might not find the tables, and would create new ones.
-        let verify = format!("PGOPTIONS='--search_path={name}' telemetry-receiver verify");
-        format!("run `{verify}` once as their owner, {owner}, and then `{}`", self.grant(Access::Write))
+        let search_path = name.replace(' ', "\\ ");
+        let verify = format!("PGOPTIONS='--search_path={search_path}' telemetry-receiver verify");
+        let grant = self.grant(if self.can_write { Access::Write } else { Access::Read });
+        format!("run `{verify}` once as their owner, {owner}, with that role's URL in --database, and then `{grant}`")
     }
 
     fn grant(&self, access: Access) -> String {
