@@ -97,7 +97,7 @@ fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
     assert!(!page.text().contains("Ever used"));
 
     let days = page.texts(".plot title");
-    assert_eq!(days[0], "14 Dec", "a day without reports is a gap, and no 0");
+    assert_eq!(days[0], "14 Dec No reports received", "a day without reports is a gap, and no 0");
     assert_eq!(days[1], "15 Dec Daily total: 848 Without 1 outlier: 147");
 }
 
