@@ -35,7 +35,7 @@ struct Cached {
 /// What an unfiltered table depends on, besides its counter and period.
 #[derive(Clone)]
 struct Source {
-    /// The [revision](crate::store::tables::sets) of the stored sets, which other processes increase, too.
+    /// The revision of the stored sets, which other processes increase, too.
     revision: u64,
     /// A reload creates another one, so it is compared by address.
     catalogue: Arc<Catalogue>,
