@@ -1,4 +1,4 @@
-//! Registered parts are found once, and listed with their crate.
+//! Registered providers and sinks are discovered once, and listed with their crate.
 
 #![allow(missing_docs, unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "tests")]
 
@@ -15,7 +15,7 @@ register_provider!(BetaProvider);
 register_sink!(LocalTranscript);
 register_sink!(RemoteTranscript);
 
-// The function may block on an async lock.
+// Also checks that a registered function may block on an async lock.
 register_values!(Delta, || Err(*tokio::sync::Mutex::new(CollectError::NotApplicable).blocking_lock()));
 
 /// A section that a function reads.

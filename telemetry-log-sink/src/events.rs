@@ -1,4 +1,4 @@
-//! Turns the events of telemetry into `tracing` events. The crate's documentation lists their fields.
+//! Converts each `LogEvent` into `tracing` events. The crate documentation lists their fields.
 
 use std::cell::Cell;
 use std::fmt;
@@ -10,12 +10,12 @@ use tracing::{Level, dispatcher, event, event_enabled};
 
 use crate::{FilterFix, ReportText, logger};
 
-/// Writes one `tracing` event, and returns whether a log took it.
+/// Emits one `tracing` event, and returns `true` if a subscriber or logger formatted it.
 ///
-/// This is a macro because `tracing` needs the level and the names of the fields at compile time. Subscribers may filter
-/// by these names, so the question whether the event is enabled includes them.
+/// This is a macro because `tracing` needs the level and field names at compile time. Subscribers can filter on field
+/// names, so the `event_enabled!` check includes them.
 ///
-/// An event that no subscriber takes must not be made: with its feature `log`, `tracing` would log it once more.
+/// Disabled events must not reach `event!`: with its `log` feature, `tracing` would log them a second time.
 macro_rules! emit {
     ($form:expr, $level:ident, $kind:literal, $text:expr $(, $field:ident = $value:expr)*) => {{
         let has_fields = $form != Some(ReportText::PlainText);
@@ -33,7 +33,7 @@ macro_rules! emit {
     }};
 }
 
-/// The message of an event, which notes whether a layer or a logger has formatted it.
+/// An event message that records whether a layer or logger has formatted it.
 ///
 /// An event can be enabled although nothing prints it: the layer that prints has a filter of its own, and another layer,
 /// such as `ErrorLayer`, has none. Likewise, `simplelog` enables every target, and filters only when it writes.
@@ -49,9 +49,9 @@ impl fmt::Display for Message<'_> {
     }
 }
 
-/// Writes an event, and returns whether a log took it.
+/// Emits an event, and returns `true` if it was logged.
 pub(crate) fn write(event: &LogEvent, form: Option<ReportText>) -> bool {
-    // The crate `log` has no fields.
+    // The `log` fallback doesn't support structured fields.
     let form = if has_subscriber() { form } else { Some(ReportText::PlainText) };
 
     match event {
@@ -66,9 +66,9 @@ pub(crate) fn write(event: &LogEvent, form: Option<ReportText>) -> bool {
     }
 }
 
-/// Whether the program has a log that would not take a report.
+/// Returns `true` if the installed subscriber or logger would filter out reports.
 ///
-/// A program without any log hides nothing: it may set one up after it has checked its telemetry.
+/// Returns `false` if there is neither, because a program may set up logging after calling `Builder::check`.
 pub(crate) fn are_reports_hidden() -> bool {
     if has_subscriber() {
         !event_enabled!(target: "telemetry", Level::INFO, message, kind)
@@ -77,7 +77,7 @@ pub(crate) fn are_reports_hidden() -> bool {
     }
 }
 
-/// Why no log takes an event.
+/// Explains why events aren't logged: either logging is off, or the filter hides them.
 pub(crate) fn why_hidden(fix: Option<FilterFix>) -> Line {
     if !has_subscriber() && !logger::is_installed() {
         return logger::NO_LOG.into();
@@ -100,7 +100,7 @@ fn write_notice(notice: &Notice, form: Option<ReportText>) -> bool {
         is_taken = emit!(form, WARN, "notice", whole_notice) || emit!(form, ERROR, "notice", whole_notice);
     }
 
-    // The list of sections and sinks is for debugging. The notice counts as taken without it.
+    // The list of sections and sinks is only debug output, so it doesn't affect the result.
     for part in notice.parts() {
         emit!(form, DEBUG, "notice", part);
     }
@@ -184,20 +184,19 @@ fn write_outcome(outcome: &Outcome, form: Option<ReportText>) -> bool {
     is_taken
 }
 
-/// Seconds since 1970, or `None` for earlier times.
 fn unix_seconds(time: SystemTime) -> Option<u64> {
     time.duration_since(SystemTime::UNIX_EPOCH).ok().map(|since| since.as_secs())
 }
 
-/// Returns `None` without items, so that the field is omitted.
+/// Joins the items with commas. Returns `None` if there are none, so that the field is omitted.
 fn comma_separated<T: fmt::Display>(items: impl IntoIterator<Item = T>) -> Option<String> {
     let items = items.into_iter().map(|item| item.to_string());
     items.reduce(|list, item| format!("{list}, {item}"))
 }
 
-/// A JSON object from paths to causes, or `None` if nothing is absent.
+/// Returns a JSON object that maps omitted paths to their causes, or `None` if nothing was omitted.
 ///
-/// Paths and causes are printable ASCII, for which Rust's escapes equal those of JSON. So this needs no JSON library.
+/// No JSON library is needed: paths and causes are printable ASCII, which `Debug` escapes the same way as JSON.
 fn absences_as_json(absences: &[Absence]) -> Option<String> {
     let members = absences.iter().map(|absence| format!("{:?}: {:?}", absence.path(), absence.cause().to_string()));
     comma_separated(members).map(|members| format!("{{{members}}}"))

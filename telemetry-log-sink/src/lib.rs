@@ -119,7 +119,7 @@ impl WriteErrors {
     }
 }
 
-/// The setting that tells operators how to change the log filter, in words that follow "Fix:". For the agent.
+/// Overrides the advice after "Fix:" in the message that the log filter hides reports. Used by the agent.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct FilterFix(pub &'static str);
@@ -146,7 +146,7 @@ impl LocalSink for LogSink {
     const IS_MAIN_LOG: bool = true;
 
     async fn deliver(&mut self, delivery: Delivery<Local>) -> Result<Receipt, DeliverError> {
-        // The host's own events pass through the same writer. Their errors say nothing about this event.
+        // Discard any stale error left by the host's own events, which go through the same writer.
         self.take_write_error();
 
         let is_taken = events::write(delivery.event(), self.report_text);
@@ -171,7 +171,7 @@ impl LogSink {
     }
 }
 
-/// The examples of the README compile.
+/// Compiles the README's examples as doctests.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -1,4 +1,4 @@
-//! The crate `log`, for programs without a `tracing` subscriber. It is used only with the feature `log`.
+//! Falls back to the `log` crate if there is no `tracing` subscriber. Requires the `log` feature.
 
 pub(crate) use backend::{NO_LOG, is_installed, takes, write};
 
@@ -13,15 +13,13 @@ mod backend {
     pub(crate) const NO_LOG: &str =
         "logging is turned off, or this program hasn't set up a `tracing` subscriber or a `log` logger";
 
-    /// The target of all events.
     const TARGET: &str = "telemetry";
 
-    /// Whether the program has a logger that logs anything.
+    /// Returns `true` if a logger is installed and not turned off.
     pub(crate) fn is_installed() -> bool {
         log::max_level() != LevelFilter::Off
     }
 
-    /// Whether the logger takes events of this level.
     pub(crate) fn takes(level: Level) -> bool {
         log::log_enabled!(target: TARGET, converted(level))
     }
@@ -43,7 +41,7 @@ mod backend {
     }
 }
 
-/// Without the feature `log`, only `tracing` subscribers log.
+/// No-op stubs for builds without the `log` feature.
 #[cfg(not(feature = "log"))]
 mod backend {
     use std::fmt;

@@ -1,4 +1,4 @@
-//! The fields of the events, which programs read.
+//! The structured fields of each `tracing` event.
 #![allow(missing_docs, clippy::unwrap_used, reason = "tests")]
 
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ use tracing_subscriber::filter::{LevelFilter, dynamic_filter_fn};
 use tracing_subscriber::fmt;
 use tracing_subscriber::prelude::*;
 
-/// The log of this process.
+/// The captured output of the global subscriber.
 static LOG: Mutex<Vec<u8>> = Mutex::new(Vec::new());
 
 struct Writer;
@@ -31,10 +31,9 @@ impl Write for Writer {
     }
 }
 
-/// The lowest level that the log has.
 static LEVEL: Mutex<LevelFilter> = Mutex::new(LevelFilter::TRACE);
 
-/// The fields and the level of each event that `write` logs. Only one test writes at a time.
+/// Runs `write` and returns the fields and level of each event it logs. A lock serializes concurrent tests.
 fn logged(write: impl FnOnce()) -> Vec<Value> {
     static TURN: Mutex<()> = Mutex::new(());
     static SUBSCRIBER: Once = Once::new();
@@ -58,7 +57,7 @@ fn logged(write: impl FnOnce()) -> Vec<Value> {
 
 const KEY: &str = "81e9ca2a-8acc-41ed-b9d0-65a652b36801";
 
-/// Logs some of the sample events.
+/// Logs the sample events in the given index range, and asserts their fields.
 #[track_caller]
 fn check(samples: std::ops::Range<usize>, expected: &[Value]) {
     let logged = logged(|| {
@@ -208,7 +207,7 @@ impl LocalSink for Hashing {
     }
 }
 
-/// Makes a report without one of its sections, for a receiver that answers `answer` first. Checks the fields of the outcome.
+/// Runs a report with one failing section and the given first response, and asserts the outcome event's fields.
 #[track_caller]
 fn check_outcome(answer: Result<Receipt, DeliverError>, mut expected: Value) {
     let transcript = Transcript::to(Destination::new("http", "localhost", 8080)).answering([answer]);

@@ -1,4 +1,4 @@
-//! A report is sent only if the log of the process has it whole.
+//! A report is sent only after it has been logged in full.
 #![allow(missing_docs, clippy::unwrap_used, reason = "tests")]
 
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ struct Things(
     BTreeMap<Identifier, Word>,
 );
 
-/// A log in memory. It is full when it contains a certain text.
+/// An in-memory log that simulates a full disk once it contains the text `full_from`.
 #[derive(Clone, Default)]
 struct Log {
     text: String,
@@ -37,7 +37,6 @@ struct Log {
     errors: WriteErrors,
 }
 
-/// The log of this process.
 static LOG: Mutex<Option<Log>> = Mutex::new(None);
 
 struct Writer;
@@ -71,15 +70,13 @@ fn host(transcript: &Transcript) -> Builder {
         .sink::<RemoteTranscript>()
 }
 
-/// What became of a report.
 struct Reported {
-    /// The text of the log.
     log: String,
-    /// The text that was sent, or else the outcome that says why none was.
+    /// The body that was sent, or the outcome message if nothing was sent.
     sent: Result<String, String>,
 }
 
-/// Makes a report, with a log that becomes full at this text.
+/// Runs one report. Log writes start failing once the log contains `full_from`.
 fn report(full_from: Option<&'static str>) -> Reported {
     let log = Log { full_from, ..Log::default() };
     *LOG.lock().unwrap() = Some(log.clone());
@@ -98,7 +95,7 @@ fn report(full_from: Option<&'static str>) -> Reported {
 
 #[test]
 fn a_report_is_only_sent_if_the_log_has_it_whole() {
-    // A process sets its subscriber once, so these steps are one test.
+    // The global subscriber can be set only once per process, so these steps share one test.
     assert_eq!(host(&Transcript::new()).check(), Ok(()), "a host can check before it sets up its log");
     let why = report(None).sent.unwrap_err();
     assert!(why.contains("this program hasn't set up a "), "{why}");
@@ -117,17 +114,17 @@ fn a_report_is_only_sent_if_the_log_has_it_whole() {
     assert_eq!(reports[0]["fields"]["report"], sent);
     assert!(sent.len() > 32 * 1024, "even a long report is logged whole");
 
-    // The disk fills up in the notice, and then in the report.
+    // The disk fills up while logging the notice (first case) or the report (second case).
     for full_from in ["Telemetry", "things"] {
         let why = report(Some(full_from)).sent.unwrap_err();
         assert!(why.ends_with("can't write to the log: no storage space"), "{full_from}: {why}");
     }
 
-    // If it fills up in the outcome, the report has already left.
+    // If the disk fills up while logging the outcome, the report has already been sent.
     assert!(report(Some("Telemetry report sent")).sent.is_ok());
 }
 
-/// Runs itself in another process, whose standard error it reads.
+/// Reruns itself in a child process to capture standard error.
 #[test]
 fn a_log_that_hides_reports_is_one_line_on_standard_error() {
     const CHILD: &str = "TELEMETRY_TEST_CHILD";

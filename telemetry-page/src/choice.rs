@@ -1,4 +1,4 @@
-//! Where the users' choice is stored, so that it holds after a restart.
+//! Persists the users' on/off choice across restarts.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::{fmt, fs};
 
 use telemetry_core::Consent;
 
-// The page recognizes these three by comparing them, to know that its own switch can change them.
+// The page compares the current consent with these three values to tell whether its buttons can change it.
 pub(crate) const OFF: Consent = Consent::opted_out("on the usage reports page");
 pub(crate) const UNDECIDED: Consent = Consent::unknown("since no choice has been made on the usage reports page yet");
 pub(crate) const UNREADABLE: Consent =
@@ -17,7 +17,7 @@ pub(crate) const UNREADABLE: Consent =
 #[derive(Clone, Debug)]
 pub struct StoredChoice {
     place: Place,
-    /// The consent before the first choice.
+    /// The consent that applies until a user makes a choice.
     initial: Consent,
 }
 
@@ -85,7 +85,7 @@ impl StoredChoice {
         Self { initial: UNDECIDED, ..self }
     }
 
-    /// The stored choice. One that can't be read keeps reports from being sent.
+    /// Reads the stored choice. If that fails, consent is unknown, so no reports are sent.
     pub(crate) fn consent(&self) -> Consent {
         let choice = match &self.place {
             Place::File(path) => read_file(path),
@@ -108,7 +108,7 @@ impl StoredChoice {
     }
 }
 
-/// Whether reports are on, or `None` before the first choice.
+/// Reads whether reports are on. Returns `None` if no choice has been saved yet.
 fn read_file(path: &Path) -> io::Result<Option<bool>> {
     match fs::read(path).as_deref().map(<[u8]>::trim_ascii) {
         Ok(b"on") => Ok(Some(true)),
@@ -119,7 +119,7 @@ fn read_file(path: &Path) -> io::Result<Option<bool>> {
 }
 
 fn write_file(path: &Path, text: &str) -> io::Result<()> {
-    // The choice is no secret, and the server's other programs may run as another user.
+    // The choice isn't secret, and the server's other programs may run as a different user.
     const READABLE_BY_ALL: u32 = 0o644;
 
     if let Some(directory) = path.parent() {

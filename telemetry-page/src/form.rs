@@ -1,15 +1,15 @@
-//! The forms of the page: what a user asks for, and whether the form really comes from the page.
+//! Form parsing and CSRF protection.
 
 use telemetry_core::Consent;
 
 use crate::choice::OFF;
 
-/// What a user asks for.
+/// The action that a submitted form requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Choice {
-    /// To switch reports on or off.
+    /// Turn reports on or off.
     Reports(Consent),
-    /// Not to show the identifiers of earlier reports any longer.
+    /// Stop showing the identifiers of earlier reports.
     RemoveIdentifiers,
 }
 
@@ -24,12 +24,12 @@ impl Choice {
     }
 }
 
-/// A random text in each form of the page. Another site can't read it, so a form with it comes from the page.
+/// The CSRF token in each of the page's forms. Other sites can't read it, so it proves where a form came from.
 #[derive(Clone, Debug)]
 pub(crate) struct Token(Option<String>);
 
 impl Token {
-    /// Without random numbers there is no token, and the headers decide.
+    /// Generates a token. If the system RNG fails, there is none, and the CSRF check relies on headers alone.
     pub(crate) fn random() -> Self {
         let mut bytes = [0; 16];
         if getrandom::fill(&mut bytes).is_err() {
@@ -42,25 +42,25 @@ impl Token {
         self.0.as_deref().unwrap_or_default()
     }
 
-    /// Whether another site made the browser send the form.
+    /// Returns `true` if the form was submitted from another site.
     ///
-    /// Browsers set the headers that this reads, and pages can't change them.
+    /// The headers checked here are set by the browser, so a page can't forge them.
     pub(crate) fn is_cross_site<'a>(&self, form: &str, header: impl Fn(&str) -> Option<&'a str>) -> bool {
-        // This header settles the question, but browsers send it only over HTTPS and to this machine.
+        // `Sec-Fetch-Site` is authoritative, but browsers send it only over HTTPS or to localhost.
         if let Some(site) = header("sec-fetch-site") {
             return !matches!(site, "same-origin" | "none");
         }
 
-        // The token comes before `Origin`, because `Host` can be that of a proxy, and some referrer policies make `Origin`
+        // Check the token before `Origin`: a proxy can rewrite `Host`, and some referrer policies set `Origin` to
         // `null`.
         if self.is_in(form) {
             return false;
         }
 
-        // A request without `Origin` comes from a program. Unlike a browser, that can't add a user's cookies.
+        // A request without `Origin` comes from a non-browser client, which can't attach a user's cookies.
         let Some(origin) = header("origin") else { return false };
 
-        // What remains is a form that the host has written itself, without our token.
+        // The host application's own forms lack our token, so fall back to comparing `Origin` with `Host`.
         match origin.split_once("://") {
             Some((_scheme, host)) => Some(host) != header("host"),
             None => true,

@@ -6,14 +6,12 @@ use std::time::SystemTime;
 
 use telemetry_core::{LogEvent, Outcome};
 
-/// How many outcomes are kept.
 const LENGTH: usize = 10;
 
-/// The last outcomes since the start. Clones share them.
+/// The most recent outcomes since startup. Clones share the same list.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History(Arc<Mutex<VecDeque<PastReport>>>);
 
-/// What became of a report, and when.
 #[derive(Clone, Debug)]
 pub(crate) struct PastReport {
     pub(crate) time: SystemTime,

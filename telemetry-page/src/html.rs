@@ -1,4 +1,4 @@
-//! The HTML of the page.
+//! Renders the settings page.
 
 use std::time::SystemTime;
 
@@ -12,11 +12,11 @@ use crate::choice::{OFF, UNDECIDED, UNREADABLE};
 use crate::history::PastReport;
 use crate::texts::{Deletion, Texts};
 
-/// Why there are reports but none is sent. Like all reasons, it is in English.
+/// Shown when reports are on but there is no endpoint. Like the other reasons, it can't be translated.
 const ONLY_LOGGED: &str = "They are only written to this server's log because no valid endpoint is configured.";
 const NOT_RUNNING: &str = "Telemetry isn't running on this server, so no reports are collected.";
 
-/// The result of a report that arrived.
+/// The status text for a delivered report.
 const SENT: &str = "sent";
 
 /// Everything that the page shows.
@@ -33,7 +33,7 @@ pub(crate) struct View<'a> {
     pub(crate) former_identifiers: Vec<Identifier>,
 }
 
-/// What the switch says, and what a user can do with it.
+/// The status text and buttons of the on/off form.
 struct Switch<'a> {
     headline: &'a str,
     details: String,
@@ -60,7 +60,7 @@ impl View<'_> {
             html lang=(texts.language) {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width";
-                // Without it, a server's own policy can hide from which site a form comes.
+                // Override the server's referrer policy, which could hide the `Origin` that the CSRF check needs.
                 meta name="referrer" content="same-origin";
                 title { (texts.title) }
                 style { (PreEscaped(self.style)) }
@@ -86,7 +86,7 @@ impl View<'_> {
         }
     }
 
-    /// What holds now, and the buttons that change it.
+    /// Renders the current consent state and the buttons that change it.
     fn switch(&self) -> Markup {
         let switch = self.state_of_switch();
         html! {
@@ -120,7 +120,7 @@ impl View<'_> {
             OFF => Switch { headline: &texts.off, details: texts.off_details.to_string(), buttons: &[On] },
             UNDECIDED => Switch { headline: &texts.undecided, details: String::new(), buttons: &[On, Off] },
             UNREADABLE => Switch { headline: &texts.off, details: texts.unreadable.to_string(), buttons: &[On, Off] },
-            // A variable or the host has decided, which the page can't overrule.
+            // The page can't override an environment variable or the host application, so it shows no buttons.
             other => {
                 let details = format!("{} {}", sentence(&other.to_string()), texts.fixed);
                 Switch { headline: &texts.off, details, buttons: &[] }
@@ -136,7 +136,7 @@ impl View<'_> {
         html! { button name="reports" value=(value) aria-describedby="state" { (text) } }
     }
 
-    /// How to have reports deleted that were sent before an opt-out.
+    /// Renders former identifiers, with instructions for having their reports deleted.
     fn earlier_reports(&self) -> Markup {
         html! {
             @if !self.former_identifiers.is_empty() {
@@ -156,12 +156,12 @@ impl View<'_> {
         self.preview.as_ref().map_or(self.status.consent(), Preview::consent)
     }
 
-    /// Whether a report could be sent, but has nowhere to go.
+    /// Returns `true` if no usable endpoint is configured.
     fn is_only_logged(&self) -> bool {
         self.preview.as_ref().is_ok_and(|preview| preview.destinations().is_empty())
     }
 
-    /// A sentence about the last report with a space after it, or nothing before the first report.
+    /// Returns a sentence about the last report with a trailing space, or an empty string if there is none.
     fn last_report(&self) -> String {
         let Some(report) = self.history.first() else { return String::new() };
         let last = &self.texts.last;
@@ -194,14 +194,14 @@ impl View<'_> {
                         (texts.report_not_sent)
                     }
                 }
-                // It scrolls, so the keyboard has to reach it.
+                // The block scrolls, so it must be keyboard-focusable.
                 pre tabindex="0" role="region" aria-label=(texts.report) { (preview.report().text()) }
                 (self.held_back(preview.report()))
             },
         }
     }
 
-    /// The fields that an upgrade added, which are not sent yet.
+    /// Renders the list of newly added fields that aren't sent yet.
     fn held_back(&self, report: &Report) -> Markup {
         let mut fields = Vec::new();
         for absence in report.absent() {
@@ -218,7 +218,7 @@ impl View<'_> {
         }
     }
 
-    /// The catalogue, with one part for each section.
+    /// Renders the catalogue, with one collapsible block per section.
     fn fields(&self) -> Markup {
         let fields: Vec<_> = self.catalogue.fields().collect();
         let sections = fields.chunk_by(|one, next| one.section_meaning == next.section_meaning);
@@ -261,14 +261,13 @@ impl View<'_> {
     }
 }
 
-/// The reason that most fields of a section have.
 fn usual_reason(section: &[CatalogueField]) -> Option<&'static str> {
     let uses = |reason: &&str| section.iter().filter(|field| field.reason == Some(*reason)).count();
-    // Among equals, `max_by_key` takes the last. Reversing makes that the reason of the first field.
+    // `max_by_key` returns the last maximum, so reverse the order to break ties in favour of the first field.
     section.iter().filter_map(|field| field.reason).rev().max_by_key(uses)
 }
 
-/// What became of a report, in a few words.
+/// Summarizes an outcome in a few words, such as "sent on the second attempt".
 fn result(outcome: &Outcome) -> String {
     match outcome.status() {
         DeliveryStatus::Sent(results) => {
@@ -288,7 +287,7 @@ fn result(outcome: &Outcome) -> String {
     }
 }
 
-/// With a capital letter and a full stop.
+/// Capitalizes `text` and ends it with a full stop.
 fn sentence(text: &str) -> String {
     let mut characters = text.trim_end_matches('.').chars();
     let first = characters.next().map(char::to_uppercase);

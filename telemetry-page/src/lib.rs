@@ -62,7 +62,7 @@ pub struct Page {
     deletion: Deletion,
     style: Cow<'static, str>,
     token: Token,
-    /// Whoever stores a choice holds this lock.
+    /// Serializes concurrent consent changes.
     switching: Mutex<()>,
 }
 
@@ -176,7 +176,7 @@ impl Page {
     ) -> Response {
         match method {
             "GET" | "HEAD" => {
-                // The wait ends, because each provider has a deadline.
+                // No timeout is needed, because each provider has a deadline.
                 let preview = self.telemetry.preview().wait(Duration::MAX).unwrap_or(Err(PreviewError::Stopped));
                 Response::page(self.html_with(preview))
             }
@@ -214,14 +214,14 @@ impl Page {
         Ok(())
     }
 
-    /// If the choice can't be stored, reports go off all the same, but never on.
+    /// Saves and applies a consent change. If saving fails, an opt-out still takes effect, but an opt-in doesn't.
     fn switch(&self, consent: Consent) -> io::Result<()> {
-        // Storing can be slow, and switching off must not wait for it.
+        // Apply an opt-out immediately, because saving can be slow.
         if !consent.is_granted() {
             self.telemetry.set_consent(consent);
         }
 
-        // Of two choices at once, the one that is stored last has to hold. So "off" is set here again.
+        // The last write must win if two changes race, so an opt-out is applied again under the lock.
         let _turn = self.switching.lock().unwrap_or_else(PoisonError::into_inner);
         let stored = self.choice.store(consent);
         if stored.is_ok() || !consent.is_granted() {
@@ -253,7 +253,7 @@ impl Page {
     }
 }
 
-/// The examples of the README compile.
+/// Compiles the README's examples as doctests.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

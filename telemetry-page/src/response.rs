@@ -29,7 +29,7 @@ type Header = (&'static str, &'static str);
 const HTML: Header = HEADERS[0];
 const PLAIN_TEXT: Header = ("content-type", "text/plain; charset=utf-8");
 
-/// Without this policy, a browser may hide from which site a form comes. The page repeats it in a `meta` element.
+/// Keeps browsers from hiding a form's `Origin`, which the CSRF check needs. The page repeats it in a `meta` element.
 const REFERRER_POLICY: Header = ("referrer-policy", "same-origin");
 
 impl Response {
@@ -37,7 +37,7 @@ impl Response {
         Self::new(200, HTML, REFERRER_POLICY, html)
     }
 
-    /// Leads back to the page after a choice. The URL is relative, because a proxy may have added a part to the path.
+    /// Redirects to the page after a form submission. The URL is relative, because a proxy may add a path prefix.
     pub(crate) fn back_to_page() -> Self {
         Self::new(303, PLAIN_TEXT, ("location", "?"), String::new())
     }

@@ -1,4 +1,4 @@
-//! The texts of the page.
+//! The page's translatable text.
 
 use std::borrow::Cow;
 use std::time::SystemTime;
@@ -95,12 +95,12 @@ impl Texts {
     }
 }
 
-/// The texts beside the identifiers of earlier reports.
+/// The text shown next to the identifiers of earlier reports.
 #[derive(Clone, Debug)]
 pub(crate) struct Deletion {
-    /// How users have these reports deleted.
+    /// Instructions for having those reports deleted.
     pub(crate) explanation: Cow<'static, str>,
-    /// On the button that removes the identifiers from the page.
+    /// The label of the button that removes the identifiers from the page.
     pub(crate) button: Cow<'static, str>,
 }
 
@@ -116,12 +116,12 @@ impl Deletion {
     }
 }
 
-/// A product can have no company.
+/// Returns the company name, or a generic fallback if the product has none.
 fn company(product: &Product) -> &'static str {
     if product.company.is_empty() { "its developers" } else { product.company }
 }
 
-/// Such as `today at 14:02 UTC`, or `17 December, 14:02 UTC`.
+/// Formats a time as `today at 14:02 UTC` or `17 December, 14:02 UTC`.
 fn in_utc(time: SystemTime) -> String {
     relative(time.try_into().unwrap_or(Timestamp::MAX), Timestamp::now())
 }

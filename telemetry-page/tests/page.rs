@@ -1,4 +1,4 @@
-//! The page and its switch, with running telemetry.
+//! Tests the settings page against a running telemetry instance.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::sync::{Arc, Barrier, Mutex};
@@ -54,7 +54,7 @@ fn choose(page: &Page, form: &str, (name, value): (&str, &'static str)) -> Resul
     page.choose(form, |asked| (asked == name).then_some(value))
 }
 
-/// Compares the headline of the switch and its buttons.
+/// Asserts the headline and buttons of the on/off form.
 #[track_caller]
 fn assert_switch(page: &Page, headline: &str, buttons: &[&str]) {
     let html = html(page);
@@ -139,7 +139,7 @@ fn of_two_choices_at_once_the_one_that_is_stored_last_holds() {
         move |is_on| {
             *stored.lock().unwrap() = Some(is_on);
             if is_on {
-                // The test waits here twice: until this write has begun, and to let it end.
+                // The first wait tells the test that this write has started. The second blocks until it is released.
                 storing_on.wait();
                 storing_on.wait();
             }
@@ -153,7 +153,7 @@ fn of_two_choices_at_once_the_one_that_is_stored_last_holds() {
         scope.spawn(|| choose(&page, "reports=on", OWN_SITE).unwrap());
         storing_on.wait();
 
-        // "Off" takes effect without waiting for the other choice.
+        // The opt-out takes effect while the opt-in is still being saved.
         scope.spawn(|| choose(&page, "reports=off", OWN_SITE).unwrap());
         while is_on() {
             thread::yield_now();
@@ -344,8 +344,8 @@ fn the_page_shows_the_exact_report_and_every_field() {
     assert!(!html.contains("style="), "{html}");
 }
 
-/// The page under a path of a server that hides referrers. A proxy replaces `Host`, and the browser sends no `Sec-Fetch-Site`, as over
-/// plain HTTP.
+/// Serves the page in the worst case for the CSRF check: the server sets `no-referrer`, a proxy rewrites `Host`, and
+/// `Sec-Fetch-Site` is missing, as it is over plain HTTP.
 fn router(page: Page) -> Router {
     let respond = async |State(page): State<Arc<Page>>, method: Method, headers: HeaderMap, form: String| {
         let header = |name: &str| match name {

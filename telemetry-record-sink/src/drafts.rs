@@ -1,4 +1,4 @@
-//! What the line of each event contains. The crate's documentation lists the keys.
+//! Converts events into history lines. The crate documentation lists the keys.
 
 use std::time::SystemTime;
 
@@ -7,7 +7,7 @@ use telemetry_core::{Attempt, DeliveryResult, Destination, Disposition, LogEvent
 
 use crate::line::{Draft, LineKind, Sha256};
 
-/// The line for an event; `None` for events without a line. Failed attempts are part of the outcome's line.
+/// Builds the line for an event, or `None` if it isn't recorded. Failed attempts go into the outcome's line.
 pub(crate) fn draft(event: &LogEvent, attempts: &[Attempt], now: SystemTime) -> Option<Draft> {
     match event {
         LogEvent::Notice(notice) => Some(Draft::new(LineKind::Notice, now).with("text", notice.to_string())),
@@ -45,7 +45,7 @@ fn draft_outcome(outcome: &Outcome, attempts: &[Attempt], now: SystemTime) -> Dr
         .with("notSent", status.not_sent().map(ToString::to_string))
 }
 
-/// One destination with its attempts and their results.
+/// Returns the JSON for one destination, with its attempts and final result.
 fn describe(delivery: &DeliveryResult, failed_attempts: &[Attempt]) -> Value {
     let (result_key, result) = match delivery.result() {
         Ok(receipt) => ("answer", receipt.to_string()),
@@ -55,7 +55,7 @@ fn describe(delivery: &DeliveryResult, failed_attempts: &[Attempt]) -> Value {
     let earlier = failed_attempts.iter().filter(|attempt| attempt.destination() == delivery.destination());
     let mut attempts: Vec<_> = earlier.map(describe_attempt).collect();
 
-    // The last attempt has no event of its own, unless the delivery was interrupted while it waited for another one.
+    // Only attempts that will be retried have an event. Add the final one, unless the retry wait was interrupted.
     if (attempts.len() as u64) < u64::from(delivery.attempts()) {
         attempts.push(json!({ "number": delivery.attempts(), result_key: result }));
     }

@@ -66,7 +66,7 @@ use writer::Writer;
 /// The directory is created if it doesn't exist. Several processes can write to it concurrently.
 #[derive(Clone, Debug)]
 pub struct RecordDirectory {
-    /// Locked during a write. Clones share it, so that a write that hangs is noticed by the next report.
+    /// Locked during a write, and shared between clones so that the next report can detect a hung write.
     writer: Arc<Mutex<Writer>>,
     path: PathBuf,
 }
@@ -83,7 +83,7 @@ impl RecordDirectory {
     /// Creates the setting for the directory at `path`, which should contain nothing else.
     #[must_use]
     pub fn new(path: impl Into<PathBuf>) -> Self {
-        // Remove a trailing slash, because it would follow a link.
+        // Strip any trailing slash, which would make the OS follow a symlink despite `O_NOFOLLOW`.
         let path: PathBuf = path.into().components().collect();
         Self { writer: Arc::new(Mutex::new(Writer::at(path.clone()))), path }
     }
@@ -106,7 +106,7 @@ impl RecordDirectory {
         self.writer()?.check_files()
     }
 
-    /// The writer, except if an earlier line still waits for the disk.
+    /// Locks the writer, or fails if an earlier write is still blocked on the disk.
     fn writer(&self) -> Result<MutexGuard<'_, Writer>, RecordError> {
         match self.writer.try_lock() {
             Ok(writer) => Ok(writer),
@@ -162,7 +162,7 @@ impl LocalSink for RecordSink {
     }
 }
 
-/// The examples of the README compile.
+/// Compiles the README's examples as doctests.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -1,4 +1,4 @@
-//! One line of the record: a JSON object that ends with the hash of the previous line and its own hash, the seal.
+//! One line of the history: a JSON object that ends with the previous line's hash and its own hash, the seal.
 //!
 //! ```text
 //! {"time":"2026-11-28T12:00:00Z","kind":"notice","text":"…","previous":"9f86…","seal":"2c26…"}
@@ -33,15 +33,12 @@ pub enum LineKind {
     Outcome,
 }
 
-/// A line without its hashes.
+/// A line under construction, before its hashes are appended.
 #[derive(Clone, Debug)]
 pub(crate) struct Draft(String);
 
-/// The text before the previous line's hash.
 const PREVIOUS: &str = ",\"previous\":\"";
-/// The text before the line's own hash.
 const SEAL: &str = ",\"seal\":\"";
-/// The text after it.
 const END: &str = "\"}";
 
 impl Draft {
@@ -54,14 +51,14 @@ impl Draft {
         self
     }
 
-    /// The complete line, without a line feed.
+    /// Appends both hashes and returns the finished line, without a newline.
     pub(crate) fn seal(&self, previous: Sha256) -> String {
         let sealed = format!("{}{PREVIOUS}{previous}\"", self.0);
         let seal = Sha256::of(sealed.as_bytes());
         sealed + SEAL + &seal.to_string() + END
     }
 
-    /// The length of the complete line, with its line feed.
+    /// Returns the length of the finished line in bytes, including its newline.
     pub(crate) fn length(&self) -> u64 {
         let previous = PREVIOUS.len() + Sha256::DIGITS + "\"".len();
         let seal = SEAL.len() + Sha256::DIGITS + END.len();
@@ -90,27 +87,27 @@ impl LineKind {
     }
 }
 
-/// The previous line's hash, if this line is complete and unchanged.
+/// Extracts the previous line's hash. Returns `None` if this line is truncated or modified.
 pub(crate) fn previous(line: &[u8]) -> Option<Sha256> {
     let (sealed, seal) = split_hash(line.strip_suffix(END.as_bytes())?)?;
     let sealed = sealed.strip_suffix(SEAL.as_bytes())?;
     let (before, previous) = split_hash(sealed.strip_suffix(b"\"")?)?;
 
-    // This compares texts, because a changed seal can have the same value in capital letters.
+    // Compare as strings, because parsing the seal would miss a hex digit that was changed to upper case.
     let is_unchanged = before.ends_with(PREVIOUS.as_bytes()) && Sha256::of(sealed).to_string() == seal;
     if is_unchanged { previous.parse().ok() } else { None }
 }
 
-/// The time as text. Times out of range become the first or last valid second.
+/// Formats a time as RFC 3339, clamped to the supported range.
 pub(crate) fn date_time(time: SystemTime) -> String {
-    // 9999-12-30T22:00:00Z, the last time that readers with `jiff` can parse.
+    // 9999-12-30T22:00:00Z, the latest timestamp that `jiff` can parse.
     const LATEST: Duration = Duration::from_secs(253_402_207_200);
 
     let time = time.clamp(SystemTime::UNIX_EPOCH, SystemTime::UNIX_EPOCH + LATEST);
     humantime::format_rfc3339_seconds(time).to_string()
 }
 
-/// Splits off the digits of the hash at the end.
+/// Splits the trailing hex-encoded hash off `text`.
 fn split_hash(text: &[u8]) -> Option<(&[u8], &str)> {
     let (before, digits) = text.split_at_checked(text.len().checked_sub(Sha256::DIGITS)?)?;
     Some((before, std::str::from_utf8(digits).ok()?))
@@ -138,10 +135,9 @@ impl Sha256 {
         self.0
     }
 
-    /// The previous hash in the first line of a chain.
+    /// The all-zero hash that the first line of a chain uses as `previous`.
     pub(crate) const NONE: Self = Self([0; 32]);
 
-    /// The number of hexadecimal digits.
     pub(crate) const DIGITS: usize = 64;
 }
 

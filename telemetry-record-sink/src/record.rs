@@ -1,4 +1,4 @@
-//! Reads a record, from the oldest file to the newest.
+//! Reads the report history, from the oldest file to the newest.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek};
@@ -16,16 +16,15 @@ pub struct Record {
     pub(crate) lines: Vec<RecordedLine>,
 }
 
-/// One line of a file.
 #[derive(Clone, Debug)]
 pub(crate) struct RecordedLine {
-    /// Which of several records it is from.
+    /// The index of the line's history, when [`Record::open_all`] merges several.
     pub(crate) record: usize,
     pub(crate) file: String,
-    /// The line number, from 1.
+    /// The 1-based line number.
     pub(crate) number: usize,
     pub(crate) bytes: Vec<u8>,
-    /// Whether it ends with a line feed.
+    /// Whether the line ends with a newline.
     pub(crate) is_whole: bool,
     pub(crate) hash: Sha256,
 }
@@ -49,8 +48,8 @@ impl Record {
         let mut timed_lines = Vec::new();
 
         for (record, directory) in directories.iter().enumerate() {
-            // Lines are sorted by the latest time so far, and not by their own. So those of one record stay in their order,
-            // also if one is damaged or the clock was set back.
+            // Sort by the running maximum timestamp, so that each history keeps its order even if a line is damaged or
+            // the clock was set back.
             let mut latest = String::new();
             for line in read_record(directory)? {
                 if let Some(event) = RecordedEvent::new(&line) {
@@ -149,7 +148,7 @@ impl<'a> RecordedEvent<'a> {
             return Some(consent);
         }
 
-        // Older lines lack the field. A report with a destination must have had consent; for others there is no telling.
+        // Older lines lack the field. A destination implies consent; without one, consent is unknown.
         let destinations = self.fields.get("destinations")?.as_array()?;
         if destinations.is_empty() { None } else { Some(true) }
     }
@@ -234,10 +233,10 @@ pub enum RecordError {
     },
 }
 
-/// Older releases refuse files with a higher version. Files without a version have version 1.
+/// The file format version. Readers reject higher versions, and treat a missing one as 1.
 pub(crate) const FORMAT: u32 = 1;
 
-/// More bytes than the first line of a file needs.
+/// A generous upper bound on the length of a file's first line, in bytes.
 const MAX_FIRST_LINE_SIZE: u64 = 4096;
 
 /// Fails if a newer release wrote a file that this release can't read.
@@ -254,7 +253,7 @@ pub(crate) fn check_format(directory: &Directory, path: &Path) -> Result<(), Rec
     Ok(())
 }
 
-/// The format that the first line of a file names. A damaged line names none: that is for verification to report.
+/// Reads the format version from a file's first line. Defaults to 1 for a damaged line, which `verify` will report.
 fn format_of(file: File) -> u64 {
     let mut first_line = Vec::new();
     let _ = BufReader::new(file.take(MAX_FIRST_LINE_SIZE)).read_until(b'\n', &mut first_line);
@@ -263,7 +262,6 @@ fn format_of(file: File) -> u64 {
     fields["format"].as_u64().unwrap_or(1)
 }
 
-/// The lines of the record in a directory.
 fn read_record(directory: &Path) -> Result<Vec<RecordedLine>, RecordError> {
     let unreadable = |cause| RecordError::Read { path: directory.to_owned(), cause };
     let opened = Directory::open(directory).map_err(|cause| match cause.kind() {
@@ -276,7 +274,7 @@ fn read_record(directory: &Path) -> Result<Vec<RecordedLine>, RecordError> {
     read_lines(&opened, &names).map_err(unreadable)
 }
 
-/// The lines of these files. Ignores a file that a writer has deleted in the meantime.
+/// Reads the lines of the given files, skipping any file that a writer has deleted in the meantime.
 fn read_lines(directory: &Directory, names: &[FileName]) -> io::Result<Vec<RecordedLine>> {
     let mut lines = Vec::new();
     for name in names {
@@ -289,13 +287,12 @@ fn read_lines(directory: &Directory, names: &[FileName]) -> io::Result<Vec<Recor
     Ok(lines)
 }
 
-/// The maximum size of all files together.
 pub(crate) const TOTAL_LIMIT: u64 = 4 * 1024 * 1024;
 
-/// The maximum size to read. No record creates a larger file.
+/// The read limit for one file. The writer never creates a file this large.
 const MAX_SIZE: u64 = 4 * TOTAL_LIMIT;
 
-/// The whole file.
+/// Reads the whole file from the start. Fails if it exceeds the read limit.
 pub(crate) fn read(mut file: &File) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.rewind()?;
@@ -308,7 +305,7 @@ pub(crate) fn read(mut file: &File) -> io::Result<Vec<u8>> {
 }
 
 impl RecordedLine {
-    /// The lines of a file with this content.
+    /// Splits a file's contents into numbered lines.
     pub(crate) fn split(file: &str, bytes: &[u8]) -> impl Iterator<Item = Self> {
         let lines = bytes.split_inclusive(|byte| *byte == b'\n').enumerate();
         lines.map(|(index, line)| Self::new(file.to_owned(), index + 1, line))

@@ -1,4 +1,4 @@
-//! Writes records at different times and reads them back.
+//! Writes report histories with simulated timestamps and reads them back.
 
 mod bounds;
 mod damage;
@@ -19,12 +19,12 @@ use crate::{Record, RecordDirectory, RecordError, RecordSink, Sha256};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Midnight of 2026-01-01.
+/// 2026-01-01T00:00:00Z, as time since the Unix epoch.
 const START: Duration = Duration::from_secs(1_767_225_600);
 
 const NO_DAMAGE: [&str; 0] = [];
 
-/// A directory with the writer of its record.
+/// A report history in a temporary directory.
 struct Fixture {
     temp: TempDir,
     writer: Writer,
@@ -32,13 +32,13 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Self {
-        // Use memory instead of a disk, because there are thousands of lines.
+        // Prefer tmpfs, because the tests write and sync thousands of lines.
         let temp = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
         let writer = Writer::at(temp.path().join("record"));
         Self { temp, writer }
     }
 
-    /// A record with one report of this size per day.
+    /// Creates a history with one report of `size` bytes per day.
     fn with_days(days: u32, size: usize) -> Self {
         let mut fixture = Self::new();
         for day in 0..days {
@@ -51,7 +51,7 @@ impl Fixture {
         self.temp.path().join("record")
     }
 
-    /// Records a report this many days after the start.
+    /// Records a report dated `day` days after [`START`].
     fn report(&mut self, day: u32, size: usize) -> Result<Sha256, RecordError> {
         self.report_at(SystemTime::UNIX_EPOCH + START + DAY * day, size)
     }
@@ -64,20 +64,18 @@ impl Fixture {
         Record::open(&self.directory()).unwrap()
     }
 
-    /// The damaged lines as text.
     fn damages(&self) -> Vec<String> {
         damages(&self.record())
     }
 
-    /// The kinds of all lines.
     fn kinds(&self) -> Vec<&'static str> {
         kinds(&self.record())
     }
 
-    /// The files with their content, oldest first.
+    /// Returns the path and contents of each history file, sorted by name.
     fn files(&self) -> Vec<(PathBuf, Vec<u8>)> {
         let entries = fs::read_dir(self.directory()).unwrap().map(|entry| entry.unwrap().path());
-        // The lock file has no extension.
+        // Skip the lock file, which has no extension.
         let mut files: Vec<_> = entries.filter(|path| path.extension().is_some()).collect();
         files.sort();
 

@@ -1,4 +1,4 @@
-//! Verifies a record: every line is complete, unchanged and in its place.
+//! Verifies the hash chain: every line must be complete, unmodified and in order.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt;
@@ -49,7 +49,7 @@ impl Record {
     #[must_use]
     pub fn verify(&self) -> Vec<Damage> {
         let hashes: HashSet<_> = self.lines.iter().map(|line| line.hash).collect();
-        // Each of several records has its own chain.
+        // Merged histories have separate hash chains, so track the previous line for each.
         let mut before_by_record = HashMap::new();
         let mut damages = Vec::new();
 
@@ -78,16 +78,16 @@ impl Record {
     }
 }
 
-/// The line before the current one, in the same record.
+/// The previous line in the same history.
 enum Before {
     Nothing,
     Line(Sha256),
-    /// Already reported, so the next line is not compared with it.
+    /// The line was already reported as damaged, so the next line isn't checked against it.
     Damaged,
 }
 
 impl Before {
-    /// What is wrong with the line that follows. `hashes` are those of all lines.
+    /// Checks `line` against its predecessor, `self`. `hashes` contains the hash of every line.
     fn damage(&self, line: &RecordedLine, hashes: &HashSet<Sha256>) -> Option<DamageKind> {
         if !line.is_whole {
             return Some(DamageKind::Torn);

@@ -1,4 +1,4 @@
-//! Writes a record one line at a time, also with several processes.
+//! Appends lines to the report history. Several processes can write concurrently.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -8,13 +8,12 @@ use crate::directory::{Directory, FileName};
 use crate::line::{Draft, LineKind, Sha256};
 use crate::record::{FORMAT, RecordError, TOTAL_LIMIT, check_format, read};
 
-/// Keeps no state between lines, so that an operator can delete the record and other processes can write to it.
+/// The history writer. It is stateless, so an operator can delete the history and other processes can append to it.
 #[derive(Debug)]
 pub(crate) struct Writer {
     path: PathBuf,
 }
 
-/// The file that a process locks while it writes.
 const LOCK: &str = "lock";
 
 impl Writer {
@@ -27,24 +26,24 @@ impl Writer {
         Directory::make(&self.path).map_err(|cause| self.failed(cause))
     }
 
-    /// Checks whether this release can continue the record. Changes nothing.
+    /// Checks that this release supports the existing history's format, without modifying anything.
     pub(crate) fn check(&self) -> Result<(), RecordError> {
         match Directory::open(&self.path) {
             Ok(directory) => check_format(&directory, &self.path),
-            // Without a record there is no format to refuse. Other causes show when a line is written.
+            // A missing history has no format to reject. Any other error will surface on the next write.
             Err(_) => Ok(()),
         }
     }
 
-    /// Checks whether a line could be appended now. Changes nothing.
+    /// Checks the format and that the directory is writable, without modifying anything.
     pub(crate) fn check_access(&self) -> Result<(), RecordError> {
         self.check()?;
         Directory::check_access(&self.path).map_err(|cause| self.failed(cause))
     }
 
-    /// Checks whether the files that the next line needs can be written, if they exist. Changes nothing.
+    /// Checks that the lock file and the newest history file are writable if they exist, without modifying them.
     pub(crate) fn check_files(&self) -> Result<(), RecordError> {
-        // `check_access` explains a directory that can't be opened.
+        // If the directory can't be opened, `check_access` reports the error.
         let Ok(directory) = Directory::open(&self.path) else { return Ok(()) };
         directory.check_append(LOCK).map_err(|cause| self.failed(cause))?;
 
@@ -69,7 +68,7 @@ impl Writer {
     }
 }
 
-/// Appends a line, syncs it to disk and returns its hash.
+/// Implements [`Writer::append`]. The caller must hold the lock.
 fn append(directory: &Directory, draft: &Draft, now: SystemTime) -> io::Result<Sha256> {
     let end = RecordEnd::find(directory)?;
     let target = end.target(now, draft.length());
@@ -85,28 +84,28 @@ fn append(directory: &Directory, draft: &Draft, now: SystemTime) -> io::Result<S
     }
     let hash = lines.add(draft);
 
-    // Pruning comes first, so that the record never exceeds its limit, not even for a moment.
+    // Prune before writing, so that the history never exceeds its size limit, even briefly.
     prune(directory, &target.name, target.length + lines.text.len() as u64)?;
     write(directory, &target, &lines.text)?;
     Ok(hash)
 }
 
-/// The end of a record.
+/// The tail of the history, where the next line is appended.
 #[derive(Default)]
 struct RecordEnd {
-    /// The hash of the last line; `None` if there is no record.
+    /// The hash of the last line, or `None` if the history is empty.
     head: Option<Sha256>,
-    /// The newest file; `None` if there is no record.
+    /// The newest file, if any.
     newest: Option<Target>,
-    /// A truncated line, which is removed from the file.
+    /// The partial line that was removed from the newest file. Empty if there was none.
     truncated: Vec<u8>,
 }
 
-/// A file that can take the next line.
+/// A file to append to.
 #[derive(Clone)]
 struct Target {
     name: FileName,
-    /// The bytes of its complete lines.
+    /// The file's length in bytes, excluding any partial line.
     length: u64,
 }
 
@@ -116,14 +115,14 @@ impl Target {
     }
 }
 
-/// The lines to write at once.
+/// A batch of hash-chained lines for a single write.
 struct Lines {
     head: Option<Sha256>,
     text: String,
 }
 
 impl RecordEnd {
-    /// Finds the end of the record, and cuts a truncated line off its newest file.
+    /// Finds the end of the history, and removes any partial line from the newest file.
     fn find(directory: &Directory) -> io::Result<Self> {
         let names = directory.names()?;
         let Some((newest, older)) = names.split_last() else { return Ok(Self::default()) };
@@ -148,7 +147,7 @@ impl RecordEnd {
     fn target(&self, now: SystemTime, line_length: u64) -> Target {
         let first_of_month = FileName::first_at(now);
 
-        // After the clock was set back, the newest file is of a later month. It stays in use, so that names keep their order.
+        // If the clock was set back, keep using the newest file despite its later month, so that names stay in order.
         let Some(newest) = self.newest.as_ref().filter(|newest| !newest.name.is_of_month_before(&first_of_month))
         else {
             return Target { name: first_of_month, length: 0 };
@@ -159,7 +158,7 @@ impl RecordEnd {
     }
 }
 
-/// The hash of the last line in these files. The newest one can be empty after a failed write.
+/// Returns the hash of the last complete line in these files. Skips empty files, which a failed write can leave.
 fn last_hash_of(directory: &Directory, names: &[FileName]) -> io::Result<Option<Sha256>> {
     for name in names.iter().rev() {
         let bytes = read(&directory.read(name)?)?;
@@ -179,7 +178,7 @@ fn split_truncated(bytes: &[u8]) -> (&[u8], &[u8]) {
     bytes.split_at(bytes.len() - length)
 }
 
-/// The hash of the last of these complete lines.
+/// Returns the hash of the last line. `lines` must end with a newline.
 fn last_hash(lines: &[u8]) -> Option<Sha256> {
     lines.strip_suffix(b"\n")?.rsplit(|byte| *byte == b'\n').next().map(Sha256::of)
 }
@@ -196,7 +195,7 @@ impl Lines {
     }
 }
 
-/// Appends to a file. Removes a partial write.
+/// Appends `text` and syncs the file. Rolls back a partial write on error.
 fn write(directory: &Directory, target: &Target, text: &str) -> io::Result<()> {
     let mut file = directory.append(&target.name.to_string())?;
 
@@ -213,19 +212,19 @@ fn write(directory: &Directory, target: &Target, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// The number of months with reports to keep, including the current one. This does not depend on the clock, so a start
-/// with a wrong clock does not delete the record.
+/// The number of months with reports to keep, including the current one. Months are counted from file names rather than
+/// the current time, so that a wrong clock can't delete the history.
 const MAX_MONTHS: usize = 13;
 
-/// A month continues in a new file after this size, so that pruning does not delete a whole month.
+/// The size at which a file is rotated, so that pruning doesn't delete a whole month at once.
 pub(crate) const FILE_LIMIT: u64 = TOTAL_LIMIT / 4;
 
-/// Deletes the oldest files, so that the record keeps its limits when `target` has grown to `target_size` bytes.
+/// Deletes the oldest files, so that the history stays within its limits once `target` grows to `target_size` bytes.
 fn prune(directory: &Directory, target: &FileName, target_size: u64) -> io::Result<()> {
     let mut others = directory.names()?;
     others.retain(|name| name != target);
 
-    // Both sums only grow on the way from the newest file to the oldest. So once a file is deleted, all older ones are.
+    // Walk from newest to oldest. Both totals only grow, so once a file is deleted, all older ones are too.
     let mut bytes = target_size;
     let mut months = 1;
     let mut newer = target;

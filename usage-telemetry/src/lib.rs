@@ -157,7 +157,7 @@ pub use telemetry_provider_uptime as uptime;
 /// Keeps the report history in local files.
 pub use telemetry_record_sink as record;
 
-/// The examples of the README compile.
+/// Compiles the README's examples as doctests.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -101,7 +101,7 @@ fn with_own_name(builder: Builder) -> Builder {
     builder.with_product(product)
 }
 
-/// The manual's server, which does not read the variables of this process.
+/// Returns a builder for the manual's example server, isolated from the process environment.
 fn orbit(endpoint: &str) -> Builder {
     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
     Setup::new(product, "1.0.0").endpoint(endpoint).builder().env_vars(EnvVars::from([("DO_NOT_TRACK", "0")]))

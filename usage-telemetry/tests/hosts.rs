@@ -1,6 +1,6 @@
 //! Servers that fork, change their directory, lock it, can't write it, or filter each log layer separately.
 //!
-//! All of that concerns a whole process, so each server is a child process.
+//! These conditions are process-wide, so each server runs in a child process.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests")]
 
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ use tracing_subscriber::prelude::*;
 use tracing_subscriber::{Layer, Registry, fmt};
 use usage_telemetry::{Product, Setup, Stopped, Telemetry};
 
-/// Set in the child only. Its value is an empty directory for the child.
+/// The environment variable that marks a child process and passes it an empty directory.
 const CHILD: &str = "TELEMETRY_TEST_CHILD";
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -184,7 +184,7 @@ mod data_directory {
         let Some(printed) = in_child(|| {
             fmt().init();
             let collector = Collector::start().unwrap();
-            // Not even root can create a directory there.
+            // Not even root can create a directory in `/proc`.
             let telemetry = orbit().data_dir("/proc/orbit").endpoint(&collector.url()).builder().start();
             wait_for_start(&telemetry);
 
@@ -199,7 +199,7 @@ mod data_directory {
         assert!(at_start.contains("Telemetry reports will not be sent: "), "{at_start}");
         assert!(!at_start.contains("will be sent"), "{at_start}");
 
-        // A log may show nothing but warnings.
+        // The problem must also be visible in a log that is filtered to WARN.
         let mut warnings = at_start.lines().filter(|line| line.contains("WARN"));
         assert!(warnings.any(|line| line.contains("Telemetry reports can't be sent")), "{at_start}");
     }
@@ -221,7 +221,7 @@ mod forks {
         telemetry
     }
 
-    /// Runs `daemon` in a fork of this process, and fails if it does.
+    /// Runs `daemon` in a forked process, and fails the test if it panics.
     fn in_fork(daemon: impl FnOnce()) {
         let Fork::Parent(child) = fork::fork().unwrap() else {
             let has_failed = catch_unwind(AssertUnwindSafe(daemon)).is_err();
@@ -249,7 +249,7 @@ mod forks {
         });
     }
 
-    /// A daemon closes its descriptors, so one that telemetry had may be a file of the daemon by now.
+    /// A daemon closes inherited file descriptors, so telemetry's descriptor numbers may now refer to other files.
     #[test]
     #[cfg(target_os = "linux")]
     fn the_handle_writes_to_no_descriptor() {
@@ -281,7 +281,7 @@ mod forks {
             let _telemetry = started();
 
             in_fork(|| {
-                // Without the file, the parent's lock is no obstacle, as if the parent had exited.
+                // Deleting the lock file gets around the parent's lock, as if the parent had exited.
                 let _ = fs::remove_file(directory().join("data/telemetry.lock"));
 
                 let setup = orbit().data_dir(directory().join("data")).endpoint("http://127.0.0.1:1");
@@ -309,7 +309,7 @@ fn orbit() -> Setup {
     Setup::new(Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry"), "4.2.0")
 }
 
-/// Previews are answered only after the start.
+/// Waits for a preview, which the engine returns only once startup has finished.
 fn wait_for_start(telemetry: &Telemetry) {
     telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
 }
@@ -318,19 +318,17 @@ fn status_of_report(telemetry: &Telemetry) -> &'static str {
     telemetry.report_now().wait(TIMEOUT).unwrap().status().name()
 }
 
-/// The child's empty directory.
 fn directory() -> PathBuf {
     env::var_os(CHILD).unwrap().into()
 }
 
-/// What a child has printed.
 #[derive(Debug)]
 struct Printed {
     log: String,
     errors: String,
 }
 
-/// Runs the current test again in a child process, and returns what that printed. In the child, it runs `server` instead.
+/// Reruns the current test in a child process and returns its output. In the child, runs `server` and returns `None`.
 fn in_child(server: impl FnOnce()) -> Option<Printed> {
     if env::var_os(CHILD).is_some() {
         server();

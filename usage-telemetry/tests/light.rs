@@ -1,4 +1,4 @@
-//! `usage-telemetry-light` has its own copy of the protocol, which must stay equal to that of the HTTP sink.
+//! Checks that the copy of the protocol in `usage-telemetry-light` behaves like the HTTP sink.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::mem::discriminant;
@@ -18,7 +18,7 @@ fn report(telemetry: Builder) -> Outcome {
     logged(telemetry).start().report_now().wait(Duration::from_secs(60)).unwrap()
 }
 
-/// Both builds get these two statuses in turn, each with the header.
+/// Asserts that both crates react identically to two consecutive responses with these statuses and this header.
 fn check_responses(statuses: [u16; 2], name: &'static str, value: &'static str) {
     let collector = Collector::start().unwrap();
     collector.answering_with(statuses.map(|status| Answer::status(status).with_header(name, value)).into());

@@ -1,4 +1,4 @@
-//! The manual's Rust is a copy of code that is compiled, and its reports are those of that code.
+//! Checks that the manual's Rust snippets come from compiled code, and that its sample reports match the real output.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::fs;
@@ -7,7 +7,7 @@ use std::path::Path;
 use telemetry_testkit::{CodeBlock, Page};
 use usage_telemetry::{Builder, Counter, Product, Section, Setup};
 
-/// The files from which the manual may copy.
+/// The source files that the manual's snippets may be copied from.
 const SOURCES: &[&str] = &[
     "src/lib.rs",
     "tests/extending.rs",
@@ -68,7 +68,7 @@ fn a_counter_makes_the_section_of_the_manual() {
     outputs("docs/library/embedding.md")[1].check_output(preview.report().text()).unwrap();
 }
 
-/// The manual's server, which has only the default features.
+/// Returns a builder for the manual's example server, which uses only the default features.
 fn orbit(data_dir: &Path) -> Builder {
     let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
     let telemetry = Setup::new(product, "0.1.0").data_dir(data_dir).builder().env_vars([("DO_NOT_TRACK", "0")].into());
@@ -82,7 +82,7 @@ fn outputs(page: &str) -> Vec<CodeBlock> {
     blocks.into_iter().filter(|block| block.language == "output").collect()
 }
 
-/// A part of a function has no indentation in the manual.
+/// Strips indentation and `//!` prefixes, because the manual shows excerpts without them.
 fn without_indentation(text: &str) -> String {
     text.lines().map(|line| format!("{}\n", line.trim_start_matches("//!").trim())).collect()
 }

@@ -1,4 +1,4 @@
-//! A server with this crate alone, which logs with the crate `log`.
+//! Tests a server that depends only on this crate and logs through the `log` crate.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::sync::Mutex;
@@ -19,16 +19,16 @@ struct Imports {
 static IMPORTS: Imports = Imports::new();
 register_counters!(IMPORTS);
 
-/// The log of this process.
+/// The captured output of the global logger.
 static LOG: Mutex<String> = Mutex::new(String::new());
 
-/// The servers of all tests share their counters, and telemetry saves these when it ends.
+/// Serializes tests that start telemetry: they share the static counters, which telemetry saves on shutdown.
 static COUNTERS: Mutex<()> = Mutex::new(());
 
 struct Logger;
 
 impl Log for Logger {
-    /// The macros of `log` compare the level before they call this.
+    /// Always `true`, because the `log` macros check the maximum level first.
     fn enabled(&self, _metadata: &Metadata<'_>) -> bool {
         true
     }

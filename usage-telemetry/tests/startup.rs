@@ -11,7 +11,7 @@ use log::{LevelFilter, Log, Metadata, Record};
 use tempfile::TempDir;
 use usage_telemetry::{Builder, Consent, Product, Setup, Telemetry};
 
-/// Set in the child only. Its value is a directory for the child.
+/// The environment variable that marks a child process and passes it an empty directory.
 const CHILD: &str = "TELEMETRY_TEST_CHILD";
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -39,7 +39,7 @@ mod hidden_log {
         );
     }
 
-    /// Like `simplelog` with a list of allowed targets, it enables every target, and filters only when it writes.
+    /// A logger that enables every target and filters only when it writes, like `simplelog` with an allowlist.
     struct LateFilter(Logger);
 
     impl Log for LateFilter {
@@ -70,7 +70,7 @@ mod hidden_log {
         assert!(printed.errors.starts_with("Telemetry reports will not be sent"), "{printed:?}");
     }
 
-    /// `env_logger` is installed like this if `RUST_LOG` is `off`.
+    /// Simulates `env_logger` with `RUST_LOG=off`.
     #[test]
     fn a_logger_that_is_turned_off_is_not_reported_as_missing() {
         let Some(printed) = in_child(|| {
@@ -188,7 +188,7 @@ mod missing_data_directory {
 
     use super::*;
 
-    /// Nothing listens there, and no test sends to it.
+    /// A placeholder endpoint that no test sends to.
     const ENDPOINT: &str = "http://127.0.0.1:9/v1/reports";
 
     const WARNING: &str = "Each telemetry report will be counted as a separate installation: Orbit has no data \
@@ -227,7 +227,7 @@ mod missing_data_directory {
         assert_eq!(warnings(server().without("installation.id"), 0), [""; 0]);
     }
 
-    /// The warnings of a server that makes this many reports.
+    /// Starts the server, sends `reports` reports, and returns the warnings that it logged.
     fn warnings(server: Builder, reports: usize) -> Vec<String> {
         let (sender, warnings) = std::sync::mpsc::channel();
         let server = server.env_vars([("DO_NOT_TRACK", "0")].into()).log_to(|_| Ok(())).observe(move |event| {
@@ -258,12 +258,13 @@ mod empty_root_directory {
 
     const SKIPPED: &str = "Skipped: be root";
 
-    /// The log of a server without any files. It has these variables, and sends one report to a receiver with a private CA.
+    /// Sends a report from an empty chroot to a receiver with a private CA, and returns the log. Returns `None` in the
+    /// child process, or if the test is skipped because it isn't running as root.
     fn log_with(variables: &[(&str, &str)]) -> Option<String> {
         log_of_system(variables, |_| {})
     }
 
-    /// Like [`log_with`], but `install` first gets the PEM text of that CA, and can create files.
+    /// Like [`log_with`], but first calls `install` with the CA's PEM certificate to create files in the chroot.
     fn log_of_system(variables: &[(&str, &str)], install: fn(&str)) -> Option<String> {
         if is_child() {
             report_without_files(install);
@@ -299,7 +300,7 @@ mod empty_root_directory {
         fs::write("/etc/ssl/certs/ca-certificates.crt", pem).unwrap();
     }
 
-    /// The reason in the warning that comes before the first report.
+    /// Extracts the reason from the "can't be sent" warning, if one was logged before the first report.
     fn startup_warning(log: &str) -> Option<&str> {
         let (startup, _) = log.split_once("INFO Sending telemetry data").unwrap();
         let warning =
@@ -312,13 +313,14 @@ mod empty_root_directory {
     fn the_receiver_is_checked_with_the_bundled_certificates() {
         let Some(log) = log_with(&[]) else { return };
 
-        // No public authority signs for a test. But only a sink that has the bundle knows the name that the test's CA uses.
+        // Tests can't get a publicly signed certificate, so the test CA reuses a public CA's name. The sink can only
+        // detect that clash if it has loaded the bundle.
         assert!(log.contains("with the same name"), "{log}");
         assert!(log.contains("delivered: false"), "{log}");
         assert_eq!(startup_warning(&log), None);
     }
 
-    /// It runs with `cargo test --package usage-telemetry --no-default-features`, which is a step of `cargo xtask ci`.
+    /// `cargo xtask ci` runs this with `cargo test --package usage-telemetry --no-default-features`.
     #[test]
     #[cfg(not(feature = "webpki-roots"))]
     fn without_bundled_certificates_the_log_warns_at_the_start() {
@@ -364,7 +366,7 @@ fn orbit() -> Setup {
     Setup::new(Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry"), "4.2.0")
 }
 
-/// Telemetry answers a preview only after it has logged the notice and the startup warnings.
+/// Waits for a preview, which the engine returns only after logging the notice and the startup warnings.
 fn wait_for_start(telemetry: &Telemetry) {
     telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
 }
@@ -397,7 +399,6 @@ impl Log for Logger {
     fn flush(&self) {}
 }
 
-/// What a child has printed.
 #[derive(Debug)]
 struct Printed {
     log: String,
@@ -415,7 +416,7 @@ impl Printed {
     }
 }
 
-/// Runs the current test again in a child process, and returns what that printed. In the child, it runs `server` instead.
+/// Reruns the current test in a child process and returns its output. In the child, runs `server` and returns `None`.
 fn in_child(server: impl FnOnce()) -> Option<Printed> {
     if is_child() {
         server();
@@ -426,7 +427,7 @@ fn in_child(server: impl FnOnce()) -> Option<Printed> {
     Some(Printed::by(&mut child(&directory)))
 }
 
-/// The command that runs the current test again, without the variables of this process.
+/// Builds the command that reruns the current test with a clean environment.
 fn child(directory: &TempDir) -> Command {
     let mut command = Command::new(env::current_exe().unwrap());
     command.args(["--exact", thread::current().name().unwrap(), "--nocapture"]);
@@ -438,7 +439,6 @@ fn is_child() -> bool {
     env::var_os(CHILD).is_some()
 }
 
-/// The child's empty directory.
 fn directory() -> std::ffi::OsString {
     env::var_os(CHILD).unwrap()
 }

@@ -1,4 +1,4 @@
-//! Users see every field before it is sent, and their "no" is respected. Each test covers both packages.
+//! Users can preview every field, and opt-outs are respected. Each test covers both the full and the light crate.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::path::Path;
@@ -101,7 +101,7 @@ mod first_preview {
         serde_json::from_str(telemetry.preview().unwrap().report().text()).unwrap()
     }
 
-    /// Adds an observer, and returns a channel with each report.
+    /// Adds an observer, and returns a channel that receives each report.
     fn observed(telemetry: Builder) -> (Builder, Receiver<Value>) {
         let (sender, reports) = channel();
         let telemetry = telemetry.observe(move |event| {
@@ -292,7 +292,7 @@ fn full_server(data_dir: Option<&Path>, endpoint: &str) -> Builder {
     isolated(setup.builder())
 }
 
-/// Its HTTP client accepts each report without connecting.
+/// Builds a `usage-telemetry-light` server whose stub HTTP client accepts every report.
 fn light_server(data_dir: Option<&Path>, endpoint: &str) -> Builder {
     let mut setup = LightSetup::new(orbit(), "4.2.0").endpoint(endpoint, |_| Ok(Response::new(())));
     if let Some(data_dir) = data_dir {
@@ -310,7 +310,7 @@ fn isolated(telemetry: Builder) -> Builder {
     telemetry.env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).log_to(|_| Ok(()))
 }
 
-/// Starts telemetry, makes one report, and stops it.
+/// Starts telemetry, runs one report, and shuts down.
 fn report(telemetry: Builder) -> Outcome {
     let telemetry = telemetry.start();
     let outcome = telemetry.report_now().wait(TIMEOUT).unwrap();

@@ -1,4 +1,4 @@
-//! The manual's recipes for HTTP clients, exactly as it prints them.
+//! Tests the manual's HTTP client recipes, which it quotes verbatim from this file.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -126,7 +126,7 @@ fn start(recipe: Recipe, url: &str) -> Telemetry {
     without_waits(telemetry).env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).log_to(|_| Ok(())).start()
 }
 
-/// Makes one report in a server with a single-threaded runtime.
+/// Runs one report on a single-threaded runtime.
 fn report(recipe: Recipe, url: &str) -> Outcome {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async { start(recipe, url).report_now().await })
@@ -163,7 +163,7 @@ enum Reaction {
     Hang,
 }
 
-/// A receiver or a proxy on this machine.
+/// A mock receiver or proxy on localhost.
 struct Peer {
     origin: String,
     requests: Receiver<String>,
@@ -199,7 +199,7 @@ impl Peer {
         format!("{}/v1/reports?token=secret", self.origin)
     }
 
-    /// The first line and the body of each request.
+    /// Returns the request line and body of each request received since the last call.
     fn requests(&self) -> Vec<String> {
         self.requests.try_iter().collect()
     }

@@ -1,4 +1,4 @@
-//! A sink with one fault.
+//! A test sink with fault injection.
 
 use std::future::pending;
 use std::panic::panic_any;
@@ -7,7 +7,7 @@ use super::gate::Gate;
 use super::panic_on_drop::PanicOnDrop;
 use super::*;
 
-/// A call of the engine to a sink.
+/// The sink call into which a fault is injected.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Call {
     Destination,
@@ -25,7 +25,7 @@ pub const DELIVERIES: &[Call] = &[Call::Notice, Call::Report, Call::Outcome];
 /// What a faulty sink does instead of working.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Act {
-    /// Leaves it out by design.
+    /// Declines deliberately: `open` returns `None`, and `deliver` returns `Refused`.
     Refuse,
     Fail,
     Panic,
@@ -33,7 +33,7 @@ pub enum Act {
     PanicTwice,
     /// Waits forever.
     Wait,
-    /// Waits forever in the first call, and works in the next one.
+    /// Waits forever on the first call; later calls succeed.
     WaitOnce,
     /// Waits forever, and panics when it is cancelled.
     WaitAndPanic,
@@ -41,14 +41,14 @@ pub enum Act {
     Block,
 }
 
-/// A setting: the fault of a [`Faulty`] sink. Everything else works.
+/// The setting that selects how a [`Faulty`] sink misbehaves, and in which calls.
 #[derive(Clone)]
 pub struct Fault {
     pub act: Act,
     pub at: &'static [Call],
-    /// Opens when the sink acts.
+    /// Opens when the fault is triggered.
     pub at_work: Gate,
-    /// Ends a block. Without it, a block lasts forever.
+    /// Unblocks the sink when opened. With `None`, a blocked sink never returns.
     pub release: Option<Gate>,
 }
 
@@ -61,7 +61,7 @@ impl Fault {
         Self { act, at, at_work: Gate::default(), release: None }
     }
 
-    /// The fault at this call, if there is one.
+    /// Triggers and returns the fault if it applies to `call`.
     fn at(&self, call: Call) -> Option<Act> {
         if !self.at.contains(&call) {
             return None;
@@ -77,7 +77,7 @@ impl Fault {
     }
 
     fn deliver(&self, call: Call) -> impl Future<Output = Result<Receipt, DeliverError>> + use<> {
-        // Before the first poll, where a block or a panic has to be as harmless as later.
+        // Trigger the fault outside the future: the engine must also survive a block or panic before the first poll.
         let is_first = !self.at_work.is_open();
         let act = self.at(call).filter(|act| *act != Act::WaitOnce || is_first);
         async move {
@@ -102,7 +102,7 @@ pub fn block() -> ! {
     }
 }
 
-/// A local or a remote sink with the [`Fault`] in the host's settings.
+/// A local or remote sink that misbehaves according to the [`Fault`] setting.
 pub struct Faulty<C>(Fault, PhantomData<C>);
 
 impl<C: Channel + 'static> Sink for Faulty<C> {

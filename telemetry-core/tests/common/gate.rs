@@ -1,4 +1,4 @@
-//! A gate that opens once.
+//! Thread synchronization for tests.
 
 use std::pin::pin;
 use std::sync::{Arc, Condvar, Mutex};
@@ -6,7 +6,7 @@ use std::task::{Context as Task, Wake, Waker};
 
 use super::*;
 
-/// Clones share the gate.
+/// A one-shot latch that threads can wait on. Clones share the same state.
 #[derive(Clone, Default)]
 pub struct Gate {
     is_open: Arc<Mutex<bool>>,
@@ -31,15 +31,15 @@ impl Gate {
     }
 }
 
-/// An executor that blocks the thread that wakes it.
+/// As a waker, the gate blocks the waking thread until it opens.
 impl Wake for Gate {
     fn wake(self: Arc<Self>) {
         self.wait();
     }
 }
 
-/// Blocks telemetry's thread until the gate opens: it wakes a host that requested a report. Telemetry must be waiting for a
-/// sink to take the notice.
+/// Stalls shutdown until the returned gate opens, by requesting a report with a waker that blocks the engine's thread.
+/// Call it while the engine is still waiting for a sink to log the startup notice.
 pub fn hold_end(telemetry: &Telemetry) -> Gate {
     let release = Gate::default();
     let waker = Waker::from(Arc::new(release.clone()));
@@ -47,7 +47,7 @@ pub fn hold_end(telemetry: &Telemetry) -> Gate {
     release
 }
 
-/// A provider of `alpha` that opens the first gate, and then blocks its thread until the second one opens.
+/// Returns an `alpha` provider that opens the first gate and then blocks its thread until the second one opens.
 pub fn blocking() -> (impl Provider, Gate, Gate) {
     let started = Gate::default();
     let release = Gate::default();

@@ -16,11 +16,11 @@ pub use std::time::{Duration, Instant};
 
 pub use telemetry_core::testing::{LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written, without_waits};
 pub use telemetry_core::*;
-// These hide the core's types with the same names. Tests find those in `event`.
+// These variants shadow the core's types of the same name, which remain available under `event::`.
 pub use written::Step::{Attempt, ConsentChanged, Delay, Notice, Opened, Outcome, Posted, Report, Warning};
 pub use written::*;
 
-/// The longest wait for a report, which may wait for two deadlines of 10 s.
+/// The timeout for waits in tests. A single report can run into two 10 s deadlines.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 pub const HOUR: Duration = Duration::from_secs(3600);
 
@@ -76,7 +76,7 @@ pub struct TopLevel {
     pub two: Reading<u64>,
 }
 
-/// A provider from a closure.
+/// A provider backed by a closure.
 pub struct By<S, F>(F, PhantomData<fn() -> S>);
 
 pub fn by<S: Section, F>(collect: F) -> By<S, F>
@@ -105,10 +105,10 @@ pub fn beta() -> impl Provider<Section = Beta> {
     by(async |_| Ok(Beta { count: 1.into(), flag: true.into() }))
 }
 
-/// The report of [`alpha`] alone.
+/// The expected report when [`alpha`] is the only provider.
 pub const ALPHA: &str = "{\n  \"alpha\": {\n    \"count\": 7\n  }\n}";
 
-/// A host with one provider of each section.
+/// Adds a provider for every test section.
 pub fn all_sections(host: Builder) -> Builder {
     host.provider(alpha())
         .provider(beta())
@@ -117,32 +117,32 @@ pub fn all_sections(host: Builder) -> Builder {
         .provider(by(async |_| Ok(TopLevel { one: 1.into(), two: 2.into() })))
 }
 
-/// A receiver on this machine, without a limit for the number of reports. Nothing connects to it.
+/// Returns a loopback destination, which is exempt from the hourly rate limit. Tests never connect to it.
 pub fn nearby() -> Destination {
     Destination::new("http", "localhost", 8080)
 }
 
-/// A receiver on another machine. Nothing connects to it.
+/// Returns a non-loopback destination. Tests never connect to it.
 pub fn elsewhere() -> Destination {
     Destination::new("https", "telemetry.example.com", 443)
 }
 
-/// A host without sections, sinks and variables.
+/// Returns a builder with no sections or sinks, isolated from the process environment.
 pub fn bare() -> Builder {
     Telemetry::builder(PRODUCT).env_vars(EnvVars::from([("UNRELATED", "1")]))
 }
 
-/// A host without sections, whose sinks write into `transcript`.
+/// Returns a builder with no sections, whose sinks write to `transcript`.
 pub fn with_sinks(transcript: &Transcript) -> Builder {
     bare().setting(transcript.clone()).sink::<LocalTranscript>().sink::<RemoteTranscript>()
 }
 
-/// A host with `alpha`, whose sinks write into `transcript`.
+/// Returns a builder with the `alpha` section, whose sinks write to `transcript`.
 pub fn host(transcript: &Transcript) -> Builder {
     with_sinks(transcript).provider(alpha())
 }
 
-/// Running telemetry. At the end of a test it stops, which must not take longer than promised.
+/// A guard that stops telemetry on drop and asserts that it stopped in time.
 pub struct Running(Telemetry);
 
 pub fn start(host: Builder) -> Running {
@@ -150,13 +150,13 @@ pub fn start(host: Builder) -> Running {
 }
 
 impl Running {
-    /// Makes a report, and returns its outcome.
+    /// Triggers a report and waits for its outcome.
     #[track_caller]
     pub fn report(&self) -> event::Outcome {
         self.report_now().wait(TIMEOUT).unwrap()
     }
 
-    /// The report that would be sent now.
+    /// Requests a preview and waits for it. Tests also use this to wait for startup to finish.
     #[track_caller]
     pub fn previewed(&self) -> Preview {
         self.preview().wait(TIMEOUT).unwrap().unwrap()
@@ -173,13 +173,13 @@ impl Deref for Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Twice the promised time, because a busy machine needs longer. A call that nothing ends would have ten seconds.
+        // Twice the documented limit, to allow for a busy machine. Waiting for a stuck call would take 10 s.
         let stopped = self.0.stop(Duration::from_secs(4));
         assert!(stopped == Stopped::InTime || thread::panicking(), "it did not stop in time");
     }
 }
 
-/// Makes `count` reports, and returns everything that the sinks wrote.
+/// Runs `count` reports, stops telemetry, and returns everything that the sinks wrote.
 #[track_caller]
 pub fn reports(host: Builder, transcript: &Transcript, count: usize) -> Vec<Written> {
     let telemetry = start(host);
@@ -195,7 +195,7 @@ pub fn one_report(host: Builder, transcript: &Transcript) -> Vec<Written> {
     reports(host, transcript, 1)
 }
 
-/// Waits for something that has no event.
+/// Polls a condition until it is true. Use this when there is no event to wait for.
 #[track_caller]
 pub fn wait_until(is_so: impl Fn() -> bool) {
     let begin = Instant::now();
@@ -205,7 +205,7 @@ pub fn wait_until(is_so: impl Fn() -> bool) {
     }
 }
 
-/// Starts a report whose first attempt fails with `error`. Returns during the wait for the second one.
+/// Starts a report whose first attempt fails with `error`, and returns while the engine is waiting to retry.
 pub fn waiting_after(error: DeliverError, change: impl FnOnce(Builder) -> Builder) -> (Running, Transcript) {
     let transcript = Transcript::to(nearby()).answering([Err(error)]);
     let telemetry = start(change(host(&transcript)));
@@ -214,12 +214,12 @@ pub fn waiting_after(error: DeliverError, change: impl FnOnce(Builder) -> Builde
     (telemetry, transcript)
 }
 
-/// The answer of a busy receiver.
+/// Returns the error for an HTTP 503 response with `Retry-After: seconds`.
 pub fn busy(seconds: u64) -> DeliverError {
     DeliverError::Busy { reason: "HTTP 503".into(), retry_after: Some(Duration::from_secs(seconds)) }
 }
 
-/// Composes a report, and checks its text and what is absent.
+/// Previews a report and asserts its text and its list of omitted fields.
 #[track_caller]
 pub fn check_report(host: Builder, text: &str, absent: &str) {
     let report = host.preview().unwrap().into_report();
@@ -227,7 +227,6 @@ pub fn check_report(host: Builder, text: &str, absent: &str) {
     assert_eq!(report.absences().to_string().as_str(), absent);
 }
 
-/// The errors that `check` finds, as text.
 pub fn config_errors(host: &Builder) -> Vec<String> {
     host.check().err().iter().flat_map(ConfigErrors::iter).map(ToString::to_string).collect()
 }

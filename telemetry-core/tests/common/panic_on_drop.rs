@@ -6,7 +6,7 @@ use super::*;
 pub struct PanicOnDrop;
 
 impl PanicOnDrop {
-    /// A closure that calls this captures the value, and drops it later.
+    /// Does nothing. Call it inside a `move` closure to make the closure own the value.
     pub fn capture(&self) {}
 }
 
@@ -22,7 +22,7 @@ impl<R: Reader + 'static> Setting for Held<R> {
     type Reader = R;
 }
 
-/// A host whose settings, sources, observer and providers panic when they are dropped.
+/// Adds settings, sources, an observer and providers that all panic on drop.
 pub fn panicking_on_drop(host: Builder) -> Builder {
     let source = PanicOnDrop;
     let consent = PanicOnDrop;

@@ -1,4 +1,4 @@
-//! Sections of a crate that has another name for the core.
+//! Derives sections in a crate that imports `telemetry-core` under a different name.
 
 use std::collections::BTreeMap;
 

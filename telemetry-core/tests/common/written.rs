@@ -1,4 +1,4 @@
-//! Picks the notice, outcomes and warnings from the entries of a host's sinks.
+//! Helpers that extract the notice, outcomes and warnings from a sink transcript.
 
 use super::*;
 
@@ -29,7 +29,7 @@ pub fn posted(written: &[Written]) -> Vec<&str> {
     texts(written, |entry| if let Written::Delivery { body, .. } = entry { Some(body) } else { None })
 }
 
-/// An entry of a transcript without its content.
+/// The kind of a transcript entry, for asserting the order of events.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Step {
     Notice,

@@ -1,4 +1,4 @@
-//! Sinks and providers that never return. Everything else continues. Most tests wait 10 s.
+//! Sinks and providers that hang must not stall the engine. Several tests wait for the 10 s deadline.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -67,8 +67,8 @@ fn a_blocked_local_sink_prevents_sending_and_a_silent_one_is_one_warning() {
     }
 }
 
-/// Stops while this host waits for third-party code, which opens the gate when it starts. The end of the test checks that the
-/// stop keeps its limit.
+/// Triggers a report, and stops telemetry once a plugin has opened the gate to signal that it is blocked. Dropping
+/// [`Running`] asserts that shutdown finishes in time.
 fn stop_during(host: Builder, at_work: &Gate) {
     let telemetry = start(host);
     drop(telemetry.report_now());
@@ -81,7 +81,7 @@ fn a_stop_does_not_wait_until_a_postponed_report_can_be_made() {
     let at_work = Gate::default();
     let asks_again = at_work.clone();
     let consent = async move |_: &Context| {
-        // The notice and the report ask first.
+        // Calls 0 and 1 are the consent checks for the notice and the report.
         if asked.fetch_add(1, Ordering::SeqCst) == 2 {
             asks_again.open();
             pending::<()>().await;
@@ -89,7 +89,7 @@ fn a_stop_does_not_wait_until_a_postponed_report_can_be_made() {
         Consent::unknown_for_now("since it starts")
     };
 
-    // There is no second attempt in the hour before the next report.
+    // Delay the scheduled report by 2 h: a postponed report isn't retried within an hour of the next one.
     let schedule = Schedule::new(2 * HOUR, HOUR).unwrap();
     stop_during(host(&Transcript::to(nearby())).schedule(schedule).consent(consent), &at_work);
 }
@@ -121,7 +121,7 @@ fn a_stop_does_not_wait_for_a_sink() {
     }
 }
 
-/// A host whose first report is due at once. Only a scheduled report asks for the server's uptime.
+/// Returns a builder whose first report is due immediately. Only scheduled reports query the server's uptime.
 fn due_at_once() -> Builder {
     host(&Transcript::to(nearby())).schedule(Schedule::new(Duration::from_millis(1), HOUR).unwrap())
 }
@@ -163,7 +163,7 @@ fn a_stop_does_not_wait_for_an_observer() {
     stop_during(host(&transcript).observe(observe), &at_work);
 }
 
-/// Waits for both deadlines at the same time, 5 s and 10 s.
+/// Takes 10 s, because the 5 s and 10 s deadlines run concurrently.
 #[test]
 fn a_late_provider_is_abandoned_and_not_restarted() {
     let transcript = Transcript::new();
@@ -192,7 +192,7 @@ fn a_late_provider_is_abandoned_and_not_restarted() {
     assert_eq!(calls.load(Ordering::SeqCst), 1);
 
     release.open();
-    // The result of the first call is late, and the second call is the next.
+    // The first call's late result is discarded, so the next value must come from the second call.
     wait_until(|| {
         telemetry.report();
         logged(&transcript.written()).last().unwrap().contains("beta")

@@ -109,14 +109,14 @@ fn the_schema_has_annotations_and_is_named_by_its_hash() {
     assert_eq!(fields["connections"]["propertyNames"]["enum"], json!(["a|b", "c"]));
     assert_eq!(fields["connections"]["examples"], json!([{ "a|b": 34 }]));
 
-    // As `grep --invert-match '"$id"' | sha256sum` counts it.
+    // Equivalent to `grep --invert-match '"$id"' | sha256sum`.
     let hashed: String = text.split_inclusive('\n').filter(|line| !line.contains("\"$id\"")).collect();
     let hash: String = Sha256::digest(hashed).iter().map(|byte| format!("{byte:02x}")).collect();
     assert_eq!(schema["$id"], format!("urn:telemetry-schema:sha256:{hash}"));
     assert_eq!(schema["$id"], catalogue().schema_id());
 }
 
-/// Compares two versions of a field. Each is given by its differences from a count in bytes.
+/// Asserts the diff between two versions of a field. Each overrides keys of the default field in [`published`].
 #[track_caller]
 fn check_diff(older: &Value, newer: &Value, expected: &[&str]) {
     let changes = published(newer).diff(&published(older));
@@ -162,7 +162,7 @@ fn a_changed_description_is_a_change_of_meaning() {
         check_diff(&was, &changed, &[expected]);
     }
 
-    // Facts that an older catalogue lacks are no change.
+    // A key that is missing from either catalogue isn't reported as a change.
     check_diff(
         &json!({}),
         &json!({ "reason": "Sold", "sectionMeaning": "Cards.", "example": "7", "since": "0.2" }),

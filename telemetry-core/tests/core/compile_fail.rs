@@ -1,4 +1,4 @@
-//! Code that must not compile, with the errors, which `UPDATE_EXPECT=1` writes. And code that must.
+//! Compile-fail and compile-pass tests. Run with `UPDATE_EXPECT=1` to update the expected errors.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -27,8 +27,8 @@ fn derives_need_only_the_renamed_dependency() {
     assert_eq!(errors(Path::new("tests/common/renamed.rs"), "renamed"), "");
 }
 
-/// The compiler's errors in a file: the line, the message and the label, then each note on its own line. Errors in the core have `core`
-/// instead of a line. The file knows the core by this name.
+/// Compiles `file` with `telemetry-core` imported under the name in `core`. Returns each error as `line: message:
+/// label`, followed by its notes. Errors located in the core show "core" instead of a line number.
 fn errors(file: &Path, core: &str) -> String {
     let library = newest_library();
     let output = tempfile::tempdir().unwrap();
@@ -62,11 +62,11 @@ fn errors(file: &Path, core: &str) -> String {
         }
     }
 
-    // Whether the compiler writes a whole path depends on the names in all crates that the core needs.
+    // Strip module paths: whether rustc prints them depends on name clashes among the core's dependencies.
     Regex::new(r"\b([a-z_]+::)+").unwrap().replace_all(&text, "").into_owned()
 }
 
-/// The core was just compiled for this test.
+/// Returns the path of the `telemetry-core` rlib that was built for this test binary.
 fn newest_library() -> PathBuf {
     let directory = env::current_exe().unwrap().parent().unwrap().to_owned();
     let files = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
@@ -76,7 +76,7 @@ fn newest_library() -> PathBuf {
     };
     let written = |file: &PathBuf| file.metadata().unwrap().modified().unwrap();
 
-    // Another build may be writing newer ones.
+    // Skip libraries newer than this binary, because a concurrent build may still be writing them.
     let own = written(&env::current_exe().unwrap());
     files.filter(|file| is_core(file) && written(file) <= own).max_by_key(written).unwrap()
 }

@@ -6,8 +6,8 @@ use telemetry_core::__private::Values;
 
 use crate::common::*;
 
-/// Makes two reports with `alpha` and something wrong. `check` returns these errors, and each is one warning. Returns the
-/// outcomes.
+/// Runs two reports on a host that `change` misconfigures, and returns their outcomes. Asserts that `Builder::check`
+/// returns `errors` and that each is logged once as a warning.
 #[track_caller]
 fn check(to: Destination, change: impl Fn(Builder) -> Builder, errors: &[&str]) -> Vec<String> {
     let transcript = Transcript::to(to);
@@ -127,7 +127,7 @@ fn an_unused_setting_is_one_warning() {
     let transcript = Transcript::to(nearby());
     let unknown = Consent::unknown("for now");
 
-    // For the notice, and for the first report.
+    // Consent is unknown for the notice and the first report, and granted after that.
     let answers = Mutex::new(vec![unknown, unknown]);
     let consent = async move |_: &Context| answers.lock().unwrap().pop().unwrap_or(Consent::Granted);
     let host = host(&transcript).setting(Unread::<Sinks>(PhantomData)).consent(consent);
@@ -159,7 +159,7 @@ fn sections_and_fields_with_the_same_name_are_errors() {
                         rename one of them";
     check(nearby(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<SecondTopGpu>()), &[of_one_crate]);
 
-    // A section keeps its name.
+    // If a top-level field collides with a section, the section wins.
     let both = bare().sink::<LocalTranscript>().provider(by_hand::<TopGpu>()).provider(by_hand::<Gpu>());
     let field = "the top-level field `gpu` in acme-top 1.0.0 has the same name as a section in acme-one 1.0.0. Fix: rename \
          the field";
@@ -189,7 +189,7 @@ fn two_structs_with_one_name_are_named_in_the_error() {
     assert_eq!(config_errors(&host), [error]);
 }
 
-/// A provider of a hand-written section.
+/// Returns a provider for a section that implements `Section` without the derive.
 fn by_hand<S: Section + Default>() -> impl Provider {
     by(async |_| Ok(S::default()))
 }

@@ -11,7 +11,7 @@ const OPTED_OUT: &str = "opted out";
 const UNKNOWN: &str = "consent unknown";
 const UNANSWERED: &str = "since the consent check failed or timed out";
 
-/// Makes a report that is logged, but not sent. The heading and the outcome have the reason. Returns the notice.
+/// Asserts that a report is logged but not sent, with the given status and reason. Returns the startup notice.
 #[track_caller]
 fn check(change: impl FnOnce(Builder) -> Builder, status: &str, why: &str) -> Vec<String> {
     let transcript = Transcript::to(nearby());
@@ -80,7 +80,7 @@ fn the_strictest_consent_source_wins() {
     check(|host| host.consent(panics_at_once), UNKNOWN, UNANSWERED);
 }
 
-/// Before the report, one of two consent sources waits for ever, and the other one blocks its thread.
+/// Both sources grant consent at startup. On the next check, one stays pending and the other blocks its thread.
 #[test]
 fn a_consent_source_that_falls_silent_means_unknown() {
     let waiting = AtomicUsize::new(0);
@@ -101,7 +101,7 @@ fn unknown_consent_is_one_warning() {
     };
     assert_eq!(warned(|host| host.consent(async |_| Consent::unknown("since it is silent"))), [true, false]);
 
-    // A warning at the start names the variable.
+    // The outcome needs no warning, because the invalid variable already caused one at startup.
     assert_eq!(warned(|host| host.env_vars(EnvVars::from([("DO_NOT_TRACK", "perhaps")]))), [false, false]);
 
     let by_host = |host: Builder| host.consent(async |_| Consent::Unknown(Doubt::WarnedByHost("since it is silent")));
@@ -113,7 +113,7 @@ fn consent_is_asked_before_each_attempt() {
     let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
     let asked = AtomicUsize::new(0);
 
-    // The notice and the report ask first.
+    // Calls 0 and 1 are the consent checks for the notice and the report.
     let consent = async move |_: &Context| match asked.fetch_add(1, Ordering::SeqCst) {
         0 | 1 => Consent::Granted,
         _ => Consent::opted_out("since the server is opted out"),
@@ -130,7 +130,7 @@ fn consent_is_asked_before_each_sink() {
     let transcript = Transcript::to(nearby());
     let asked = AtomicUsize::new(0);
 
-    // The notice and the report ask first.
+    // Calls 0 and 1 are the consent checks for the notice and the report.
     let consent = async move |_: &Context| match asked.fetch_add(1, Ordering::SeqCst) {
         0 | 1 => Consent::Granted,
         _ => Consent::unknown_for_now("since the server restarts"),

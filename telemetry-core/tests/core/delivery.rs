@@ -45,8 +45,8 @@ fn without_a_local_sink_no_remote_one_is_opened() {
     assert_eq!(outcomes.map(|outcome| outcome.is_worth_a_warning()), [true, false]);
 }
 
-/// Makes a report with only a faulty local sink, which is not sent. Then makes two with a working one beside it, which gets
-/// the expected steps.
+/// Asserts that nothing is sent when the faulty sink is the only local sink. Then adds a working local sink, runs two
+/// reports, and asserts that the transcript matches `expected_steps`.
 #[track_caller]
 fn check_local(act: Act, at: &'static [Call], why: &str, expected_steps: &[Step]) {
     let transcript = Transcript::to(nearby());
@@ -94,7 +94,7 @@ fn a_failure_after_the_report_is_one_warning() {
     let sent = [Report, Opened, Posted, Outcome];
     for (act, at, expected_steps) in [
         (Act::Fail, &[Call::Outcome], [&[Notice][..], &sent, &[Warning], &sent, &sent].concat()),
-        // Nobody hears of a panic in a destructor.
+        // A panic in a sink's destructor is swallowed without a warning.
         (Act::Panic, &[Call::Drop], [&[Notice][..], &sent, &sent, &sent].concat()),
     ] {
         let transcript = Transcript::to(nearby());
@@ -103,7 +103,7 @@ fn a_failure_after_the_report_is_one_warning() {
     }
 }
 
-/// Makes two reports with a faulty remote sink beside a working one, which is not concerned.
+/// Runs two reports with a faulty and a working remote sink, and asserts that the working one is unaffected.
 #[track_caller]
 fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
     let transcript = Transcript::to(nearby());
@@ -132,20 +132,20 @@ fn a_faulty_remote_sink_is_a_failed_delivery() {
     check_remote(Act::Panic, &[Call::Destination], "");
 }
 
-// Deliveries that a stop or an opt-out interrupts. The outcome has the progress of each sink.
+// The tests below interrupt a delivery by stopping or opting out. The outcome shows how far each sink got.
 
 const FAULTY: &str = "Telemetry report not delivered to http://127.0.0.9:80";
 const NOT_DELIVERED: &str = "Telemetry report not delivered to http://localhost:8080";
 const OPTED_OUT: &str = "opted out at run time";
 
-/// Ends the wait after a failed attempt.
+/// Calls `end` while the engine is waiting to retry, and asserts the outcome.
 #[track_caller]
 fn check_cut_off(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &str) {
     let (telemetry, transcript) = waiting_after(busy(200), change);
     end(&telemetry);
     let written = transcript.after_outcomes(1, TIMEOUT);
 
-    // If the host grants consent again only after the outcome, the log goes on with that change.
+    // Compare only six steps: if `end` grants consent again, that change may be logged after the outcome.
     assert_eq!(steps(&written)[..6], [Notice, Report, Opened, Posted, Attempt, Outcome]);
     assert_eq!(outcomes(&written), [outcome]);
     let attempt = "Telemetry delivery attempt 1 to http://localhost:8080 failed, retrying in 200.0 s: HTTP 503";
@@ -168,7 +168,7 @@ fn an_end_between_attempts_reports_the_last_result() {
     check_cut_off(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out for now"));
 }
 
-/// Opts out while a sink is sending that never returns. Returns the outcome.
+/// Opts out while a remote sink hangs mid-delivery, and returns the outcome.
 fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, event::Outcome) {
     let fault = Fault::new(act, DELIVERIES);
     let telemetry = start(host(transcript).setting(fault.clone()).sink::<Faulty<Remote>>());

@@ -8,12 +8,12 @@ use crate::common::*;
 const EXCLUDED: &str = "excluded by the operator";
 const HELD_BACK: &str = "newly added, held back for another 23 h";
 
-/// In 23 hours. Half a minute less, because the text rounds up to whole minutes.
+/// Returns a time 23 hours from now, minus 30 s because messages round up to whole minutes.
 fn later() -> SystemTime {
     SystemTime::now() + 23 * HOUR - Duration::from_secs(30)
 }
 
-/// Excludes this path, and then holds it back. Checks what is absent.
+/// Asserts that `absent` is omitted from the report when `path` is excluded, and when it is held back.
 #[track_caller]
 fn check(path: &str, absent: &str) {
     let absences = |host: Builder| host.preview().unwrap().into_report().absences().to_string();
@@ -48,7 +48,7 @@ fn a_hold_back_does_not_end_before_the_notice() {
     assert_eq!(telemetry.previewed().report().text(), ALPHA);
 }
 
-/// Composes a report without these paths. An exclusion has no end.
+/// Asserts what a preview omits. Paths with a time are held back until then; paths with `None` are excluded.
 #[track_caller]
 fn check_all(paths: &[(&str, Option<SystemTime>)], absent: &str) {
     let refuse = |host: Builder, (path, until): &(&str, Option<SystemTime>)| match until {
@@ -80,7 +80,7 @@ fn a_held_back_section_returns_when_complete() {
     let first = Some(later());
     let last = Some(later() + HOUR);
 
-    // A section without required fields returns with its first field.
+    // A section with no required fields is sent as soon as its earliest hold-back expires.
     check_all(&[("beta.count", last), ("beta.flag", first)], "beta (newly added, held back for another 23 h)");
 
     let required = "gamma (newly added, held back for another 24 h)";
@@ -98,7 +98,7 @@ fn excluded_and_held_back_sections_are_not_collected() {
     check_report(host().without("beta"), ALPHA, "beta (excluded by the operator)");
     check_report(host().hold_back("beta", later()), ALPHA, &format!("beta ({HELD_BACK})"));
 
-    // Exclusion is the cause even if a field does not apply.
+    // A field that is both excluded and not applicable is listed as excluded.
     let half = by(async |_| Ok(Beta { count: 1.into(), flag: Reading::NotApplicable }));
     let report = bare().provider(half).without("beta.flag").preview().unwrap().into_report();
     assert_eq!(report.absences().to_string(), "beta.flag (excluded by the operator)");
@@ -121,7 +121,7 @@ fn the_notice_describes_held_back_fields() {
     ];
     assert!(notice(&written).iter().filter(|line| line.contains(" is new")).eq(&expected), "{written:#?}");
 
-    // Held-back fields are in the schema, which does not change when they are sent.
+    // The schema already includes held-back fields, so its ID won't change when the hold-back expires.
     let is_sent = |entry: &Written| matches!(entry, Written::Delivery { schema_id, .. } if *schema_id == schema);
     assert!(written.iter().any(is_sent), "{written:#?}");
 }

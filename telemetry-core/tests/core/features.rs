@@ -11,7 +11,7 @@ const AGENT: &str = "telemetry-agent";
 const NO_DEFAULT: &str = "--no-default-features";
 const ALL: &[&str] = &["--all-features"];
 
-/// The crates that a package needs with these options. Each has its enabled features.
+/// Maps each dependency of `package` to its enabled features, given these Cargo options.
 fn crates(package: &str, options: &[&str]) -> BTreeMap<String, String> {
     let tree = tree(&[&["--package", package, "--edges", "normal"], options].concat());
     let crates = tree.lines().map(|line| (line.split(' ').next().unwrap(), line.split('|').next_back().unwrap()));
@@ -48,11 +48,11 @@ fn a_feature_of_the_agent_adds_its_crate_and_nothing_else() {
     let named = |name: &str| packages.iter().find(|package| package["name"] == name);
     let features = named(AGENT).unwrap()["features"].as_object().unwrap().keys();
     let check = |feature: &str| {
-        // `reqwest` chooses the client of the HTTP sink, and has no crate of its own here.
+        // The `reqwest` feature only selects the HTTP sink's client, so it maps to that sink's crate.
         let own_name = if feature == "reqwest" { "http-sink" } else { feature };
         let names = [format!("telemetry-provider-{own_name}"), format!("telemetry-{own_name}")];
         let own = names.iter().find(|name| named(name).is_some()).expect(feature);
-        // The library that reads a node has the sections as features, and the agent picks its TLS.
+        // The node client's section features are enabled separately, and the agent selects its TLS backend.
         let own = match feature {
             "kurrentdb" => {
                 [crates(own, &[NO_DEFAULT]), crates("telemetry-http-client", ALL)].into_iter().flatten().collect()
@@ -107,7 +107,7 @@ fn only_a_build_that_reads_the_section_database_from_a_node_has_grpc() {
     assert_eq!(has_grpc(AGENT, &[NO_DEFAULT, "--features=kurrentdb,database"]), [true, true]);
 }
 
-/// With the feature `http2`, the host's own clients and servers could begin to speak HTTP/2.
+/// Enabling hyper's `http2` feature could switch the host's own clients and servers to HTTP/2.
 #[test]
 fn the_grpc_call_leaves_the_http_and_the_log_of_its_host_as_they_are() {
     let with = crates("telemetry-kurrentdb", &[NO_DEFAULT, "--features=database"]);
@@ -119,7 +119,7 @@ fn the_grpc_call_leaves_the_http_and_the_log_of_its_host_as_they_are() {
     assert_eq!(with["tracing"], "std");
 }
 
-/// With it, `tracing` would write into the log of a host that has no subscriber.
+/// With its `log` feature, `tracing` would write to the logger of a host that has no subscriber.
 #[test]
 fn the_facade_leaves_the_log_of_its_host_as_it_is() {
     assert!(!crates("usage-telemetry", ALL)["tracing"].contains("log"));
@@ -147,7 +147,7 @@ fn built_in_sections_and_sinks_use_the_public_api_only() {
     }
 }
 
-/// Cargo compiles a crate again for each set of features. Other systems turn on other features than the hack has.
+/// Cargo rebuilds a crate for each distinct feature set. Linux only, because other platforms enable different features.
 #[cfg(target_os = "linux")]
 #[test]
 fn the_workspace_hack_has_all_features_of_other_projects() {

@@ -111,7 +111,7 @@ fn two_instances_are_independent() {
     drop(opted_out);
     assert!(sending.report().is_delivered());
 
-    // The notice can come before the opt-out, whose line then follows.
+    // Ignore `ConsentChanged`: the opt-out races with the notice, and is logged only if the notice wins.
     let [sending, opted_out] = transcripts.map(|transcript| steps_without(ConsentChanged, &transcript.written()));
     assert_eq!(sending, [Notice, Report, Opened, Posted, Outcome, Report, Opened, Posted, Outcome]);
     assert_eq!(opted_out, [Notice, Report, Outcome]);
@@ -130,7 +130,7 @@ fn a_panic_in_the_host_leaves_its_telemetry_running() {
     assert!(telemetry.report().is_delivered());
 }
 
-/// Telemetry that can't end, and the gates that it waits for: for its thread, and for a sink.
+/// Starts telemetry that can't shut down. The returned gates unblock the engine's thread and a local sink.
 fn blocked() -> (Telemetry, [Gate; 2]) {
     let release = Gate::default();
     let fault = Fault { release: Some(release.clone()), ..Fault::new(Act::Block, DELIVERIES) };
@@ -194,7 +194,7 @@ fn a_reply_can_be_awaited_by_any_executor() {
     awaited(stopped);
 }
 
-/// A minimal executor, without anything of Tokio.
+/// A minimal executor that doesn't depend on Tokio.
 fn awaited<T>(future: impl Future<Output = T>) -> T {
     struct Unpark(thread::Thread);
     impl Wake for Unpark {

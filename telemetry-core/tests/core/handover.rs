@@ -1,4 +1,4 @@
-//! The state directory passes from one process or handle to the next, and telemetry leaves the host's own use of it alone.
+//! Handing the state directory over to the next process or handle, and sharing it with the host application.
 
 use std::fs;
 use std::future::pending;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::common::gate::Gate;
 use crate::common::*;
 
-/// Declares a section with one counter for one test, because counters are statics.
+/// Declares a counter section. Counters are statics, so each test needs its own.
 macro_rules! counter {
     ($name:ident) => {
         static $name: Imports = Imports::new();
@@ -41,14 +41,14 @@ fn last_posted(transcript: &Transcript) -> Value {
     serde_json::from_str(posted(&transcript.written()).last().unwrap()).unwrap()
 }
 
-/// Telemetry that has the directory's lock.
+/// Starts telemetry with `directory` as its state directory, and waits for startup to finish.
 fn running_in(directory: &Path, host: Builder) -> Running {
     let telemetry = start(host.state_dir(directory));
     telemetry.previewed();
     telemetry
 }
 
-/// Starts `host` while `old` has the lock, and stops `old` when `host` first asks for consent.
+/// Starts `host` while `old` holds the lock, and stops `old` during the new instance's first consent check.
 fn replace(old: Running, host: Builder) -> Running {
     let is_asking = Gate::default();
     let asked = is_asking.clone();
@@ -83,7 +83,7 @@ fn a_report_that_was_collected_without_the_lock_is_not_sent() {
     let transcript = Transcript::to(nearby());
     let old = running_in(directory.path(), host(&Transcript::new()));
 
-    // The old process stops while the new one collects, just after it has found no identifier.
+    // Stop the old process mid-collection, right after the new one has failed to get the installation ID.
     let has_collected = Gate::default();
     let collected = has_collected.clone();
     let installation = by(async move |cx| {
@@ -222,7 +222,7 @@ fn disabling_affects_no_running_handle() {
     let running = start(host(&transcript).counters(&IMPORTS));
     IMPORTS.files.add(3);
 
-    // Like two other tests of the host, which run in the same process.
+    // Simulate two more of the host's tests running in the same process.
     drop(bare().counters(&IMPORTS).disable().start());
     let _another = start(host(&Transcript::new()).counters(&IMPORTS));
     running.report();
@@ -252,7 +252,7 @@ fn a_reload_that_disables_telemetry_keeps_the_saved_counts() {
 fn sending_pauses_while_the_lock_file_can_not_be_opened() {
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
-    // Root could open another user's file, but not a directory.
+    // Use a directory to make the open fail, because file permissions wouldn't stop root.
     let lock = directory.path().join("telemetry.lock");
     fs::create_dir(&lock).unwrap();
     let telemetry = running_in(directory.path(), host(&transcript));
@@ -309,7 +309,7 @@ mod directory_lock {
         file
     }
 
-    /// A directory whose state an earlier release has written.
+    /// Creates a state directory like that of an earlier release, with a state file but no lock file.
     fn of_an_earlier_release() -> tempfile::TempDir {
         let directory = tempfile::tempdir().unwrap();
         fs::write(directory.path().join("telemetry.json"), "{}").unwrap();

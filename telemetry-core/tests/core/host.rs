@@ -1,4 +1,4 @@
-//! What saves a host code: a log that is a function, defaults of a library, and telemetry that is switched off.
+//! Builder conveniences: `log_to`, `default_setting` and `disable`.
 
 use std::io;
 use std::sync::{Arc, Mutex};

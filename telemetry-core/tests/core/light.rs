@@ -1,4 +1,4 @@
-//! A host sets its version, and sends through a function of its own.
+//! `Builder::send_to`, which sends reports through a callback, and `Builder::version`.
 
 use std::error::Error;
 use std::io;
@@ -11,7 +11,7 @@ type BoxError = Box<dyn Error + Send + Sync>;
 /// The body and the idempotency key of each call.
 type Calls = Arc<Mutex<Vec<(String, Identifier)>>>;
 
-/// A host without a log, whose function records its calls and then returns `result()`.
+/// Returns a builder with no local sink, whose `send_to` callback records each call and returns `result()`.
 fn sending_to(
     destination: Destination,
     result: impl Fn() -> Result<(), BoxError> + Send + Sync + 'static,
@@ -30,7 +30,7 @@ fn with_log(host: Builder) -> Builder {
     host.log_to(|_| Ok(()))
 }
 
-/// Makes one report, and returns the number of attempts and the last error.
+/// Runs one report, and returns the number of attempts and the last error.
 fn failure(result: fn() -> Result<(), BoxError>) -> (u32, DeliverError) {
     let (host, _) = sending_to(nearby(), result);
     let outcome = start(with_log(host)).report();
@@ -145,7 +145,7 @@ fn the_function_can_wait_for_the_hosts_runtime() {
     assert!(outcome.is_delivered(), "{outcome}");
 }
 
-/// This waits 10 s.
+/// Takes 10 s, because it waits for the delivery deadline.
 #[test]
 fn a_function_that_blocks_is_not_called_again_until_it_returns() {
     let lock = Arc::new(Mutex::new(()));

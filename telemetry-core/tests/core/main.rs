@@ -1,4 +1,4 @@
-//! Tests of the core. Tests that register sections or sinks have a program of their own.
+//! Integration tests for the core. Registration is process-wide, so its tests are a separate binary, `registry.rs`.
 
 #![allow(missing_docs, unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "tests")]
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, mpsc};
 use crate::common::gate::Gate;
 use crate::common::*;
 
-/// The events that observers got, in order, each with the number of its observer. Clones share it.
+/// A shared, ordered log of `(observer number, event)` pairs.
 #[derive(Clone, Default)]
 struct Observed(Arc<Mutex<Vec<(u32, Step)>>>);
 
@@ -24,7 +24,7 @@ impl Observed {
     }
 }
 
-/// Each step for observer 1, and then for observer 2.
+/// Returns the expected log when each step reaches observer 1 and then observer 2.
 fn in_turn(steps: &[Step]) -> Vec<(u32, Step)> {
     steps.iter().flat_map(|step| [(1, *step), (2, *step)]).collect()
 }
@@ -87,7 +87,7 @@ fn a_panicking_observer_gets_the_next_event() {
     assert_eq!(observed.all(), in_turn(&[Notice, Report, Warning, Outcome, Report, Outcome]));
 }
 
-/// Waits 10 s for an observer.
+/// Takes 10 s, because it waits for the observer's deadline.
 #[test]
 fn a_blocked_observer_is_skipped_until_it_returns() {
     let transcript = Transcript::to(nearby());

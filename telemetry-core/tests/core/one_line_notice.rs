@@ -1,4 +1,4 @@
-//! The one-line notice is true in every state.
+//! The wording of the one-line startup notice for each consent and endpoint state.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
@@ -27,7 +27,7 @@ fn notices(written: &[Written]) -> Vec<String> {
     notices
 }
 
-/// The notice at the start of a server that has a receiver, with this change.
+/// Returns the startup notice of a server that has an endpoint, after applying `change` to its builder.
 fn notice_with(change: impl FnOnce(Builder) -> Builder) -> String {
     let transcript = Transcript::to(nearby());
     let _telemetry = start(change(server(&transcript)));
@@ -116,7 +116,7 @@ fn it_says_why_consent_is_unknown() {
     );
 }
 
-/// Waits 2 s for a source that does not answer.
+/// Takes 2 s, because it waits for an unresponsive consent source.
 #[test]
 fn it_promises_no_reports_before_a_slow_source_has_answered() {
     assert_eq!(

@@ -1,4 +1,4 @@
-//! Tests that need a separate process, some of them under a limit.
+//! Tests that run in a child process, some of them with resource limits.
 
 use std::fs::{self, File};
 use std::process::Command;
@@ -10,7 +10,7 @@ use crate::common::gate::{Gate, blocking};
 use crate::common::panic_on_drop::panicking_on_drop;
 use crate::common::*;
 
-/// Runs this test in a child process, which a shell starts with this limit. Returns whether this process is the child.
+/// Returns `true` in the child. In the parent, reruns the current test in a shell, with `limit` as a command prefix.
 #[track_caller]
 fn is_child(limit: &str) -> bool {
     const CHILD: &str = "TELEMETRY_CORE_TEST_CHILD";
@@ -18,7 +18,7 @@ fn is_child(limit: &str) -> bool {
         return true;
     }
 
-    // A test runs in a thread with its name.
+    // The test harness names each thread after its test.
     let test = thread::current().name().unwrap().to_owned();
     let command = format!("{limit} exec \"$0\" --exact {test} --test-threads=1");
     let child = Command::new("sh").arg("-c").arg(command).arg(env::current_exe().unwrap()).env(CHILD, "1").output();
@@ -29,7 +29,7 @@ fn is_child(limit: &str) -> bool {
     false
 }
 
-/// Starts telemetry inside the host's runtime, where nothing may block. It does not run, and drops the host's values there.
+/// Asserts that startup fails cleanly: the builder's values are dropped on the host's runtime, which must not block.
 #[track_caller]
 fn check_does_not_run(host: Builder) {
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
@@ -46,13 +46,12 @@ fn without_file_descriptors_telemetry_does_not_run() {
 
 #[test]
 fn telemetry_sets_its_own_stack_size() {
-    // No address space is large enough for this stack.
+    // Any thread that uses this default stack size (1 EiB) fails to spawn.
     if is_child("RUST_MIN_STACK=1152921504606846976") {
         check_report(bare().provider(alpha()), ALPHA, "");
     }
 }
 
-/// The number of panics in this process.
 static PANICS: AtomicUsize = AtomicUsize::new(0);
 
 #[test]
@@ -89,7 +88,7 @@ fn an_abandoned_provider_still_has_timers() {
         let released = release.clone();
         let (ending, has_ended) = mpsc::channel::<()>();
         let late = by::<Alpha, _>(async move |_| {
-            // Dropped with this provider, after its last call.
+            // Capture the sender, so that the channel disconnects when the provider has finished and is dropped.
             let _ending = &ending;
             at_work.open();
             released.wait();
@@ -111,7 +110,7 @@ fn an_abandoned_provider_still_has_timers() {
 #[test]
 fn a_thousand_restarts_leak_nothing() {
     if is_child("") {
-        // Initializes the allocator and the lazy parts of the runtime.
+        // Warm up the allocator and the runtime's lazily initialized state.
         for number in 0..200 {
             start_and_stop(number);
         }
@@ -166,12 +165,11 @@ fn threads_and_descriptors() -> [usize; 2] {
     ["/proc/self/task", "/proc/self/fd"].map(|directory| fs::read_dir(directory).unwrap().count())
 }
 
-/// Waits until no more than these are left, because threads need time to end.
+/// Waits until the thread and descriptor counts drop to `allowed`, because threads exit asynchronously.
 fn wait_for_the_end_of_others(allowed: [usize; 2]) {
     wait_until(|| threads_and_descriptors().iter().zip(allowed).all(|(count, allowed)| *count <= allowed));
 }
 
-/// The memory of this process, in KiB.
 fn resident() -> u64 {
     let status = fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();

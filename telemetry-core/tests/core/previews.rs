@@ -1,4 +1,4 @@
-//! Previews of running telemetry, and single reports without it.
+//! `Telemetry::preview` and `Builder::report_once`.
 
 use std::future::{pending, ready};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -43,10 +43,10 @@ fn a_preview_waits_for_a_collection_but_not_for_a_delivery() {
     assert_eq!(sending.previewed().report().text(), ALPHA);
 }
 
-/// Both ask the consent source, which runs once at a time.
+/// The preview and the retry both query the consent source, which handles one call at a time.
 #[test]
 fn a_preview_during_a_retry_does_not_end_the_delivery() {
-    // The consent source holds up its third call, which is that of the preview: the notice and the report ask first.
+    // Block the third consent check, which is the preview's. The first two are for the notice and the report.
     let preview_asks = Gate::default();
     let answer_preview = Gate::default();
     let consent = {
@@ -62,7 +62,7 @@ fn a_preview_during_a_retry_does_not_end_the_delivery() {
         }
     };
 
-    // The observer holds up the report after its first attempt.
+    // The observer pauses the report after its first failed attempt.
     let attempt_failed = Gate::default();
     let allow_retry = Gate::default();
     let observe = {
@@ -108,7 +108,7 @@ fn a_preview_within_third_party_code_is_an_error() {
     assert_eq!(answered.try_recv(), Ok(PreviewError::Reentrant));
 }
 
-/// Makes one report, this long after the last one. Returns its steps, and the outcome.
+/// Calls `report_once` as if the previous report was `since_last` ago. Returns the steps and the outcome.
 fn once(
     to: Destination,
     since_last: Option<Duration>,

@@ -1,4 +1,4 @@
-//! A faulty provider only loses its own section, and the report's outcome has the cause.
+//! A faulty provider loses only its own section, and the report's outcome explains why.
 
 use std::panic::panic_any;
 use std::rc::Rc;
@@ -11,7 +11,7 @@ use crate::common::*;
 
 const DOWN: CollectError = CollectError::Unavailable("it is down");
 
-/// Composes a report with `alpha` and a `beta` that `collect` returns, and checks what is absent.
+/// Asserts that the `beta` section from `collect` is omitted as described by `absent`, and that `alpha` is unaffected.
 #[track_caller]
 fn check<F>(collect: F, absent: &str)
 where
@@ -150,7 +150,7 @@ fn tokio_and_futures_without_send_work() {
     check_report(bare().provider(local), ALPHA, "");
 }
 
-/// A task may make 128 calls to `tokio` before it has to yield.
+/// Tokio's cooperative scheduling forces a task to yield after 128 operations.
 #[test]
 fn values_function_can_poll_more_futures_than_a_task_may() {
     let is_ready = |lock: &tokio::sync::Mutex<()>| {
@@ -290,7 +290,7 @@ fn a_failed_first_reader_leaves_the_read_to_the_next() {
     check_report(bare().provider(unlucky).provider(next), ALPHA, "beta (it panicked)");
 }
 
-/// Its `Default` panics.
+/// A provider whose `Default` implementation panics.
 struct Unmakeable;
 
 impl Default for Unmakeable {

@@ -8,7 +8,7 @@ use crate::common::*;
 
 type Answer = Result<Receipt, DeliverError>;
 
-/// Makes a report with two sections for a receiver with these answers. Checks the order of events, and the outcome.
+/// Sends a two-section report whose first attempts fail with these errors. Asserts the event order and the outcome.
 #[track_caller]
 fn check<const N: usize>(answers: [DeliverError; N], expected_steps: &[Step], outcome: &str) {
     let transcript = Transcript::to(nearby()).answering(answers.map(Err));
@@ -73,7 +73,7 @@ fn a_wait_has_1_to_30_s_or_what_the_receiver_says() {
     }
 }
 
-/// Makes a report for each answer, with one attempt. Returns the outcomes; a `!` marks warnings.
+/// Runs one report per response, and returns the outcomes. Those that are warnings are prefixed with `!`.
 fn outcomes_of(answers: impl IntoIterator<Item = Answer>) -> Vec<String> {
     let transcript = Transcript::to(nearby());
     let telemetry = start(host(&transcript));

@@ -24,7 +24,7 @@ impl<D: Disclosable + 'static> Section for ByHand<D> {
     }
 }
 
-/// Checks the report of a hand-written section: its only value, or nothing if its values don't match the declaration.
+/// Asserts a hand-written section's only value. `None` expects it to be omitted for not matching its declaration.
 #[track_caller]
 fn check_by_hand<D: Disclosable + 'static>(values: fn() -> Values, expected: Option<&str>) {
     let host = bare().provider(by(async move |_| Ok(ByHand::<D>(values, PhantomData))));
@@ -189,7 +189,7 @@ fn top_level_fields_come_first_and_then_all_sections_by_name() {
     check_report(bare().provider(beta()).provider(top_level()).provider(alpha()).provider(members()), expected, "");
 }
 
-/// Sections of any size.
+/// Declares map sections, which tests can fill to any size.
 macro_rules! members {
     ($($name:ident)*) => { $(
         /// Members of a cluster.

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use crate::common::*;
 
-/// The server has just started, and then does not say its uptime any more.
+/// Returns an uptime source that yields zero on the first call, and `None` after that.
 fn starting() -> impl AsyncFn(&Context) -> Option<Duration> + Send + Sync + 'static {
     let was_asked = AtomicBool::new(false);
     async move |_| (!was_asked.swap(true, Ordering::SeqCst)).then_some(Duration::ZERO)

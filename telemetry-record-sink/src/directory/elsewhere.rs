@@ -1,4 +1,4 @@
-//! The directory on other systems, such as Windows. Its access rights come from its parent.
+//! The history directory on non-Unix systems, such as Windows. It inherits its parent's permissions.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Seek, SeekFrom};
@@ -10,7 +10,6 @@ use super::FileName;
 pub(crate) struct Directory(PathBuf);
 
 impl Directory {
-    /// Opens the directory. Creates it if it is missing.
     pub(crate) fn make(path: &Path) -> io::Result<Self> {
         fs::create_dir_all(path)?;
         Self::open(path)
@@ -21,7 +20,7 @@ impl Directory {
         Ok(Self(path.to_owned()))
     }
 
-    /// Fails if the path is not a directory.
+    /// Fails if the path exists but isn't a readable directory.
     pub(crate) fn check_access(path: &Path) -> io::Result<()> {
         match Self::open(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -29,7 +28,7 @@ impl Directory {
         }
     }
 
-    /// The files of the record, oldest first.
+    /// Lists the history files, oldest first.
     pub(crate) fn names(&self) -> io::Result<Vec<FileName>> {
         let mut names = Vec::new();
         for entry in fs::read_dir(&self.0)? {
@@ -43,7 +42,7 @@ impl Directory {
         File::open(self.path(name))
     }
 
-    /// Opens a file for reading, and for writing at its end. Windows can't truncate a file that is open for appending.
+    /// Opens a file read-write and seeks to its end. Append mode would prevent truncating it on Windows.
     pub(crate) fn append(&self, name: &str) -> io::Result<File> {
         let mut file =
             OpenOptions::new().read(true).write(true).create(true).truncate(false).open(self.0.join(name))?;
@@ -51,7 +50,7 @@ impl Directory {
         Ok(file)
     }
 
-    /// Fails if this file exists, and [`append`](Self::append) would refuse it. Changes nothing.
+    /// Fails if the file exists and [`append`](Self::append) would reject it. Doesn't modify anything.
     pub(crate) fn check_append(&self, name: &str) -> io::Result<()> {
         match OpenOptions::new().read(true).write(true).open(self.0.join(name)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -67,7 +66,7 @@ impl Directory {
         Ok(fs::metadata(self.path(name))?.len())
     }
 
-    /// Waits until no other process has locked the file with this name. Closing the returned file unlocks it.
+    /// Blocks until it has an exclusive lock on the file. Dropping the returned handle releases the lock.
     pub(crate) fn lock(&self, name: &str) -> io::Result<File> {
         let file = self.append(name)?;
         // The standard library's `File::lock` needs Rust 1.89.
@@ -75,7 +74,7 @@ impl Directory {
         Ok(file)
     }
 
-    /// The system syncs it.
+    /// Does nothing: on these systems, syncing the directory is left to the OS.
     pub(crate) fn sync(&self) -> io::Result<()> {
         Ok(())
     }

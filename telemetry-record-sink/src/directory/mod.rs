@@ -1,4 +1,4 @@
-//! The directory of a record, and the names of its files. Opens only files that a record could have created.
+//! The history directory and its file names. Files that this crate couldn't have created are never opened.
 
 #[cfg(any(not(unix), test))]
 mod elsewhere;
@@ -15,7 +15,7 @@ pub(crate) use self::elsewhere::Directory;
 pub(crate) use self::unix::Directory;
 use crate::line::date_time;
 
-/// The name of a file. There is one for each month, and more if a month exceeds the size limit. Sorts by age.
+/// A history file's name, ordered oldest first. Each month has one file, or several if it exceeds the size limit.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FileName {
     month: String,
@@ -28,12 +28,12 @@ const SUFFIX: &str = ".jsonl";
 const MONTH: usize = 7;
 
 impl FileName {
-    /// The first file of the month of a moment.
+    /// Returns the name of the first file for the month that contains `now`.
     pub(crate) fn first_at(now: SystemTime) -> Self {
         Self { month: date_time(now).chars().take(MONTH).collect(), number: 1 }
     }
 
-    /// The next file of the same month.
+    /// Returns the name of the next file in the same month.
     pub(crate) fn next(&self) -> Self {
         Self { month: self.month.clone(), number: self.number.saturating_add(1) }
     }
@@ -56,7 +56,7 @@ impl fmt::Display for FileName {
     }
 }
 
-/// Other files in the directory are ignored.
+/// Accepts only names that this crate generates, so that unrelated files are ignored.
 impl FromStr for FileName {
     type Err = ();
 
@@ -66,7 +66,7 @@ impl FromStr for FileName {
         let name = Self { month: month.to_owned(), number: number.parse().map_err(drop)? };
 
         let is_month = month.len() == MONTH && humantime::parse_rfc3339(&format!("{month}-01T00:00:00Z")).is_ok();
-        // Another spelling, such as `2026-01.02.jsonl`, would be opened under a name that does not exist.
+        // Reject names that don't round-trip: `2026-01.02.jsonl` would later be opened as `2026-01.2.jsonl`.
         let is_own_spelling = name.to_string() == text;
         if is_month && is_own_spelling { Ok(name) } else { Err(()) }
     }
@@ -88,7 +88,7 @@ mod tests {
         }
     }
 
-    /// Tests the directory of Windows on every system.
+    /// Runs the non-Unix implementation on every platform.
     #[test]
     fn files_are_written_at_their_end_and_listed_by_age() {
         let temp = tempfile::tempdir().unwrap();

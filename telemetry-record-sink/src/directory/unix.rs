@@ -1,4 +1,4 @@
-//! The directory on Unix, where only its owner can read the record, and no link leads a write elsewhere.
+//! The history directory on Unix. Only its owner can read it, and writes never follow links.
 
 use std::fs::{DirBuilder, File};
 use std::io;
@@ -11,7 +11,7 @@ use telemetry_files::{Access, check_owner, give_to_owner};
 
 use super::FileName;
 
-/// An open directory, so that replacing it at its path has no effect.
+/// An open directory handle. Files are opened relative to it, so swapping the path can't redirect them.
 #[derive(Debug)]
 pub(crate) struct Directory(File);
 
@@ -49,12 +49,12 @@ impl Directory {
             Self::open(path)?;
         }
 
-        // A relative path may have no existing part. It then depends on the working directory.
+        // If no ancestor of a relative path exists, check the working directory.
         let directory = nearest_existing.unwrap_or(Path::new("")).join(".");
         Ok(rustix::fs::access(directory, rustix::fs::Access::WRITE_OK | rustix::fs::Access::EXEC_OK)?)
     }
 
-    /// The files of the record, oldest first.
+    /// Lists the history files, oldest first.
     pub(crate) fn names(&self) -> io::Result<Vec<FileName>> {
         let mut names = Vec::new();
         for entry in Dir::read_from(&self.0)? {
@@ -64,7 +64,7 @@ impl Directory {
         Ok(names)
     }
 
-    /// Opens a file for reading. Links to it are allowed, because backups can share files.
+    /// Opens a file for reading. Hard links are allowed, because backup tools create them.
     pub(crate) fn read(&self, name: &FileName) -> io::Result<File> {
         let name = name.to_string();
         telemetry_files::open(&self.0, Path::new(&name), Access::Read).map_err(|cause| named(&name, cause))
@@ -79,7 +79,7 @@ impl Directory {
 
         give_to_owner(&file, &directory);
         if file.metadata()?.mode() & 0o777 != 0o600 {
-            // Only its owner can change the mode. A pod that restarts as another user writes the file through its group.
+            // Only the owner can chmod. A pod that restarts as another user can still write through group permissions.
             match file.set_permissions(PermissionsExt::from_mode(0o600)) {
                 Err(error) if error.kind() != io::ErrorKind::PermissionDenied => return Err(error),
                 _ => {}
@@ -88,7 +88,7 @@ impl Directory {
         Ok(file)
     }
 
-    /// Fails if this file exists, and [`append`](Self::append) would refuse it. Changes nothing.
+    /// Fails if the file exists and [`append`](Self::append) would reject it. Doesn't modify anything.
     pub(crate) fn check_append(&self, name: &str) -> io::Result<()> {
         let file = match telemetry_files::open(&self.0, Path::new(name), Access::Read) {
             Err(cause) if cause.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -103,13 +103,13 @@ impl Directory {
         Ok(rustix::fs::unlinkat(&self.0, name.to_string(), AtFlags::empty())?)
     }
 
-    /// The size of a file. Does not follow links.
+    /// Returns a file's size, without following symlinks.
     pub(crate) fn size(&self, name: &FileName) -> io::Result<u64> {
         let found = rustix::fs::statat(&self.0, name.to_string(), AtFlags::SYMLINK_NOFOLLOW)?;
         Ok(u64::try_from(found.st_size).unwrap_or_default())
     }
 
-    /// Waits until no other process has locked the file with this name. Closing the returned file unlocks it.
+    /// Blocks until it has an exclusive lock on the file. Dropping the returned handle releases the lock.
     pub(crate) fn lock(&self, name: &str) -> io::Result<File> {
         let file = self.append(name)?;
         rustix::io::retry_on_intr(|| rustix::fs::flock(&file, FlockOperation::LockExclusive))?;
@@ -122,7 +122,7 @@ impl Directory {
     }
 }
 
-/// Adds the file's name, except to errors of the system.
+/// Prefixes an error with the file name. OS errors are returned unchanged.
 fn named(name: &str, cause: io::Error) -> io::Error {
     if cause.raw_os_error().is_some() { cause } else { io::Error::other(format!("{name}: {cause}")) }
 }

@@ -1,4 +1,4 @@
-//! The limits of a record, and wrong clocks.
+//! Size and retention limits, and behaviour when the system clock is wrong.
 
 use std::fs;
 use std::time::{Duration, SystemTime};
@@ -7,13 +7,13 @@ use super::{DAY, Fixture, NO_DAMAGE, START, damages, kinds};
 use crate::record::TOTAL_LIMIT;
 use crate::writer::FILE_LIMIT;
 
-/// Records one report of this size per day. The record has to keep its limits, and at least `kept` reports.
+/// Records a report of `size` bytes per day. The history must stay within its limits and keep at least `kept` reports.
 #[track_caller]
 fn check(days: u32, size: usize, kept: usize) {
     let mut fixture = Fixture::new();
     for day in 0..days {
         fixture.report(day, size).unwrap();
-        // Five times a year, and at the end.
+        // Check five times per simulated year, and on the last day.
         if day % 73 == 72 || day + 1 == days {
             check_bounds(&fixture, day, kept);
         }
@@ -51,7 +51,7 @@ fn large_reports_stay_within_the_limits() {
 #[test]
 fn many_reports_in_one_month_stay_within_the_limits() {
     let mut fixture = Fixture::new();
-    // The next files are 9, 10, 11 and 12, whose names must not be sorted as text.
+    // Start at file 8, so that rotation reaches 10 and would expose lexicographic sorting.
     fs::create_dir(fixture.directory()).unwrap();
     fs::write(fixture.directory().join("2026-01.8.jsonl"), "").unwrap();
 
@@ -70,7 +70,7 @@ fn a_clock_that_is_years_ahead_deletes_nothing() {
     let before = fixture.kinds();
 
     fixture.report(5_000, 20).unwrap();
-    // The clock is right again.
+    // The clock has been corrected.
     fixture.report(300, 20).unwrap();
 
     assert_eq!(fixture.kinds(), [&before[..], &["continue", "report", "report"]].concat());

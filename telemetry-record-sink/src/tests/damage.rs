@@ -1,4 +1,4 @@
-//! Records that were changed, and lines that a crash truncated.
+//! Tamper detection, and recovery from lines that a crash truncated.
 
 use std::fs;
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use super::{Fixture, NO_DAMAGE, damages, file_name};
 use crate::record::RecordedLine;
 use crate::{HeadError, Record, Sha256};
 
-/// Changes the lines of the first file and compares the damage.
+/// Applies `change` to the first file's lines, and asserts the damage that `verify` reports.
 #[track_caller]
 fn check(change: impl FnOnce(&mut Vec<Vec<u8>>), expected: &[&str]) {
     let fixture = Fixture::with_days(40, 20);
@@ -36,7 +36,7 @@ fn missing_and_moved_lines_are_found() {
 
 #[test]
 fn several_records_are_read_as_one() {
-    // The length of each report tells where it is from. Both clocks are set back before the last one.
+    // Each report's length identifies its history and day. Both clocks go back a day before the last report.
     let mut one = Fixture::new();
     let mut other = Fixture::new();
     for day in [0, 2, 4, 3] {
@@ -64,7 +64,7 @@ fn a_missing_file_is_found() {
     assert_eq!(fixture.damages(), ["2026-03.jsonl line 1: lines before it are missing"]);
 }
 
-/// Changes one byte of the record. The first damaged line must be the changed one.
+/// Flips bits in one byte, and asserts that `verify` reports that byte's line first.
 #[track_caller]
 fn check_byte(files: &[(PathBuf, Vec<u8>)], file: usize, index: usize, flipped_bits: u8) {
     let mut changed = files.to_vec();
@@ -80,7 +80,6 @@ fn check_byte(files: &[(PathBuf, Vec<u8>)], file: usize, index: usize, flipped_b
     assert_eq!(first, Some((file_name(path), line)), "byte {index} of {path:?}");
 }
 
-/// Where the last line of a file begins.
 fn start_of_last_line(bytes: &[u8]) -> usize {
     bytes[..bytes.len() - 1].iter().rposition(|byte| *byte == b'\n').unwrap() + 1
 }
@@ -95,7 +94,7 @@ fn every_changed_byte_is_found() {
     let files = fixture.files();
     for (file, (_, bytes)) in files.iter().enumerate() {
         for index in 0..bytes.len() {
-            // These turn a digit into a digit, a letter into a letter, and anything into an invalid byte.
+            // These masks change a digit, toggle a letter's case, and produce invalid UTF-8, respectively.
             for flipped_bits in [1, 0x20, 0xff] {
                 check_byte(&files, file, index, flipped_bits);
             }
@@ -138,7 +137,7 @@ fn a_line_truncated_at_any_byte_is_removed() {
 
         fixture.report(3, 20).unwrap();
 
-        // The complete lines stay. If none is left, the record begins again.
+        // Complete lines are kept. If there are none, a new chain starts.
         let complete_lines = left.iter().filter(|byte| **byte == b'\n').count();
         let mut expected = ["begin", "report", "report"][..complete_lines.max(1)].to_vec();
         if is_torn {

@@ -1,4 +1,4 @@
-//! Other files in the directory of a record, and missing ones.
+//! Unexpected, invalid and missing files in the history directory.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -10,7 +10,7 @@ use crate::{Record, RecordDirectory, RecordError};
 
 const NAME: &str = "2026-01.jsonl";
 
-/// Creates something in the directory and compares the error.
+/// Calls `put` to create `name` in the history directory, and asserts that writing fails with `expected`.
 #[track_caller]
 fn check(name: &str, put: impl Fn(&Path), expected: &str) {
     let mut fixture = Fixture::new();

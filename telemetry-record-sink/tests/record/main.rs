@@ -1,4 +1,4 @@
-//! The record of a host.
+//! Integration tests for the report history.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout, reason = "tests")]
 
 mod processes;

@@ -1,4 +1,4 @@
-//! Several processes with one record, and processes that are killed or have limits. Each test starts itself as a child.
+//! Concurrent writers, killed writers and resource limits. Each test reruns itself in a child process.
 
 use std::collections::HashSet;
 use std::io::{BufRead, BufReader};
@@ -12,24 +12,23 @@ use telemetry_core::testing::{PRODUCT, deliver};
 use telemetry_core::{DeliverError, Receipt, Telemetry};
 use telemetry_record_sink::{Record, RecordDirectory, RecordSink, Sha256};
 
-/// The variable with the record's directory. It marks a child process.
+/// The environment variable that marks a child process and passes it the history directory.
 const CHILD: &str = "TELEMETRY_RECORD_TEST_DIRECTORY";
 
-/// Which of its two processes a test is in.
 enum Role {
-    /// The test as it was started, with the command that starts it again as a child.
+    /// The original test process, with the command that reruns the test as a child.
     Parent(Command),
-    /// That child, with the directory of the record.
+    /// The child process, with the history directory to write to.
     Child(PathBuf),
 }
 
-/// Finds the role of this process. If `setup` is not empty, the child starts after these shell commands.
+/// Returns whether this process is the parent or the child. `setup` holds shell commands to run before the child.
 fn role(setup: &str, directory: &Path) -> Role {
     if let Some(directory) = env::var_os(CHILD) {
         return Role::Child(directory.into());
     }
 
-    // A test runs in a thread with its name.
+    // The test harness names each thread after its test.
     let test = thread::current().name().unwrap().to_owned();
     let program = env::current_exe().unwrap();
     let mut command = if setup.is_empty() {
@@ -48,7 +47,7 @@ fn record(directory: &Path) -> Result<Receipt, DeliverError> {
     deliver::<RecordSink>(Telemetry::builder(PRODUCT).setting(RecordDirectory::new(directory)))
 }
 
-/// Checks that the record has no damage, and returns the number of its lines.
+/// Verifies the history and returns its line count.
 #[track_caller]
 fn check(directory: &Path) -> usize {
     let record = Record::open(directory).unwrap();
@@ -101,7 +100,7 @@ fn parallel_processes_write_one_chain() {
 #[cfg(unix)]
 fn a_line_without_disk_space_leaves_nothing() {
     let temp = tempfile::tempdir().unwrap();
-    // A file can have 4 KiB. Further writes fail in the middle of a line, as on a full disk.
+    // Limit files to 4 KiB, so that a write fails mid-line, as on a full disk.
     match role("trap '' XFSZ; ulimit -f 8;", temp.path()) {
         Role::Child(directory) => {
             let taken = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
@@ -117,7 +116,7 @@ fn a_line_without_disk_space_leaves_nothing() {
     assert_eq!(check(temp.path()), lines + 1);
 }
 
-/// `cargo xtask release` sets the variable with the number of kills.
+/// `cargo xtask release` raises the number of kills through `TELEMETRY_TEST_KILLS`.
 #[test]
 fn no_recorded_line_is_lost_after_a_kill() {
     let kills = env::var_os("TELEMETRY_TEST_KILLS").map_or(25, |kills| kills.to_str().unwrap().parse().unwrap());
@@ -136,12 +135,12 @@ fn no_recorded_line_is_lost_after_a_kill() {
         let hash = |line: String| line.rsplit_once("taken ")?.1.strip_suffix('.')?.parse::<Sha256>().ok();
         let first = lines.by_ref().find_map(hash).unwrap();
 
-        // Different times, so that the kill hits each part of a write.
+        // Vary the delay, so that kills land in every phase of a write.
         sleep(Duration::from_micros(kill * 7_919 % 2_500));
         child.kill().unwrap();
         child.wait().unwrap();
 
-        // The next line mends what the kill has left.
+        // The next write removes any partial line left by the kill.
         record(temp.path()).unwrap();
         check(temp.path());
         let opened = Record::open(temp.path()).unwrap();
@@ -152,7 +151,7 @@ fn no_recorded_line_is_lost_after_a_kill() {
     }
 }
 
-/// Prints the hash of each recorded line.
+/// Records reports until the process is killed, and prints the hash of each line.
 fn record_without_end(directory: &Path) -> ! {
     loop {
         let hash = record(directory).unwrap().sha256_hex().unwrap();

@@ -1,4 +1,4 @@
-//! The record of a host.
+//! Tests what a running engine writes to the report history.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -17,7 +17,7 @@ struct Sales {
     licence_count: u64,
 }
 
-/// Makes one report to a receiver with these answers. Returns its outcome and the sent texts.
+/// Runs one report against a mock receiver with these responses. Returns the outcome and the request bodies.
 fn report(directory: &Path, variables: EnvVars, answers: &[Result<Receipt, DeliverError>]) -> (Outcome, Vec<String>) {
     let transcript = Transcript::to(Destination::new("http", "localhost", 8080)).answering(answers.to_vec());
     let telemetry = without_waits(Telemetry::builder(PRODUCT))
@@ -39,7 +39,7 @@ fn report(directory: &Path, variables: EnvVars, answers: &[Result<Receipt, Deliv
     (outcome, sent.collect())
 }
 
-/// Makes one report, and checks parts of its lines in the record.
+/// Runs one report, and asserts that each history line contains the substrings that `parts` lists for its kind.
 #[track_caller]
 fn check(variables: EnvVars, answers: &[Result<Receipt, DeliverError>], parts: &[(LineKind, &str)]) {
     let temp = tempfile::tempdir().unwrap();
@@ -71,7 +71,7 @@ fn body_record_and_export_have_the_same_hash() {
     assert_eq!(recorded.text(), Some(&*sent[0]));
     assert_eq!(recorded.text_sha256(), Some(body));
 
-    // The log has the hash of the report's line, with which the record can be verified later.
+    // The logged outcome includes the hash of the report's line, for verifying the history later.
     let line = recorded.hash();
     assert_eq!(
         outcome.to_string(),
@@ -122,7 +122,7 @@ fn an_unsent_report_is_recorded_with_the_reason() {
 
 #[test]
 fn a_report_that_can_not_be_recorded_is_not_sent() {
-    // No directory can be created below a file.
+    // Creating the directory fails, because its parent is a regular file.
     let file = tempfile::NamedTempFile::new().unwrap();
     let directory = file.path().join("record");
 

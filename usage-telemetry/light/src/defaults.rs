@@ -1,4 +1,4 @@
-//! The defaults that the `Setup` of this crate shares with that of `usage-telemetry`.
+//! Builder defaults shared by this crate and `usage-telemetry`.
 
 use std::path::{self, Path, PathBuf};
 
@@ -16,7 +16,7 @@ pub fn with_defaults(builder: Builder, data_dir: Option<PathBuf>) -> Builder {
         builder.default_setting(ReportText::PlainText).warn_without_state_dir("installation", no_data_dir).discover();
     let Some(directory) = data_dir else { return builder };
 
-    // The server may change its working directory after the start. The core resolves the state directory itself.
+    // Make the path absolute at startup, in case the server calls `chdir` later. The core does this for `state_dir`.
     with_settings_for(builder, &directory).state_dir(&directory).at_start(move |builder| {
         let resolved = path::absolute(Path::new(".").join(&directory)).unwrap_or(directory);
         with_settings_for(builder, &resolved)

@@ -16,7 +16,7 @@ pub(crate) enum Attempt {
     Retry,
 }
 
-/// Accepts only HTTPS, or HTTP to this machine. The error never includes a part of the URL.
+/// Parses an endpoint URL, which must use HTTPS unless it is loopback. Errors never include any part of the URL.
 pub(crate) fn parse(text: &str) -> Result<(Uri, Destination), &'static str> {
     const EXPECTED: &str = "expected a URL such as https://telemetry.example.com/v1 (or http:// for this machine)";
     const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -71,7 +71,7 @@ fn encoded(byte: u8) -> String {
     if is_plain { char::from(byte).to_string() } else { format!("%25{byte:02X}") }
 }
 
-/// Decides what a response means. The core retries only after [`DeliverError::Busy`].
+/// Classifies a response. Of these errors, the core retries only [`DeliverError::Busy`].
 pub(crate) fn verdict(response: &Response<()>, attempt: Attempt) -> Result<Receipt, DeliverError> {
     let status = response.status().as_u16();
     let reason = Line::new(format_args!("HTTP {status}"));
@@ -88,7 +88,7 @@ pub(crate) fn verdict(response: &Response<()>, attempt: Attempt) -> Result<Recei
     }
 }
 
-/// Includes the hash that the receiver has confirmed. Invalid and repeated headers are ignored.
+/// Builds a receipt with the hash from the `Telemetry-Receipt` header, unless that header is invalid or repeated.
 fn receipt(text: &str, headers: &HeaderMap) -> Receipt {
     let receipt = Receipt::new(text);
     let [value] = Vec::from_iter(headers.get_all("telemetry-receipt"))[..] else { return receipt };
@@ -99,7 +99,7 @@ fn receipt(text: &str, headers: &HeaderMap) -> Receipt {
     }
 }
 
-/// Reads seconds or a date in the future. Other values are ignored.
+/// Parses a `Retry-After` value: a number of seconds or a future date. Returns `None` for anything else.
 fn wait(value: &HeaderValue) -> Option<Duration> {
     let text = value.to_str().ok()?.trim();
 

@@ -1,4 +1,4 @@
-//! The first step of a server: its product, version, data directory and endpoint.
+//! [`Setup`], the entry point for configuring a server's telemetry.
 
 use std::error::Error;
 use std::path::PathBuf;

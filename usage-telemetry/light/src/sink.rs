@@ -1,4 +1,4 @@
-//! The remote sink that leaves the HTTP call to a function of the server.
+//! The remote sink that delegates the HTTP request to the server's callback.
 
 use std::error::Error;
 use std::iter::successors;
@@ -14,7 +14,7 @@ use telemetry_core::{
 
 use crate::protocol::{self, Attempt};
 
-/// The stack of the calling thread, in bytes. The default would depend on the host's `RUST_MIN_STACK`.
+/// The stack size of the callback's thread, in bytes. The default would depend on the host's `RUST_MIN_STACK`.
 const STACK_SIZE: usize = 2 << 20;
 
 type CallResult = Result<Response<()>, Box<dyn Error + Send + Sync>>;
@@ -77,7 +77,7 @@ impl RemoteSink for OwnClientSink {
         let attempt = mem::replace(&mut self.attempt, Attempt::Retry);
         let call = || (self.call)(protocol::request(&self.url, &delivery)?);
 
-        // On this thread, telemetry's runtime is the current one, and connections opened there would die with it.
+        // Use a new thread: connections opened on this one would belong to telemetry's runtime and close with it.
         let response = thread::scope(|scope| {
             let thread = thread::Builder::new().name("telemetry send".to_owned()).stack_size(STACK_SIZE);
             thread.spawn_scoped(scope, call)?.join().unwrap_or_else(|panic| resume_unwind(panic))
@@ -90,9 +90,9 @@ impl RemoteSink for OwnClientSink {
     }
 }
 
-/// The last of an error's sources, such as "connection refused".
+/// Returns the message of the innermost error, such as "connection refused".
 ///
-/// It hides the endpoint's path and query, which can contain a token, and all URLs, since a proxy's can contain a password.
+/// Redacts the endpoint's path and query, which can contain a token, and any URL, which can contain a proxy password.
 fn root_cause(error: &dyn Error, endpoint: &Uri) -> Line {
     let cause = successors(Some(error), |&error| error.source()).last().unwrap_or(error).to_string();
 
