@@ -40,7 +40,7 @@ impl Provider for BetaProvider {
 const BETA: &str = "{\n  \"beta\": {\n    \"count\": 1\n  }\n}";
 
 #[test]
-fn discover_finds_registered_parts_once() {
+fn discover_is_idempotent() {
     let host = || bare().discover().discover();
     assert_eq!(config_errors(&host()), [""; 0]);
     check_report(host(), BETA, "alpha (not provided by the application)");
@@ -50,7 +50,7 @@ fn discover_finds_registered_parts_once() {
 }
 
 #[test]
-fn a_host_gives_values_for_any_section() {
+fn values_works_for_registered_and_unregistered_sections() {
     let delta = BETA.replace("\n}", ",\n  \"delta\": {\n    \"count\": 3\n  }\n}");
     let all = delta.replace("\n}", ",\n  \"gamma\": {\n    \"count\": 2\n  }\n}");
     let values = |host: Builder| {
@@ -64,20 +64,20 @@ fn a_host_gives_values_for_any_section() {
 }
 
 #[test]
-fn registered_parts_need_discover() {
+fn registered_plugins_are_ignored_without_discover() {
     check_report(bare(), "{}", "");
     assert_eq!(config_errors(&bare()).len(), 2, "no section and no local sink");
 }
 
 #[test]
-fn a_section_registered_and_added_is_a_duplicate() {
+fn adding_an_already_registered_provider_is_an_error() {
     let error = "the telemetry section `beta` is added twice by telemetry-core 0.1.0. Fix: remove the call to \
                  `provider`, `counters` or `discover`, or register the section only once";
     assert_eq!(config_errors(&bare().discover().provider(BetaProvider)), [error]);
 }
 
 #[test]
-fn a_sink_registered_and_added_is_used_once_and_named_with_its_crate() {
+fn sink_that_is_both_registered_and_added_is_deduplicated() {
     let both = |host: Builder| host.sink::<LocalTranscript>().sink::<RemoteTranscript>();
     let rows: [&dyn Fn(Builder) -> Builder; 3] =
         [&Builder::discover, &|host| both(host.discover()), &|host| both(both(host)).discover()];

@@ -69,7 +69,7 @@ fn check(samples: std::ops::Range<usize>, expected: &[Value]) {
 }
 
 #[test]
-fn the_notice_a_warning_and_a_report_have_their_fields() {
+fn notice_warning_and_report_events_have_the_expected_fields() {
     let report = "{\n  \"sample\": {\n    \"count\": 7\n  }\n}";
     let expected = [
         json!({ "level": "INFO", "kind": "notice", "message": "Telemetry" }),
@@ -89,7 +89,7 @@ fn the_notice_a_warning_and_a_report_have_their_fields() {
 }
 
 #[test]
-fn a_log_without_info_gets_the_notice_as_one_event() {
+fn notice_falls_back_to_one_warn_or_error_event_if_info_is_disabled() {
     let notice = || deliver_event::<LogSink>(Telemetry::builder(PRODUCT), events().swap_remove(0));
     for (filter, level) in [(LevelFilter::WARN, "WARN"), (LevelFilter::ERROR, "ERROR")] {
         let logged = logged(|| {
@@ -103,7 +103,7 @@ fn a_log_without_info_gets_the_notice_as_one_event() {
 }
 
 #[test]
-fn an_attempt_an_outcome_a_delay_and_a_change_of_consent_have_their_fields() {
+fn attempt_outcome_delay_and_consent_events_have_the_expected_fields() {
     let attempt =
         "Telemetry delivery attempt 1 to https://telemetry.example.com:443 failed, retrying in 7.0 s: HTTP 503";
     let expected = [
@@ -143,7 +143,7 @@ fn an_attempt_an_outcome_a_delay_and_a_change_of_consent_have_their_fields() {
 }
 
 #[test]
-fn the_text_of_a_report_can_be_written_once() {
+fn report_text_setting_selects_the_message_or_the_field() {
     let logged_report = |form: ReportText| {
         let host = Telemetry::builder(PRODUCT).setting(form);
         let report = events().remove(2);
@@ -161,7 +161,7 @@ fn the_text_of_a_report_can_be_written_once() {
 }
 
 #[test]
-fn plain_text_has_no_fields() {
+fn plain_text_mode_emits_no_structured_fields() {
     let logged = logged(|| {
         for event in events() {
             let host = Telemetry::builder(PRODUCT).setting(ReportText::PlainText);
@@ -248,7 +248,7 @@ fn check_outcome(answer: Result<Receipt, DeliverError>, mut expected: Value) {
 }
 
 #[test]
-fn an_outcome_has_the_answer_of_the_receiver() {
+fn outcome_event_includes_the_receiver_response() {
     let sent = |attempts| json!({ "level": "INFO", "status": "sent", "attempts": attempts, "receipt": "taken" });
     check_outcome(Ok(Receipt::new("taken")), sent(1));
     check_outcome(Err(DeliverError::Unreachable("no connection".into())), sent(2));
@@ -258,7 +258,7 @@ fn an_outcome_has_the_answer_of_the_receiver() {
 }
 
 #[test]
-fn each_disposition_has_a_name() {
+fn disposition_names_are_stable() {
     use Disposition::{ConsentUnknown, Gone, NoEndpoint, NoIdempotencyKey, OptedOut, Sending, Unusable};
     let all = [Sending(Vec::new()), NoEndpoint, Gone, Unusable, OptedOut, ConsentUnknown, NoIdempotencyKey];
     let words = "sending no_endpoint gone unusable opted_out consent_unknown no_idempotency_key";
@@ -266,7 +266,7 @@ fn each_disposition_has_a_name() {
 }
 
 #[test]
-fn each_reason_for_not_sending_has_a_name() {
+fn not_sent_status_names_are_stable() {
     let why = || Line::from("words");
     let all = [
         NotSent::NoEndpoint,

@@ -94,7 +94,7 @@ fn report(full_from: Option<&'static str>) -> Reported {
 }
 
 #[test]
-fn a_report_is_only_sent_if_the_log_has_it_whole() {
+fn report_is_sent_only_after_it_is_logged_in_full() {
     // The global subscriber can be set only once per process, so these steps share one test.
     assert_eq!(host(&Transcript::new()).check(), Ok(()), "a host can check before it sets up its log");
     let why = report(None).sent.unwrap_err();
@@ -126,7 +126,7 @@ fn a_report_is_only_sent_if_the_log_has_it_whole() {
 
 /// Reruns itself in a child process to capture standard error.
 #[test]
-fn a_log_that_hides_reports_is_one_line_on_standard_error() {
+fn filtering_out_the_telemetry_target_prints_one_warning_to_stderr() {
     const CHILD: &str = "TELEMETRY_TEST_CHILD";
 
     if std::env::var_os(CHILD).is_some() {
@@ -141,7 +141,7 @@ fn a_log_that_hides_reports_is_one_line_on_standard_error() {
     }
 
     let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["--exact", "a_log_that_hides_reports_is_one_line_on_standard_error"]).env(CHILD, "");
+    child.args(["--exact", "filtering_out_the_telemetry_target_prints_one_warning_to_stderr"]).env(CHILD, "");
     let output = child.output().unwrap();
 
     let error = String::from_utf8_lossy(&output.stderr);

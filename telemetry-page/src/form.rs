@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn sec_fetch_site_decides_if_the_browser_sends_it() {
+    fn sec_fetch_site_takes_precedence_over_token_and_origin() {
         assert!(!is_cross_site("reports=off", &[HOST, ("sec-fetch-site", "same-origin")]));
         assert!(!is_cross_site("reports=off", &[HOST, ("sec-fetch-site", "none")]));
 
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_token_the_origin_has_to_be_the_host() {
+    fn origin_must_match_host_without_a_token() {
         assert!(!is_cross_site("reports=off", &[HOST, OWN_ORIGIN]));
 
         assert!(is_cross_site("reports=off", &[HOST, ("origin", "http://orbit.example")]));
@@ -107,12 +107,12 @@ mod tests {
     }
 
     #[test]
-    fn a_program_needs_neither_token_nor_origin() {
+    fn non_browser_clients_need_no_token_or_origin() {
         assert!(!is_cross_site("reports=off", &[HOST]));
     }
 
     #[test]
-    fn a_form_with_the_token_comes_from_the_page() {
+    fn valid_token_overrides_a_mismatched_origin() {
         let behind_a_proxy = [("host", "backend"), ("origin", "http://orbit.example")];
 
         for headers in [&behind_a_proxy[..], &[HIDDEN_ORIGIN]] {
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn without_random_numbers_no_token_is_valid() {
+    fn empty_token_is_rejected_if_token_generation_failed() {
         let header = |name: &str| (name == "origin").then_some("null");
         assert!(Token(None).is_cross_site("token=", header));
     }

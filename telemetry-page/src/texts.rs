@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn near_days_have_names() {
+    fn dates_within_a_day_are_shown_as_yesterday_today_or_tomorrow() {
         let now = Timestamp::UNIX_EPOCH;
         let in_hours = |hours: i64| relative(Timestamp::from_second(hours * 3600).unwrap(), now);
 

@@ -68,7 +68,7 @@ fn assert_switch(page: &Page, headline: &str, buttons: &[&str]) {
 }
 
 #[test]
-fn a_choice_is_stored_and_holds_after_a_restart() {
+fn choice_persists_across_restarts() {
     let directory = tempfile::tempdir().unwrap();
     let choice = StoredChoice::new(directory.path().join("new/choice"));
 
@@ -88,7 +88,7 @@ fn a_choice_is_stored_and_holds_after_a_restart() {
 }
 
 #[test]
-fn another_site_changes_nothing() {
+fn cross_site_and_invalid_forms_are_rejected() {
     let directory = tempfile::tempdir().unwrap();
     let page = Page::start(host(), StoredChoice::new(directory.path().join("choice")));
 
@@ -103,7 +103,7 @@ fn another_site_changes_nothing() {
 }
 
 #[test]
-fn the_host_can_keep_the_choice_in_its_settings() {
+fn host_can_keep_the_choice_in_its_settings() {
     let setting = Arc::new(Mutex::new(None));
     let choice = || {
         let read = Arc::clone(&setting);
@@ -130,7 +130,7 @@ fn the_host_can_keep_the_choice_in_its_settings() {
 }
 
 #[test]
-fn of_two_choices_at_once_the_one_that_is_stored_last_holds() {
+fn last_write_wins_for_concurrent_consent_changes() {
     let stored = Arc::new(Mutex::new(None));
     let storing_on = Arc::new(Barrier::new(2));
     let write = {
@@ -166,7 +166,7 @@ fn of_two_choices_at_once_the_one_that_is_stored_last_holds() {
 }
 
 #[test]
-fn a_request_has_a_response_in_any_framework() {
+fn respond_and_respond_blocking_handle_get_post_and_errors() {
     let directory = tempfile::tempdir().unwrap();
     let page = Page::start(host(), StoredChoice::new(directory.path().join("choice")));
     let respond = |method: &str, site: &'static str, form: &str| {
@@ -197,7 +197,7 @@ fn a_request_has_a_response_in_any_framework() {
 }
 
 #[test]
-fn nothing_is_sent_until_somebody_decides_if_the_host_asks_first() {
+fn ask_first_leaves_consent_unknown_until_a_user_chooses() {
     let directory = tempfile::tempdir().unwrap();
     let page = Page::start(host(), StoredChoice::new(directory.path().join("choice")).ask_first());
     assert!(matches!(page.telemetry().status().consent(), Consent::Unknown(_)));
@@ -207,14 +207,14 @@ fn nothing_is_sent_until_somebody_decides_if_the_host_asks_first() {
 }
 
 #[test]
-fn the_page_has_no_switch_if_a_variable_opts_out() {
+fn page_has_no_buttons_when_opted_out_by_environment_variable() {
     let page = start(host().env_vars(EnvVars::from([("ACME_TELEMETRY_OPTOUT", "true")])));
     assert_switch(&page, "Reports are off", &[]);
     assert!(html(&page).contains("Opted out by setting the ACME_TELEMETRY_OPTOUT environment variable to true."));
 }
 
 #[test]
-fn the_page_says_if_reports_have_nowhere_to_go() {
+fn page_says_reports_are_only_logged_without_an_endpoint() {
     let only_logged = "only written to this server's log";
     let page = start(host());
     assert_switch(&page, "Reports are on", &["off"]);
@@ -224,14 +224,14 @@ fn the_page_says_if_reports_have_nowhere_to_go() {
 }
 
 #[test]
-fn the_page_says_if_telemetry_has_ended() {
+fn page_shows_reports_as_off_after_telemetry_stops() {
     let page = start(host());
     assert_eq!(page.telemetry().stop(Duration::from_secs(60)), Stopped::InTime);
     assert_switch(&page, "Reports are off", &[]);
 }
 
 #[test]
-fn a_choice_that_cannot_be_stored_switches_reports_off_but_never_on() {
+fn failed_save_applies_an_opt_out_but_not_an_opt_in() {
     let not_a_directory = tempfile::NamedTempFile::new().unwrap();
     let page = Page::start(host(), StoredChoice::new(not_a_directory.path().join("choice")));
 
@@ -243,7 +243,7 @@ fn a_choice_that_cannot_be_stored_switches_reports_off_but_never_on() {
 }
 
 #[test]
-fn a_choice_that_cannot_be_read_keeps_reports_off_until_a_user_decides_again() {
+fn corrupt_choice_file_disables_reports_until_a_user_chooses_again() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("choice");
     fs::write(&file, "\0").unwrap();
@@ -256,7 +256,7 @@ fn a_choice_that_cannot_be_read_keeps_reports_off_until_a_user_decides_again() {
 }
 
 #[test]
-fn the_page_shows_how_recent_reports_went() {
+fn page_lists_recent_outcomes() {
     let directory = tempfile::tempdir().unwrap();
     let refusal = DeliverError::Refused("HTTP 400".into());
     let receiver =
@@ -296,7 +296,7 @@ impl Provider for InstallationProvider {
 }
 
 #[test]
-fn the_page_shows_the_sent_identifier_until_a_user_removes_it() {
+fn page_shows_the_sent_identifier_until_a_user_removes_it() {
     let directory = tempfile::tempdir().unwrap();
     let receiver = Transcript::to(Destination::new("http", "localhost", 80));
     let host = base().provider(InstallationProvider).setting(receiver.clone()).sink::<RemoteTranscript>();
@@ -322,14 +322,14 @@ fn the_page_shows_the_sent_identifier_until_a_user_removes_it() {
 }
 
 #[test]
-fn the_page_names_fields_that_are_held_back() {
+fn page_lists_held_back_fields() {
     let until = SystemTime::now() + Duration::from_secs(3600);
     let page = start(host().hold_back("sales", until));
     assert!(html(&page).contains("<ul><li><code>sales</code></li></ul>"), "{}", html(&page));
 }
 
 #[test]
-fn the_page_shows_the_exact_report_and_every_field() {
+fn page_shows_the_exact_report_and_every_field() {
     let page = start(host());
     let html = html(&page);
     for part in [
@@ -362,7 +362,7 @@ fn router(page: Page) -> Router {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_switch_works_by_keyboard_in_a_browser() {
+fn reports_can_be_toggled_by_keyboard_in_a_browser() {
     let directory = tempfile::tempdir().unwrap();
     let router = router(Page::start(host(), StoredChoice::new(directory.path().join("choice"))));
 

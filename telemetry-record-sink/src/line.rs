@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_ends_with_the_previous_hash_and_its_seal() {
+    fn line_ends_with_the_previous_hash_and_its_seal() {
         let before = Sha256::of(b"before");
         let noon = Duration::from_secs(1_795_867_200);
         let draft = Draft::new(LineKind::Notice, SystemTime::UNIX_EPOCH + noon).with("text", "a\n\"b\"");

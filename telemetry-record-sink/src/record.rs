@@ -329,7 +329,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_is_deleted_while_reading_is_ignored() {
+    fn file_that_is_deleted_while_reading_is_ignored() {
         let temp = tempfile::tempdir().unwrap();
         std::fs::write(temp.path().join("2026-02.jsonl"), "{}\n").unwrap();
         let directory = Directory::open(temp.path()).unwrap();

@@ -96,7 +96,7 @@ fn file_name(path: &Path) -> &str {
 }
 
 #[test]
-fn nothing_is_written_while_an_earlier_write_waits() {
+fn write_fails_while_an_earlier_write_is_blocked() {
     let temp = tempfile::tempdir().unwrap();
     let directory = RecordDirectory::new(temp.path().join("record"));
     let record = || deliver::<RecordSink>(Telemetry::builder(PRODUCT).setting(directory.clone()));

@@ -121,19 +121,19 @@ fn report() -> serde_json::Value {
 }
 
 #[test]
-fn a_provider_reads_a_setting() {
+fn provider_reads_a_setting() {
     assert_eq!(report()["acmeGpu"]["deviceCount"], 3);
 }
 
 #[test]
-fn a_provider_is_tested_without_a_server() {
+fn provider_can_be_tested_without_a_server() {
     let host = Telemetry::builder(PRODUCT).setting(GpuCount(2));
     let section = testing::collect_in(host, &GpuProvider).unwrap();
     assert_eq!(section.device_count, 2);
 }
 
 #[test]
-fn a_field_joins_the_section_of_another_crate() {
+fn field_can_be_added_to_a_section_from_another_crate() {
     let environment = &report()["environment"];
 
     assert_eq!(environment["gpuCount"], 2);
@@ -141,7 +141,7 @@ fn a_field_joins_the_section_of_another_crate() {
 }
 
 #[test]
-fn a_product_has_its_own_variables_and_its_own_introduction() {
+fn product_can_customize_opt_out_variables_and_the_introduction() {
     let product = Product {
         opt_out: "ORBIT_NO_REPORTS",
         older_opt_outs: &["COMET_NO_REPORTS"],
@@ -160,7 +160,7 @@ fn a_product_has_its_own_variables_and_its_own_introduction() {
 }
 
 #[test]
-fn a_section_has_units_buckets_and_optional_values() {
+fn sections_support_units_buckets_and_optional_values() {
     let section = |max_size| {
         let read = move || Ok(uploads(max_size, Duration::from_secs(30), &["account"; 42]));
         let preview = orbit("").values(read).preview().unwrap();
@@ -172,7 +172,7 @@ fn a_section_has_units_buckets_and_optional_values() {
 }
 
 #[test]
-fn a_server_names_its_flag_in_one_line_and_is_silent_with_it() {
+fn no_telemetry_flag_appears_in_the_notice_and_suppresses_it_when_set() {
     let server = || orbit("https://telemetry.example.com/v1/reports");
     let notice = "Orbit sends a daily usage report to Example Ltd at telemetry.example.com (https://orbit.example/telemetry). \
                   To opt out, pass --no-telemetry or set ORBIT_TELEMETRY_OPTOUT=true.";
@@ -182,7 +182,7 @@ fn a_server_names_its_flag_in_one_line_and_is_silent_with_it() {
 }
 
 #[test]
-fn a_server_trusts_a_private_ca() {
+fn server_trusts_a_private_ca() {
     let authority = Authority::new().unwrap();
     let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
 
@@ -193,7 +193,7 @@ fn a_server_trusts_a_private_ca() {
 }
 
 #[test]
-fn a_server_passes_on_its_proxy() {
+fn reports_use_the_configured_proxy() {
     let authority = Authority::new().unwrap();
     let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
     let proxy = Collector::start().unwrap();
@@ -208,12 +208,12 @@ fn a_server_passes_on_its_proxy() {
 }
 
 #[test]
-fn a_build_without_the_vendors_variable_has_no_endpoint() {
+fn endpoint_is_empty_without_the_build_time_variable() {
     assert_eq!(orbit(vendor_endpoint()).destinations(), []);
 }
 
 #[test]
-fn a_program_changes_the_name_in_the_notice_and_keeps_the_variable() {
+fn renaming_the_product_changes_the_notice_but_not_the_opt_out_variable() {
     let telemetry = with_own_name(orbit("")).one_line_notice("");
 
     assert_eq!(telemetry.product().opt_out, "ORBIT_TELEMETRY_OPTOUT");

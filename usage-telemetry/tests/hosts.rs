@@ -37,7 +37,7 @@ mod layers {
     }
 
     #[test]
-    fn a_report_that_no_layer_prints_is_not_sent() {
+    fn report_that_no_layer_prints_is_not_sent() {
         in_child(|| {
             start_log(only_the_server());
             let collector = Collector::start().unwrap();
@@ -49,7 +49,7 @@ mod layers {
     }
 
     #[test]
-    fn with_a_report_history_the_notice_goes_to_standard_error() {
+    fn filtered_notice_goes_to_stderr_if_report_history_is_enabled() {
         let Some(printed) = in_child(|| {
             start_log(only_the_server());
             assert_eq!(send_with_history(), "sent");
@@ -61,7 +61,7 @@ mod layers {
     }
 
     #[test]
-    fn a_layer_that_prints_only_warnings_gets_the_notice_as_a_warning() {
+    fn layer_that_prints_only_warnings_gets_the_notice_as_a_warning() {
         let Some(printed) = in_child(|| {
             start_log(only_the_server().with_default(LevelFilter::WARN));
             assert_eq!(send_with_history(), "sent");
@@ -74,7 +74,7 @@ mod layers {
     }
 
     #[test]
-    fn without_a_report_history_that_layer_gets_a_warning_that_nothing_is_sent() {
+    fn warn_level_layer_shows_that_nothing_is_sent_without_a_report_history() {
         let Some(printed) = in_child(|| {
             start_log(only_the_server().with_default(LevelFilter::WARN));
             let collector = Collector::start().unwrap();
@@ -89,7 +89,7 @@ mod layers {
     }
 
     #[test]
-    fn a_layer_that_prints_telemetry_is_enough() {
+    fn report_is_sent_if_any_layer_prints_it() {
         let Some(printed) = in_child(|| {
             start_log(only_the_server().with_target("telemetry", LevelFilter::INFO));
             let collector = Collector::start().unwrap();
@@ -108,13 +108,13 @@ mod layers {
     }
 }
 
-mod log_of_errors {
+mod error_level_log {
     use usage_telemetry::Consent;
 
     use super::*;
 
     #[test]
-    fn it_stays_empty_if_no_report_can_be_sent() {
+    fn no_error_is_logged_when_opted_out_or_without_an_endpoint() {
         let Some(printed) = in_child(|| {
             fmt().with_max_level(LevelFilter::ERROR).init();
             let collector = Collector::start().unwrap();
@@ -132,7 +132,7 @@ mod log_of_errors {
     }
 
     #[test]
-    fn it_gets_the_notice_when_users_switch_reports_on() {
+    fn notice_is_logged_at_error_level_after_opting_in() {
         let Some(printed) = in_child(|| {
             fmt().with_max_level(LevelFilter::ERROR).init();
             let collector = Collector::start().unwrap();
@@ -155,7 +155,7 @@ mod data_directory {
     use super::*;
 
     #[test]
-    fn a_relative_path_is_resolved_at_the_start() {
+    fn relative_data_directory_is_resolved_at_startup() {
         in_child(|| {
             fmt().init();
             let [before, at_start, after] = ["before", "at-start", "after"].map(|name| directory().join(name));
@@ -180,7 +180,7 @@ mod data_directory {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn the_log_says_at_the_start_that_nothing_is_sent_if_it_can_not_be_created() {
+    fn startup_warns_if_the_data_directory_cannot_be_created() {
         let Some(printed) = in_child(|| {
             fmt().init();
             let collector = Collector::start().unwrap();
@@ -232,7 +232,7 @@ mod forks {
     }
 
     #[test]
-    fn the_handle_says_that_telemetry_is_not_running() {
+    fn inherited_handle_reports_stopped_after_a_fork() {
         in_child(|| {
             let telemetry = started();
 
@@ -252,7 +252,7 @@ mod forks {
     /// A daemon closes inherited file descriptors, so telemetry's descriptor numbers may now refer to other files.
     #[test]
     #[cfg(target_os = "linux")]
-    fn the_handle_writes_to_no_descriptor() {
+    fn inherited_handle_makes_no_write_syscalls_after_a_fork() {
         let write_calls = || {
             let statistics = fs::read_to_string("/proc/self/io").unwrap();
             statistics.lines().find(|line| line.starts_with("syscw:")).unwrap().to_owned()
@@ -275,7 +275,7 @@ mod forks {
     }
 
     #[test]
-    fn a_new_start_sends_nothing_and_says_to_start_after_forking() {
+    fn second_start_after_a_fork_warns_and_sends_nothing() {
         let Some(printed) = in_child(|| {
             fmt().init();
             let _telemetry = started();

@@ -36,7 +36,7 @@ fn check_responses(statuses: [u16; 2], name: &'static str, value: &'static str) 
 }
 
 #[test]
-fn responses_mean_the_same() {
+fn light_and_full_crates_classify_responses_identically() {
     for status in (400..=431).chain([200, 202, 299, 300, 307, 499, 500, 501, 503, 599, 600]) {
         check_responses([status; 2], "server", "test");
     }
@@ -50,7 +50,7 @@ fn responses_mean_the_same() {
 }
 
 #[test]
-fn requests_have_the_same_headers() {
+fn light_and_full_crates_send_the_same_headers() {
     let product = || Product { name: "\u{c4}rzte 100% a-b_c.d~e", ..PRODUCT };
     let collector = Collector::start().unwrap();
     let full_key = report(Setup::new(product(), "1.0.0").endpoint(&collector.url()).builder()).idempotency_key();
@@ -69,7 +69,7 @@ fn requests_have_the_same_headers() {
 }
 
 #[test]
-fn the_same_urls_are_valid() {
+fn light_and_full_crates_accept_the_same_urls() {
     let urls = [
         " https://a.example/v1?key=1\n",
         "http://localhost:8480",
@@ -94,7 +94,7 @@ fn the_same_urls_are_valid() {
 }
 
 #[test]
-fn a_client_error_never_shows_the_token() {
+fn client_error_never_shows_the_token() {
     const URL: &str = "http://127.0.0.1:9/secret?token=secret";
 
     for shown in [URL, "/secret", "(token=secret)", "http://user:secret@proxy.example"] {

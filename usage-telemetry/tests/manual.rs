@@ -37,7 +37,7 @@ struct Imports {
 }
 
 #[test]
-fn the_manual_has_compiled_code() {
+fn every_rust_snippet_in_the_manual_comes_from_compiled_code() {
     let read = |name| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).unwrap();
     let compiled = without_indentation(&SOURCES.iter().map(read).collect::<String>());
 
@@ -50,7 +50,7 @@ fn the_manual_has_compiled_code() {
 }
 
 #[test]
-fn the_first_program_prints_the_report_of_the_manual() {
+fn first_example_output_matches_the_manual() {
     let parent = tempfile::tempdir().unwrap();
     let preview = orbit(&parent.path().join("data")).preview().unwrap();
 
@@ -58,7 +58,7 @@ fn the_first_program_prints_the_report_of_the_manual() {
 }
 
 #[test]
-fn a_counter_makes_the_section_of_the_manual() {
+fn counter_example_output_matches_the_manual() {
     static IMPORTS: Imports = Imports::new();
     IMPORTS.files.add(1);
 

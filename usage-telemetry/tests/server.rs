@@ -53,7 +53,7 @@ fn telemetry(directory: &std::path::Path, endpoint: Option<&str>) -> Builder {
 }
 
 #[test]
-fn a_report_is_logged_recorded_and_sent() {
+fn report_is_logged_recorded_and_sent() {
     let _counters = COUNTERS.lock();
     let place = tempfile::tempdir().unwrap();
     let collector = Collector::start().unwrap();
@@ -83,7 +83,7 @@ fn a_report_is_logged_recorded_and_sent() {
 }
 
 #[test]
-fn a_mistyped_endpoint_is_an_error_of_the_configuration_and_not_of_the_server() {
+fn invalid_endpoint_fails_the_config_check_but_not_startup() {
     let _counters = COUNTERS.lock();
     let place = tempfile::tempdir().unwrap();
     let error = telemetry(place.path(), Some("htps://telemetry.example.com")).check().unwrap_err().to_string();
@@ -99,7 +99,7 @@ fn a_mistyped_endpoint_is_an_error_of_the_configuration_and_not_of_the_server() 
 }
 
 #[test]
-fn a_record_that_can_not_be_written_is_an_error() {
+fn unwritable_report_history_fails_the_config_check() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let error = telemetry(file.path(), None).check().unwrap_err().to_string();
     let record = format!("): can't write to the report history in {}/telemetry-reports: ", file.path().display());
@@ -110,7 +110,7 @@ fn a_record_that_can_not_be_written_is_an_error() {
 }
 
 #[test]
-fn a_server_without_a_data_directory_reports_its_version() {
+fn server_without_a_data_directory_reports_its_version() {
     let preview = Setup::new(product(), "4.2.0").builder().preview().unwrap();
 
     let report = preview.report().text();
@@ -120,7 +120,7 @@ fn a_server_without_a_data_directory_reports_its_version() {
 
 #[test]
 #[expect(deprecated, reason = "released programs call it")]
-fn the_deprecated_constructor_takes_directory_and_endpoint() {
+fn deprecated_constructor_takes_directory_and_endpoint() {
     let builder = |directory, endpoint| usage_telemetry::builder(product(), "4.2.0", directory, endpoint).unwrap();
     let directory = tempfile::tempdir().unwrap();
     let file = tempfile::NamedTempFile::new().unwrap();

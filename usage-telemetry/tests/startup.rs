@@ -29,7 +29,7 @@ mod hidden_log {
     }
 
     #[test]
-    fn the_notice_is_on_standard_error_from_the_start() {
+    fn notice_is_written_to_stderr_at_startup() {
         let Some(printed) = in_child(|| wait_for_start(&server("https://telemetry.invalid").start())) else { return };
 
         assert!(printed.errors.contains(HOW_TO_OPT_OUT), "{printed:?}");
@@ -55,7 +55,7 @@ mod hidden_log {
     }
 
     #[test]
-    fn a_report_that_the_logger_enables_but_does_not_write_is_not_sent() {
+    fn report_that_the_logger_enables_but_does_not_write_is_not_sent() {
         let Some(printed) = in_child(|| {
             log::set_logger(&LateFilter(Logger { target: "my_server" })).unwrap();
             log::set_max_level(LevelFilter::Info);
@@ -72,7 +72,7 @@ mod hidden_log {
 
     /// Simulates `env_logger` with `RUST_LOG=off`.
     #[test]
-    fn a_logger_that_is_turned_off_is_not_reported_as_missing() {
+    fn logger_that_is_turned_off_is_not_reported_as_missing() {
         let Some(printed) = in_child(|| {
             start_log("telemetry");
             log::set_max_level(LevelFilter::Off);
@@ -91,7 +91,7 @@ mod hidden_log {
     }
 
     #[test]
-    fn the_notice_is_written_once() {
+    fn notice_is_written_once() {
         let Some(printed) = in_child(|| {
             let collector = Collector::start().unwrap();
             let telemetry = server(&collector.url()).start();
@@ -105,14 +105,14 @@ mod hidden_log {
     }
 
     #[test]
-    fn a_server_without_an_endpoint_is_silent() {
+    fn server_without_an_endpoint_is_silent() {
         let Some(printed) = in_child(|| assert!(!is_delivered(&server("").start()))) else { return };
 
         assert_eq!(printed.errors, "");
     }
 
     #[test]
-    fn a_server_is_silent_until_its_users_switch_reports_on() {
+    fn server_is_silent_until_its_users_switch_reports_on() {
         let Some(printed) = in_child(|| {
             let collector = Collector::start().unwrap();
             let telemetry = server(&collector.url()).initial_consent(Consent::opted_out("on the page")).start();
@@ -130,7 +130,7 @@ mod hidden_log {
     }
 
     #[test]
-    fn a_log_that_is_set_up_late_gets_the_notice() {
+    fn log_that_is_set_up_late_gets_the_notice() {
         let Some(printed) = in_child(|| {
             let collector = Collector::start().unwrap();
             let builder = orbit().data_dir(directory()).endpoint(&collector.url()).builder();
@@ -149,7 +149,7 @@ mod hidden_log {
     }
 
     #[test]
-    fn a_function_of_the_server_can_be_its_log() {
+    fn log_to_callback_receives_the_notice_instead_of_stderr() {
         let Some(printed) = in_child(|| {
             let collector = Collector::start().unwrap();
             let telemetry = server(&collector.url()).log_to(|text| writeln!(io::stdout(), "{text}")).start();
@@ -164,7 +164,7 @@ mod hidden_log {
 
     #[test]
     #[cfg(target_os = "linux")] // It needs `/dev/full`.
-    fn nothing_is_sent_if_standard_error_fails_too() {
+    fn nothing_is_sent_if_the_notice_cannot_be_written_to_stderr() {
         if is_child() {
             let collector = Collector::start().unwrap();
             println!("{}", server(&collector.url()).start().report_now().wait(TIMEOUT).unwrap());
@@ -199,25 +199,25 @@ mod missing_data_directory {
     }
 
     #[test]
-    fn the_log_warns_once() {
+    fn missing_data_directory_warns_once() {
         let collector = telemetry_testkit::Collector::start().unwrap();
 
         assert_eq!(warnings(orbit().endpoint(&collector.url()).builder(), 2), [WARNING]);
     }
 
     #[test]
-    fn the_log_also_warns_if_the_endpoint_is_a_setting() {
+    fn missing_data_directory_warns_with_an_http_endpoint_setting() {
         assert_eq!(warnings(orbit().builder().setting(HttpEndpoint::parse(ENDPOINT).unwrap()), 0), [WARNING]);
     }
 
     #[test]
-    fn the_log_does_not_warn_if_nothing_is_sent() {
+    fn no_warning_when_opted_out_or_without_an_endpoint() {
         assert_eq!(warnings(orbit().builder(), 0), [""; 0]);
         assert_eq!(warnings(server().opt_out(), 0), [""; 0]);
     }
 
     #[test]
-    fn the_log_does_not_warn_if_the_server_has_taken_care_of_the_identifier() {
+    fn no_warning_if_the_installation_id_is_persisted_supplied_or_excluded() {
         let directory = tempfile::tempdir().unwrap();
 
         assert_eq!(warnings(orbit().endpoint(ENDPOINT).data_dir(directory.path()).builder(), 0), [""; 0]);
@@ -310,7 +310,7 @@ mod empty_root_directory {
 
     #[test]
     #[cfg(feature = "webpki-roots")]
-    fn the_receiver_is_checked_with_the_bundled_certificates() {
+    fn bundled_roots_are_used_if_the_system_has_none() {
         let Some(log) = log_with(&[]) else { return };
 
         // Tests can't get a publicly signed certificate, so the test CA reuses a public CA's name. The sink can only
@@ -323,7 +323,7 @@ mod empty_root_directory {
     /// `cargo xtask ci` runs this with `cargo test --package usage-telemetry --no-default-features`.
     #[test]
     #[cfg(not(feature = "webpki-roots"))]
-    fn without_bundled_certificates_the_log_warns_at_the_start() {
+    fn startup_warns_if_there_are_no_root_certificates() {
         let Some(log) = log_with(&[]) else { return };
 
         let warning =
@@ -332,14 +332,14 @@ mod empty_root_directory {
     }
 
     #[test]
-    fn empty_variables_leave_the_systems_certificates_in_use() {
+    fn empty_ssl_cert_variables_fall_back_to_system_roots() {
         let Some(log) = log_of_system(&[("SSL_CERT_FILE", ""), ("SSL_CERT_DIR", "")], install_bundle) else { return };
 
         assert!(log.contains("delivered: true"), "{log}");
     }
 
     #[test]
-    fn the_bundled_certificates_never_replace_an_unusable_bundle_of_the_system() {
+    fn unusable_system_roots_do_not_fall_back_to_bundled_roots() {
         let Some(log) = log_of_system(&[], |_| install_bundle("")) else { return };
 
         let warning = startup_warning(&log).unwrap_or_default();
@@ -348,7 +348,7 @@ mod empty_root_directory {
     }
 
     #[test]
-    fn the_bundled_certificates_never_replace_those_that_the_operator_names() {
+    fn invalid_ssl_cert_variables_do_not_fall_back_to_bundled_roots() {
         for variable in ["SSL_CERT_FILE", "SSL_CERT_DIR"] {
             let Some(log) = log_with(&[(variable, "/missing")]) else { return };
 

@@ -23,7 +23,7 @@ mod first_preview {
     const NIL: &str = "00000000-0000-0000-0000-000000000000";
 
     #[test]
-    fn a_preview_has_the_fields_of_the_first_report() {
+    fn preview_has_the_same_fields_as_the_first_report() {
         for server in PACKAGES {
             let collector = Collector::start().unwrap();
             let parent = tempfile::tempdir().unwrap();
@@ -44,7 +44,7 @@ mod first_preview {
     }
 
     #[test]
-    fn a_single_report_never_has_the_nil_uuid() {
+    fn report_once_never_sends_the_nil_uuid() {
         for server in PACKAGES {
             let collector = Collector::start().unwrap();
             let data_dir = tempfile::tempdir().unwrap();
@@ -56,7 +56,7 @@ mod first_preview {
     }
 
     #[test]
-    fn a_preview_has_no_identifier_if_the_report_has_none() {
+    fn preview_has_no_identifier_if_the_report_has_none() {
         for server in PACKAGES {
             let data_dir = tempfile::tempdir().unwrap();
 
@@ -66,7 +66,7 @@ mod first_preview {
     }
 
     #[test]
-    fn a_missing_directory_that_telemetry_does_not_create_is_not_measured() {
+    fn disk_space_is_omitted_for_a_missing_custom_directory() {
         for server in PACKAGES {
             let parent = tempfile::tempdir().unwrap();
             let mistyped = usage_telemetry::environment::DataDirectory(parent.path().join("dtaa"));
@@ -78,7 +78,7 @@ mod first_preview {
 
     #[test]
     #[cfg(unix)]
-    fn a_link_to_an_unmounted_volume_is_not_measured() {
+    fn disk_space_is_omitted_for_a_symlink_to_an_unmounted_volume() {
         for server in PACKAGES {
             let parent = tempfile::tempdir().unwrap();
             let link = parent.path().join("volume");
@@ -90,7 +90,7 @@ mod first_preview {
     }
 
     #[test]
-    fn a_missing_relative_directory_is_measured_at_the_working_directory() {
+    fn disk_space_of_a_missing_relative_path_uses_the_working_directory() {
         for server in PACKAGES {
             let preview = previewed(server(Some(Path::new("missing-data")), ""));
             assert!(preview["environment"]["totalDiskSpace"].is_u64(), "{preview}");
@@ -140,7 +140,7 @@ mod lookalike_variables {
     ];
 
     #[test]
-    fn a_lookalike_stops_reports_and_the_log_names_the_real_variable() {
+    fn lookalike_opt_out_variable_stops_reports_and_suggests_the_real_one() {
         for (name, value) in LOOKALIKES {
             let warning = format!(
                 "Telemetry will not be sent: {name}={value} looks like an opt-out. Fix: set ORBIT_TELEMETRY_OPTOUT=true to \
@@ -151,7 +151,7 @@ mod lookalike_variables {
     }
 
     #[test]
-    fn an_explicit_opt_in_overrides_a_lookalike() {
+    fn explicit_opt_in_overrides_a_lookalike_variable() {
         for lookalike in LOOKALIKES {
             let variables = [lookalike, ("ORBIT_TELEMETRY_OPTOUT", "false")];
             check(|telemetry| telemetry.env_vars(variables.into()), "sent", &[]);
@@ -159,7 +159,7 @@ mod lookalike_variables {
     }
 
     #[test]
-    fn a_user_who_has_opted_out_is_not_warned() {
+    fn user_who_has_opted_out_is_not_warned() {
         let lookalike = ("ORBIT_TELEMETRY", "false");
 
         for opt_out in [("ORBIT_TELEMETRY_OPTOUT", "true"), ("DO_NOT_TRACK", "1")] {
@@ -172,7 +172,7 @@ mod lookalike_variables {
     }
 
     #[test]
-    fn a_lookalike_still_stops_reports_after_they_are_switched_on() {
+    fn set_consent_does_not_override_a_lookalike_variable() {
         for server in PACKAGES {
             let collector = Collector::start().unwrap();
             let telemetry = server(None, &collector.url()).env_vars([("ORBIT_TELEMETRY", "false")].into());
@@ -219,7 +219,7 @@ mod do_not_track {
     }
 
     #[test]
-    fn reports_are_still_logged_by_default() {
+    fn opted_out_reports_are_still_logged_by_default() {
         for server in PACKAGES {
             let (sender, events) = channel();
             let telemetry = opted_out(server(None, "")).observe(move |event| sender.send(event.to_string()).unwrap());
@@ -230,7 +230,7 @@ mod do_not_track {
     }
 
     #[test]
-    fn the_recipe_logs_and_writes_nothing() {
+    fn disable_if_opted_out_writes_no_logs_or_files() {
         for server in PACKAGES {
             let data_dir = tempfile::tempdir().unwrap();
             let (sender, events) = channel();
@@ -243,7 +243,7 @@ mod do_not_track {
     }
 
     #[test]
-    fn the_recipe_keeps_the_state_of_earlier_runs() {
+    fn disable_if_opted_out_preserves_existing_state() {
         for server in PACKAGES {
             let collector = Collector::start().unwrap();
             let data_dir = tempfile::tempdir().unwrap();
@@ -267,7 +267,7 @@ mod state_directory {
     }
 
     #[test]
-    fn a_state_directory_gets_only_files() {
+    fn state_dir_creates_no_subdirectories() {
         for server in PACKAGES {
             let collector = Collector::start().unwrap();
             let data_dir = tempfile::tempdir().unwrap();

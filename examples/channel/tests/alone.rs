@@ -23,7 +23,7 @@ fn every_event_is_written() {
 }
 
 #[test]
-fn a_check_finds_a_file_that_cannot_be_written_and_creates_none() {
+fn check_detects_an_unwritable_path_without_creating_the_file() {
     let is_named_in_error = |file: &Path| {
         let host = Telemetry::builder(PRODUCT).setting(JournalFile(file.into())).sink::<Journal>();
         host.check().unwrap_err().to_string().contains(&file.display().to_string())
@@ -36,7 +36,7 @@ fn a_check_finds_a_file_that_cannot_be_written_and_creates_none() {
 }
 
 #[test]
-fn a_file_that_cannot_be_opened_is_an_error() {
+fn file_that_cannot_be_opened_is_an_error() {
     let host = Telemetry::builder(PRODUCT).setting(JournalFile("/no/such/file".into()));
 
     assert!(deliver::<Journal>(host).is_err());
@@ -44,7 +44,7 @@ fn a_file_that_cannot_be_opened_is_an_error() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_full_disk_is_an_error() {
+fn full_disk_is_an_error() {
     let host = Telemetry::builder(PRODUCT).setting(JournalFile("/dev/full".into()));
 
     assert!(matches!(deliver::<Journal>(host), Err(telemetry_core::DeliverError::Unreachable(_))));

@@ -49,7 +49,7 @@ const REPORT: &str = "{\n  \"version\": \"2.1.0\"\n}";
 const ACCEPTED: Reaction = Reaction::Respond("202 Accepted");
 
 #[test]
-fn a_report_is_sent() {
+fn report_is_sent() {
     for recipe in RECIPES {
         let receiver = Peer::start(&[ACCEPTED]);
 
@@ -82,7 +82,7 @@ fn only_transient_errors_are_retried_and_none_shows_the_token() {
 
 /// A client without a timeout would block its thread, and there would be no second attempt.
 #[test]
-fn a_request_that_hangs_times_out_and_is_retried() {
+fn request_that_hangs_times_out_and_is_retried() {
     thread::scope(|scope| {
         for recipe in RECIPES {
             scope.spawn(move || {
@@ -94,14 +94,14 @@ fn a_request_that_hangs_times_out_and_is_retried() {
 }
 
 #[test]
-fn an_unencrypted_report_never_passes_through_a_proxy() {
-    let Some(proxied) = with_proxy_variables(a_report_is_sent) else { return };
+fn unencrypted_report_never_passes_through_a_proxy() {
+    let Some(proxied) = with_proxy_variables(report_is_sent) else { return };
 
     assert_eq!(proxied, [""; 0]);
 }
 
 #[test]
-fn a_server_can_allow_a_proxy_for_https() {
+fn server_can_allow_a_proxy_for_https() {
     let Some(proxied) = with_proxy_variables(|| drop(report(with_ureq_and_proxy, "https://127.0.0.1:9/v1/reports")))
     else {
         return;
@@ -111,7 +111,7 @@ fn a_server_can_allow_a_proxy_for_https() {
 }
 
 #[test]
-fn a_runtime_that_has_shut_down_causes_an_error_and_no_panic() {
+fn runtime_that_has_shut_down_causes_an_error_and_no_panic() {
     let receiver = Peer::start(&[ACCEPTED]);
     let runtime = Runtime::new().unwrap();
     let telemetry = runtime.block_on(async { start(with_reqwest, &receiver.url()) });

@@ -12,11 +12,11 @@ fn read(stats: &str) -> Result<AcmeLoad, CollectError> {
 }
 
 #[test]
-fn the_threads_come_from_the_statistics() {
+fn thread_count_is_read_from_node_stats() {
     assert_eq!(read(r#"{"proc-threadsCount": 42}"#), Ok(AcmeLoad { thread_count: 42 }));
 }
 
 #[test]
-fn without_the_value_the_section_is_absent() {
+fn missing_thread_count_is_an_error() {
     assert!(matches!(read("{}"), Err(CollectError::Invalid(_))));
 }

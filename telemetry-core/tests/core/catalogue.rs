@@ -44,7 +44,7 @@ fn catalogue() -> Catalogue {
 }
 
 #[test]
-fn the_markdown_has_all_facts_and_escaped_bars() {
+fn markdown_includes_all_metadata_and_escapes_pipes() {
     let expected = r"## `cards`
 
 Graphics processors.
@@ -65,7 +65,7 @@ Declared by telemetry-core, since 0.2.0. Deprecated: see `gpu`.
 }
 
 #[test]
-fn the_json_has_all_facts() {
+fn json_includes_all_metadata() {
     let fields: Vec<Value> = serde_json::from_str(&catalogue().json()).unwrap();
     let plan = json!({
         "path": "cards.plan",
@@ -94,7 +94,7 @@ fn the_json_has_all_facts() {
 }
 
 #[test]
-fn the_schema_has_annotations_and_is_named_by_its_hash() {
+fn json_schema_has_annotations_and_a_content_hash_as_its_id() {
     let text = catalogue().json_schema();
     let schema: Value = serde_json::from_str(&text).unwrap();
     let cards = &schema["properties"]["cards"];
@@ -130,7 +130,7 @@ fn published(field: &Value) -> PublishedCatalogue {
 }
 
 #[test]
-fn more_values_widen_a_field_and_fewer_narrow_it() {
+fn diff_reports_widened_and_narrowed_fields() {
     let count = json!({});
     let labels = |names: &[&str]| json!({ "type": "label", "labels": names });
 
@@ -146,7 +146,7 @@ fn more_values_widen_a_field_and_fewer_narrow_it() {
 }
 
 #[test]
-fn a_changed_description_is_a_change_of_meaning() {
+fn diff_reports_changed_metadata_as_a_redefinition() {
     let was = json!({ "reason": null, "says": "counts", "deprecated": null, "sectionMeaning": "Cards." });
     for (name, now, expected) in [
         ("unit", json!("cores"), "redefined: a: unit changed from \"bytes\" to \"cores\""),

@@ -23,7 +23,7 @@ fn invalid_code_does_not_compile() {
 }
 
 #[test]
-fn derives_need_only_the_renamed_dependency() {
+fn derives_work_with_a_renamed_core_dependency() {
     assert_eq!(errors(Path::new("tests/common/renamed.rs"), "renamed"), "");
 }
 

@@ -23,7 +23,7 @@ fn check(to: Destination, change: impl Fn(Builder) -> Builder, errors: &[&str]) 
 }
 
 #[test]
-fn a_program_without_sections_gets_one_warning() {
+fn program_without_sections_gets_one_warning() {
     let transcript = Transcript::to(nearby());
     let error = "no telemetry section is linked into this program. Fix: list a provider crate in `link!` and call \
                  `discover()`";
@@ -42,7 +42,7 @@ fn a_program_without_sections_gets_one_warning() {
 }
 
 #[test]
-fn a_missing_local_sink_is_an_error() {
+fn missing_local_sink_is_an_error() {
     let error = "reports must be logged before they are sent, but no local telemetry sink is linked into this \
                  program. Fix: list a log sink crate in `link!` and call `discover()`, or add one with `sink`";
     assert_eq!(config_errors(&bare().provider(alpha())), [error]);
@@ -50,7 +50,7 @@ fn a_missing_local_sink_is_an_error() {
 }
 
 #[test]
-fn an_unused_source_is_an_error() {
+fn supplying_a_section_without_a_provider_is_an_error() {
     let error = "the telemetry section `beta` is supplied, but no provider collects it. Fix: add \
                  `register_provider!(Supplied<...>)` next to the section, and list its crate telemetry-core in \
                  `link!`";
@@ -58,7 +58,7 @@ fn an_unused_source_is_an_error() {
 }
 
 #[test]
-fn reports_more_often_than_every_hour_are_for_this_machine_only() {
+fn sub_hourly_schedules_are_allowed_only_for_loopback() {
     let error = "can't report to https://telemetry.example.com:443 on this schedule: for a remote receiver, the \
                  interval and the delay before the first report must be at least an hour. Fix: increase them";
     let unusable = format!("Telemetry report not sent: no usable sink: RemoteTranscript (telemetry_core): {error}");
@@ -112,7 +112,7 @@ impl<R: Reader + 'static> Setting for Unread<R> {
 }
 
 #[test]
-fn an_unused_setting_is_one_warning() {
+fn unused_setting_warns_once() {
     let transcript = Transcript::to(nearby());
     let written = reports(host(&transcript).setting(Unread::<Providers>(PhantomData)), &transcript, 2);
 

@@ -27,7 +27,7 @@ fn check(change: impl FnOnce(Builder) -> Builder, status: &str, why: &str) -> Ve
 }
 
 #[test]
-fn every_variable_opts_out() {
+fn each_opt_out_variable_prevents_sending() {
     for (name, value, how) in [
         ("ACME_TELEMETRY_OPTOUT", " True ", "by setting the ACME_TELEMETRY_OPTOUT environment variable to true"),
         ("OLD_ACME_TELEMETRY_OPTOUT", "on", "by setting the OLD_ACME_TELEMETRY_OPTOUT environment variable to on"),
@@ -40,7 +40,7 @@ fn every_variable_opts_out() {
 }
 
 #[test]
-fn an_invalid_variable_is_warned_of_once_without_its_value() {
+fn invalid_opt_out_variable_warns_once_without_logging_its_value() {
     let variables = || EnvVars::from([("ACME_TELEMETRY_OPTOUT", "hunter2\n"), ("DO_NOT_TRACK", "0")]);
     let why = "since the ACME_TELEMETRY_OPTOUT environment variable is neither true nor false";
     let notice = check(|host| host.env_vars(variables()), UNKNOWN, why);
@@ -58,13 +58,13 @@ fn an_invalid_variable_is_warned_of_once_without_its_value() {
 }
 
 #[test]
-fn the_builder_opts_out_despite_the_environment() {
+fn builder_opt_out_overrides_the_environment() {
     let host_says = |host: Builder| host.env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).opt_out();
     check(host_says, OPTED_OUT, "in this program's configuration");
 }
 
 #[test]
-fn the_strictest_consent_source_wins() {
+fn strictest_consent_source_wins() {
     let out = async |_: &Context| Consent::opted_out("since one\nobjects");
     let granted = async |_: &Context| Consent::Granted;
     let unknown = async |_: &Context| Consent::unknown("since one is silent");
@@ -82,7 +82,7 @@ fn the_strictest_consent_source_wins() {
 
 /// Both sources grant consent at startup. On the next check, one stays pending and the other blocks its thread.
 #[test]
-fn a_consent_source_that_falls_silent_means_unknown() {
+fn consent_is_unknown_if_a_source_times_out() {
     let waiting = AtomicUsize::new(0);
     let blocking = AtomicUsize::new(0);
     let is_first = |asked: &AtomicUsize| asked.fetch_add(1, Ordering::SeqCst) == 0;
@@ -94,7 +94,7 @@ fn a_consent_source_that_falls_silent_means_unknown() {
 }
 
 #[test]
-fn unknown_consent_is_one_warning() {
+fn unknown_consent_warns_once() {
     let warned = |change: fn(Builder) -> Builder| {
         let telemetry = start(change(host(&Transcript::to(nearby()))));
         [telemetry.report(), telemetry.report()].map(|outcome| outcome.is_worth_a_warning())
@@ -109,7 +109,7 @@ fn unknown_consent_is_one_warning() {
 }
 
 #[test]
-fn consent_is_asked_before_each_attempt() {
+fn consent_is_rechecked_before_each_attempt() {
     let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
     let asked = AtomicUsize::new(0);
 
@@ -126,7 +126,7 @@ fn consent_is_asked_before_each_attempt() {
 }
 
 #[test]
-fn consent_is_asked_before_each_sink() {
+fn consent_is_rechecked_before_each_sink() {
     let transcript = Transcript::to(nearby());
     let asked = AtomicUsize::new(0);
 
@@ -144,7 +144,7 @@ fn consent_is_asked_before_each_sink() {
 }
 
 #[test]
-fn a_missing_endpoint_is_reported_before_consent() {
+fn missing_endpoint_takes_precedence_over_consent_in_the_outcome() {
     let transcript = Transcript::new();
     let sources: [fn(Builder) -> Builder; 3] =
         [|host| host, |host| host.consent(async |_| Consent::unknown("since it is silent")), Builder::opt_out];
@@ -160,7 +160,7 @@ fn a_missing_endpoint_is_reported_before_consent() {
 }
 
 #[test]
-fn consent_can_change_at_run_time_but_an_opt_out_stays() {
+fn set_consent_is_reversible_but_opt_out_is_permanent() {
     const OFF: Consent = Consent::opted_out("on the settings page");
     let transcript = Transcript::to(nearby());
     let telemetry = start(host(&transcript).initial_consent(OFF));
@@ -181,7 +181,7 @@ fn consent_can_change_at_run_time_but_an_opt_out_stays() {
 }
 
 #[test]
-fn switching_reports_off_is_logged_at_once_or_in_the_outcome_of_a_running_report() {
+fn consent_withdrawal_is_logged_immediately_or_with_the_interrupted_report() {
     const OFF: Consent = Consent::opted_out("on the settings page");
     let transcript = Transcript::to(nearby());
     let telemetry = start(host(&transcript));
@@ -205,7 +205,7 @@ fn switching_reports_off_is_logged_at_once_or_in_the_outcome_of_a_running_report
 }
 
 #[test]
-fn a_choice_that_changes_nothing_is_not_logged() {
+fn redundant_consent_change_is_not_logged() {
     let transcript = Transcript::to(nearby());
     let telemetry = start(host(&transcript).opt_out());
     telemetry.set_consent(Consent::opted_out("on the settings page"));

@@ -8,7 +8,7 @@ const NO_LOG: &str =
     "Telemetry report not sent: the report and the startup notice must be logged first, but logging is unavailable";
 
 #[test]
-fn a_report_is_logged_and_then_sent_unchanged() {
+fn report_is_logged_and_then_sent_unchanged() {
     let transcript = Transcript::to(nearby());
     assert_eq!(host(&transcript).preview().unwrap().report().text(), ALPHA);
     assert_eq!(transcript.written(), [], "a preview writes and opens nothing");
@@ -23,7 +23,7 @@ fn a_report_is_logged_and_then_sent_unchanged() {
 }
 
 #[test]
-fn a_report_without_a_section_is_neither_logged_nor_sent() {
+fn empty_report_is_neither_logged_nor_sent() {
     let transcript = Transcript::to(nearby());
     let fails = by::<Alpha, _>(async |_| Err(CollectError::Unavailable("it is broken")));
     let written = one_report(with_sinks(&transcript).provider(fails), &transcript);
@@ -34,7 +34,7 @@ fn a_report_without_a_section_is_neither_logged_nor_sent() {
 }
 
 #[test]
-fn without_a_local_sink_no_remote_one_is_opened() {
+fn remote_sinks_are_not_opened_without_a_local_sink() {
     let transcript = Transcript::to(nearby());
     let telemetry = start(bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>());
     let outcomes = [telemetry.report(), telemetry.report()];
@@ -78,7 +78,7 @@ fn reports_are_sent_if_a_local_sink_skips_an_event() {
 }
 
 #[test]
-fn a_failing_local_sink_prevents_sending() {
+fn failing_local_sink_prevents_sending() {
     let warned_after_notice = [Notice, Warning, Report, Outcome, Report, Outcome];
     let warned_after_report = [Notice, Report, Warning, Outcome, Report, Outcome];
 
@@ -90,7 +90,7 @@ fn a_failing_local_sink_prevents_sending() {
 }
 
 #[test]
-fn a_failure_after_the_report_is_one_warning() {
+fn local_sink_failure_after_sending_warns_at_most_once() {
     let sent = [Report, Opened, Posted, Outcome];
     for (act, at, expected_steps) in [
         (Act::Fail, &[Call::Outcome], [&[Notice][..], &sent, &[Warning], &sent, &sent].concat()),
@@ -116,7 +116,7 @@ fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
 }
 
 #[test]
-fn a_faulty_remote_sink_is_a_failed_delivery() {
+fn faulty_remote_sink_does_not_affect_other_sinks() {
     let not_delivered = |why| format!("Telemetry report not delivered to http://127.0.0.9:80: {why}; ");
     check_remote(Act::Refuse, DELIVERIES, &not_delivered("refused"));
     check_remote(
@@ -153,7 +153,7 @@ fn check_cut_off(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &
 }
 
 #[test]
-fn an_end_between_attempts_reports_the_last_result() {
+fn interrupted_retry_wait_reports_the_last_error() {
     let stop = |telemetry: &Telemetry| drop(telemetry.stop_async(TIMEOUT));
     let refuses = |host: Builder| host.setting(Fault::new(Act::Refuse, DELIVERIES)).sink::<Faulty<Remote>>();
 
@@ -180,7 +180,7 @@ fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, event::Outco
 }
 
 #[test]
-fn a_cancelled_attempt_may_have_arrived() {
+fn outcome_of_a_cancelled_attempt_says_the_report_may_have_arrived() {
     let (_telemetry, outcome) = opted_out_during(Act::Wait, &Transcript::to(nearby()));
     let cut_off = format!(
         "{FAULTY}: interrupted while sending; the report may have arrived; {NOT_DELIVERED}: not attempted; {OPTED_OUT}"
@@ -193,7 +193,7 @@ fn a_cancelled_attempt_may_have_arrived() {
 }
 
 #[test]
-fn a_panic_while_cancelling_is_harmless() {
+fn panic_while_cancelling_is_harmless() {
     let transcript = Transcript::new();
     let (telemetry, _) = opted_out_during(Act::WaitAndPanic, &transcript);
     telemetry.report();

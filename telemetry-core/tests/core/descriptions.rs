@@ -19,7 +19,7 @@ macro_rules! description {
 }
 
 #[test]
-fn macros_can_write_a_description() {
+fn description_can_be_generated_by_a_macro() {
     let whole = description! {
         #[doc = concat!("Files on ", stringify!(tape), ".")]
     };

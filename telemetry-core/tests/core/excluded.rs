@@ -39,7 +39,7 @@ fn excluded_and_held_back_paths_are_absent() {
 
 /// Without a notice, operators don't know that they can exclude a field.
 #[test]
-fn a_hold_back_does_not_end_before_the_notice() {
+fn fields_stay_held_back_until_the_notice_is_logged() {
     let transcript = Transcript::new().rejecting_first(1);
     let until = SystemTime::now() + Duration::from_secs(2);
     let telemetry = start(host(&transcript).provider(beta()).hold_back("beta", until));
@@ -60,7 +60,7 @@ fn check_all(paths: &[(&str, Option<SystemTime>)], absent: &str) {
 }
 
 #[test]
-fn a_section_without_a_required_field_is_absent() {
+fn section_is_omitted_if_a_required_field_is_excluded_or_held_back() {
     check_all(&[("gamma.count", None)], "gamma (the operator excluded the required field count)");
     let held_back = "gamma (the new required field count is held back for another 23 h)";
     check_all(&[("gamma.count", Some(later()))], held_back);
@@ -68,7 +68,7 @@ fn a_section_without_a_required_field_is_absent() {
 }
 
 #[test]
-fn an_exclusion_lasts_longer_than_a_hold_back() {
+fn exclusion_takes_precedence_over_a_hold_back() {
     let until = Some(later());
     check_all(&[("beta.flag", until), ("beta.flag", None)], "beta.flag (excluded by the operator)");
     check_all(&[("beta.flag", until), ("beta.count", None)], &format!("beta ({HELD_BACK})"));
@@ -76,7 +76,7 @@ fn an_exclusion_lasts_longer_than_a_hold_back() {
 }
 
 #[test]
-fn a_held_back_section_returns_when_complete() {
+fn section_is_held_back_until_its_required_fields_can_be_sent() {
     let first = Some(later());
     let last = Some(later() + HOUR);
 
@@ -105,7 +105,7 @@ fn excluded_and_held_back_sections_are_not_collected() {
 }
 
 #[test]
-fn the_notice_describes_held_back_fields() {
+fn notice_describes_held_back_fields() {
     let transcript = Transcript::to(nearby());
     let until = later();
     let host = all_sections(with_sinks(&transcript)).hold_back("gamma", until).hold_back("members.*", until);
@@ -127,7 +127,7 @@ fn the_notice_describes_held_back_fields() {
 }
 
 #[test]
-fn an_unknown_excluded_path_prevents_sending() {
+fn unknown_excluded_path_prevents_sending() {
     let unknown = ["topLevel", "", "*", "alp"].map(|path| {
         let fix = "Fix: use a path from the catalogue, such as `cluster` or `cluster.nodeId`";
         (path, fix.to_owned())

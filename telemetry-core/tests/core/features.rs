@@ -42,7 +42,7 @@ fn packages() -> Vec<Value> {
 }
 
 #[test]
-fn a_feature_of_the_agent_adds_its_crate_and_nothing_else() {
+fn each_agent_feature_adds_only_its_own_dependencies() {
     let packages = packages();
     let without = crates(AGENT, &[NO_DEFAULT]);
     let named = |name: &str| packages.iter().find(|package| package["name"] == name);
@@ -74,7 +74,7 @@ fn a_feature_of_the_agent_adds_its_crate_and_nothing_else() {
 
 /// With both `ring` and `aws_lc_rs`, the host's `rustls::ServerConfig::builder()` panics.
 #[test]
-fn the_libraries_leave_the_tls_of_their_host_as_it_is() {
+fn libraries_do_not_enable_a_tls_backend_in_the_host() {
     for package in ["telemetry-http-sink", "usage-telemetry"] {
         let crates = crates(package, &["--features=reqwest"]);
         let features = ["reqwest", "rustls", "tokio-rustls"].map(|library| crates[library].as_str());
@@ -94,7 +94,7 @@ fn only_the_facade_bundles_root_certificates() {
 }
 
 #[test]
-fn only_a_build_that_reads_the_section_database_from_a_node_has_grpc() {
+fn grpc_dependencies_require_both_the_kurrentdb_and_database_features() {
     let has_grpc = |package, options: &[&str]| {
         let crates = crates(package, options);
         ["h2", "prost"].map(|name| crates.contains_key(name))
@@ -109,7 +109,7 @@ fn only_a_build_that_reads_the_section_database_from_a_node_has_grpc() {
 
 /// Enabling hyper's `http2` feature could switch the host's own clients and servers to HTTP/2.
 #[test]
-fn the_grpc_call_leaves_the_http_and_the_log_of_its_host_as_they_are() {
+fn grpc_support_enables_no_extra_http_tls_or_tracing_features() {
     let with = crates("telemetry-kurrentdb", &[NO_DEFAULT, "--features=database"]);
     let without = crates("telemetry-kurrentdb", &[NO_DEFAULT]);
 
@@ -121,13 +121,13 @@ fn the_grpc_call_leaves_the_http_and_the_log_of_its_host_as_they_are() {
 
 /// With its `log` feature, `tracing` would write to the logger of a host that has no subscriber.
 #[test]
-fn the_facade_leaves_the_log_of_its_host_as_it_is() {
+fn facade_does_not_enable_the_tracing_log_feature() {
     assert!(!crates("usage-telemetry", ALL)["tracing"].contains("log"));
 }
 
 /// Sections that register with a second copy of the core would be lost. Cargo rejects a second crate with the same `links`.
 #[test]
-fn a_program_has_one_copy_of_the_core() {
+fn links_key_prevents_duplicate_copies_of_the_core() {
     let core = packages().into_iter().find(|package| package["name"] == "telemetry-core").unwrap();
     assert_eq!(core["links"], "telemetry-core");
 }
@@ -150,7 +150,7 @@ fn built_in_sections_and_sinks_use_the_public_api_only() {
 /// Cargo rebuilds a crate for each distinct feature set. Linux only, because other platforms enable different features.
 #[cfg(target_os = "linux")]
 #[test]
-fn the_workspace_hack_has_all_features_of_other_projects() {
+fn workspace_hack_unifies_all_third_party_features() {
     use std::collections::BTreeSet;
 
     let alone = tree(&["--package", "telemetry-core", "--package", "workspace-hack"]);

@@ -10,7 +10,7 @@ use crate::common::gate::{Gate, blocking, hold_end};
 use crate::common::*;
 
 #[test]
-fn the_status_has_the_next_and_the_last_report() {
+fn status_includes_the_last_outcome_and_next_due_time() {
     let begin = Instant::now();
     let telemetry = start(host(&Transcript::to(nearby())));
 
@@ -58,7 +58,7 @@ fn remote_receivers_get_at_most_one_report_an_hour() {
 }
 
 #[test]
-fn requested_reports_do_not_move_the_schedule() {
+fn report_now_does_not_change_the_schedule() {
     let telemetry = start(host(&Transcript::to(nearby())));
     let due = telemetry.previewed().next_due();
     telemetry.report();
@@ -67,7 +67,7 @@ fn requested_reports_do_not_move_the_schedule() {
 }
 
 #[test]
-fn requests_get_an_answer_at_the_stop_and_later() {
+fn pending_and_new_requests_resolve_as_stopped_after_shutdown() {
     let (stuck, started, release) = blocking();
     let telemetry = start(with_sinks(&Transcript::to(nearby())).provider(stuck));
     let mut requests = vec![(telemetry.report_now(), telemetry.preview())];
@@ -86,7 +86,7 @@ fn requests_get_an_answer_at_the_stop_and_later() {
 }
 
 #[test]
-fn telemetry_stops_with_the_last_clone() {
+fn telemetry_stops_when_the_last_handle_is_dropped() {
     let telemetry = host(&Transcript::to(nearby())).start();
     let clone = telemetry.clone();
     let stopped = telemetry.stopped();
@@ -118,7 +118,7 @@ fn two_instances_are_independent() {
 }
 
 #[test]
-fn a_panic_in_the_host_leaves_its_telemetry_running() {
+fn panic_in_the_host_leaves_its_telemetry_running() {
     let telemetry = start(host(&Transcript::to(nearby())));
     let held = telemetry.clone();
     let host = thread::Builder::new().spawn(move || {
@@ -141,7 +141,7 @@ fn blocked() -> (Telemetry, [Gate; 2]) {
 }
 
 #[test]
-fn simultaneous_stops_keep_their_limits() {
+fn concurrent_stop_calls_have_independent_timeouts() {
     let (telemetry, gates) = blocked();
     let patient = telemetry.stop_async(TIMEOUT);
 
@@ -170,7 +170,7 @@ fn dropping_the_handle_does_not_block() {
 }
 
 #[test]
-fn a_stop_from_a_provider_does_not_deadlock() {
+fn stop_from_a_provider_does_not_deadlock() {
     let handle = Arc::new(OnceLock::<Telemetry>::new());
     let own = Arc::clone(&handle);
     let stops = by::<Alpha, _>(async move |_| {
@@ -185,7 +185,7 @@ fn a_stop_from_a_provider_does_not_deadlock() {
 }
 
 #[test]
-fn a_reply_can_be_awaited_by_any_executor() {
+fn reply_can_be_awaited_by_any_executor() {
     let telemetry = host(&Transcript::to(nearby())).start();
     assert!(awaited(telemetry.report_now()).is_delivered());
 

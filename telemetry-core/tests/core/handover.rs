@@ -63,7 +63,7 @@ fn replace(old: Running, host: Builder) -> Running {
 }
 
 #[test]
-fn a_process_that_starts_just_before_the_old_one_stops_gets_its_counts() {
+fn new_process_inherits_counts_in_an_overlapping_restart() {
     counter!(OF_OLD);
     counter!(OF_NEW);
     let directory = tempfile::tempdir().unwrap();
@@ -78,7 +78,7 @@ fn a_process_that_starts_just_before_the_old_one_stops_gets_its_counts() {
 }
 
 #[test]
-fn a_report_that_was_collected_without_the_lock_is_not_sent() {
+fn report_that_was_collected_without_the_lock_is_not_sent() {
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
     let old = running_in(directory.path(), host(&Transcript::new()));
@@ -102,7 +102,7 @@ fn a_report_that_was_collected_without_the_lock_is_not_sent() {
 }
 
 #[test]
-fn a_report_that_has_to_wait_for_the_lock_keeps_its_counts() {
+fn counts_are_kept_while_waiting_for_the_lock() {
     counter!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
@@ -118,7 +118,7 @@ fn a_report_that_has_to_wait_for_the_lock_keeps_its_counts() {
 }
 
 #[test]
-fn the_schedule_continues_from_a_report_that_the_old_process_made_meanwhile() {
+fn schedule_resumes_from_a_report_sent_during_handover() {
     let directory = tempfile::tempdir().unwrap();
     let old = running_in(directory.path(), host(&Transcript::to(nearby())));
     let new = running_in(directory.path(), host(&Transcript::to(nearby())));
@@ -131,7 +131,7 @@ fn the_schedule_continues_from_a_report_that_the_old_process_made_meanwhile() {
 }
 
 #[test]
-fn new_fields_are_held_back_after_a_report_that_the_old_process_made_meanwhile() {
+fn new_fields_are_held_back_after_a_report_sent_during_handover() {
     let directory = tempfile::tempdir().unwrap();
     let old = running_in(directory.path(), host(&Transcript::to(nearby())));
     let new = running_in(directory.path(), host(&Transcript::to(elsewhere())).provider(beta()));
@@ -144,7 +144,7 @@ fn new_fields_are_held_back_after_a_report_that_the_old_process_made_meanwhile()
 }
 
 #[test]
-fn a_stop_right_after_the_start_saves_the_counts_and_keeps_the_last_report() {
+fn stopping_right_after_startup_preserves_counts_and_last_report_time() {
     counter!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
     let last_report = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap().as_secs();
@@ -161,7 +161,7 @@ fn a_stop_right_after_the_start_saves_the_counts_and_keeps_the_last_report() {
 }
 
 #[test]
-fn a_stop_before_the_consent_sources_have_answered_discards_the_counts() {
+fn stopping_before_consent_is_known_discards_counts() {
     counter!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
@@ -176,7 +176,7 @@ fn a_stop_before_the_consent_sources_have_answered_discards_the_counts() {
 }
 
 #[test]
-fn counts_from_while_telemetry_was_disabled_are_never_reported() {
+fn counts_recorded_while_disabled_are_never_reported() {
     counter!(IMPORTS);
     let transcript = Transcript::to(nearby());
     let host = || host(&transcript).counters(&IMPORTS);
@@ -193,7 +193,7 @@ fn counts_from_while_telemetry_was_disabled_are_never_reported() {
 }
 
 #[test]
-fn a_single_report_has_no_counts_from_while_telemetry_was_disabled() {
+fn report_once_discards_counts_recorded_while_disabled() {
     counter!(IMPORTS);
     let transcript = Transcript::to(nearby());
     let host = || host(&transcript).counters(&IMPORTS);
@@ -206,7 +206,7 @@ fn a_single_report_has_no_counts_from_while_telemetry_was_disabled() {
 }
 
 #[test]
-fn disabling_affects_no_preview() {
+fn disabled_instance_does_not_clear_counts_for_previews() {
     counter!(IMPORTS);
     IMPORTS.files.add(3);
 
@@ -216,7 +216,7 @@ fn disabling_affects_no_preview() {
 }
 
 #[test]
-fn disabling_affects_no_running_handle() {
+fn disabled_instance_does_not_clear_counts_of_a_running_instance() {
     counter!(IMPORTS);
     let transcript = Transcript::to(nearby());
     let running = start(host(&transcript).counters(&IMPORTS));
@@ -231,7 +231,7 @@ fn disabling_affects_no_running_handle() {
 }
 
 #[test]
-fn a_reload_that_disables_telemetry_keeps_the_saved_counts() {
+fn reload_that_disables_telemetry_keeps_the_saved_counts() {
     counter!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
@@ -249,7 +249,7 @@ fn a_reload_that_disables_telemetry_keeps_the_saved_counts() {
 }
 
 #[test]
-fn sending_pauses_while_the_lock_file_can_not_be_opened() {
+fn sending_pauses_while_the_lock_file_cannot_be_opened() {
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
     // Use a directory to make the open fail, because file permissions wouldn't stop root.
@@ -267,7 +267,7 @@ fn sending_pauses_while_the_lock_file_can_not_be_opened() {
 
 #[test]
 #[cfg_attr(windows, ignore = "Windows does not delete a directory whose lock file is open")]
-fn a_stop_does_not_create_a_deleted_directory_again() {
+fn stop_does_not_recreate_a_deleted_state_directory() {
     counter!(IMPORTS);
     let parent = tempfile::tempdir().unwrap();
     let directory = parent.path().join("data");
@@ -281,7 +281,7 @@ fn a_stop_does_not_create_a_deleted_directory_again() {
 }
 
 #[test]
-fn a_directory_that_can_be_created_later_is_used_then() {
+fn state_directory_creation_is_retried() {
     let parent = tempfile::tempdir().unwrap();
     let obstacle = parent.path().join("volume");
     fs::write(&obstacle, "").unwrap();
@@ -317,7 +317,7 @@ mod directory_lock {
     }
 
     #[test]
-    fn the_host_can_take_it_after_the_start() {
+    fn host_can_lock_the_directory_after_startup() {
         let directory = tempfile::tempdir().unwrap();
         let _telemetry = running_in(directory.path(), host(&Transcript::new()));
 
@@ -325,7 +325,7 @@ mod directory_lock {
     }
 
     #[test]
-    fn reports_are_sent_while_the_host_holds_it() {
+    fn reports_are_sent_while_the_host_holds_the_directory_lock() {
         let directory = tempfile::tempdir().unwrap();
         let _lock = lock(directory.path());
 
@@ -335,7 +335,7 @@ mod directory_lock {
     }
 
     #[test]
-    fn an_earlier_release_that_holds_it_is_waited_for() {
+    fn sending_pauses_while_an_earlier_release_holds_the_directory_lock() {
         let directory = of_an_earlier_release();
         let earlier_release = lock(directory.path());
         let telemetry = start(host(&Transcript::to(nearby())).state_dir(directory.path()));
@@ -349,7 +349,7 @@ mod directory_lock {
     }
 
     #[test]
-    fn the_wait_ends_when_the_first_report_is_due() {
+    fn directory_lock_is_ignored_once_the_first_report_is_due() {
         let directory = of_an_earlier_release();
         let _held_by_host = lock(directory.path());
         let transcript = Transcript::to(nearby());

@@ -5,12 +5,12 @@
 #[path = "../common/mod.rs"]
 mod common;
 
-mod blocked;
-mod blocking;
+mod builder;
 mod catalogue;
 mod compile_fail;
 mod config_errors;
 mod consent;
+mod context_blocking;
 mod counters;
 mod delivery;
 mod descriptions;
@@ -18,18 +18,18 @@ mod excluded;
 mod features;
 mod handle;
 mod handover;
-mod host;
-mod light;
+mod hung_plugins;
 mod notice;
 mod observers;
 mod one_line_notice;
+mod send_to;
 // These tests need `sh`, `ulimit` and `/proc`.
-#[cfg(target_os = "linux")]
-mod own_process;
-mod parts;
+mod merged_sections;
 mod previews;
 mod providers;
-mod receivers;
+mod retries_and_receipts;
 mod sections;
 mod server_uptime;
 mod state;
+#[cfg(target_os = "linux")]
+mod subprocess;

@@ -71,7 +71,7 @@ fn observers_know_whether_the_notice_was_logged() {
 }
 
 #[test]
-fn a_panicking_observer_gets_the_next_event() {
+fn panicking_observer_gets_the_next_event() {
     let transcript = Transcript::to(nearby());
     let observed = Observed::default();
     let note = observed.observer(1);
@@ -89,7 +89,7 @@ fn a_panicking_observer_gets_the_next_event() {
 
 /// Takes 10 s, because it waits for the observer's deadline.
 #[test]
-fn a_blocked_observer_is_skipped_until_it_returns() {
+fn blocked_observer_is_skipped_until_it_returns() {
     let transcript = Transcript::to(nearby());
     let observed = Observed::default();
     let release = Gate::default();

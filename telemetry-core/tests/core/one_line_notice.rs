@@ -36,14 +36,14 @@ fn notice_with(change: impl FnOnce(Builder) -> Builder) -> String {
 }
 
 #[test]
-fn it_names_product_company_destination_and_both_switches() {
+fn notice_lists_product_company_destination_and_both_opt_outs() {
     let transcript = Transcript::to(nearby());
 
     assert_eq!(notices(&reports(server(&transcript), &transcript, 2)), [SENDS]);
 }
 
 #[test]
-fn it_omits_what_is_missing() {
+fn notice_omits_an_empty_company_page_and_flag() {
     let product = Product { company: "", page: "", ..PRODUCT };
 
     assert_eq!(
@@ -53,14 +53,14 @@ fn it_omits_what_is_missing() {
 }
 
 #[test]
-fn it_begins_with_the_introduction() {
+fn notice_starts_with_the_custom_introduction() {
     let notice = notice_with(|server| server.introduction("Counts show what to build next."));
 
     assert_eq!(notice, format!("Counts show what to build next. {SENDS}"));
 }
 
 #[test]
-fn it_names_the_schedule() {
+fn notice_states_the_schedule() {
     let notice = notice_with(|server| server.schedule(Schedule::new(HOUR, 6 * HOUR).unwrap()));
     assert!(notice.starts_with("Acme Server sends a usage report every 6 h to Acme Ltd "), "{notice}");
 
@@ -71,7 +71,7 @@ fn it_names_the_schedule() {
 }
 
 #[test]
-fn it_says_who_opted_out() {
+fn notice_states_how_the_user_opted_out() {
     assert_eq!(
         notice_with(|server| server.env_vars(EnvVars::from([("ACME_TELEMETRY_OPTOUT", "true")]))),
         "Acme Server will not send usage reports: you have opted out by setting the ACME_TELEMETRY_OPTOUT environment variable to true."
@@ -83,7 +83,7 @@ fn it_says_who_opted_out() {
 }
 
 #[test]
-fn it_says_that_there_is_no_endpoint() {
+fn notice_mentions_a_missing_endpoint() {
     let transcript = Transcript::new();
 
     assert_eq!(
@@ -93,7 +93,7 @@ fn it_says_that_there_is_no_endpoint() {
 }
 
 #[test]
-fn it_says_that_the_endpoint_is_unusable() {
+fn notice_mentions_a_misconfigured_endpoint() {
     let transcript = Transcript::to(elsewhere());
     let too_often = Schedule::new(HOUR, HOUR / 2).unwrap();
 
@@ -103,7 +103,7 @@ fn it_says_that_the_endpoint_is_unusable() {
 }
 
 #[test]
-fn it_says_why_consent_is_unknown() {
+fn notice_explains_why_consent_is_unknown() {
     assert_eq!(
         notice_with(|server| server.env_vars(EnvVars::from([("DO_NOT_TRACK", "perhaps")]))),
         format!(
@@ -118,7 +118,7 @@ fn it_says_why_consent_is_unknown() {
 
 /// Takes 2 s, because it waits for an unresponsive consent source.
 #[test]
-fn it_promises_no_reports_before_a_slow_source_has_answered() {
+fn notice_says_not_sending_yet_while_consent_is_pending() {
     assert_eq!(
         notice_with(|server| server.consent(async |_| std::future::pending().await)),
         format!(
@@ -128,7 +128,7 @@ fn it_promises_no_reports_before_a_slow_source_has_answered() {
 }
 
 #[test]
-fn it_says_that_a_log_is_unusable_and_is_corrected_when_the_log_works() {
+fn notice_mentions_a_broken_log_and_is_corrected_on_recovery() {
     struct Unsteady;
     static IS_BROKEN: AtomicBool = AtomicBool::new(true);
 
@@ -157,7 +157,7 @@ fn it_says_that_a_log_is_unusable_and_is_corrected_when_the_log_works() {
 }
 
 #[test]
-fn it_is_corrected_before_the_first_report_that_is_sent() {
+fn notice_is_corrected_before_the_first_report_after_opting_in() {
     let transcript = Transcript::to(nearby());
     let telemetry = start(server(&transcript).initial_consent(Consent::opted_out("on the settings page")));
     telemetry.report();
@@ -171,7 +171,7 @@ fn it_is_corrected_before_the_first_report_that_is_sent() {
 }
 
 #[test]
-fn a_field_that_is_held_back_gets_a_second_line() {
+fn held_back_field_adds_a_second_line_to_the_notice() {
     let notice = notice_with(|server| server.hold_back("alpha", SystemTime::now() + HOUR));
 
     let (first, second) = notice.split_once('\n').unwrap();

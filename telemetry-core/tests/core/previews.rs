@@ -8,7 +8,7 @@ use crate::common::gate::{Gate, blocking};
 use crate::common::*;
 
 #[test]
-fn a_preview_uses_the_running_providers_and_sends_nothing() {
+fn preview_uses_the_running_providers_and_sends_nothing() {
     let calls = Arc::new(AtomicU64::new(0));
     let own = Arc::clone(&calls);
     let counts = by(async move |_| Ok(Alpha { count: own.fetch_add(1, Ordering::SeqCst) + 7 }));
@@ -26,7 +26,7 @@ fn a_preview_uses_the_running_providers_and_sends_nothing() {
 }
 
 #[test]
-fn a_preview_waits_for_a_collection_but_not_for_a_delivery() {
+fn preview_waits_for_a_collection_but_not_for_a_delivery() {
     let (slow, started, release) = blocking();
     let telemetry = start(with_sinks(&Transcript::to(nearby())).provider(slow));
     drop(telemetry.report_now());
@@ -45,7 +45,7 @@ fn a_preview_waits_for_a_collection_but_not_for_a_delivery() {
 
 /// The preview and the retry both query the consent source, which handles one call at a time.
 #[test]
-fn a_preview_during_a_retry_does_not_end_the_delivery() {
+fn preview_during_a_retry_does_not_abort_the_delivery() {
     // Block the third consent check, which is the preview's. The first two are for the notice and the report.
     let preview_asks = Gate::default();
     let answer_preview = Gate::default();
@@ -93,7 +93,7 @@ fn a_preview_during_a_retry_does_not_end_the_delivery() {
 }
 
 #[test]
-fn a_preview_within_third_party_code_is_an_error() {
+fn reentrant_preview_from_a_provider_is_an_error() {
     let handle = Arc::new(OnceLock::<Telemetry>::new());
     let own = Arc::clone(&handle);
     let (answers, answered) = mpsc::channel();
@@ -125,7 +125,7 @@ fn once(
 }
 
 #[test]
-fn a_single_report_is_sent_at_once_but_an_hour_after_the_last() {
+fn report_once_sends_immediately_unless_rate_limited() {
     let minutes = |minutes: u64| Some(Duration::from_secs(60 * minutes));
     for (to, since_last) in [(nearby(), None), (nearby(), minutes(0)), (elsewhere(), None), (elsewhere(), minutes(61))]
     {
@@ -143,7 +143,7 @@ fn a_single_report_is_sent_at_once_but_an_hour_after_the_last() {
 }
 
 #[test]
-fn a_single_report_can_be_stopped() {
+fn report_once_can_be_cancelled() {
     let (steps_until_stop, outcome) = once(nearby(), None, ready(()));
     assert_eq!(*outcome.status(), DeliveryStatus::NotSent(NotSent::Stopped));
     assert!(!steps_until_stop.contains(&Posted), "{steps_until_stop:?}");

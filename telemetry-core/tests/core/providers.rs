@@ -21,7 +21,7 @@ where
 }
 
 #[test]
-fn a_failed_section_is_absent_with_its_reason() {
+fn failed_section_is_omitted_with_a_reason() {
     for (error, absent) in [
         (CollectError::NotSupplied, "beta (not provided by the application)"),
         (CollectError::NotThere("it is switched off"), "beta (it is switched off)"),
@@ -35,7 +35,7 @@ fn a_failed_section_is_absent_with_its_reason() {
 }
 
 #[test]
-fn a_section_without_values_is_absent_with_their_causes() {
+fn section_without_values_is_omitted_with_per_field_reasons() {
     let off = || Reading::Absent(CollectError::NotThere("it is off"));
     check(async move |_| Ok(Beta { count: Err(DOWN).into(), flag: Err(DOWN).into() }), "beta (it is down)");
     check(
@@ -47,7 +47,7 @@ fn a_section_without_values_is_absent_with_their_causes() {
 }
 
 #[test]
-fn a_field_without_a_value_is_absent_with_its_cause() {
+fn field_without_a_value_is_omitted_with_a_reason() {
     for (flag, absent) in [
         (Reading::default(), "beta.flag (not provided by the application)"),
         (Reading::Absent(DOWN), "beta.flag (it is down)"),
@@ -59,7 +59,7 @@ fn a_field_without_a_value_is_absent_with_its_cause() {
 }
 
 #[test]
-fn absent_top_level_fields_have_their_own_path() {
+fn omitted_top_level_fields_are_listed_without_a_section_prefix() {
     let failing = by::<TopLevel, _>(async |_| Err(DOWN));
     check_report(bare().provider(alpha()).provider(failing), ALPHA, "one, two (it is down)");
 
@@ -68,7 +68,7 @@ fn absent_top_level_fields_have_their_own_path() {
 }
 
 #[test]
-fn a_panicking_provider_only_loses_its_section() {
+fn panicking_provider_only_loses_its_section() {
     let panicked = "beta (it panicked)";
     check(async |_| panic!("words"), panicked);
     check(async |_| panic_any(PanicOnDrop), panicked);
@@ -82,7 +82,7 @@ fn a_panicking_provider_only_loses_its_section() {
 }
 
 #[test]
-fn a_report_after_a_panic_has_new_values() {
+fn provider_returns_fresh_values_after_a_panic() {
     let calls = AtomicU64::new(0);
     let good_at_first = by(async move |_| match calls.fetch_add(1, Ordering::SeqCst) {
         1 | 2 => panic!("words"),
@@ -98,12 +98,12 @@ fn a_report_after_a_panic_has_new_values() {
 
 #[test]
 #[should_panic(expected = "words of the provider")]
-fn a_test_of_a_provider_gets_its_panic() {
+fn testing_collect_propagates_provider_panics() {
     let _ = testing::collect(&by::<Alpha, _>(async |_| panic!("words of the provider")));
 }
 
 #[test]
-fn a_panic_in_drop_is_harmless() {
+fn panic_in_drop_is_harmless() {
     let twice = "beta (the telemetry section `beta` is added twice by telemetry-core 0.1.0. Fix: remove the call to \
                  `provider`, `counters` or `discover`, or register the section only once)";
     let host = || {
@@ -122,7 +122,7 @@ fn a_panic_in_drop_is_harmless() {
 }
 
 #[test]
-fn supplied_values_replace_a_providers_own() {
+fn supplied_values_override_collected_values() {
     let looks = || {
         bare().provider(by(async |cx: &Context| match cx.supplied::<Alpha>().await {
             Some(supplied) => supplied,
@@ -139,7 +139,7 @@ fn supplied_values_replace_a_providers_own() {
 }
 
 #[test]
-fn tokio_and_futures_without_send_work() {
+fn providers_can_use_tokio_and_non_send_futures() {
     let local = by(async |_| {
         let count = Rc::new(7);
         tokio::time::sleep(Duration::from_millis(2)).await;
@@ -152,7 +152,7 @@ fn tokio_and_futures_without_send_work() {
 
 /// Tokio's cooperative scheduling forces a task to yield after 128 operations.
 #[test]
-fn values_function_can_poll_more_futures_than_a_task_may() {
+fn values_function_is_exempt_from_the_tokio_coop_budget() {
     let is_ready = |lock: &tokio::sync::Mutex<()>| {
         let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
         std::pin::pin!(lock.lock()).poll(&mut cx).is_ready()
@@ -243,7 +243,7 @@ fn spawned_tasks_outlive_the_report() {
 }
 
 #[test]
-fn sections_share_a_read_for_each_report() {
+fn context_once_shares_one_value_between_providers_per_report() {
     let reads = Arc::new(AtomicU64::new(0));
     let read = move |reads: Arc<AtomicU64>| {
         async move |cx: &Context| {
@@ -269,7 +269,7 @@ fn sections_share_a_read_for_each_report() {
 }
 
 #[test]
-fn a_failed_first_reader_leaves_the_read_to_the_next() {
+fn context_once_runs_again_after_a_cancellation_or_panic() {
     let tried = Gate::default();
     let is_reading = tried.clone();
     let unlucky = by::<Beta, _>(async move |cx| {

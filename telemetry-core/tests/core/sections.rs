@@ -52,7 +52,7 @@ fn hand_written_sections_are_limited_to_declared_fields() {
 }
 
 #[test]
-fn lengths_and_their_differences_are_whole_numbers() {
+fn usize_and_isize_fields_serialize_as_integers() {
     /// Queues.
     #[derive(Section)]
     #[section(reason = "Something to test with")]
@@ -145,7 +145,7 @@ enum Plugin {
 }
 
 #[test]
-fn a_list_has_each_label_once() {
+fn label_set_serializes_as_an_array_of_unique_labels() {
     let host = |enabled: &[Plugin]| {
         let enabled: BTreeSet<_> = enabled.iter().copied().collect();
         bare().values(move || Ok(Plugins { enabled: enabled.clone() }))
@@ -254,7 +254,7 @@ enum Status {
 }
 
 #[test]
-fn names_can_be_in_snake_case_and_counts_by_two_labels() {
+fn sections_support_snake_case_names_and_label_pair_keys() {
     let by_kind = BTreeMap::from([(Pair::new(Word::Yes, Status::Bad), 3)]);
     let provider = by(async move |_| Ok(HttpRequests { by_kind: by_kind.clone(), total: 4 }));
 

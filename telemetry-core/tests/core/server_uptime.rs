@@ -14,7 +14,7 @@ fn starting() -> impl AsyncFn(&Context) -> Option<Duration> + Send + Sync + 'sta
 }
 
 #[test]
-fn a_scheduled_report_waits_for_its_server() {
+fn scheduled_report_is_postponed_if_the_server_just_started() {
     let directory = tempfile::tempdir().unwrap();
     let transcript = Transcript::to(nearby());
     let schedule = Schedule::new(Duration::from_millis(1), 24 * HOUR).unwrap();
@@ -40,7 +40,7 @@ fn a_scheduled_report_waits_for_its_server() {
 }
 
 #[test]
-fn a_requested_report_does_not_wait() {
+fn report_now_ignores_server_uptime() {
     let transcript = Transcript::to(nearby());
     assert_eq!(
         steps(&one_report(host(&transcript).server_uptime(starting()), &transcript)),

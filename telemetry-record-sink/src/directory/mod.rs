@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_names_are_ignored() {
+    fn invalid_and_non_canonical_file_names_are_rejected() {
         for text in
             ["lock", ".jsonl", "2026-13.jsonl", "2026-1.jsonl", "2026-01.1.jsonl", "2026-01.02.jsonl", "2026-01.jsonl~"]
         {
@@ -90,7 +90,7 @@ mod tests {
 
     /// Runs the non-Unix implementation on every platform.
     #[test]
-    fn files_are_written_at_their_end_and_listed_by_age() {
+    fn non_unix_directory_appends_to_files_and_lists_them_oldest_first() {
         let temp = tempfile::tempdir().unwrap();
         assert!(Directory::open(&temp.path().join("record")).is_err());
         Directory::check_access(&temp.path().join("record")).unwrap();

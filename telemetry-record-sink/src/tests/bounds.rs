@@ -65,7 +65,7 @@ fn many_reports_in_one_month_stay_within_the_limits() {
 }
 
 #[test]
-fn a_clock_that_is_years_ahead_deletes_nothing() {
+fn clock_that_is_years_ahead_deletes_nothing() {
     let mut fixture = Fixture::with_days(300, 20);
     let before = fixture.kinds();
 
@@ -78,7 +78,7 @@ fn a_clock_that_is_years_ahead_deletes_nothing() {
 }
 
 #[test]
-fn a_clock_that_was_set_back_does_not_change_the_order() {
+fn clock_that_was_set_back_does_not_change_the_order() {
     let mut fixture = Fixture::new();
     for day in [70, 40, 0, 71, 5] {
         fixture.report(day, 20).unwrap();

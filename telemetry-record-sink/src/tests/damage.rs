@@ -21,7 +21,7 @@ fn check(change: impl FnOnce(&mut Vec<Vec<u8>>), expected: &[&str]) {
 }
 
 #[test]
-fn missing_and_moved_lines_are_found() {
+fn verify_detects_missing_and_reordered_lines() {
     check(|_| (), &[]);
     check(|lines| drop(lines.remove(5)), &["2026-01.jsonl line 6: lines before it are missing"]);
     check(|lines| drop(lines.remove(0)), &["2026-01.jsonl line 1: lines before it are missing"]);
@@ -35,7 +35,7 @@ fn missing_and_moved_lines_are_found() {
 }
 
 #[test]
-fn several_records_are_read_as_one() {
+fn open_all_merges_histories_by_time() {
     // Each report's length identifies its history and day. Both clocks go back a day before the last report.
     let mut one = Fixture::new();
     let mut other = Fixture::new();
@@ -58,7 +58,7 @@ fn several_records_are_read_as_one() {
 }
 
 #[test]
-fn a_missing_file_is_found() {
+fn verify_detects_a_missing_file() {
     let fixture = Fixture::with_days(70, 20);
     fs::remove_file(fixture.directory().join("2026-02.jsonl")).unwrap();
     assert_eq!(fixture.damages(), ["2026-03.jsonl line 1: lines before it are missing"]);
@@ -85,7 +85,7 @@ fn start_of_last_line(bytes: &[u8]) -> usize {
 }
 
 #[test]
-fn every_changed_byte_is_found() {
+fn verify_detects_a_change_to_any_byte() {
     let mut fixture = Fixture::new();
     for day in [29, 30, 31, 32] {
         fixture.report(day, 20).unwrap();
@@ -103,7 +103,7 @@ fn every_changed_byte_is_found() {
 }
 
 #[test]
-fn a_noted_hash_shows_a_rewritten_record() {
+fn verify_head_detects_a_truncated_or_rewritten_history() {
     let mut fixture = Fixture::new();
     let first = fixture.report(0, 20).unwrap();
     let last = fixture.report(1, 20).unwrap();
@@ -125,7 +125,7 @@ fn a_noted_hash_shows_a_rewritten_record() {
 }
 
 #[test]
-fn a_line_truncated_at_any_byte_is_removed() {
+fn line_truncated_at_any_byte_is_removed() {
     let mut fixture = Fixture::with_days(2, 20);
     let (path, whole) = fixture.files().remove(0);
 
@@ -150,7 +150,7 @@ fn a_line_truncated_at_any_byte_is_removed() {
 }
 
 #[test]
-fn a_truncated_line_is_reported_and_its_removal_recorded() {
+fn truncated_line_is_reported_and_its_removal_recorded() {
     let mut fixture = Fixture::with_days(2, 20);
     let (path, whole) = fixture.files().remove(0);
     fs::write(&path, &whole[..whole.len() - 10]).unwrap();
@@ -179,7 +179,7 @@ fn zeros_after_a_power_failure_are_removed() {
 }
 
 #[test]
-fn an_empty_newest_file_is_continued() {
+fn hash_chain_continues_into_an_empty_newest_file() {
     let mut fixture = Fixture::with_days(2, 20);
     fs::write(fixture.directory().join("2026-02.jsonl"), "").unwrap();
     assert_eq!(fixture.damages(), NO_DAMAGE);

@@ -42,7 +42,7 @@ fn only_regular_files_without_hard_links_are_written() {
 }
 
 #[test]
-fn a_link_instead_of_the_directory_is_not_followed() {
+fn symlinked_history_directory_is_rejected() {
     let mut fixture = Fixture::new();
     fs::create_dir(fixture.temp.path().join("elsewhere")).unwrap();
     symlink("elsewhere", fixture.directory()).unwrap();
@@ -52,7 +52,7 @@ fn a_link_instead_of_the_directory_is_not_followed() {
 }
 
 #[test]
-fn a_check_finds_a_directory_that_can_not_be_written() {
+fn check_access_rejects_a_path_that_is_not_a_directory() {
     let fixture = Fixture::new();
     fixture.writer.check_access().unwrap();
     assert!(!fixture.directory().exists(), "it changes nothing");
@@ -63,7 +63,7 @@ fn a_check_finds_a_directory_that_can_not_be_written() {
 }
 
 #[test]
-fn the_mode_of_a_readable_file_is_corrected() {
+fn file_permissions_are_reset_to_0600() {
     let mut fixture = Fixture::with_days(1, 20);
     let path = fixture.directory().join(NAME);
     fs::set_permissions(&path, PermissionsExt::from_mode(0o666)).unwrap();
@@ -72,7 +72,7 @@ fn the_mode_of_a_readable_file_is_corrected() {
 }
 
 #[test]
-fn a_deleted_record_starts_again() {
+fn deleting_the_history_starts_a_new_chain() {
     let mut fixture = Fixture::with_days(2, 20);
 
     fs::remove_file(fixture.directory().join(NAME)).unwrap();
@@ -87,7 +87,7 @@ fn a_deleted_record_starts_again() {
 }
 
 #[test]
-fn a_missing_record_is_an_error() {
+fn opening_a_missing_history_is_an_error() {
     let message = Record::open(&Fixture::new().directory()).unwrap_err().to_string();
     assert!(
         message.starts_with("no report history found in ") && message.contains(": nothing has been recorded yet"),
@@ -96,7 +96,7 @@ fn a_missing_record_is_an_error() {
 }
 
 #[test]
-fn a_file_that_is_too_large_is_not_read() {
+fn file_that_is_too_large_is_not_read() {
     let mut fixture = Fixture::with_days(1, 20);
     let file = fs::OpenOptions::new().write(true).open(fixture.directory().join(NAME)).unwrap();
     file.set_len(1 << 40).unwrap();
@@ -109,7 +109,7 @@ fn a_file_that_is_too_large_is_not_read() {
 }
 
 #[test]
-fn a_newer_format_is_neither_read_nor_changed() {
+fn newer_format_is_neither_read_nor_changed() {
     let mut fixture = Fixture::with_days(1, 20);
     assert!(RecordDirectory::new(fixture.directory()).check().is_ok());
 

@@ -57,7 +57,7 @@ fn check(directory: &Path) -> usize {
 
 #[test]
 #[cfg(unix)]
-fn only_this_user_can_read_the_files_whatever_the_umask() {
+fn files_are_owner_only_regardless_of_umask() {
     use std::os::unix::fs::PermissionsExt;
 
     let temp = tempfile::tempdir().unwrap();
@@ -74,7 +74,7 @@ fn only_this_user_can_read_the_files_whatever_the_umask() {
 }
 
 #[test]
-fn parallel_processes_write_one_chain() {
+fn concurrent_processes_keep_the_hash_chain_intact() {
     const LINES: usize = 50;
     let temp = tempfile::tempdir().unwrap();
     let record = |directory: &Path| {
@@ -98,7 +98,7 @@ fn parallel_processes_write_one_chain() {
 
 #[test]
 #[cfg(unix)]
-fn a_line_without_disk_space_leaves_nothing() {
+fn full_disk_leaves_no_partial_line() {
     let temp = tempfile::tempdir().unwrap();
     // Limit files to 4 KiB, so that a write fails mid-line, as on a full disk.
     match role("trap '' XFSZ; ulimit -f 8;", temp.path()) {

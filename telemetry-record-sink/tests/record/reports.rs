@@ -61,7 +61,7 @@ fn granted() -> EnvVars {
 }
 
 #[test]
-fn body_record_and_export_have_the_same_hash() {
+fn request_body_history_and_export_have_the_same_hash() {
     let temp = tempfile::tempdir().unwrap();
     let (outcome, sent) = report(temp.path(), granted(), &[]);
     let body = Sha256::of(sent[0].as_bytes());
@@ -90,7 +90,7 @@ fn body_record_and_export_have_the_same_hash() {
 }
 
 #[test]
-fn an_outcome_has_all_attempts_with_their_results() {
+fn outcome_line_lists_every_attempt_with_its_result() {
     let busy = DeliverError::Busy { reason: "HTTP 503".into(), retry_after: None };
     let parts = [
         (LineKind::Report, r#""destinations":["http://localhost:8080"],"idempotencyKey":""#),
@@ -111,7 +111,7 @@ fn an_outcome_has_all_attempts_with_their_results() {
 }
 
 #[test]
-fn an_unsent_report_is_recorded_with_the_reason() {
+fn unsent_report_is_recorded_with_the_reason() {
     let parts = [
         (LineKind::Report, r#""heading":"Telemetry not sent; opted out:","destinations":[]"#),
         (LineKind::Report, r#""consent":false"#),
@@ -121,7 +121,7 @@ fn an_unsent_report_is_recorded_with_the_reason() {
 }
 
 #[test]
-fn a_report_that_can_not_be_recorded_is_not_sent() {
+fn report_that_cannot_be_recorded_is_not_sent() {
     // Creating the directory fails, because its parent is a regular file.
     let file = tempfile::NamedTempFile::new().unwrap();
     let directory = file.path().join("record");

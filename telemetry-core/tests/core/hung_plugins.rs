@@ -11,7 +11,7 @@ use crate::common::*;
 const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 
 #[test]
-fn a_remote_sink_that_blocks_is_abandoned_after_10_s() {
+fn remote_sink_that_blocks_is_abandoned_after_10_s() {
     let late = "no response within 10 s; the report may have arrived";
     let stuck = "still blocked in an earlier call";
     let rows =
@@ -33,14 +33,14 @@ fn a_remote_sink_that_blocks_is_abandoned_after_10_s() {
 }
 
 #[test]
-fn a_receiver_that_stalls_once_gets_another_attempt() {
+fn receiver_that_stalls_once_gets_another_attempt() {
     let stalls = Fault::new(Act::WaitOnce, DELIVERIES);
     let outcome = start(without_waits(host(&Transcript::new())).setting(stalls).sink::<Faulty<Remote>>()).report();
     assert_eq!(outcome.to_string(), "Telemetry report sent to http://127.0.0.9:80: taken (2 attempts)");
 }
 
 #[test]
-fn a_remote_sink_without_a_destination_in_time_is_left_out() {
+fn remote_sink_is_skipped_if_its_startup_check_times_out() {
     let transcript = Transcript::to(nearby());
     let blocks = Fault::new(Act::Block, &[Call::Destination]);
     let written = reports(host(&transcript).setting(blocks).sink::<Faulty<Remote>>(), &transcript, 2);
@@ -51,7 +51,7 @@ fn a_remote_sink_without_a_destination_in_time_is_left_out() {
 }
 
 #[test]
-fn a_blocked_local_sink_prevents_sending_and_a_silent_one_is_one_warning() {
+fn blocked_local_sink_prevents_sending_but_a_notice_timeout_only_warns() {
     let transcripts = [Transcript::to(nearby()), Transcript::to(nearby())];
     let faults = [Fault::new(Act::Block, DELIVERIES), Fault::new(Act::Wait, &[Call::Notice])];
     let faulty = |(transcript, fault)| start(host(transcript).setting(fault).sink::<Faulty<Local>>());
@@ -76,7 +76,7 @@ fn stop_during(host: Builder, at_work: &Gate) {
 }
 
 #[test]
-fn a_stop_does_not_wait_until_a_postponed_report_can_be_made() {
+fn stop_does_not_wait_for_a_postponed_report() {
     let asked = AtomicUsize::new(0);
     let at_work = Gate::default();
     let asks_again = at_work.clone();
@@ -95,7 +95,7 @@ fn a_stop_does_not_wait_until_a_postponed_report_can_be_made() {
 }
 
 #[test]
-fn a_stop_does_not_wait_for_a_provider() {
+fn stop_does_not_wait_for_a_provider() {
     let transcript = Transcript::to(nearby());
     let (provider, started, release) = blocking();
 
@@ -107,7 +107,7 @@ fn a_stop_does_not_wait_for_a_provider() {
 }
 
 #[test]
-fn a_stop_does_not_wait_for_a_sink() {
+fn stop_does_not_wait_for_a_sink() {
     let transcript = Transcript::to(nearby());
 
     for at in [&[Call::Notice][..], &[Call::Outcome]] {
@@ -127,7 +127,7 @@ fn due_at_once() -> Builder {
 }
 
 #[test]
-fn a_stop_does_not_wait_for_the_uptime_of_the_server() {
+fn stop_does_not_wait_for_the_server_uptime_callback() {
     let at_work = Gate::default();
     let started = at_work.clone();
     let telemetry = start(due_at_once().server_uptime(async move |_| {
@@ -140,7 +140,7 @@ fn a_stop_does_not_wait_for_the_uptime_of_the_server() {
 }
 
 #[test]
-fn a_stop_does_not_wait_for_a_sink_to_log_a_delay() {
+fn stop_does_not_wait_for_a_sink_to_log_a_delay() {
     let fault = Fault::new(Act::Block, &[Call::Other]);
     let waits_for_server = due_at_once().server_uptime(async |_| Some(Duration::ZERO));
     let telemetry = start(waits_for_server.setting(fault.clone()).sink::<Faulty<Local>>());
@@ -150,7 +150,7 @@ fn a_stop_does_not_wait_for_a_sink_to_log_a_delay() {
 }
 
 #[test]
-fn a_stop_does_not_wait_for_an_observer() {
+fn stop_does_not_wait_for_an_observer() {
     let transcript = Transcript::to(nearby());
     let at_work = Gate::default();
     let started = at_work.clone();
@@ -165,7 +165,7 @@ fn a_stop_does_not_wait_for_an_observer() {
 
 /// Takes 10 s, because the 5 s and 10 s deadlines run concurrently.
 #[test]
-fn a_late_provider_is_abandoned_and_not_restarted() {
+fn timed_out_provider_is_not_called_again_until_it_returns() {
     let transcript = Transcript::new();
     let release = Gate::default();
     let calls = Arc::new(AtomicU64::new(0));

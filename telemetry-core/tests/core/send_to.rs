@@ -40,12 +40,12 @@ fn failure(result: fn() -> Result<(), BoxError>) -> (u32, DeliverError) {
 }
 
 #[test]
-fn the_version_is_a_top_level_field() {
+fn version_is_a_top_level_field() {
     check_report(bare().version("4.2.0"), "{\n  \"version\": \"4.2.0\"\n}", "");
 }
 
 #[test]
-fn an_invalid_version_is_omitted() {
+fn invalid_version_is_omitted() {
     let report = bare().provider(alpha()).version("built by Ann").preview().unwrap().into_report();
 
     assert_eq!(report.text(), ALPHA);
@@ -53,7 +53,7 @@ fn an_invalid_version_is_omitted() {
 }
 
 #[test]
-fn the_function_gets_the_logged_text_and_its_key() {
+fn callback_receives_the_report_body_and_idempotency_key() {
     let (host, calls) = sending_to(nearby(), || Ok(()));
     let outcome = start(with_log(host)).report();
 
@@ -62,7 +62,7 @@ fn the_function_gets_the_logged_text_and_its_key() {
 }
 
 #[test]
-fn the_notice_names_the_destination() {
+fn notice_includes_the_destination() {
     let (host, _) = sending_to(elsewhere(), || Ok(()));
     let (sender, log) = mpsc::channel();
     let _telemetry = start(host.log_to(move |text| sender.send(text.to_owned()).map_err(io::Error::other)));
@@ -72,7 +72,7 @@ fn the_notice_names_the_destination() {
 }
 
 #[test]
-fn the_function_is_not_called_without_consent_or_without_a_log() {
+fn callback_is_not_called_without_consent_or_a_working_log() {
     let changes: [fn(Builder) -> Builder; 3] = [
         |host| with_log(host).env_vars(EnvVars::from([("DO_NOT_TRACK", "1")])),
         |host| host.log_to(|_| Err(io::Error::other("the disk is full"))),
@@ -100,7 +100,7 @@ fn short_intervals_are_only_for_loopback() {
 }
 
 #[test]
-fn any_error_is_retried_with_the_same_body_and_key() {
+fn callback_errors_are_retried_with_the_same_body_and_key() {
     let (host, calls) = sending_to(nearby(), || Err("HTTP 503".into()));
     let outcome = start(with_log(host)).report();
 
@@ -109,14 +109,14 @@ fn any_error_is_retried_with_the_same_body_and_key() {
 }
 
 #[test]
-fn a_permanent_error_is_not_retried() {
+fn permanent_error_is_not_retried() {
     let refused = || Err(DeliverError::Refused("HTTP 400".into()).into());
 
     assert_eq!(failure(refused), (1, DeliverError::Refused("HTTP 400".into())));
 }
 
 #[test]
-fn an_error_shows_its_root_cause_once() {
+fn error_shows_its_root_cause_once() {
     #[derive(Debug, thiserror::Error)]
     #[error("{0}")]
     struct ClientError(&'static str, #[source] io::Error);
@@ -129,14 +129,14 @@ fn an_error_shows_its_root_cause_once() {
 }
 
 #[test]
-fn a_panic_is_a_failed_delivery() {
+fn callback_panic_fails_the_delivery() {
     let panicked = DeliverError::Refused(Line::new(AbsenceCause::Panicked));
 
     assert_eq!(failure(|| panic!("a bug in the client")), (1, panicked));
 }
 
 #[test]
-fn the_function_can_wait_for_the_hosts_runtime() {
+fn callback_can_block_on_the_host_runtime() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let handle = runtime.handle().clone();
     let (host, _) = sending_to(nearby(), move || Ok(handle.block_on(handle.spawn(async {}))?));
@@ -147,7 +147,7 @@ fn the_function_can_wait_for_the_hosts_runtime() {
 
 /// Takes 10 s, because it waits for the delivery deadline.
 #[test]
-fn a_function_that_blocks_is_not_called_again_until_it_returns() {
+fn blocked_callback_is_not_called_again_until_it_returns() {
     let lock = Arc::new(Mutex::new(()));
     let needed = Arc::clone(&lock);
     let (host, calls) = sending_to(nearby(), move || {

@@ -19,7 +19,7 @@ fn check<const N: usize>(answers: [DeliverError; N], expected_steps: &[Step], ou
 }
 
 #[test]
-fn only_a_busy_or_unreachable_receiver_gets_up_to_three_attempts() {
+fn only_transient_errors_are_retried_for_up_to_three_attempts() {
     let three_attempts = [Notice, Report, Opened, Posted, Attempt, Posted, Attempt, Posted, Outcome];
     let one_attempt = [Notice, Report, Opened, Posted, Outcome];
 
@@ -42,7 +42,7 @@ fn only_a_busy_or_unreachable_receiver_gets_up_to_three_attempts() {
 }
 
 #[test]
-fn all_attempts_have_the_logged_text_and_the_same_key() {
+fn retries_reuse_the_logged_body_and_idempotency_key() {
     let transcript = Transcript::to(nearby()).answering([Err(busy(0)), Err(busy(0))]);
     let written = reports(without_waits(host(&transcript)), &transcript, 2);
 
@@ -57,7 +57,7 @@ fn all_attempts_have_the_logged_text_and_the_same_key() {
 }
 
 #[test]
-fn a_wait_has_1_to_30_s_or_what_the_receiver_says() {
+fn retry_delay_is_1_to_30_s_unless_retry_after_is_set() {
     let wait = |error: &DeliverError, attempt, key| {
         retry_wait(error, attempt, Identifier::from(key)).map(|wait| wait.as_secs())
     };
@@ -88,7 +88,7 @@ fn outcomes_of(answers: impl IntoIterator<Item = Answer>) -> Vec<String> {
 const SENT: &str = "Telemetry report sent to http://localhost:8080: HTTP 202";
 
 #[test]
-fn a_failing_receiver_is_one_warning() {
+fn consecutive_delivery_failures_warn_once() {
     let taken = Ok(Receipt::new("HTTP 202"));
     let refused = Err(DeliverError::Refused("HTTP 500".into()));
     let answers = [&taken, &refused, &refused, &refused, &taken, &taken, &refused, &taken];
@@ -101,7 +101,7 @@ fn a_failing_receiver_is_one_warning() {
 }
 
 #[test]
-fn a_wrong_receipt_is_one_warning() {
+fn consecutive_receipt_mismatches_warn_once() {
     let receipt = |sha256| Ok(Receipt::new("HTTP 202").with_sha256(sha256));
     let right = receipt(Sha256::digest(ALPHA).into());
     let wrong = receipt([0x3f; 32]);
@@ -117,7 +117,7 @@ fn a_wrong_receipt_is_one_warning() {
 }
 
 #[test]
-fn a_receiver_with_status_gone_is_not_asked_again() {
+fn http_410_stops_further_deliveries() {
     let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
     let written = reports(host(&transcript), &transcript, 2);
 
@@ -134,7 +134,7 @@ fn a_receiver_with_status_gone_is_not_asked_again() {
 }
 
 #[test]
-fn other_receivers_still_get_reports() {
+fn http_410_does_not_affect_other_receivers() {
     let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
     let refuses = Fault::new(Act::Refuse, DELIVERIES);
     let written = reports(host(&transcript).setting(refuses).sink::<Faulty<Remote>>(), &transcript, 2);
@@ -146,7 +146,7 @@ fn other_receivers_still_get_reports() {
 }
 
 #[test]
-fn an_outcome_has_receipts_key_and_the_next_due_time() {
+fn outcome_includes_receipts_idempotency_key_and_next_due_time() {
     let transcript = Transcript::to(nearby());
     let outcome = start(host(&transcript)).report();
 
@@ -174,7 +174,7 @@ fn an_outcome_has_receipts_key_and_the_next_due_time() {
 }
 
 #[test]
-fn a_summary_has_the_whole_reason_and_details_name_each_cause() {
+fn outcome_summary_is_not_truncated_and_details_list_omissions() {
     let words = "because ".repeat(50) + "and how to fix it";
     let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Refused(words.as_str().into()))]);
     let outcome = start(host(&transcript).provider(Supplied::<Beta>::default())).report();

@@ -12,7 +12,7 @@ const SHORT: Duration = Duration::from_millis(50);
 const LATE: CollectError = CollectError::Unavailable("it does not answer");
 
 #[test]
-fn a_call_that_panicked_is_made_again() {
+fn blocking_call_can_run_again_after_a_panic() {
     let calls = async |cx: &Context| {
         let panics_once = || {
             static CALLS: AtomicU64 = AtomicU64::new(0);
@@ -27,7 +27,7 @@ fn a_call_that_panicked_is_made_again() {
 }
 
 #[test]
-fn concurrent_calls_take_turns() {
+fn concurrent_blocking_calls_each_get_their_own_result() {
     let calls = async |cx: &Context| {
         let gate = Gate::default();
         let call = |number| {
@@ -47,7 +47,7 @@ fn concurrent_calls_take_turns() {
 }
 
 #[test]
-fn a_stuck_call_only_loses_its_own_field_until_it_returns() {
+fn stuck_blocking_call_omits_only_its_field_until_it_returns() {
     let started = Gate::default();
     let release = Gate::default();
     let calls = Arc::new(AtomicU64::new(0));

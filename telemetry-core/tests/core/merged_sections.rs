@@ -23,7 +23,7 @@ fn more_gamma() -> impl Provider {
 const WHOLE: &str = "{\n  \"gamma\": {\n    \"count\": 1,\n    \"flag\": true,\n    \"size\": 2\n  }\n}";
 
 #[test]
-fn a_section_has_the_fields_of_all_its_providers() {
+fn section_merges_the_fields_of_all_its_providers() {
     check_report(bare().provider(gamma()).provider(more_gamma()), WHOLE, "");
 
     let transcript = Transcript::to(nearby());
@@ -33,7 +33,7 @@ fn a_section_has_the_fields_of_all_its_providers() {
 }
 
 #[test]
-fn a_provider_that_fails_costs_only_its_own_fields() {
+fn failing_provider_loses_only_its_own_fields() {
     let fails = || by::<MoreGamma, _>(async |_| Err(CollectError::NotSupplied));
     let first = WHOLE.replace(",\n    \"size\": 2", "");
 
@@ -49,7 +49,7 @@ fn a_provider_that_fails_costs_only_its_own_fields() {
 }
 
 #[test]
-fn the_catalogue_has_one_section() {
+fn catalogue_lists_a_merged_section_once() {
     let catalogue = bare().provider(more_gamma()).provider(gamma()).catalogue();
     let fields: Vec<_> = catalogue.fields().map(|field| (field.path, field.section_meaning, field.optional)).collect();
 
@@ -87,7 +87,7 @@ static FILES: Files = Files::new();
 static ROWS: Rows = Rows::new();
 
 #[test]
-fn counters_of_one_section_are_used_up_together() {
+fn counters_in_a_merged_section_reset_together() {
     let transcript = Transcript::to(nearby());
     let telemetry = start(with_sinks(&transcript).counters(&ROWS).counters(&FILES));
     let expected = [(1, 20), (0, 3)].map(|(files, rows)| {

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use crate::common::*;
 
 #[test]
-fn a_function_can_be_the_log() {
+fn log_to_callback_acts_as_a_local_sink() {
     let log = Arc::new(Mutex::new(Vec::new()));
     let transcript = Transcript::to(nearby());
     let host = || bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>();
@@ -29,7 +29,7 @@ fn a_function_can_be_the_log() {
 }
 
 #[test]
-fn a_setting_replaces_the_default_of_a_library() {
+fn explicit_setting_overrides_a_default_setting() {
     struct Cards(u64);
     impl Setting for Cards {
         type Reader = Providers;

@@ -37,7 +37,7 @@ fn check_does_not_run(host: Builder) {
 }
 
 #[test]
-fn without_file_descriptors_telemetry_does_not_run() {
+fn startup_fails_cleanly_when_file_descriptors_are_exhausted() {
     if is_child("ulimit -n 32;") {
         let _taken: Vec<_> = iter::from_fn(|| File::open("/dev/null").ok()).collect();
         check_does_not_run(panicking_on_drop(Telemetry::builder(PRODUCT)));
@@ -55,7 +55,7 @@ fn telemetry_sets_its_own_stack_size() {
 static PANICS: AtomicUsize = AtomicUsize::new(0);
 
 #[test]
-fn a_panic_hook_can_use_telemetry() {
+fn panic_hook_can_use_telemetry() {
     static TELEMETRY: OnceLock<Telemetry> = OnceLock::new();
     if is_child("") {
         std::panic::set_hook(Box::new(|_| {
@@ -77,7 +77,7 @@ fn a_panic_hook_can_use_telemetry() {
 }
 
 #[test]
-fn an_abandoned_provider_still_has_timers() {
+fn abandoned_provider_can_still_use_tokio_timers() {
     if is_child("") {
         std::panic::set_hook(Box::new(|_| {
             PANICS.fetch_add(1, Ordering::SeqCst);
