@@ -83,7 +83,7 @@ fn sink_that_is_both_registered_and_added_is_deduplicated() {
         [&Builder::discover, &|host| both(host.discover()), &|host| both(both(host)).discover()];
 
     for discover in rows {
-        let transcript = Transcript::to(nearby());
+        let transcript = Transcript::to(loopback());
         let written = one_report(discover(bare().setting(transcript.clone())), &transcript);
 
         assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome]);

@@ -73,7 +73,7 @@ pub(crate) fn are_reports_hidden() -> bool {
     if has_subscriber() {
         !event_enabled!(target: "telemetry", Level::INFO, message, kind)
     } else {
-        logger::is_installed() && !logger::takes(Level::INFO)
+        logger::is_installed() && !logger::is_enabled(Level::INFO)
     }
 }
 
@@ -95,9 +95,9 @@ fn write_notice(notice: &Notice, form: Option<ReportText>) -> bool {
     let lines: Vec<_> = notice.lines().map(Line::as_str).collect();
     let whole_notice = lines.join("\n");
 
-    let mut is_taken = lines.iter().all(|line| emit!(form, INFO, "notice", line));
-    if !is_taken && notice.must_be_shown() {
-        is_taken = emit!(form, WARN, "notice", whole_notice) || emit!(form, ERROR, "notice", whole_notice);
+    let mut is_logged = lines.iter().all(|line| emit!(form, INFO, "notice", line));
+    if !is_logged && notice.must_be_shown() {
+        is_logged = emit!(form, WARN, "notice", whole_notice) || emit!(form, ERROR, "notice", whole_notice);
     }
 
     // The list of sections and sinks is only debug output, so it doesn't affect the result.
@@ -105,7 +105,7 @@ fn write_notice(notice: &Notice, form: Option<ReportText>) -> bool {
         emit!(form, DEBUG, "notice", part);
     }
 
-    is_taken
+    is_logged
 }
 
 fn write_report(event: &ReportEvent, form: Option<ReportText>) -> bool {
@@ -175,13 +175,13 @@ fn write_outcome(outcome: &Outcome, form: Option<ReportText>) -> bool {
             )
         };
     }
-    let is_taken = if outcome.is_worth_a_warning() { emit_at!(WARN) } else { emit_at!(INFO) };
+    let is_logged = if outcome.is_worth_a_warning() { emit_at!(WARN) } else { emit_at!(INFO) };
 
     for line in outcome.details() {
         emit!(form, INFO, "detail", line);
     }
 
-    is_taken
+    is_logged
 }
 
 fn unix_seconds(time: SystemTime) -> Option<u64> {

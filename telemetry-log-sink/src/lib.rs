@@ -149,12 +149,12 @@ impl LocalSink for LogSink {
         // Discard any stale error left by the host's own events, which go through the same writer.
         self.take_write_error();
 
-        let is_taken = events::write(delivery.event(), self.report_text);
+        let is_logged = events::write(delivery.event(), self.report_text);
 
         if let Some(error) = self.take_write_error() {
             return Err(DeliverError::Unreachable(error));
         }
-        if !is_taken {
+        if !is_logged {
             return Err(DeliverError::Refused(events::why_hidden(self.filter_fix)));
         }
         Ok(Receipt::new("logged"))

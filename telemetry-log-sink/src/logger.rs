@@ -1,6 +1,6 @@
 //! Falls back to the `log` crate if there is no `tracing` subscriber. Requires the `log` feature.
 
-pub(crate) use backend::{NO_LOG, is_installed, takes, write};
+pub(crate) use backend::{NO_LOG, is_enabled, is_installed, write};
 
 #[cfg(feature = "log")]
 mod backend {
@@ -20,17 +20,17 @@ mod backend {
         log::max_level() != LevelFilter::Off
     }
 
-    pub(crate) fn takes(level: Level) -> bool {
-        log::log_enabled!(target: TARGET, converted(level))
+    pub(crate) fn is_enabled(level: Level) -> bool {
+        log::log_enabled!(target: TARGET, to_log_level(level))
     }
 
     /// Writes a line and returns whether the logger enables its level.
     pub(crate) fn write(level: Level, text: &dyn fmt::Display) -> bool {
-        log::log!(target: TARGET, converted(level), "{text}");
-        takes(level)
+        log::log!(target: TARGET, to_log_level(level), "{text}");
+        is_enabled(level)
     }
 
-    fn converted(level: Level) -> log::Level {
+    fn to_log_level(level: Level) -> log::Level {
         match level {
             Level::ERROR => log::Level::Error,
             Level::WARN => log::Level::Warn,
@@ -55,7 +55,7 @@ mod backend {
         false
     }
 
-    pub(crate) fn takes(_level: Level) -> bool {
+    pub(crate) fn is_enabled(_level: Level) -> bool {
         false
     }
 

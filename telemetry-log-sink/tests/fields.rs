@@ -35,10 +35,10 @@ static LEVEL: Mutex<LevelFilter> = Mutex::new(LevelFilter::TRACE);
 
 /// Runs `write` and returns the fields and level of each event it logs. A lock serializes concurrent tests.
 fn logged(write: impl FnOnce()) -> Vec<Value> {
-    static TURN: Mutex<()> = Mutex::new(());
+    static LOCK: Mutex<()> = Mutex::new(());
     static SUBSCRIBER: Once = Once::new();
 
-    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let _guard = LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     SUBSCRIBER.call_once(|| {
         let filter = dynamic_filter_fn(|event, _| *event.level() <= *LEVEL.lock().unwrap());
         tracing_subscriber::registry().with(filter).with(fmt::layer().json().with_writer(|| Writer)).init();
@@ -209,8 +209,8 @@ impl LocalSink for Hashing {
 
 /// Runs a report with one failing section and the given first response, and asserts the outcome event's fields.
 #[track_caller]
-fn check_outcome(answer: Result<Receipt, DeliverError>, mut expected: Value) {
-    let transcript = Transcript::to(Destination::new("http", "localhost", 8080)).answering([answer]);
+fn check_outcome(response: Result<Receipt, DeliverError>, mut expected: Value) {
+    let transcript = Transcript::to(Destination::new("http", "localhost", 8080)).answering([response]);
     let host = Telemetry::builder(PRODUCT)
         .env_vars(EnvVars::from([("DO_NOT_TRACK", "0")]))
         .provider(Supplied::<Sales>::default())
@@ -261,8 +261,8 @@ fn outcome_event_includes_the_receiver_response() {
 fn disposition_names_are_stable() {
     use Disposition::{ConsentUnknown, Gone, NoEndpoint, NoIdempotencyKey, OptedOut, Sending, Unusable};
     let all = [Sending(Vec::new()), NoEndpoint, Gone, Unusable, OptedOut, ConsentUnknown, NoIdempotencyKey];
-    let words = "sending no_endpoint gone unusable opted_out consent_unknown no_idempotency_key";
-    assert_eq!(all.each_ref().map(Disposition::name).join(" "), words);
+    let names = "sending no_endpoint gone unusable opted_out consent_unknown no_idempotency_key";
+    assert_eq!(all.each_ref().map(Disposition::name).join(" "), names);
 }
 
 #[test]
@@ -282,7 +282,7 @@ fn not_sent_status_names_are_stable() {
         NotSent::NoThread,
         NotSent::Stopped,
     ];
-    let words = "no_endpoint unusable gone opted_out consent_unknown empty not_logged log_failed no_idempotency_key \
+    let names = "no_endpoint unusable gone opted_out consent_unknown empty not_logged log_failed no_idempotency_key \
                  too_frequent no_thread stopped";
-    assert_eq!(all.map(|why| DeliveryStatus::NotSent(why).name()).join(" "), words);
+    assert_eq!(all.map(|why| DeliveryStatus::NotSent(why).name()).join(" "), names);
 }

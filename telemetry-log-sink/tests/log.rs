@@ -70,14 +70,14 @@ fn host(transcript: &Transcript) -> Builder {
         .sink::<RemoteTranscript>()
 }
 
-struct Reported {
+struct ReportResult {
     log: String,
     /// The body that was sent, or the outcome message if nothing was sent.
     sent: Result<String, String>,
 }
 
 /// Runs one report. Log writes start failing once the log contains `full_from`.
-fn report(full_from: Option<&'static str>) -> Reported {
+fn report(full_from: Option<&'static str>) -> ReportResult {
     let log = Log { full_from, ..Log::default() };
     *LOG.lock().unwrap() = Some(log.clone());
 
@@ -90,7 +90,7 @@ fn report(full_from: Option<&'static str>) -> Reported {
         _ => None,
     });
     let log = LOG.lock().unwrap().take().unwrap();
-    Reported { log: log.text, sent: sent.ok_or_else(|| outcome.to_string()) }
+    ReportResult { log: log.text, sent: sent.ok_or_else(|| outcome.to_string()) }
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn report_is_sent_only_after_it_is_logged_in_full() {
     fmt().json().log_internal_errors(false).with_writer(|| Writer).init();
     assert_eq!(host(&Transcript::new()).check(), Ok(()));
 
-    let Reported { log, sent } = report(None);
+    let ReportResult { log, sent } = report(None);
     let sent = sent.unwrap();
     let events = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let reports: Vec<_> = events.filter(|event| event["fields"]["kind"] == "report").collect();

@@ -16,13 +16,13 @@ pub(crate) const UNREADABLE: Consent =
 /// The storage that persists the users' choice across restarts.
 #[derive(Clone, Debug)]
 pub struct StoredChoice {
-    place: Place,
+    place: Storage,
     /// The consent that applies until a user makes a choice.
     initial: Consent,
 }
 
 #[derive(Clone)]
-enum Place {
+enum Storage {
     File(PathBuf),
     Host { read: Arc<ReadSetting>, write: Arc<WriteSetting> },
 }
@@ -30,7 +30,7 @@ enum Place {
 type ReadSetting = dyn Fn() -> io::Result<Option<bool>> + Send + Sync;
 type WriteSetting = dyn Fn(bool) -> io::Result<()> + Send + Sync;
 
-impl fmt::Debug for Place {
+impl fmt::Debug for Storage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(path) => f.debug_tuple("File").field(path).finish(),
@@ -42,7 +42,7 @@ impl fmt::Debug for Place {
 impl StoredChoice {
     /// Stores the choice in this file, creating its directory if necessary. Reports are on until a user turns them off.
     pub fn new(file: impl Into<PathBuf>) -> Self {
-        Self { place: Place::File(file.into()), initial: Consent::Granted }
+        Self { place: Storage::File(file.into()), initial: Consent::Granted }
     }
 
     /// Stores the choice in your server's own settings. The value is `true` if reports are on, or `None` if no choice
@@ -76,7 +76,7 @@ impl StoredChoice {
         read: impl Fn() -> io::Result<Option<bool>> + Send + Sync + 'static,
         write: impl Fn(bool) -> io::Result<()> + Send + Sync + 'static,
     ) -> Self {
-        Self { place: Place::Host { read: Arc::new(read), write: Arc::new(write) }, initial: Consent::Granted }
+        Self { place: Storage::Host { read: Arc::new(read), write: Arc::new(write) }, initial: Consent::Granted }
     }
 
     /// Makes reports opt-in, so that nothing is sent until a user turns them on.
@@ -88,8 +88,8 @@ impl StoredChoice {
     /// Reads the stored choice. If that fails, consent is unknown, so no reports are sent.
     pub(crate) fn consent(&self) -> Consent {
         let choice = match &self.place {
-            Place::File(path) => read_file(path),
-            Place::Host { read, .. } => read(),
+            Storage::File(path) => read_file(path),
+            Storage::Host { read, .. } => read(),
         };
 
         match choice {
@@ -102,8 +102,8 @@ impl StoredChoice {
 
     pub(crate) fn store(&self, consent: Consent) -> io::Result<()> {
         match &self.place {
-            Place::File(path) => write_file(path, if consent.is_granted() { "on\n" } else { "off\n" }),
-            Place::Host { write, .. } => write(consent.is_granted()),
+            Storage::File(path) => write_file(path, if consent.is_granted() { "on\n" } else { "off\n" }),
+            Storage::Host { write, .. } => write(consent.is_granted()),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use telemetry_core::{LogEvent, Outcome};
 
-const LENGTH: usize = 10;
+const MAX_OUTCOMES: usize = 10;
 
 /// The most recent outcomes since startup. Clones share the same list.
 #[derive(Clone, Debug, Default)]
@@ -24,7 +24,7 @@ impl History {
 
         let mut reports = self.lock();
         reports.push_front(PastReport { time: SystemTime::now(), outcome: Arc::clone(outcome) });
-        reports.truncate(LENGTH);
+        reports.truncate(MAX_OUTCOMES);
     }
 
     pub(crate) fn newest_first(&self) -> Vec<PastReport> {

@@ -88,7 +88,7 @@ impl View<'_> {
 
     /// Renders the current consent state and the buttons that change it.
     fn switch(&self) -> Markup {
-        let switch = self.state_of_switch();
+        let switch = self.switch_state();
         html! {
             form.state method="post" {
                 input type="hidden" name="token" value=(self.token);
@@ -100,7 +100,7 @@ impl View<'_> {
         }
     }
 
-    fn state_of_switch(&self) -> Switch<'_> {
+    fn switch_state(&self) -> Switch<'_> {
         use Button::{Off, On};
         let texts = self.texts;
 
@@ -224,7 +224,7 @@ impl View<'_> {
         let sections = fields.chunk_by(|one, next| one.section_meaning == next.section_meaning);
         html! {
             @for (index, section) in sections.enumerate() {
-                @let reason = usual_reason(section);
+                @let reason = most_common_reason(section);
                 details open[index == 0] {
                     summary { (section[0].section_meaning) " " (reason.map(sentence).unwrap_or_default()) }
                     dl { @for field in section { (self.field(field, reason)) } }
@@ -261,7 +261,7 @@ impl View<'_> {
     }
 }
 
-fn usual_reason(section: &[CatalogueField]) -> Option<&'static str> {
+fn most_common_reason(section: &[CatalogueField]) -> Option<&'static str> {
     let uses = |reason: &&str| section.iter().filter(|field| field.reason == Some(*reason)).count();
     // `max_by_key` returns the last maximum, so reverse the order to break ties in favour of the first field.
     section.iter().filter_map(|field| field.reason).rev().max_by_key(uses)

@@ -222,7 +222,7 @@ impl Page {
         }
 
         // The last write must win if two changes race, so an opt-out is applied again under the lock.
-        let _turn = self.switching.lock().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.switching.lock().unwrap_or_else(PoisonError::into_inner);
         let stored = self.choice.store(consent);
         if stored.is_ok() || !consent.is_granted() {
             self.telemetry.set_consent(consent);
@@ -232,8 +232,8 @@ impl Page {
 
     fn respond_to_form<'a>(&self, body: &[u8], header: impl Fn(&str) -> Option<&'a str>) -> Response {
         match self.choose(&String::from_utf8_lossy(body), header) {
-            Ok(()) => Response::back_to_page(),
-            Err(error) => Response::refusal(&error),
+            Ok(()) => Response::redirect_to_page(),
+            Err(error) => Response::from_error(&error),
         }
     }
 

@@ -38,11 +38,11 @@ impl Response {
     }
 
     /// Redirects to the page after a form submission. The URL is relative, because a proxy may add a path prefix.
-    pub(crate) fn back_to_page() -> Self {
+    pub(crate) fn redirect_to_page() -> Self {
         Self::new(303, PLAIN_TEXT, ("location", "?"), String::new())
     }
 
-    pub(crate) fn refusal(error: &crate::ChooseError) -> Self {
+    pub(crate) fn from_error(error: &crate::ChooseError) -> Self {
         Self::new(error.status(), PLAIN_TEXT, REFERRER_POLICY, error.to_string())
     }
 

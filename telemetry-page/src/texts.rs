@@ -90,7 +90,7 @@ impl Texts {
             accumulates: "Counted since the last report.".into(),
             history: "Recent reports".into(),
             history_empty: "No reports since this server started.".into(),
-            time: in_utc,
+            time: format_utc,
         }
     }
 }
@@ -122,11 +122,11 @@ fn company(product: &Product) -> &'static str {
 }
 
 /// Formats a time as `today at 14:02 UTC` or `17 December, 14:02 UTC`.
-fn in_utc(time: SystemTime) -> String {
-    relative(time.try_into().unwrap_or(Timestamp::MAX), Timestamp::now())
+fn format_utc(time: SystemTime) -> String {
+    format_relative(time.try_into().unwrap_or(Timestamp::MAX), Timestamp::now())
 }
 
-fn relative(time: Timestamp, now: Timestamp) -> String {
+fn format_relative(time: Timestamp, now: Timestamp) -> String {
     let time = time.to_zoned(TimeZone::UTC);
     let now = now.to_zoned(TimeZone::UTC);
 
@@ -146,7 +146,7 @@ mod tests {
     #[test]
     fn dates_within_a_day_are_shown_as_yesterday_today_or_tomorrow() {
         let now = Timestamp::UNIX_EPOCH;
-        let in_hours = |hours: i64| relative(Timestamp::from_second(hours * 3600).unwrap(), now);
+        let in_hours = |hours: i64| format_relative(Timestamp::from_second(hours * 3600).unwrap(), now);
 
         assert_eq!(in_hours(-30), "30 December, 18:00 UTC");
         assert_eq!(in_hours(-2), "yesterday at 22:00 UTC");

@@ -26,7 +26,7 @@ struct Sales {
     licence_count: u64,
 }
 
-const OWN_SITE: (&str, &str) = ("sec-fetch-site", "same-origin");
+const SAME_ORIGIN: (&str, &str) = ("sec-fetch-site", "same-origin");
 const OFF: &str = "opted out on the usage reports page";
 
 fn host() -> Builder {
@@ -74,13 +74,13 @@ fn choice_persists_across_restarts() {
 
     let page = Page::start(host(), choice.clone());
     assert_switch(&page, "Reports are on", &["off"]);
-    choose(&page, "reports=off", OWN_SITE).unwrap();
+    choose(&page, "reports=off", SAME_ORIGIN).unwrap();
     assert_switch(&page, "Reports are off", &["on"]);
     drop(page);
 
     let restarted = Page::start(host(), choice.clone());
     assert_eq!(restarted.telemetry().status().consent().to_string(), OFF);
-    choose(&restarted, "reports=on", OWN_SITE).unwrap();
+    choose(&restarted, "reports=on", SAME_ORIGIN).unwrap();
     assert_switch(&restarted, "Reports are on", &["off"]);
 
     let restarted_again = Page::start(host(), choice);
@@ -96,7 +96,7 @@ fn cross_site_and_invalid_forms_are_rejected() {
         let error = choose(&page, "reports=off", header).unwrap_err();
         assert_eq!(error.status(), 403, "{error}");
     }
-    assert_eq!(choose(&page, "reports=perhaps", OWN_SITE).unwrap_err().status(), 400);
+    assert_eq!(choose(&page, "reports=perhaps", SAME_ORIGIN).unwrap_err().status(), 400);
 
     assert!(page.telemetry().status().consent().is_granted());
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 0);
@@ -119,7 +119,7 @@ fn host_can_keep_the_choice_in_its_settings() {
 
     let page = Page::start(host(), choice());
     assert_switch(&page, "Reports are on", &["off"]);
-    choose(&page, "reports=off", OWN_SITE).unwrap();
+    choose(&page, "reports=off", SAME_ORIGIN).unwrap();
     assert_eq!(*setting.lock().unwrap(), Some(false));
 
     let restarted = Page::start(host(), choice());
@@ -150,11 +150,11 @@ fn last_write_wins_for_concurrent_consent_changes() {
     let is_on = || page.telemetry().status().consent().is_granted();
 
     thread::scope(|scope| {
-        scope.spawn(|| choose(&page, "reports=on", OWN_SITE).unwrap());
+        scope.spawn(|| choose(&page, "reports=on", SAME_ORIGIN).unwrap());
         storing_on.wait();
 
         // The opt-out takes effect while the opt-in is still being saved.
-        scope.spawn(|| choose(&page, "reports=off", OWN_SITE).unwrap());
+        scope.spawn(|| choose(&page, "reports=off", SAME_ORIGIN).unwrap());
         while is_on() {
             thread::yield_now();
         }
@@ -202,7 +202,7 @@ fn ask_first_leaves_consent_unknown_until_a_user_chooses() {
     let page = Page::start(host(), StoredChoice::new(directory.path().join("choice")).ask_first());
     assert!(matches!(page.telemetry().status().consent(), Consent::Unknown(_)));
     assert_switch(&page, "Nothing will be sent until you choose.", &["on", "off"]);
-    choose(&page, "reports=on", OWN_SITE).unwrap();
+    choose(&page, "reports=on", SAME_ORIGIN).unwrap();
     assert_switch(&page, "Reports are on", &["off"]);
 }
 
@@ -235,10 +235,10 @@ fn failed_save_applies_an_opt_out_but_not_an_opt_in() {
     let not_a_directory = tempfile::NamedTempFile::new().unwrap();
     let page = Page::start(host(), StoredChoice::new(not_a_directory.path().join("choice")));
 
-    assert_eq!(choose(&page, "reports=off", OWN_SITE).unwrap_err().status(), 500);
+    assert_eq!(choose(&page, "reports=off", SAME_ORIGIN).unwrap_err().status(), 500);
     assert_eq!(page.telemetry().status().consent().to_string(), OFF);
 
-    assert_eq!(choose(&page, "reports=on", OWN_SITE).unwrap_err().status(), 500);
+    assert_eq!(choose(&page, "reports=on", SAME_ORIGIN).unwrap_err().status(), 500);
     assert_eq!(page.telemetry().status().consent().to_string(), OFF);
 }
 
@@ -251,7 +251,7 @@ fn corrupt_choice_file_disables_reports_until_a_user_chooses_again() {
     let page = Page::start(host(), StoredChoice::new(&file));
     assert_switch(&page, "Reports are off", &["on", "off"]);
 
-    choose(&page, "reports=on", OWN_SITE).unwrap();
+    choose(&page, "reports=on", SAME_ORIGIN).unwrap();
     assert_eq!(fs::read_to_string(file).unwrap(), "on\n");
 }
 
@@ -269,7 +269,7 @@ fn page_lists_recent_outcomes() {
     report();
     assert!(html(&page).contains(" UTC, not delivered: HTTP 400. "), "{}", html(&page));
 
-    choose(&page, "reports=off", OWN_SITE).unwrap();
+    choose(&page, "reports=off", SAME_ORIGIN).unwrap();
     report();
 
     let html = html(&page);
@@ -313,11 +313,11 @@ fn page_shows_the_sent_identifier_until_a_user_removes_it() {
     };
     assert_eq!(shown_identifiers(), [], "it is still in use");
 
-    choose(&page, "reports=off", OWN_SITE).unwrap();
+    choose(&page, "reports=off", SAME_ORIGIN).unwrap();
     assert_eq!(shown_identifiers(), [sent]);
     assert!(html(&page).contains("send it to Acme Ltd: https://acme.example/telemetry"));
 
-    choose(&page, "identifiers=remove", OWN_SITE).unwrap();
+    choose(&page, "identifiers=remove", SAME_ORIGIN).unwrap();
     assert_eq!(shown_identifiers(), []);
 }
 

@@ -37,9 +37,9 @@ pub enum LineKind {
 #[derive(Clone, Debug)]
 pub(crate) struct Draft(String);
 
-const PREVIOUS: &str = ",\"previous\":\"";
-const SEAL: &str = ",\"seal\":\"";
-const END: &str = "\"}";
+const PREVIOUS_PREFIX: &str = ",\"previous\":\"";
+const SEAL_PREFIX: &str = ",\"seal\":\"";
+const LINE_SUFFIX: &str = "\"}";
 
 impl Draft {
     pub(crate) fn new(kind: LineKind, now: SystemTime) -> Self {
@@ -53,15 +53,15 @@ impl Draft {
 
     /// Appends both hashes and returns the finished line, without a newline.
     pub(crate) fn seal(&self, previous: Sha256) -> String {
-        let sealed = format!("{}{PREVIOUS}{previous}\"", self.0);
+        let sealed = format!("{}{PREVIOUS_PREFIX}{previous}\"", self.0);
         let seal = Sha256::of(sealed.as_bytes());
-        sealed + SEAL + &seal.to_string() + END
+        sealed + SEAL_PREFIX + &seal.to_string() + LINE_SUFFIX
     }
 
     /// Returns the length of the finished line in bytes, including its newline.
     pub(crate) fn length(&self) -> u64 {
-        let previous = PREVIOUS.len() + Sha256::DIGITS + "\"".len();
-        let seal = SEAL.len() + Sha256::DIGITS + END.len();
+        let previous = PREVIOUS_PREFIX.len() + Sha256::HEX_DIGITS + "\"".len();
+        let seal = SEAL_PREFIX.len() + Sha256::HEX_DIGITS + LINE_SUFFIX.len();
         (self.0.len() + previous + seal + "\n".len()) as u64
     }
 }
@@ -89,12 +89,12 @@ impl LineKind {
 
 /// Extracts the previous line's hash. Returns `None` if this line is truncated or modified.
 pub(crate) fn previous(line: &[u8]) -> Option<Sha256> {
-    let (sealed, seal) = split_hash(line.strip_suffix(END.as_bytes())?)?;
-    let sealed = sealed.strip_suffix(SEAL.as_bytes())?;
+    let (sealed, seal) = split_hash(line.strip_suffix(LINE_SUFFIX.as_bytes())?)?;
+    let sealed = sealed.strip_suffix(SEAL_PREFIX.as_bytes())?;
     let (before, previous) = split_hash(sealed.strip_suffix(b"\"")?)?;
 
     // Compare as strings, because parsing the seal would miss a hex digit that was changed to upper case.
-    let is_unchanged = before.ends_with(PREVIOUS.as_bytes()) && Sha256::of(sealed).to_string() == seal;
+    let is_unchanged = before.ends_with(PREVIOUS_PREFIX.as_bytes()) && Sha256::of(sealed).to_string() == seal;
     if is_unchanged { previous.parse().ok() } else { None }
 }
 
@@ -109,7 +109,7 @@ pub(crate) fn date_time(time: SystemTime) -> String {
 
 /// Splits the trailing hex-encoded hash off `text`.
 fn split_hash(text: &[u8]) -> Option<(&[u8], &str)> {
-    let (before, digits) = text.split_at_checked(text.len().checked_sub(Sha256::DIGITS)?)?;
+    let (before, digits) = text.split_at_checked(text.len().checked_sub(Sha256::HEX_DIGITS)?)?;
     Some((before, std::str::from_utf8(digits).ok()?))
 }
 
@@ -138,7 +138,7 @@ impl Sha256 {
     /// The all-zero hash that the first line of a chain uses as `previous`.
     pub(crate) const NONE: Self = Self([0; 32]);
 
-    pub(crate) const DIGITS: usize = 64;
+    pub(crate) const HEX_DIGITS: usize = 64;
 }
 
 impl fmt::Display for Sha256 {

@@ -245,7 +245,7 @@ pub(crate) fn check_format(directory: &Directory, path: &Path) -> Result<(), Rec
         // Another process can delete the file in the meantime.
         let Ok(file) = directory.read(&name) else { continue };
 
-        let found = format_of(file);
+        let found = read_format_version(file);
         if found > u64::from(FORMAT) {
             return Err(RecordError::NewerFormat { file: path.join(name.to_string()), found, known: FORMAT.into() });
         }
@@ -254,7 +254,7 @@ pub(crate) fn check_format(directory: &Directory, path: &Path) -> Result<(), Rec
 }
 
 /// Reads the format version from a file's first line. Defaults to 1 for a damaged line, which `verify` will report.
-fn format_of(file: File) -> u64 {
+fn read_format_version(file: File) -> u64 {
     let mut first_line = Vec::new();
     let _ = BufReader::new(file.take(MAX_FIRST_LINE_SIZE)).read_until(b'\n', &mut first_line);
 
@@ -287,18 +287,18 @@ fn read_lines(directory: &Directory, names: &[FileName]) -> io::Result<Vec<Recor
     Ok(lines)
 }
 
-pub(crate) const TOTAL_LIMIT: u64 = 4 * 1024 * 1024;
+pub(crate) const MAX_TOTAL_SIZE: u64 = 4 * 1024 * 1024;
 
 /// The read limit for one file. The writer never creates a file this large.
-const MAX_SIZE: u64 = 4 * TOTAL_LIMIT;
+const MAX_READ_SIZE: u64 = 4 * MAX_TOTAL_SIZE;
 
 /// Reads the whole file from the start. Fails if it exceeds the read limit.
 pub(crate) fn read(mut file: &File) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.rewind()?;
-    file.take(MAX_SIZE + 1).read_to_end(&mut bytes)?;
+    file.take(MAX_READ_SIZE + 1).read_to_end(&mut bytes)?;
 
-    if bytes.len() as u64 > MAX_SIZE {
+    if bytes.len() as u64 > MAX_READ_SIZE {
         return Err(io::Error::other("one of its files is too large to be valid. Fix: move that file elsewhere"));
     }
     Ok(bytes)

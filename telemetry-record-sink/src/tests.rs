@@ -101,11 +101,11 @@ fn write_fails_while_an_earlier_write_is_blocked() {
     let directory = RecordDirectory::new(temp.path().join("record"));
     let record = || deliver::<RecordSink>(Telemetry::builder(PRODUCT).setting(directory.clone()));
 
-    let under_way = directory.writer.lock().unwrap();
+    let write_guard = directory.writer.lock().unwrap();
     let message = record().unwrap_err().to_string();
     assert!(message.ends_with(": an earlier write is still blocked. Fix: check the disk"), "{message}");
     assert!(!temp.path().join("record").exists());
 
-    drop(under_way);
+    drop(write_guard);
     record().unwrap();
 }

@@ -50,15 +50,15 @@ impl Record {
     pub fn verify(&self) -> Vec<Damage> {
         let hashes: HashSet<_> = self.lines.iter().map(|line| line.hash).collect();
         // Merged histories have separate hash chains, so track the previous line for each.
-        let mut before_by_record = HashMap::new();
+        let mut predecessors = HashMap::new();
         let mut damages = Vec::new();
 
         for line in &self.lines {
-            let before = before_by_record.entry(line.record).or_insert(Before::Nothing);
-            if let Some(kind) = before.damage(line, &hashes) {
+            let predecessor = predecessors.entry(line.record).or_insert(Predecessor::Nothing);
+            if let Some(kind) = predecessor.damage(line, &hashes) {
                 damages.push(Damage { file: line.file.clone(), line: line.number, kind });
             }
-            *before = if is_sealed(line) { Before::Line(line.hash) } else { Before::Damaged };
+            *predecessor = if is_sealed(line) { Predecessor::Line(line.hash) } else { Predecessor::Damaged };
         }
         damages
     }
@@ -79,14 +79,14 @@ impl Record {
 }
 
 /// The previous line in the same history.
-enum Before {
+enum Predecessor {
     Nothing,
     Line(Sha256),
     /// The line was already reported as damaged, so the next line isn't checked against it.
     Damaged,
 }
 
-impl Before {
+impl Predecessor {
     /// Checks `line` against its predecessor, `self`. `hashes` contains the hash of every line.
     fn damage(&self, line: &RecordedLine, hashes: &HashSet<Sha256>) -> Option<DamageKind> {
         if !line.is_whole {
@@ -135,12 +135,12 @@ impl Damage {
 
 impl fmt::Display for Damage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let wrong = match self.kind {
+        let problem = match self.kind {
             DamageKind::Changed => "modified after it was written",
             DamageKind::Missing => "lines before it are missing",
             DamageKind::Reordered => "out of order",
             DamageKind::Torn => "incomplete (will be removed on the next write)",
         };
-        write!(f, "{} line {}: {wrong}", self.file, self.line)
+        write!(f, "{} line {}: {problem}", self.file, self.line)
     }
 }

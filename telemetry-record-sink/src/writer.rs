@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use crate::directory::{Directory, FileName};
 use crate::line::{Draft, LineKind, Sha256};
-use crate::record::{FORMAT, RecordError, TOTAL_LIMIT, check_format, read};
+use crate::record::{FORMAT, MAX_TOTAL_SIZE, RecordError, check_format, read};
 
 /// The history writer. It is stateless, so an operator can delete the history and other processes can append to it.
 #[derive(Debug)]
@@ -14,7 +14,7 @@ pub(crate) struct Writer {
     path: PathBuf,
 }
 
-const LOCK: &str = "lock";
+const LOCK_FILE: &str = "lock";
 
 impl Writer {
     pub(crate) fn at(path: PathBuf) -> Self {
@@ -23,7 +23,7 @@ impl Writer {
 
     /// Opens the directory and creates it if it is missing.
     pub(crate) fn open(&self) -> Result<Directory, RecordError> {
-        Directory::make(&self.path).map_err(|cause| self.failed(cause))
+        Directory::open_or_create(&self.path).map_err(|cause| self.write_error(cause))
     }
 
     /// Checks that this release supports the existing history's format, without modifying anything.
@@ -38,18 +38,18 @@ impl Writer {
     /// Checks the format and that the directory is writable, without modifying anything.
     pub(crate) fn check_access(&self) -> Result<(), RecordError> {
         self.check()?;
-        Directory::check_access(&self.path).map_err(|cause| self.failed(cause))
+        Directory::check_access(&self.path).map_err(|cause| self.write_error(cause))
     }
 
     /// Checks that the lock file and the newest history file are writable if they exist, without modifying them.
     pub(crate) fn check_files(&self) -> Result<(), RecordError> {
         // If the directory can't be opened, `check_access` reports the error.
         let Ok(directory) = Directory::open(&self.path) else { return Ok(()) };
-        directory.check_append(LOCK).map_err(|cause| self.failed(cause))?;
+        directory.check_append(LOCK_FILE).map_err(|cause| self.write_error(cause))?;
 
-        let names = directory.names().map_err(|cause| self.failed(cause))?;
+        let names = directory.names().map_err(|cause| self.write_error(cause))?;
         let Some(newest) = names.last() else { return Ok(()) };
-        directory.check_append(&newest.to_string()).map_err(|cause| self.failed(cause))
+        directory.check_append(&newest.to_string()).map_err(|cause| self.write_error(cause))
     }
 
     /// Appends a line, syncs it to disk and returns its hash.
@@ -57,20 +57,20 @@ impl Writer {
         let directory = self.open()?;
 
         // Waits while another process writes. Closing the file unlocks it.
-        let _lock = directory.lock(LOCK).map_err(|cause| self.failed(cause))?;
+        let _lock = directory.lock(LOCK_FILE).map_err(|cause| self.write_error(cause))?;
 
         check_format(&directory, &self.path)?;
-        append(&directory, draft, now).map_err(|cause| self.failed(cause))
+        append(&directory, draft, now).map_err(|cause| self.write_error(cause))
     }
 
-    fn failed(&self, cause: io::Error) -> RecordError {
+    fn write_error(&self, cause: io::Error) -> RecordError {
         RecordError::Write { path: self.path.clone(), cause }
     }
 }
 
 /// Implements [`Writer::append`]. The caller must hold the lock.
 fn append(directory: &Directory, draft: &Draft, now: SystemTime) -> io::Result<Sha256> {
-    let end = RecordEnd::find(directory)?;
+    let end = Tail::find(directory)?;
     let target = end.target(now, draft.length());
 
     let mut lines = Lines { head: end.head, text: String::new() };
@@ -92,7 +92,7 @@ fn append(directory: &Directory, draft: &Draft, now: SystemTime) -> io::Result<S
 
 /// The tail of the history, where the next line is appended.
 #[derive(Default)]
-struct RecordEnd {
+struct Tail {
     /// The hash of the last line, or `None` if the history is empty.
     head: Option<Sha256>,
     /// The newest file, if any.
@@ -121,7 +121,7 @@ struct Lines {
     text: String,
 }
 
-impl RecordEnd {
+impl Tail {
     /// Finds the end of the history, and removes any partial line from the newest file.
     fn find(directory: &Directory) -> io::Result<Self> {
         let names = directory.names()?;
@@ -148,12 +148,11 @@ impl RecordEnd {
         let first_of_month = FileName::first_at(now);
 
         // If the clock was set back, keep using the newest file despite its later month, so that names stay in order.
-        let Some(newest) = self.newest.as_ref().filter(|newest| !newest.name.is_of_month_before(&first_of_month))
-        else {
+        let Some(newest) = self.newest.as_ref().filter(|newest| !newest.name.is_earlier_month(&first_of_month)) else {
             return Target { name: first_of_month, length: 0 };
         };
 
-        let is_full = !newest.is_empty() && newest.length + line_length > FILE_LIMIT;
+        let is_full = !newest.is_empty() && newest.length + line_length > MAX_FILE_SIZE;
         if is_full { Target { name: newest.name.next(), length: 0 } } else { newest.clone() }
     }
 }
@@ -217,7 +216,7 @@ fn write(directory: &Directory, target: &Target, text: &str) -> io::Result<()> {
 const MAX_MONTHS: usize = 13;
 
 /// The size at which a file is rotated, so that pruning doesn't delete a whole month at once.
-pub(crate) const FILE_LIMIT: u64 = TOTAL_LIMIT / 4;
+pub(crate) const MAX_FILE_SIZE: u64 = MAX_TOTAL_SIZE / 4;
 
 /// Deletes the oldest files, so that the history stays within its limits once `target` grows to `target_size` bytes.
 fn prune(directory: &Directory, target: &FileName, target_size: u64) -> io::Result<()> {
@@ -235,7 +234,7 @@ fn prune(directory: &Directory, target: &FileName, target_size: u64) -> io::Resu
         }
         newer = name;
 
-        if bytes > TOTAL_LIMIT || months > MAX_MONTHS {
+        if bytes > MAX_TOTAL_SIZE || months > MAX_MONTHS {
             directory.remove(name)?;
         }
     }

@@ -183,10 +183,10 @@ fn no_telemetry_flag_appears_in_the_notice_and_suppresses_it_when_set() {
 
 #[test]
 fn server_trusts_a_private_ca() {
-    let authority = Authority::new().unwrap();
-    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let ca = Authority::new().unwrap();
+    let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
 
-    let telemetry = with_private_ca(orbit(""), &collector.url(), authority.file()).unwrap();
+    let telemetry = with_private_ca(orbit(""), &collector.url(), ca.file()).unwrap();
     let outcome = telemetry.log_to(|_| Ok(())).report_once(std::future::pending());
 
     assert!(outcome.is_delivered(), "{outcome}");
@@ -194,8 +194,8 @@ fn server_trusts_a_private_ca() {
 
 #[test]
 fn reports_use_the_configured_proxy() {
-    let authority = Authority::new().unwrap();
-    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let ca = Authority::new().unwrap();
+    let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
     let proxy = Collector::start().unwrap();
     proxy.answering_with(vec![Answer::status(403)]);
 

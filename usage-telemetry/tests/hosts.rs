@@ -43,7 +43,7 @@ mod layers {
             let collector = Collector::start().unwrap();
             let telemetry = orbit().endpoint(&collector.url()).builder().start();
 
-            assert_eq!(status_of_report(&telemetry), "not_logged");
+            assert_eq!(report_status(&telemetry), "not_logged");
             assert_eq!(collector.connections(), 0);
         });
     }
@@ -57,7 +57,7 @@ mod layers {
             return;
         };
 
-        assert_eq!(printed.errors.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+        assert_eq!(printed.stderr.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
     }
 
     #[test]
@@ -70,7 +70,7 @@ mod layers {
         };
 
         assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 
     #[test]
@@ -85,7 +85,7 @@ mod layers {
 
         assert!(!printed.log.contains("will be sent"), "{printed:?}");
         assert_eq!(printed.log.matches("Telemetry reports will not be sent").count(), 1, "{printed:?}");
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 
     #[test]
@@ -93,18 +93,18 @@ mod layers {
         let Some(printed) = in_child(|| {
             start_log(only_the_server().with_target("telemetry", LevelFilter::INFO));
             let collector = Collector::start().unwrap();
-            assert_eq!(status_of_report(&orbit().endpoint(&collector.url()).builder().start()), "sent");
+            assert_eq!(report_status(&orbit().endpoint(&collector.url()).builder().start()), "sent");
         }) else {
             return;
         };
 
         assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 
     fn send_with_history() -> &'static str {
         let collector = Collector::start().unwrap();
-        status_of_report(&orbit().data_dir(directory()).endpoint(&collector.url()).builder().start())
+        report_status(&orbit().data_dir(child_directory()).endpoint(&collector.url()).builder().start())
     }
 }
 
@@ -118,17 +118,18 @@ mod error_level_log {
         let Some(printed) = in_child(|| {
             fmt().with_max_level(LevelFilter::ERROR).init();
             let collector = Collector::start().unwrap();
-            let opted_out = orbit().data_dir(directory().join("one")).endpoint(&collector.url()).builder().opt_out();
-            let without_endpoint = orbit().data_dir(directory().join("other")).builder();
+            let opted_out =
+                orbit().data_dir(child_directory().join("one")).endpoint(&collector.url()).builder().opt_out();
+            let without_endpoint = orbit().data_dir(child_directory().join("other")).builder();
 
-            assert_eq!(status_of_report(&opted_out.start()), "opted_out");
-            assert_eq!(status_of_report(&without_endpoint.start()), "no_endpoint");
+            assert_eq!(report_status(&opted_out.start()), "opted_out");
+            assert_eq!(report_status(&without_endpoint.start()), "no_endpoint");
         }) else {
             return;
         };
 
         assert!(!printed.log.contains("ERROR"), "{printed:?}");
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 
     #[test]
@@ -136,18 +137,18 @@ mod error_level_log {
         let Some(printed) = in_child(|| {
             fmt().with_max_level(LevelFilter::ERROR).init();
             let collector = Collector::start().unwrap();
-            let builder = orbit().data_dir(directory()).endpoint(&collector.url()).builder();
+            let builder = orbit().data_dir(child_directory()).endpoint(&collector.url()).builder();
             let telemetry = builder.initial_consent(Consent::opted_out("on the page")).start();
             wait_for_start(&telemetry);
 
             telemetry.set_consent(Consent::Granted);
-            assert_eq!(status_of_report(&telemetry), "sent");
+            assert_eq!(report_status(&telemetry), "sent");
         }) else {
             return;
         };
 
         assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 }
 
@@ -158,7 +159,7 @@ mod data_directory {
     fn relative_data_directory_is_resolved_at_startup() {
         in_child(|| {
             fmt().init();
-            let [before, at_start, after] = ["before", "at-start", "after"].map(|name| directory().join(name));
+            let [before, at_start, after] = ["before", "at-start", "after"].map(|name| child_directory().join(name));
             for path in [&before, &at_start, &after] {
                 fs::create_dir(path).unwrap();
             }
@@ -168,7 +169,7 @@ mod data_directory {
             env::set_current_dir(&at_start).unwrap();
             let telemetry = builder.start();
             env::set_current_dir(&after).unwrap();
-            status_of_report(&telemetry);
+            report_status(&telemetry);
             assert_eq!(telemetry.stop(TIMEOUT), Stopped::InTime);
 
             assert_eq!(fs::read_dir(before).unwrap().count(), 0);
@@ -189,7 +190,7 @@ mod data_directory {
             wait_for_start(&telemetry);
 
             println!("The start is over");
-            assert_ne!(status_of_report(&telemetry), "sent");
+            assert_ne!(report_status(&telemetry), "sent");
             assert_eq!(collector.connections(), 0);
         }) else {
             return;
@@ -216,7 +217,7 @@ mod forks {
     use super::*;
 
     fn started() -> Telemetry {
-        let telemetry = orbit().data_dir(directory().join("data")).builder().start();
+        let telemetry = orbit().data_dir(child_directory().join("data")).builder().start();
         wait_for_start(&telemetry);
         telemetry
     }
@@ -282,10 +283,10 @@ mod forks {
 
             in_fork(|| {
                 // Deleting the lock file gets around the parent's lock, as if the parent had exited.
-                let _ = fs::remove_file(directory().join("data/telemetry.lock"));
+                let _ = fs::remove_file(child_directory().join("data/telemetry.lock"));
 
-                let setup = orbit().data_dir(directory().join("data")).endpoint("http://127.0.0.1:1");
-                assert_eq!(status_of_report(&setup.builder().start()), "consent_unknown");
+                let setup = orbit().data_dir(child_directory().join("data")).endpoint("http://127.0.0.1:1");
+                assert_eq!(report_status(&setup.builder().start()), "consent_unknown");
             });
         }) else {
             return;
@@ -314,22 +315,22 @@ fn wait_for_start(telemetry: &Telemetry) {
     telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
 }
 
-fn status_of_report(telemetry: &Telemetry) -> &'static str {
+fn report_status(telemetry: &Telemetry) -> &'static str {
     telemetry.report_now().wait(TIMEOUT).unwrap().status().name()
 }
 
-fn directory() -> PathBuf {
+fn child_directory() -> PathBuf {
     env::var_os(CHILD).unwrap().into()
 }
 
 #[derive(Debug)]
-struct Printed {
+struct ChildOutput {
     log: String,
-    errors: String,
+    stderr: String,
 }
 
 /// Reruns the current test in a child process and returns its output. In the child, runs `server` and returns `None`.
-fn in_child(server: impl FnOnce()) -> Option<Printed> {
+fn in_child(server: impl FnOnce()) -> Option<ChildOutput> {
     if env::var_os(CHILD).is_some() {
         server();
         return None;
@@ -341,8 +342,10 @@ fn in_child(server: impl FnOnce()) -> Option<Printed> {
     child.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, directory.path());
     let output = child.output().unwrap();
 
-    let printed =
-        Printed { log: String::from_utf8(output.stdout).unwrap(), errors: String::from_utf8(output.stderr).unwrap() };
+    let printed = ChildOutput {
+        log: String::from_utf8(output.stdout).unwrap(),
+        stderr: String::from_utf8(output.stderr).unwrap(),
+    };
     assert!(output.status.success(), "{printed:?}");
     assert!(printed.log.contains("1 passed"), "{printed:?}");
     Some(printed)

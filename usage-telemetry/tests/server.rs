@@ -55,15 +55,15 @@ fn telemetry(directory: &std::path::Path, endpoint: Option<&str>) -> Builder {
 #[test]
 fn report_is_logged_recorded_and_sent() {
     let _counters = COUNTERS.lock();
-    let place = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let collector = Collector::start().unwrap();
-    let preview = telemetry(place.path(), None).preview().unwrap();
+    let preview = telemetry(directory.path(), None).preview().unwrap();
     assert!(preview.report().text().starts_with("{\n  \"version\": \"4.2.0\",\n"), "{}", preview.report());
 
     log::set_logger(&Logger).unwrap();
-    assert_eq!(telemetry(place.path(), None).check(), Ok(()));
+    assert_eq!(telemetry(directory.path(), None).check(), Ok(()));
     log::set_max_level(LevelFilter::Info);
-    let running = telemetry(place.path(), Some(&collector.url())).start();
+    let running = telemetry(directory.path(), Some(&collector.url())).start();
     IMPORTS.files.add(3);
     let outcome = running.report_now().wait(Duration::from_secs(60)).unwrap();
     assert!(outcome.is_delivered(), "{outcome}");
@@ -78,23 +78,23 @@ fn report_is_logged_recorded_and_sent() {
         "{log}"
     );
     assert!(log.contains(body) && log.contains("INFO telemetry: Telemetry report sent to "), "{log}");
-    let record = usage_telemetry::record::Record::open(&place.path().join("telemetry-reports")).unwrap();
+    let record = usage_telemetry::record::Record::open(&directory.path().join("telemetry-reports")).unwrap();
     assert!(record.events().any(|event| event.text() == Some(body)));
 }
 
 #[test]
 fn invalid_endpoint_fails_the_config_check_but_not_startup() {
     let _counters = COUNTERS.lock();
-    let place = tempfile::tempdir().unwrap();
-    let error = telemetry(place.path(), Some("htps://telemetry.example.com")).check().unwrap_err().to_string();
+    let directory = tempfile::tempdir().unwrap();
+    let error = telemetry(directory.path(), Some("htps://telemetry.example.com")).check().unwrap_err().to_string();
     let mistake = "the endpoint is invalid: expected a URL that starts with https://";
     assert!(error.starts_with("Telemetry sink HttpSink (") && error.contains(mistake), "{error}");
-    let running = telemetry(place.path(), Some("htps://telemetry.example.com")).start();
+    let running = telemetry(directory.path(), Some("htps://telemetry.example.com")).start();
     let outcome = running.report_now().wait(Duration::from_secs(60)).unwrap().to_string();
     let reason = "Telemetry report not sent: no usable sink: ";
     assert!(outcome.starts_with(reason) && outcome.contains(mistake), "{outcome}");
     for endpoint in ["", " \n"] {
-        assert_eq!(telemetry(place.path(), Some(endpoint)).check(), Ok(()));
+        assert_eq!(telemetry(directory.path(), Some(endpoint)).check(), Ok(()));
     }
 }
 

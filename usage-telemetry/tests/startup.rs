@@ -25,16 +25,16 @@ mod hidden_log {
     /// A server that keeps a report history, and whose log shows only the server's own lines.
     fn server(endpoint: &str) -> Builder {
         start_log("my_server");
-        orbit().data_dir(directory()).endpoint(endpoint).builder()
+        orbit().data_dir(child_directory()).endpoint(endpoint).builder()
     }
 
     #[test]
     fn notice_is_written_to_stderr_at_startup() {
         let Some(printed) = in_child(|| wait_for_start(&server("https://telemetry.invalid").start())) else { return };
 
-        assert!(printed.errors.contains(HOW_TO_OPT_OUT), "{printed:?}");
+        assert!(printed.stderr.contains(HOW_TO_OPT_OUT), "{printed:?}");
         assert!(
-            printed.errors.contains("\nTelemetry reports will be sent to https://telemetry.invalid:443\n"),
+            printed.stderr.contains("\nTelemetry reports will be sent to https://telemetry.invalid:443\n"),
             "{printed:?}"
         );
     }
@@ -67,7 +67,7 @@ mod hidden_log {
             return;
         };
 
-        assert!(printed.errors.starts_with("Telemetry reports will not be sent"), "{printed:?}");
+        assert!(printed.stderr.starts_with("Telemetry reports will not be sent"), "{printed:?}");
     }
 
     /// Simulates `env_logger` with `RUST_LOG=off`.
@@ -87,7 +87,7 @@ mod hidden_log {
         };
 
         let reason = "logging is turned off, or this program hasn't set up a `tracing` subscriber or a `log` logger";
-        assert_eq!(printed.errors.matches(reason).count(), 2, "{printed:?}");
+        assert_eq!(printed.stderr.matches(reason).count(), 2, "{printed:?}");
     }
 
     #[test]
@@ -101,14 +101,14 @@ mod hidden_log {
             return;
         };
 
-        assert_eq!(printed.errors.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
+        assert_eq!(printed.stderr.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
     }
 
     #[test]
     fn server_without_an_endpoint_is_silent() {
         let Some(printed) = in_child(|| assert!(!is_delivered(&server("").start()))) else { return };
 
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 
     #[test]
@@ -125,15 +125,15 @@ mod hidden_log {
             return;
         };
 
-        assert!(printed.errors.starts_with("switched on\nTelemetry\n"), "{printed:?}");
-        assert!(printed.errors.contains(HOW_TO_OPT_OUT), "{printed:?}");
+        assert!(printed.stderr.starts_with("switched on\nTelemetry\n"), "{printed:?}");
+        assert!(printed.stderr.contains(HOW_TO_OPT_OUT), "{printed:?}");
     }
 
     #[test]
     fn log_that_is_set_up_late_gets_the_notice() {
         let Some(printed) = in_child(|| {
             let collector = Collector::start().unwrap();
-            let builder = orbit().data_dir(directory()).endpoint(&collector.url()).builder();
+            let builder = orbit().data_dir(child_directory()).endpoint(&collector.url()).builder();
             let telemetry = builder.initial_consent(Consent::opted_out("on the page")).start();
             wait_for_start(&telemetry);
 
@@ -145,7 +145,7 @@ mod hidden_log {
         };
 
         assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 
     #[test]
@@ -159,7 +159,7 @@ mod hidden_log {
         };
 
         assert_eq!(printed.log.matches(HOW_TO_OPT_OUT).count(), 1, "{printed:?}");
-        assert_eq!(printed.errors, "");
+        assert_eq!(printed.stderr, "");
     }
 
     #[test]
@@ -174,7 +174,7 @@ mod hidden_log {
 
         let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
         let directory = tempfile::tempdir().unwrap();
-        let printed = Printed::by(child(&directory).stderr(full));
+        let printed = ChildOutput::capture(child(&directory).stderr(full));
 
         assert!(printed.log.contains("can't write the startup notice to standard error: No space left"), "{printed:?}");
     }
@@ -261,18 +261,18 @@ mod empty_root_directory {
     /// Sends a report from an empty chroot to a receiver with a private CA, and returns the log. Returns `None` in the
     /// child process, or if the test is skipped because it isn't running as root.
     fn log_with(variables: &[(&str, &str)]) -> Option<String> {
-        log_of_system(variables, |_| {})
+        log_with_files(variables, |_| {})
     }
 
     /// Like [`log_with`], but first calls `install` with the CA's PEM certificate to create files in the chroot.
-    fn log_of_system(variables: &[(&str, &str)], install: fn(&str)) -> Option<String> {
+    fn log_with_files(variables: &[(&str, &str)], install: fn(&str)) -> Option<String> {
         if is_child() {
-            report_without_files(install);
+            report_in_chroot(install);
             return None;
         }
 
         let directory = tempfile::tempdir().unwrap();
-        let log = Printed::by(child(&directory).envs(variables.iter().copied())).log;
+        let log = ChildOutput::capture(child(&directory).envs(variables.iter().copied())).log;
         if log.contains(SKIPPED) {
             let _ = writeln!(io::stderr(), "{SKIPPED}");
             return None;
@@ -280,11 +280,11 @@ mod empty_root_directory {
         Some(log)
     }
 
-    fn report_without_files(install: fn(&str)) {
-        let authority = Authority::named_like_a_public_one().unwrap();
-        let pem = fs::read_to_string(authority.file()).unwrap();
-        let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
-        if std::os::unix::fs::chroot(directory()).is_err() {
+    fn report_in_chroot(install: fn(&str)) {
+        let ca = Authority::named_like_a_public_one().unwrap();
+        let pem = fs::read_to_string(ca.file()).unwrap();
+        let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
+        if std::os::unix::fs::chroot(child_directory()).is_err() {
             println!("{SKIPPED}");
             return;
         }
@@ -333,14 +333,14 @@ mod empty_root_directory {
 
     #[test]
     fn empty_ssl_cert_variables_fall_back_to_system_roots() {
-        let Some(log) = log_of_system(&[("SSL_CERT_FILE", ""), ("SSL_CERT_DIR", "")], install_bundle) else { return };
+        let Some(log) = log_with_files(&[("SSL_CERT_FILE", ""), ("SSL_CERT_DIR", "")], install_bundle) else { return };
 
         assert!(log.contains("delivered: true"), "{log}");
     }
 
     #[test]
     fn unusable_system_roots_do_not_fall_back_to_bundled_roots() {
-        let Some(log) = log_of_system(&[], |_| install_bundle("")) else { return };
+        let Some(log) = log_with_files(&[], |_| install_bundle("")) else { return };
 
         let warning = startup_warning(&log).unwrap_or_default();
         assert!(warning.contains("/etc/ssl/certs/ca-certificates.crt"), "{log}");
@@ -400,15 +400,15 @@ impl Log for Logger {
 }
 
 #[derive(Debug)]
-struct Printed {
+struct ChildOutput {
     log: String,
-    errors: String,
+    stderr: String,
 }
 
-impl Printed {
-    fn by(child: &mut Command) -> Self {
+impl ChildOutput {
+    fn capture(child: &mut Command) -> Self {
         let Output { status, stdout, stderr } = child.output().unwrap();
-        let printed = Self { log: String::from_utf8(stdout).unwrap(), errors: String::from_utf8(stderr).unwrap() };
+        let printed = Self { log: String::from_utf8(stdout).unwrap(), stderr: String::from_utf8(stderr).unwrap() };
 
         assert!(status.success(), "{printed:?}");
         assert!(printed.log.contains("1 passed"), "{printed:?}");
@@ -417,14 +417,14 @@ impl Printed {
 }
 
 /// Reruns the current test in a child process and returns its output. In the child, runs `server` and returns `None`.
-fn in_child(server: impl FnOnce()) -> Option<Printed> {
+fn in_child(server: impl FnOnce()) -> Option<ChildOutput> {
     if is_child() {
         server();
         return None;
     }
 
     let directory = tempfile::tempdir().unwrap();
-    Some(Printed::by(&mut child(&directory)))
+    Some(ChildOutput::capture(&mut child(&directory)))
 }
 
 /// Builds the command that reruns the current test with a clean environment.
@@ -439,6 +439,6 @@ fn is_child() -> bool {
     env::var_os(CHILD).is_some()
 }
 
-fn directory() -> std::ffi::OsString {
+fn child_directory() -> std::ffi::OsString {
     env::var_os(CHILD).unwrap()
 }

@@ -24,7 +24,7 @@ pub const DELIVERIES: &[Call] = &[Call::Notice, Call::Report, Call::Outcome];
 
 /// What a faulty sink does instead of working.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Act {
+pub enum FaultKind {
     /// Declines deliberately: `open` returns `None`, and `deliver` returns `Refused`.
     Refuse,
     Fail,
@@ -44,10 +44,10 @@ pub enum Act {
 /// The setting that selects how a [`Faulty`] sink misbehaves, and in which calls.
 #[derive(Clone)]
 pub struct Fault {
-    pub act: Act,
+    pub kind: FaultKind,
     pub at: &'static [Call],
     /// Opens when the fault is triggered.
-    pub at_work: Gate,
+    pub entered: Gate,
     /// Unblocks the sink when opened. With `None`, a blocked sink never returns.
     pub release: Option<Gate>,
 }
@@ -57,37 +57,37 @@ impl Setting for Fault {
 }
 
 impl Fault {
-    pub fn new(act: Act, at: &'static [Call]) -> Self {
-        Self { act, at, at_work: Gate::default(), release: None }
+    pub fn new(kind: FaultKind, at: &'static [Call]) -> Self {
+        Self { kind, at, entered: Gate::default(), release: None }
     }
 
     /// Triggers and returns the fault if it applies to `call`.
-    fn at(&self, call: Call) -> Option<Act> {
+    fn at(&self, call: Call) -> Option<FaultKind> {
         if !self.at.contains(&call) {
             return None;
         }
 
-        let act = self.act;
-        self.at_work.open();
-        assert!(act != Act::Panic, "at work");
-        if act == Act::Block {
+        let kind = self.kind;
+        self.entered.open();
+        assert!(kind != FaultKind::Panic, "at work");
+        if kind == FaultKind::Block {
             self.release.as_ref().map_or_else(|| block(), Gate::wait);
         }
-        Some(act)
+        Some(kind)
     }
 
     fn deliver(&self, call: Call) -> impl Future<Output = Result<Receipt, DeliverError>> + use<> {
         // Trigger the fault outside the future: the engine must also survive a block or panic before the first poll.
-        let is_first = !self.at_work.is_open();
-        let act = self.at(call).filter(|act| *act != Act::WaitOnce || is_first);
+        let is_first = !self.entered.is_open();
+        let kind = self.at(call).filter(|kind| *kind != FaultKind::WaitOnce || is_first);
         async move {
-            match act {
-                None | Some(Act::Panic | Act::Block) => Ok(Receipt::new("taken")),
-                Some(Act::Refuse) => Err(DeliverError::Refused("refused".into())),
-                Some(Act::Fail) => Err(DeliverError::Unreachable("no space left".into())),
-                Some(Act::PanicTwice) => panic_any(PanicOnDrop),
-                Some(Act::Wait | Act::WaitOnce) => pending().await,
-                Some(Act::WaitAndPanic) => {
+            match kind {
+                None | Some(FaultKind::Panic | FaultKind::Block) => Ok(Receipt::new("taken")),
+                Some(FaultKind::Refuse) => Err(DeliverError::Refused("refused".into())),
+                Some(FaultKind::Fail) => Err(DeliverError::Unreachable("no space left".into())),
+                Some(FaultKind::PanicTwice) => panic_any(PanicOnDrop),
+                Some(FaultKind::Wait | FaultKind::WaitOnce) => pending().await,
+                Some(FaultKind::WaitAndPanic) => {
                     let _panic_on_drop = PanicOnDrop;
                     pending().await
                 }
@@ -111,7 +111,7 @@ impl<C: Channel + 'static> Sink for Faulty<C> {
     fn open(cx: &SinkContext) -> Result<Option<Self>, OpenError> {
         let fault: &Fault = cx.setting().unwrap();
         match fault.at(Call::Open) {
-            Some(Act::Refuse) => Ok(None),
+            Some(FaultKind::Refuse) => Ok(None),
             Some(_) => Err(OpenError::new("no certificates")),
             None => Ok(Some(Self(fault.clone(), PhantomData))),
         }

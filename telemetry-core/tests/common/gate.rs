@@ -40,7 +40,7 @@ impl Wake for Gate {
 
 /// Stalls shutdown until the returned gate opens, by requesting a report with a waker that blocks the engine's thread.
 /// Call it while the engine is still waiting for a sink to log the startup notice.
-pub fn hold_end(telemetry: &Telemetry) -> Gate {
+pub fn stall_shutdown(telemetry: &Telemetry) -> Gate {
     let release = Gate::default();
     let waker = Waker::from(Arc::new(release.clone()));
     assert!(pin!(telemetry.report_now()).poll(&mut Task::from_waker(&waker)).is_pending());
@@ -48,13 +48,13 @@ pub fn hold_end(telemetry: &Telemetry) -> Gate {
 }
 
 /// Returns an `alpha` provider that opens the first gate and then blocks its thread until the second one opens.
-pub fn blocking() -> (impl Provider, Gate, Gate) {
+pub fn blocking_provider() -> (impl Provider, Gate, Gate) {
     let started = Gate::default();
     let release = Gate::default();
-    let at_work = started.clone();
+    let entered = started.clone();
     let released = release.clone();
-    let provider = by(async move |_| {
-        at_work.open();
+    let provider = provider_fn(async move |_| {
+        entered.open();
         released.wait();
         Ok(Alpha { count: 7 })
     });

@@ -57,12 +57,12 @@ pub struct Gamma {
 #[section(reason = "Something to test with")]
 pub struct Members(
     /// The state of each member.
-    pub BTreeMap<Identifier, Word>,
+    pub BTreeMap<Identifier, TestLabel>,
 );
 
 /// A word.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Label)]
-pub enum Word {
+pub enum TestLabel {
     Yes,
 }
 
@@ -77,16 +77,16 @@ pub struct TopLevel {
 }
 
 /// A provider backed by a closure.
-pub struct By<S, F>(F, PhantomData<fn() -> S>);
+pub struct FnProvider<S, F>(F, PhantomData<fn() -> S>);
 
-pub fn by<S: Section, F>(collect: F) -> By<S, F>
+pub fn provider_fn<S: Section, F>(collect: F) -> FnProvider<S, F>
 where
     F: AsyncFn(&Context) -> Result<S, CollectError> + Send + Sync + 'static,
 {
-    By(collect, PhantomData)
+    FnProvider(collect, PhantomData)
 }
 
-impl<S: Section, F> Provider for By<S, F>
+impl<S: Section, F> Provider for FnProvider<S, F>
 where
     F: AsyncFn(&Context) -> Result<S, CollectError> + Send + Sync + 'static,
 {
@@ -98,11 +98,11 @@ where
 }
 
 pub fn alpha() -> impl Provider<Section = Alpha> {
-    by(async |_| Ok(Alpha { count: 7 }))
+    provider_fn(async |_| Ok(Alpha { count: 7 }))
 }
 
 pub fn beta() -> impl Provider<Section = Beta> {
-    by(async |_| Ok(Beta { count: 1.into(), flag: true.into() }))
+    provider_fn(async |_| Ok(Beta { count: 1.into(), flag: true.into() }))
 }
 
 /// The expected report when [`alpha`] is the only provider.
@@ -112,18 +112,18 @@ pub const ALPHA: &str = "{\n  \"alpha\": {\n    \"count\": 7\n  }\n}";
 pub fn all_sections(host: Builder) -> Builder {
     host.provider(alpha())
         .provider(beta())
-        .provider(by(async |_| Ok(Gamma { count: 1, flag: true.into() })))
-        .provider(by(async |_| Ok(Members(BTreeMap::from([(Identifier::ZERO, Word::Yes)])))))
-        .provider(by(async |_| Ok(TopLevel { one: 1.into(), two: 2.into() })))
+        .provider(provider_fn(async |_| Ok(Gamma { count: 1, flag: true.into() })))
+        .provider(provider_fn(async |_| Ok(Members(BTreeMap::from([(Identifier::ZERO, TestLabel::Yes)])))))
+        .provider(provider_fn(async |_| Ok(TopLevel { one: 1.into(), two: 2.into() })))
 }
 
 /// Returns a loopback destination, which is exempt from the hourly rate limit. Tests never connect to it.
-pub fn nearby() -> Destination {
+pub fn loopback() -> Destination {
     Destination::new("http", "localhost", 8080)
 }
 
 /// Returns a non-loopback destination. Tests never connect to it.
-pub fn elsewhere() -> Destination {
+pub fn non_loopback() -> Destination {
     Destination::new("https", "telemetry.example.com", 443)
 }
 
@@ -158,7 +158,7 @@ impl Running {
 
     /// Requests a preview and waits for it. Tests also use this to wait for startup to finish.
     #[track_caller]
-    pub fn previewed(&self) -> Preview {
+    pub fn wait_for_preview(&self) -> Preview {
         self.preview().wait(TIMEOUT).unwrap().unwrap()
     }
 }
@@ -197,17 +197,17 @@ pub fn one_report(host: Builder, transcript: &Transcript) -> Vec<Written> {
 
 /// Polls a condition until it is true. Use this when there is no event to wait for.
 #[track_caller]
-pub fn wait_until(is_so: impl Fn() -> bool) {
+pub fn wait_until(condition: impl Fn() -> bool) {
     let begin = Instant::now();
-    while !is_so() {
+    while !condition() {
         assert!(begin.elapsed() < TIMEOUT, "it never came true");
         thread::sleep(Duration::from_millis(5));
     }
 }
 
 /// Starts a report whose first attempt fails with `error`, and returns while the engine is waiting to retry.
-pub fn waiting_after(error: DeliverError, change: impl FnOnce(Builder) -> Builder) -> (Running, Transcript) {
-    let transcript = Transcript::to(nearby()).answering([Err(error)]);
+pub fn start_until_retry(error: DeliverError, change: impl FnOnce(Builder) -> Builder) -> (Running, Transcript) {
+    let transcript = Transcript::to(loopback()).answering([Err(error)]);
     let telemetry = start(change(host(&transcript)));
     drop(telemetry.report_now());
     let _ = transcript.when(TIMEOUT, |written| matches!(written.last(), Some(Written::Attempt(_))));

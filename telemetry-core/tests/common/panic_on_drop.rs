@@ -28,7 +28,7 @@ pub fn panicking_on_drop(host: Builder) -> Builder {
     let consent = PanicOnDrop;
     let observer = PanicOnDrop;
     let provider = |held: PanicOnDrop| {
-        by::<Beta, _>(async move |_| {
+        provider_fn::<Beta, _>(async move |_| {
             held.capture();
             Err(CollectError::NotSupplied)
         })

@@ -8,7 +8,7 @@ use crate::common::*;
 #[test]
 fn log_to_callback_acts_as_a_local_sink() {
     let log = Arc::new(Mutex::new(Vec::new()));
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let host = || bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>();
     let written = Arc::clone(&log);
     let write = move |text: &str| {
@@ -35,7 +35,7 @@ fn explicit_setting_overrides_a_default_setting() {
         type Reader = Providers;
     }
 
-    let reads = || by(async |cx| Ok(Alpha { count: cx.setting::<Cards>().unwrap().0 }));
+    let reads = || provider_fn(async |cx| Ok(Alpha { count: cx.setting::<Cards>().unwrap().0 }));
     let hosts = [
         bare().default_setting(Cards(7)),
         bare().default_setting(Cards(1)).setting(Cards(7)),
@@ -50,7 +50,7 @@ fn explicit_setting_overrides_a_default_setting() {
 #[test]
 fn disabled_telemetry_does_nothing() {
     let directory = tempfile::tempdir().unwrap();
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let host = || host(&transcript).state_dir(directory.path().join("new")).disable();
     let telemetry = start(host());
 

@@ -40,7 +40,7 @@ enum Plan {
 }
 
 fn catalogue() -> Catalogue {
-    bare().provider(by::<Cards, _>(async |_| Err(CollectError::NotSupplied))).catalogue()
+    bare().provider(provider_fn::<Cards, _>(async |_| Err(CollectError::NotSupplied))).catalogue()
 }
 
 #[test]

@@ -11,7 +11,7 @@ use serde_json::Value;
 #[test]
 fn invalid_code_does_not_compile() {
     let files = fs::read_dir("tests/compile_fail").unwrap().map(|entry| entry.unwrap().path());
-    for file in files.filter(|file| file.extension().is_some_and(|ending| ending == "rs")) {
+    for file in files.filter(|file| file.extension().is_some_and(|extension| extension == "rs")) {
         let errors = errors(&file, "telemetry_core");
         let expected = file.with_extension("txt");
         if env::var_os("UPDATE_EXPECT").is_some() {
@@ -48,10 +48,10 @@ fn errors(file: &Path, core: &str) -> String {
             continue;
         }
 
-        for place in parts(&error, "spans").iter().filter(|place| place["is_primary"] == true) {
-            let is_here = place["file_name"] == *file.to_string_lossy();
-            let line = if is_here { place["line_start"].to_string() } else { "core".to_owned() };
-            let label = place["label"].as_str().map(|label| format!(": {label}")).unwrap_or_default();
+        for span in parts(&error, "spans").iter().filter(|span| span["is_primary"] == true) {
+            let is_here = span["file_name"] == *file.to_string_lossy();
+            let line = if is_here { span["line_start"].to_string() } else { "core".to_owned() };
+            let label = span["label"].as_str().map(|label| format!(": {label}")).unwrap_or_default();
             writeln!(text, "{line}: {}{label}", error["message"].as_str().unwrap()).unwrap();
         }
 
@@ -77,6 +77,6 @@ fn newest_library() -> PathBuf {
     let written = |file: &PathBuf| file.metadata().unwrap().modified().unwrap();
 
     // Skip libraries newer than this binary, because a concurrent build may still be writing them.
-    let own = written(&env::current_exe().unwrap());
-    files.filter(|file| is_core(file) && written(file) <= own).max_by_key(written).unwrap()
+    let test_built_at = written(&env::current_exe().unwrap());
+    files.filter(|file| is_core(file) && written(file) <= test_built_at).max_by_key(written).unwrap()
 }

@@ -24,7 +24,7 @@ fn check(to: Destination, change: impl Fn(Builder) -> Builder, errors: &[&str]) 
 
 #[test]
 fn program_without_sections_gets_one_warning() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let error = "no telemetry section is linked into this program. Fix: list a provider crate in `link!` and call \
                  `discover()`";
     assert_eq!(config_errors(&with_sinks(&transcript)), [error]);
@@ -54,7 +54,7 @@ fn supplying_a_section_without_a_provider_is_an_error() {
     let error = "the telemetry section `beta` is supplied, but no provider collects it. Fix: add \
                  `register_provider!(Supplied<...>)` next to the section, and list its crate telemetry-core in \
                  `link!`";
-    check(nearby(), |host| host.supply::<Beta>(async |_| Err(CollectError::NotSupplied)), &[error]);
+    check(loopback(), |host| host.supply::<Beta>(async |_| Err(CollectError::NotSupplied)), &[error]);
 }
 
 #[test]
@@ -66,16 +66,16 @@ fn sub_hourly_schedules_are_allowed_only_for_loopback() {
 
     for (first, interval) in [(HOUR, HOUR - second), (HOUR - second, 24 * HOUR)] {
         let too_frequent = Schedule::new(first, interval).unwrap();
-        assert_eq!(check(elsewhere(), |host| host.schedule(too_frequent), &[error]), [unusable.as_str(); 2]);
+        assert_eq!(check(non_loopback(), |host| host.schedule(too_frequent), &[error]), [unusable.as_str(); 2]);
         for name in ["127.0.0.1", "localhost", "[::1]"] {
             check(Destination::new("http", name, 8080), |host| host.schedule(too_frequent), &[]);
         }
     }
 
-    let hourly = bare().setting(Transcript::to(elsewhere())).sink::<LocalTranscript>().sink::<RemoteTranscript>();
+    let hourly = bare().setting(Transcript::to(non_loopback())).sink::<LocalTranscript>().sink::<RemoteTranscript>();
     let hourly = hourly.provider(alpha()).schedule(Schedule::new(HOUR, HOUR).unwrap());
     assert_eq!(config_errors(&hourly), [""; 0]);
-    assert_eq!(hourly.preview().unwrap().destinations(), [elsewhere()]);
+    assert_eq!(hourly.preview().unwrap().destinations(), [non_loopback()]);
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn duplicates_are_errors_and_the_first_counts() {
         type Reader = Providers;
     }
 
-    let reads = by(async |cx| Ok(Gamma { count: cx.setting::<Cards>().unwrap().0, flag: None.into() }));
+    let reads = provider_fn(async |cx| Ok(Gamma { count: cx.setting::<Cards>().unwrap().0, flag: None.into() }));
     let twice = with_sinks(&Transcript::new())
         .provider(reads)
         .setting(Cards(1))
@@ -113,7 +113,7 @@ impl<R: Reader + 'static> Setting for Unread<R> {
 
 #[test]
 fn unused_setting_warns_once() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let written = reports(host(&transcript).setting(Unread::<Providers>(PhantomData)), &transcript, 2);
 
     assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]);
@@ -124,12 +124,12 @@ fn unused_setting_warns_once() {
     assert_eq!(warnings(&written), [line]);
 
     // Sinks read their settings only when a report is sent.
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let unknown = Consent::unknown("for now");
 
     // Consent is unknown for the notice and the first report, and granted after that.
-    let answers = Mutex::new(vec![unknown, unknown]);
-    let consent = async move |_: &Context| answers.lock().unwrap().pop().unwrap_or(Consent::Granted);
+    let consents = Mutex::new(vec![unknown, unknown]);
+    let consent = async move |_: &Context| consents.lock().unwrap().pop().unwrap_or(Consent::Granted);
     let host = host(&transcript).setting(Unread::<Sinks>(PhantomData)).consent(consent);
     assert_eq!(
         steps(&reports(host, &transcript, 3)),
@@ -141,23 +141,24 @@ fn unused_setting_warns_once() {
 fn sections_and_fields_with_the_same_name_are_errors() {
     let sections = "the telemetry field `gpu.count` is declared by both acme-one 1.0.0 and acme-two 2.0.0. Fix: \
                     remove one of the crates or rename its field";
-    let outcomes = check(nearby(), |host| host.provider(by_hand::<Gpu>()).provider(by_hand::<OtherGpu>()), &[sections]);
+    let outcomes =
+        check(loopback(), |host| host.provider(by_hand::<Gpu>()).provider(by_hand::<OtherGpu>()), &[sections]);
 
     assert!(outcomes[0].ends_with(&format!("; omitted: gpu ({sections})")), "{outcomes:?}");
-    check(nearby(), |host| host.provider(by_hand::<OtherGpu>()).provider(by_hand::<Gpu>()), &[sections]);
+    check(loopback(), |host| host.provider(by_hand::<OtherGpu>()).provider(by_hand::<Gpu>()), &[sections]);
 
     let map = "the telemetry section `gpu` is declared by both acme-map 1.0.0 and acme-one 1.0.0. Fix: remove one of \
                the crates or rename its section";
-    check(nearby(), |host| host.provider(by_hand::<GpuMap>()).provider(by_hand::<Gpu>()), &[map]);
+    check(loopback(), |host| host.provider(by_hand::<GpuMap>()).provider(by_hand::<Gpu>()), &[map]);
 
     let fields = "the top-level field `gpu` is declared twice, by acme-top 1.0.0 and acme-top 2.0.0. Fix: rename one \
                   of them";
-    check(nearby(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<OtherTopGpu>()), &[fields]);
-    check(nearby(), |host| host.provider(by_hand::<OtherTopGpu>()).provider(by_hand::<TopGpu>()), &[fields]);
+    check(loopback(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<OtherTopGpu>()), &[fields]);
+    check(loopback(), |host| host.provider(by_hand::<OtherTopGpu>()).provider(by_hand::<TopGpu>()), &[fields]);
 
     let of_one_crate = "the top-level field `gpu` is declared twice, by acme-top 1.0.0 and acme-top 1.0.0. Fix: \
                         rename one of them";
-    check(nearby(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<SecondTopGpu>()), &[of_one_crate]);
+    check(loopback(), |host| host.provider(by_hand::<TopGpu>()).provider(by_hand::<SecondTopGpu>()), &[of_one_crate]);
 
     // If a top-level field collides with a section, the section wins.
     let both = bare().sink::<LocalTranscript>().provider(by_hand::<TopGpu>()).provider(by_hand::<Gpu>());
@@ -191,7 +192,7 @@ fn two_structs_with_one_name_are_named_in_the_error() {
 
 /// Returns a provider for a section that implements `Section` without the derive.
 fn by_hand<S: Section + Default>() -> impl Provider {
-    by(async |_| Ok(S::default()))
+    provider_fn(async |_| Ok(S::default()))
 }
 
 const COUNT: Field = Field::new::<u64>("count", "A number.");

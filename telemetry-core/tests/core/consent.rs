@@ -3,8 +3,8 @@
 use std::future::{pending, ready};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::common::faulty::{Act, Fault, Faulty};
-use crate::common::gate::blocking;
+use crate::common::faulty::{Fault, FaultKind, Faulty};
+use crate::common::gate::blocking_provider;
 use crate::common::*;
 
 const OPTED_OUT: &str = "opted out";
@@ -14,7 +14,7 @@ const UNANSWERED: &str = "since the consent check failed or timed out";
 /// Asserts that a report is logged but not sent, with the given status and reason. Returns the startup notice.
 #[track_caller]
 fn check(change: impl FnOnce(Builder) -> Builder, status: &str, why: &str) -> Vec<String> {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let written = one_report(change(host(&transcript)), &transcript);
 
     assert_eq!(steps_without(Warning, &written), [Notice, Report, Outcome]);
@@ -48,7 +48,7 @@ fn invalid_opt_out_variable_warns_once_without_logging_its_value() {
     assert_eq!(notice[3], format!("No telemetry will be sent, {why}. To opt out, set it to true."));
     assert_eq!(notice[5], "Telemetry reports would otherwise be sent to http://localhost:8080");
 
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let written = reports(host(&transcript).env_vars(variables()), &transcript, 2);
     let line = "Telemetry will not be sent: ACME_TELEMETRY_OPTOUT is neither true nor false. Fix: set it to true or \
                 false";
@@ -59,8 +59,8 @@ fn invalid_opt_out_variable_warns_once_without_logging_its_value() {
 
 #[test]
 fn builder_opt_out_overrides_the_environment() {
-    let host_says = |host: Builder| host.env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).opt_out();
-    check(host_says, OPTED_OUT, "in this program's configuration");
+    let opt_out_in_builder = |host: Builder| host.env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).opt_out();
+    check(opt_out_in_builder, OPTED_OUT, "in this program's configuration");
 }
 
 #[test]
@@ -83,11 +83,11 @@ fn strictest_consent_source_wins() {
 /// Both sources grant consent at startup. On the next check, one stays pending and the other blocks its thread.
 #[test]
 fn consent_is_unknown_if_a_source_times_out() {
-    let waiting = AtomicUsize::new(0);
-    let blocking = AtomicUsize::new(0);
+    let waiting_calls = AtomicUsize::new(0);
+    let blocking_calls = AtomicUsize::new(0);
     let is_first = |asked: &AtomicUsize| asked.fetch_add(1, Ordering::SeqCst) == 0;
-    let waits = async move |_: &Context| if is_first(&waiting) { Consent::Granted } else { pending().await };
-    let blocks = move |_: &Context| if is_first(&blocking) { ready(Consent::Granted) } else { faulty::block() };
+    let waits = async move |_: &Context| if is_first(&waiting_calls) { Consent::Granted } else { pending().await };
+    let blocks = move |_: &Context| if is_first(&blocking_calls) { ready(Consent::Granted) } else { faulty::block() };
     let notice = check(|host| host.consent(waits).consent(blocks), UNKNOWN, UNANSWERED);
 
     assert!(!notice.iter().any(|line| line.contains(UNANSWERED)), "{notice:#?}");
@@ -96,7 +96,7 @@ fn consent_is_unknown_if_a_source_times_out() {
 #[test]
 fn unknown_consent_warns_once() {
     let warned = |change: fn(Builder) -> Builder| {
-        let telemetry = start(change(host(&Transcript::to(nearby()))));
+        let telemetry = start(change(host(&Transcript::to(loopback()))));
         [telemetry.report(), telemetry.report()].map(|outcome| outcome.is_worth_a_warning())
     };
     assert_eq!(warned(|host| host.consent(async |_| Consent::unknown("since it is silent"))), [true, false]);
@@ -110,7 +110,7 @@ fn unknown_consent_warns_once() {
 
 #[test]
 fn consent_is_rechecked_before_each_attempt() {
-    let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
+    let transcript = Transcript::to(loopback()).answering([Err(busy(0))]);
     let asked = AtomicUsize::new(0);
 
     // Calls 0 and 1 are the consent checks for the notice and the report.
@@ -127,7 +127,7 @@ fn consent_is_rechecked_before_each_attempt() {
 
 #[test]
 fn consent_is_rechecked_before_each_sink() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let asked = AtomicUsize::new(0);
 
     // Calls 0 and 1 are the consent checks for the notice and the report.
@@ -135,7 +135,7 @@ fn consent_is_rechecked_before_each_sink() {
         0 | 1 => Consent::Granted,
         _ => Consent::unknown_for_now("since the server restarts"),
     };
-    let host = host(&transcript).setting(Fault::new(Act::Refuse, &[])).sink::<Faulty<Remote>>().consent(consent);
+    let host = host(&transcript).setting(Fault::new(FaultKind::Refuse, &[])).sink::<Faulty<Remote>>().consent(consent);
     let outcome = start(host).report();
     let sent = "Telemetry report sent to http://127.0.0.9:80: taken";
     let not_sent = "Telemetry report not delivered to http://localhost:8080: not attempted";
@@ -162,7 +162,7 @@ fn missing_endpoint_takes_precedence_over_consent_in_the_outcome() {
 #[test]
 fn set_consent_is_reversible_but_opt_out_is_permanent() {
     const OFF: Consent = Consent::opted_out("on the settings page");
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let telemetry = start(host(&transcript).initial_consent(OFF));
 
     for consent in [OFF, Consent::Granted, OFF] {
@@ -183,10 +183,10 @@ fn set_consent_is_reversible_but_opt_out_is_permanent() {
 #[test]
 fn consent_withdrawal_is_logged_immediately_or_with_the_interrupted_report() {
     const OFF: Consent = Consent::opted_out("on the settings page");
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let telemetry = start(host(&transcript));
 
-    telemetry.previewed();
+    telemetry.wait_for_preview();
     telemetry.set_consent(OFF);
     let written = transcript.when(TIMEOUT, |written| written.len() == 2);
     let line = "Telemetry consent has changed: opted out on the settings page";
@@ -194,7 +194,7 @@ fn consent_withdrawal_is_logged_immediately_or_with_the_interrupted_report() {
 
     drop(telemetry);
 
-    let (telemetry, transcript) = waiting_after(busy(200), |host| host);
+    let (telemetry, transcript) = start_until_retry(busy(200), |host| host);
     telemetry.set_consent(OFF);
     let written = transcript.after_outcomes(1, TIMEOUT);
     assert!(outcomes(&written)[0].ends_with("; opted out on the settings page"), "{written:#?}");
@@ -206,7 +206,7 @@ fn consent_withdrawal_is_logged_immediately_or_with_the_interrupted_report() {
 
 #[test]
 fn redundant_consent_change_is_not_logged() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let telemetry = start(host(&transcript).opt_out());
     telemetry.set_consent(Consent::opted_out("on the settings page"));
     telemetry.report();
@@ -216,8 +216,8 @@ fn redundant_consent_change_is_not_logged() {
 
 #[test]
 fn opting_out_during_collection_prevents_sending() {
-    let transcript = Transcript::to(nearby());
-    let (slow, started, release) = blocking();
+    let transcript = Transcript::to(loopback());
+    let (slow, started, release) = blocking_provider();
     let telemetry = start(with_sinks(&transcript).provider(slow));
 
     let report = telemetry.report_now();

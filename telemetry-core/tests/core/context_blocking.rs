@@ -9,7 +9,7 @@ use crate::common::gate::Gate;
 use crate::common::*;
 
 const SHORT: Duration = Duration::from_millis(50);
-const LATE: CollectError = CollectError::Unavailable("it does not answer");
+const TIMED_OUT: CollectError = CollectError::Unavailable("it does not answer");
 
 #[test]
 fn blocking_call_can_run_again_after_a_panic() {
@@ -18,12 +18,12 @@ fn blocking_call_can_run_again_after_a_panic() {
             static CALLS: AtomicU64 = AtomicU64::new(0);
             assert!(CALLS.fetch_add(1, Ordering::SeqCst) > 0, "words");
         };
-        for expected in [Err(LATE), Ok(())] {
-            assert_eq!(cx.blocking(TIMEOUT, panics_once, LATE).await, expected);
+        for expected in [Err(TIMED_OUT), Ok(())] {
+            assert_eq!(cx.blocking(TIMEOUT, panics_once, TIMED_OUT).await, expected);
         }
         Ok(Alpha { count: 7 })
     };
-    assert!(collect(&by(calls)).is_ok());
+    assert!(collect(&provider_fn(calls)).is_ok());
 }
 
 #[test]
@@ -36,14 +36,14 @@ fn concurrent_blocking_calls_each_get_their_own_result() {
                 released.wait();
                 number
             };
-            cx.blocking(TIMEOUT, call, LATE)
+            cx.blocking(TIMEOUT, call, TIMED_OUT)
         };
         let (first, second, ()) = tokio::join!(call(1), call(2), async { gate.open() });
         assert_eq!(first, Ok(1));
         assert_eq!(second, Ok(2));
         Ok(Alpha { count: 7 })
     };
-    assert!(collect(&by(calls)).is_ok());
+    assert!(collect(&provider_fn(calls)).is_ok());
 }
 
 #[test]
@@ -51,25 +51,25 @@ fn stuck_blocking_call_omits_only_its_field_until_it_returns() {
     let started = Gate::default();
     let release = Gate::default();
     let calls = Arc::new(AtomicU64::new(0));
-    let at_work = started.clone();
+    let entered = started.clone();
     let released = release.clone();
-    let made = Arc::clone(&calls);
-    let beta = by(async move |cx| {
-        let at_work = at_work.clone();
+    let call_count = Arc::clone(&calls);
+    let beta = provider_fn(async move |cx| {
+        let entered = entered.clone();
         let released = released.clone();
-        let made = Arc::clone(&made);
+        let call_count = Arc::clone(&call_count);
         let call = move || {
-            made.fetch_add(1, Ordering::SeqCst);
-            at_work.open();
+            call_count.fetch_add(1, Ordering::SeqCst);
+            entered.open();
             released.wait();
             7
         };
-        Ok(Beta { count: cx.blocking(SHORT, call, LATE).await.into(), flag: true.into() })
+        Ok(Beta { count: cx.blocking(SHORT, call, TIMED_OUT).await.into(), flag: true.into() })
     });
     let telemetry = start(bare().provider(beta));
 
     for _ in 0..2 {
-        let report = telemetry.previewed().into_report();
+        let report = telemetry.wait_for_preview().into_report();
         assert_eq!(report.absences().to_string(), "beta.count (it does not answer)");
     }
 
@@ -77,5 +77,5 @@ fn stuck_blocking_call_omits_only_its_field_until_it_returns() {
     assert_eq!(calls.load(Ordering::SeqCst), 1);
 
     release.open();
-    wait_until(|| telemetry.previewed().report().text().contains("count"));
+    wait_until(|| telemetry.wait_for_preview().report().text().contains("count"));
 }

@@ -1,6 +1,6 @@
 //! A report goes to all local sinks first, and then unchanged to remote ones.
 
-use crate::common::faulty::{Act, Call, DELIVERIES, Fault, Faulty};
+use crate::common::faulty::{Call, DELIVERIES, Fault, FaultKind, Faulty};
 use crate::common::*;
 
 const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
@@ -9,7 +9,7 @@ const NO_LOG: &str =
 
 #[test]
 fn report_is_logged_and_then_sent_unchanged() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     assert_eq!(host(&transcript).preview().unwrap().report().text(), ALPHA);
     assert_eq!(transcript.written(), [], "a preview writes and opens nothing");
 
@@ -24,8 +24,8 @@ fn report_is_logged_and_then_sent_unchanged() {
 
 #[test]
 fn empty_report_is_neither_logged_nor_sent() {
-    let transcript = Transcript::to(nearby());
-    let fails = by::<Alpha, _>(async |_| Err(CollectError::Unavailable("it is broken")));
+    let transcript = Transcript::to(loopback());
+    let fails = provider_fn::<Alpha, _>(async |_| Err(CollectError::Unavailable("it is broken")));
     let written = one_report(with_sinks(&transcript).provider(fails), &transcript);
 
     let line = "Telemetry report not sent: no section could be collected; omitted: alpha (it is broken)";
@@ -35,7 +35,7 @@ fn empty_report_is_neither_logged_nor_sent() {
 
 #[test]
 fn remote_sinks_are_not_opened_without_a_local_sink() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let telemetry = start(bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>());
     let outcomes = [telemetry.report(), telemetry.report()];
 
@@ -48,19 +48,19 @@ fn remote_sinks_are_not_opened_without_a_local_sink() {
 /// Asserts that nothing is sent when the faulty sink is the only local sink. Then adds a working local sink, runs two
 /// reports, and asserts that the transcript matches `expected_steps`.
 #[track_caller]
-fn check_local(act: Act, at: &'static [Call], why: &str, expected_steps: &[Step]) {
-    let transcript = Transcript::to(nearby());
-    let faulty = |host: Builder| host.setting(Fault::new(act, at)).sink::<Faulty<Local>>();
+fn check_local(kind: FaultKind, at: &'static [Call], why: &str, expected_steps: &[Step]) {
+    let transcript = Transcript::to(loopback());
+    let faulty = |host: Builder| host.setting(Fault::new(kind, at)).sink::<Faulty<Local>>();
     let alone = faulty(bare().provider(alpha()).setting(transcript.clone()).sink::<RemoteTranscript>());
-    let answer = if why.is_empty() { String::new() } else { format!("; Faulty (core): {why}") };
+    let detail = if why.is_empty() { String::new() } else { format!("; Faulty (core): {why}") };
 
-    assert_eq!(start(alone).report().to_string(), format!("{NO_LOG}{answer}"));
+    assert_eq!(start(alone).report().to_string(), format!("{NO_LOG}{detail}"));
     assert_eq!(transcript.written(), [], "the remote sink was not opened");
 
     let written = reports(faulty(host(&transcript)), &transcript, 2);
     assert_eq!(steps(&written), expected_steps);
 
-    let unsent = format!("Telemetry report not sent: the report must be logged first, but logging failed{answer}");
+    let unsent = format!("Telemetry report not sent: the report must be logged first, but logging failed{detail}");
     assert_eq!(outcomes(&written), [if expected_steps.contains(&Posted) { SENT } else { &unsent }; 2]);
 
     let warning = format!("Telemetry reports can't be sent while the sink Faulty (core) is failing: {why}");
@@ -71,10 +71,10 @@ fn check_local(act: Act, at: &'static [Call], why: &str, expected_steps: &[Step]
 fn reports_are_sent_if_a_local_sink_skips_an_event() {
     let both_sent = [Notice, Report, Opened, Posted, Outcome, Report, Opened, Posted, Outcome];
 
-    check_local(Act::Refuse, DELIVERIES, "refused", &both_sent);
-    check_local(Act::Refuse, &[Call::Notice], "refused", &both_sent);
-    check_local(Act::Refuse, &[Call::Report], "refused", &both_sent);
-    check_local(Act::Refuse, &[Call::Open], "", &both_sent);
+    check_local(FaultKind::Refuse, DELIVERIES, "refused", &both_sent);
+    check_local(FaultKind::Refuse, &[Call::Notice], "refused", &both_sent);
+    check_local(FaultKind::Refuse, &[Call::Report], "refused", &both_sent);
+    check_local(FaultKind::Refuse, &[Call::Open], "", &both_sent);
 }
 
 #[test]
@@ -82,32 +82,32 @@ fn failing_local_sink_prevents_sending() {
     let warned_after_notice = [Notice, Warning, Report, Outcome, Report, Outcome];
     let warned_after_report = [Notice, Report, Warning, Outcome, Report, Outcome];
 
-    check_local(Act::Fail, &[Call::Open], "no certificates", &warned_after_notice);
-    check_local(Act::Fail, &[Call::Report], "no space left", &warned_after_report);
-    check_local(Act::Panic, &[Call::Open], "it panicked", &warned_after_notice);
-    check_local(Act::Panic, DELIVERIES, "it panicked", &warned_after_notice);
-    check_local(Act::PanicTwice, DELIVERIES, "it panicked", &warned_after_notice);
+    check_local(FaultKind::Fail, &[Call::Open], "no certificates", &warned_after_notice);
+    check_local(FaultKind::Fail, &[Call::Report], "no space left", &warned_after_report);
+    check_local(FaultKind::Panic, &[Call::Open], "it panicked", &warned_after_notice);
+    check_local(FaultKind::Panic, DELIVERIES, "it panicked", &warned_after_notice);
+    check_local(FaultKind::PanicTwice, DELIVERIES, "it panicked", &warned_after_notice);
 }
 
 #[test]
 fn local_sink_failure_after_sending_warns_at_most_once() {
     let sent = [Report, Opened, Posted, Outcome];
-    for (act, at, expected_steps) in [
-        (Act::Fail, &[Call::Outcome], [&[Notice][..], &sent, &[Warning], &sent, &sent].concat()),
+    for (kind, at, expected_steps) in [
+        (FaultKind::Fail, &[Call::Outcome], [&[Notice][..], &sent, &[Warning], &sent, &sent].concat()),
         // A panic in a sink's destructor is swallowed without a warning.
-        (Act::Panic, &[Call::Drop], [&[Notice][..], &sent, &sent, &sent].concat()),
+        (FaultKind::Panic, &[Call::Drop], [&[Notice][..], &sent, &sent, &sent].concat()),
     ] {
-        let transcript = Transcript::to(nearby());
-        let host = host(&transcript).setting(Fault::new(act, at)).sink::<Faulty<Local>>();
+        let transcript = Transcript::to(loopback());
+        let host = host(&transcript).setting(Fault::new(kind, at)).sink::<Faulty<Local>>();
         assert_eq!(steps(&reports(host, &transcript, 3)), expected_steps);
     }
 }
 
 /// Runs two reports with a faulty and a working remote sink, and asserts that the working one is unaffected.
 #[track_caller]
-fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
-    let transcript = Transcript::to(nearby());
-    let host = host(&transcript).setting(Fault::new(act, at)).sink::<Faulty<Remote>>();
+fn check_remote(kind: FaultKind, at: &'static [Call], faulty: &str) {
+    let transcript = Transcript::to(loopback());
+    let host = host(&transcript).setting(Fault::new(kind, at)).sink::<Faulty<Remote>>();
     let written = reports(host, &transcript, 2);
 
     let outcome = format!("{faulty}{SENT}");
@@ -118,18 +118,18 @@ fn check_remote(act: Act, at: &'static [Call], faulty: &str) {
 #[test]
 fn faulty_remote_sink_does_not_affect_other_sinks() {
     let not_delivered = |why| format!("Telemetry report not delivered to http://127.0.0.9:80: {why}; ");
-    check_remote(Act::Refuse, DELIVERIES, &not_delivered("refused"));
+    check_remote(FaultKind::Refuse, DELIVERIES, &not_delivered("refused"));
     check_remote(
-        Act::Refuse,
+        FaultKind::Refuse,
         &[Call::Open],
         &not_delivered("the sink declared this destination but couldn't be opened"),
     );
-    check_remote(Act::Fail, &[Call::Open], &not_delivered("no certificates"));
-    check_remote(Act::Panic, &[Call::Open], &not_delivered("it panicked"));
-    check_remote(Act::Panic, DELIVERIES, &not_delivered("it panicked"));
-    check_remote(Act::PanicTwice, DELIVERIES, &not_delivered("it panicked"));
-    check_remote(Act::Panic, &[Call::Drop], "Telemetry report sent to http://127.0.0.9:80: taken; ");
-    check_remote(Act::Panic, &[Call::Destination], "");
+    check_remote(FaultKind::Fail, &[Call::Open], &not_delivered("no certificates"));
+    check_remote(FaultKind::Panic, &[Call::Open], &not_delivered("it panicked"));
+    check_remote(FaultKind::Panic, DELIVERIES, &not_delivered("it panicked"));
+    check_remote(FaultKind::PanicTwice, DELIVERIES, &not_delivered("it panicked"));
+    check_remote(FaultKind::Panic, &[Call::Drop], "Telemetry report sent to http://127.0.0.9:80: taken; ");
+    check_remote(FaultKind::Panic, &[Call::Destination], "");
 }
 
 // The tests below interrupt a delivery by stopping or opting out. The outcome shows how far each sink got.
@@ -140,8 +140,8 @@ const OPTED_OUT: &str = "opted out at run time";
 
 /// Calls `end` while the engine is waiting to retry, and asserts the outcome.
 #[track_caller]
-fn check_cut_off(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &str) {
-    let (telemetry, transcript) = waiting_after(busy(200), change);
+fn check_interrupted(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &str) {
+    let (telemetry, transcript) = start_until_retry(busy(200), change);
     end(&telemetry);
     let written = transcript.after_outcomes(1, TIMEOUT);
 
@@ -155,25 +155,25 @@ fn check_cut_off(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcome: &
 #[test]
 fn interrupted_retry_wait_reports_the_last_error() {
     let stop = |telemetry: &Telemetry| drop(telemetry.stop_async(TIMEOUT));
-    let refuses = |host: Builder| host.setting(Fault::new(Act::Refuse, DELIVERIES)).sink::<Faulty<Remote>>();
+    let refuses = |host: Builder| host.setting(Fault::new(FaultKind::Refuse, DELIVERIES)).sink::<Faulty<Remote>>();
 
-    check_cut_off(|host| host, stop, &format!("{NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
-    check_cut_off(refuses, stop, &format!("{FAULTY}: refused; {NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
-    check_cut_off(|host| host, Telemetry::opt_out, &format!("{NOT_DELIVERED}: HTTP 503; {OPTED_OUT}"));
+    check_interrupted(|host| host, stop, &format!("{NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
+    check_interrupted(refuses, stop, &format!("{FAULTY}: refused; {NOT_DELIVERED}: HTTP 503; telemetry was stopped"));
+    check_interrupted(|host| host, Telemetry::opt_out, &format!("{NOT_DELIVERED}: HTTP 503; {OPTED_OUT}"));
 
     let changes_its_mind = |telemetry: &Telemetry| {
         telemetry.set_consent(Consent::opted_out("for now"));
         telemetry.set_consent(Consent::Granted);
     };
-    check_cut_off(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out for now"));
+    check_interrupted(|host| host, changes_its_mind, &format!("{NOT_DELIVERED}: HTTP 503; opted out for now"));
 }
 
 /// Opts out while a remote sink hangs mid-delivery, and returns the outcome.
-fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, event::Outcome) {
-    let fault = Fault::new(act, DELIVERIES);
+fn opted_out_during(kind: FaultKind, transcript: &Transcript) -> (Running, event::Outcome) {
+    let fault = Fault::new(kind, DELIVERIES);
     let telemetry = start(host(transcript).setting(fault.clone()).sink::<Faulty<Remote>>());
     let report = telemetry.report_now();
-    fault.at_work.wait();
+    fault.entered.wait();
     telemetry.opt_out();
     let outcome = report.wait(TIMEOUT).unwrap();
     (telemetry, outcome)
@@ -181,7 +181,7 @@ fn opted_out_during(act: Act, transcript: &Transcript) -> (Running, event::Outco
 
 #[test]
 fn outcome_of_a_cancelled_attempt_says_the_report_may_have_arrived() {
-    let (_telemetry, outcome) = opted_out_during(Act::Wait, &Transcript::to(nearby()));
+    let (_telemetry, outcome) = opted_out_during(FaultKind::Wait, &Transcript::to(loopback()));
     let cut_off = format!(
         "{FAULTY}: interrupted while sending; the report may have arrived; {NOT_DELIVERED}: not attempted; {OPTED_OUT}"
     );
@@ -195,7 +195,7 @@ fn outcome_of_a_cancelled_attempt_says_the_report_may_have_arrived() {
 #[test]
 fn panic_while_cancelling_is_harmless() {
     let transcript = Transcript::new();
-    let (telemetry, _) = opted_out_during(Act::WaitAndPanic, &transcript);
+    let (telemetry, _) = opted_out_during(FaultKind::WaitAndPanic, &transcript);
     telemetry.report();
 
     assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome, Report, Outcome]);

@@ -45,7 +45,7 @@ fn fields_stay_held_back_until_the_notice_is_logged() {
     let telemetry = start(host(&transcript).provider(beta()).hold_back("beta", until));
 
     thread::sleep(Duration::from_secs(2));
-    assert_eq!(telemetry.previewed().report().text(), ALPHA);
+    assert_eq!(telemetry.wait_for_preview().report().text(), ALPHA);
 }
 
 /// Asserts what a preview omits. Paths with a time are held back until then; paths with `None` are excluded.
@@ -94,19 +94,19 @@ fn section_is_held_back_until_its_required_fields_can_be_sent() {
 
 #[test]
 fn excluded_and_held_back_sections_are_not_collected() {
-    let host = || bare().provider(alpha()).provider(by::<Beta, _>(async |_| panic!("it is collected")));
+    let host = || bare().provider(alpha()).provider(provider_fn::<Beta, _>(async |_| panic!("it is collected")));
     check_report(host().without("beta"), ALPHA, "beta (excluded by the operator)");
     check_report(host().hold_back("beta", later()), ALPHA, &format!("beta ({HELD_BACK})"));
 
     // A field that is both excluded and not applicable is listed as excluded.
-    let half = by(async |_| Ok(Beta { count: 1.into(), flag: Reading::NotApplicable }));
+    let half = provider_fn(async |_| Ok(Beta { count: 1.into(), flag: Reading::NotApplicable }));
     let report = bare().provider(half).without("beta.flag").preview().unwrap().into_report();
     assert_eq!(report.absences().to_string(), "beta.flag (excluded by the operator)");
 }
 
 #[test]
 fn notice_describes_held_back_fields() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let until = later();
     let host = all_sections(with_sinks(&transcript)).hold_back("gamma", until).hold_back("members.*", until);
     let host = host.hold_back("beta.count", SystemTime::now()).hold_back("beta.flag", until).without("beta.flag");
@@ -137,7 +137,7 @@ fn unknown_excluded_path_prevents_sending() {
 
     for (path, fix) in unknown.into_iter().chain(mistyped) {
         let error = format!("can't exclude `{path}`: no such section or field, so no reports will be sent. {fix}");
-        let transcript = Transcript::to(nearby());
+        let transcript = Transcript::to(loopback());
         let host = || host(&transcript).without(path);
 
         assert_eq!(config_errors(&host()), [error.as_str()]);

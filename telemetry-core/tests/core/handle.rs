@@ -5,14 +5,14 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context as Task, Poll, Wake, Waker};
 use std::thread;
 
-use crate::common::faulty::{Act, DELIVERIES, Fault, Faulty};
-use crate::common::gate::{Gate, blocking, hold_end};
+use crate::common::faulty::{DELIVERIES, Fault, FaultKind, Faulty};
+use crate::common::gate::{Gate, blocking_provider, stall_shutdown};
 use crate::common::*;
 
 #[test]
 fn status_includes_the_last_outcome_and_next_due_time() {
     let begin = Instant::now();
-    let telemetry = start(host(&Transcript::to(nearby())));
+    let telemetry = start(host(&Transcript::to(loopback())));
 
     let status = telemetry.status();
     assert!(status.is_running(), "{status:?}");
@@ -21,7 +21,7 @@ fn status_includes_the_last_outcome_and_next_due_time() {
 
     let outcome = telemetry.report();
     let DeliveryStatus::Sent(results) = outcome.status() else { panic!("{outcome}") };
-    assert_eq!(results[0].destination(), &nearby());
+    assert_eq!(results[0].destination(), &loopback());
     assert_eq!(results[0].attempts(), 1);
     assert!(results[0].result().is_ok());
     assert!(outcome.is_delivered());
@@ -37,9 +37,10 @@ fn status_includes_the_last_outcome_and_next_due_time() {
 
 #[test]
 fn remote_receivers_get_at_most_one_report_an_hour() {
-    let transcript = Transcript::to(elsewhere());
+    let transcript = Transcript::to(non_loopback());
     let begin = Instant::now();
-    let telemetry = start(with_sinks(&transcript).provider(by::<Alpha, _>(async |_| panic!("it is collected"))));
+    let telemetry =
+        start(with_sinks(&transcript).provider(provider_fn::<Alpha, _>(async |_| panic!("it is collected"))));
 
     for _ in 0..3 {
         let outcome = telemetry.report();
@@ -59,17 +60,17 @@ fn remote_receivers_get_at_most_one_report_an_hour() {
 
 #[test]
 fn report_now_does_not_change_the_schedule() {
-    let telemetry = start(host(&Transcript::to(nearby())));
-    let due = telemetry.previewed().next_due();
+    let telemetry = start(host(&Transcript::to(loopback())));
+    let due = telemetry.wait_for_preview().next_due();
     telemetry.report();
 
-    assert_eq!(telemetry.previewed().next_due(), due);
+    assert_eq!(telemetry.wait_for_preview().next_due(), due);
 }
 
 #[test]
 fn pending_and_new_requests_resolve_as_stopped_after_shutdown() {
-    let (stuck, started, release) = blocking();
-    let telemetry = start(with_sinks(&Transcript::to(nearby())).provider(stuck));
+    let (stuck, started, release) = blocking_provider();
+    let telemetry = start(with_sinks(&Transcript::to(loopback())).provider(stuck));
     let mut requests = vec![(telemetry.report_now(), telemetry.preview())];
     started.wait();
 
@@ -87,7 +88,7 @@ fn pending_and_new_requests_resolve_as_stopped_after_shutdown() {
 
 #[test]
 fn telemetry_stops_when_the_last_handle_is_dropped() {
-    let telemetry = host(&Transcript::to(nearby())).start();
+    let telemetry = host(&Transcript::to(loopback())).start();
     let clone = telemetry.clone();
     let stopped = telemetry.stopped();
     drop(telemetry);
@@ -101,7 +102,7 @@ fn telemetry_stops_when_the_last_handle_is_dropped() {
 
 #[test]
 fn two_instances_are_independent() {
-    let transcripts = [Transcript::to(nearby()), Transcript::to(nearby())];
+    let transcripts = [Transcript::to(loopback()), Transcript::to(loopback())];
     let [sending, opted_out] = transcripts.each_ref().map(|transcript| start(host(transcript)));
     opted_out.opt_out();
     let reports = [sending.report_now(), opted_out.report_now()];
@@ -119,7 +120,7 @@ fn two_instances_are_independent() {
 
 #[test]
 fn panic_in_the_host_leaves_its_telemetry_running() {
-    let telemetry = start(host(&Transcript::to(nearby())));
+    let telemetry = start(host(&Transcript::to(loopback())));
     let held = telemetry.clone();
     let host = thread::Builder::new().spawn(move || {
         let _held = held;
@@ -133,17 +134,17 @@ fn panic_in_the_host_leaves_its_telemetry_running() {
 /// Starts telemetry that can't shut down. The returned gates unblock the engine's thread and a local sink.
 fn blocked() -> (Telemetry, [Gate; 2]) {
     let release = Gate::default();
-    let fault = Fault { release: Some(release.clone()), ..Fault::new(Act::Block, DELIVERIES) };
+    let fault = Fault { release: Some(release.clone()), ..Fault::new(FaultKind::Block, DELIVERIES) };
     let telemetry = host(&Transcript::new()).setting(fault.clone()).sink::<Faulty<Local>>().start();
-    fault.at_work.wait();
-    let end = hold_end(&telemetry);
+    fault.entered.wait();
+    let end = stall_shutdown(&telemetry);
     (telemetry, [end, release])
 }
 
 #[test]
 fn concurrent_stop_calls_have_independent_timeouts() {
     let (telemetry, gates) = blocked();
-    let patient = telemetry.stop_async(TIMEOUT);
+    let long_stop = telemetry.stop_async(TIMEOUT);
 
     assert_eq!(telemetry.stop(Duration::from_millis(20)), Stopped::Abandoned);
 
@@ -151,7 +152,7 @@ fn concurrent_stop_calls_have_independent_timeouts() {
         gate.open();
     }
 
-    assert_eq!(patient.wait(TIMEOUT), Ok(Stopped::InTime));
+    assert_eq!(long_stop.wait(TIMEOUT), Ok(Stopped::InTime));
 }
 
 #[test]
@@ -172,9 +173,9 @@ fn dropping_the_handle_does_not_block() {
 #[test]
 fn stop_from_a_provider_does_not_deadlock() {
     let handle = Arc::new(OnceLock::<Telemetry>::new());
-    let own = Arc::clone(&handle);
-    let stops = by::<Alpha, _>(async move |_| {
-        let _ = own.wait().stop(Duration::from_millis(50));
+    let provider_handle = Arc::clone(&handle);
+    let stops = provider_fn::<Alpha, _>(async move |_| {
+        let _ = provider_handle.wait().stop(Duration::from_millis(50));
         Err(CollectError::NotSupplied)
     });
     let telemetry = start(with_sinks(&Transcript::new()).provider(stops));
@@ -186,16 +187,16 @@ fn stop_from_a_provider_does_not_deadlock() {
 
 #[test]
 fn reply_can_be_awaited_by_any_executor() {
-    let telemetry = host(&Transcript::to(nearby())).start();
-    assert!(awaited(telemetry.report_now()).is_delivered());
+    let telemetry = host(&Transcript::to(loopback())).start();
+    assert!(block_on(telemetry.report_now()).is_delivered());
 
     let stopped = telemetry.stopped();
     drop(telemetry);
-    awaited(stopped);
+    block_on(stopped);
 }
 
 /// A minimal executor that doesn't depend on Tokio.
-fn awaited<T>(future: impl Future<Output = T>) -> T {
+fn block_on<T>(future: impl Future<Output = T>) -> T {
     struct Unpark(thread::Thread);
     impl Wake for Unpark {
         fn wake(self: Arc<Self>) {
@@ -218,13 +219,13 @@ fn awaited<T>(future: impl Future<Output = T>) -> T {
 #[test]
 fn telemetry_works_with_any_runtime_and_a_small_stack() {
     let report = || {
-        let transcript = Transcript::to(nearby());
+        let transcript = Transcript::to(loopback());
         assert_eq!(steps(&one_report(host(&transcript), &transcript)), [Notice, Report, Opened, Posted, Outcome]);
         assert_eq!(host(&transcript).preview().unwrap().report().text(), ALPHA);
     };
     thread::Builder::new().stack_size(64 * 1024).spawn(report).unwrap().join().unwrap();
     let without_drivers = tokio::runtime::Builder::new_current_thread().build().unwrap();
     without_drivers.block_on(async { report() });
-    let many = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    many.block_on(async { tokio::spawn(async move { report() }).await }).unwrap();
+    let multi_threaded = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
+    multi_threaded.block_on(async { tokio::spawn(async move { report() }).await }).unwrap();
 }

@@ -44,7 +44,7 @@ fn last_posted(transcript: &Transcript) -> Value {
 /// Starts telemetry with `directory` as its state directory, and waits for startup to finish.
 fn running_in(directory: &Path, host: Builder) -> Running {
     let telemetry = start(host.state_dir(directory));
-    telemetry.previewed();
+    telemetry.wait_for_preview();
     telemetry
 }
 
@@ -64,15 +64,15 @@ fn replace(old: Running, host: Builder) -> Running {
 
 #[test]
 fn new_process_inherits_counts_in_an_overlapping_restart() {
-    counter!(OF_OLD);
-    counter!(OF_NEW);
+    counter!(OLD_IMPORTS);
+    counter!(NEW_IMPORTS);
     let directory = tempfile::tempdir().unwrap();
-    let transcript = Transcript::to(nearby());
-    let old = running_in(directory.path(), host(&Transcript::new()).counters(&OF_OLD));
-    OF_OLD.files.add(5);
-    OF_NEW.files.add(2);
+    let transcript = Transcript::to(loopback());
+    let old = running_in(directory.path(), host(&Transcript::new()).counters(&OLD_IMPORTS));
+    OLD_IMPORTS.files.add(5);
+    NEW_IMPORTS.files.add(2);
 
-    replace(old, host(&transcript).counters(&OF_NEW).state_dir(directory.path())).report();
+    replace(old, host(&transcript).counters(&NEW_IMPORTS).state_dir(directory.path())).report();
 
     assert_eq!(last_posted(&transcript)["imports"]["files"], 7);
 }
@@ -80,13 +80,13 @@ fn new_process_inherits_counts_in_an_overlapping_restart() {
 #[test]
 fn report_that_was_collected_without_the_lock_is_not_sent() {
     let directory = tempfile::tempdir().unwrap();
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let old = running_in(directory.path(), host(&Transcript::new()));
 
     // Stop the old process mid-collection, right after the new one has failed to get the installation ID.
     let has_collected = Gate::default();
     let collected = has_collected.clone();
-    let installation = by(async move |cx| {
+    let installation = provider_fn(async move |cx| {
         let id = cx.installation_id();
         collected.open();
         Ok(Installation { id: id? })
@@ -105,7 +105,7 @@ fn report_that_was_collected_without_the_lock_is_not_sent() {
 fn counts_are_kept_while_waiting_for_the_lock() {
     counter!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let old = running_in(directory.path(), host(&Transcript::new()));
     let new = start(host(&transcript).counters(&IMPORTS).state_dir(directory.path()));
     IMPORTS.files.add(3);
@@ -120,26 +120,26 @@ fn counts_are_kept_while_waiting_for_the_lock() {
 #[test]
 fn schedule_resumes_from_a_report_sent_during_handover() {
     let directory = tempfile::tempdir().unwrap();
-    let old = running_in(directory.path(), host(&Transcript::to(nearby())));
-    let new = running_in(directory.path(), host(&Transcript::to(nearby())));
+    let old = running_in(directory.path(), host(&Transcript::to(loopback())));
+    let new = running_in(directory.path(), host(&Transcript::to(loopback())));
 
     assert!(old.report().is_delivered());
     drop(old);
 
-    let due_in = new.previewed().next_due().unwrap() - Instant::now();
+    let due_in = new.wait_for_preview().next_due().unwrap() - Instant::now();
     assert!(due_in > 23 * HOUR, "{due_in:?}");
 }
 
 #[test]
 fn new_fields_are_held_back_after_a_report_sent_during_handover() {
     let directory = tempfile::tempdir().unwrap();
-    let old = running_in(directory.path(), host(&Transcript::to(nearby())));
-    let new = running_in(directory.path(), host(&Transcript::to(elsewhere())).provider(beta()));
+    let old = running_in(directory.path(), host(&Transcript::to(loopback())));
+    let new = running_in(directory.path(), host(&Transcript::to(non_loopback())).provider(beta()));
 
     assert!(old.report().is_delivered());
     drop(old);
 
-    assert_eq!(new.previewed().report().text(), ALPHA);
+    assert_eq!(new.wait_for_preview().report().text(), ALPHA);
     assert!(state(directory.path())["fields"]["beta.count"].is_u64(), "a restart must not extend the wait");
 }
 
@@ -151,7 +151,7 @@ fn stopping_right_after_startup_preserves_counts_and_last_report_time() {
     fs::write(directory.path().join("telemetry.json"), json!({ "lastReport": last_report }).to_string()).unwrap();
 
     for _ in 0..20 {
-        let telemetry = start(host(&Transcript::to(nearby())).counters(&IMPORTS).state_dir(directory.path()));
+        let telemetry = start(host(&Transcript::to(loopback())).counters(&IMPORTS).state_dir(directory.path()));
         IMPORTS.files.add(1);
         drop(telemetry);
     }
@@ -164,7 +164,7 @@ fn stopping_right_after_startup_preserves_counts_and_last_report_time() {
 fn stopping_before_consent_is_known_discards_counts() {
     counter!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let host = || host(&transcript).counters(&IMPORTS).state_dir(directory.path());
 
     let undecided = start(host().consent(async |_| pending().await));
@@ -178,7 +178,7 @@ fn stopping_before_consent_is_known_discards_counts() {
 #[test]
 fn counts_recorded_while_disabled_are_never_reported() {
     counter!(IMPORTS);
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let host = || host(&transcript).counters(&IMPORTS);
 
     let disabled = host().disable().start();
@@ -195,7 +195,7 @@ fn counts_recorded_while_disabled_are_never_reported() {
 #[test]
 fn report_once_discards_counts_recorded_while_disabled() {
     counter!(IMPORTS);
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let host = || host(&transcript).counters(&IMPORTS);
 
     assert!(!host().disable().report_once(pending()).is_delivered());
@@ -218,7 +218,7 @@ fn disabled_instance_does_not_clear_counts_for_previews() {
 #[test]
 fn disabled_instance_does_not_clear_counts_of_a_running_instance() {
     counter!(IMPORTS);
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let running = start(host(&transcript).counters(&IMPORTS));
     IMPORTS.files.add(3);
 
@@ -234,7 +234,7 @@ fn disabled_instance_does_not_clear_counts_of_a_running_instance() {
 fn reload_that_disables_telemetry_keeps_the_saved_counts() {
     counter!(IMPORTS);
     let directory = tempfile::tempdir().unwrap();
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let host = || host(&transcript).counters(&IMPORTS);
     let old = running_in(directory.path(), host());
     IMPORTS.files.add(3);
@@ -251,7 +251,7 @@ fn reload_that_disables_telemetry_keeps_the_saved_counts() {
 #[test]
 fn sending_pauses_while_the_lock_file_cannot_be_opened() {
     let directory = tempfile::tempdir().unwrap();
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     // Use a directory to make the open fail, because file permissions wouldn't stop root.
     let lock = directory.path().join("telemetry.lock");
     fs::create_dir(&lock).unwrap();
@@ -286,7 +286,7 @@ fn state_directory_creation_is_retried() {
     let obstacle = parent.path().join("volume");
     fs::write(&obstacle, "").unwrap();
     let directory = obstacle.join("data");
-    let telemetry = running_in(&directory, host(&Transcript::to(nearby())));
+    let telemetry = running_in(&directory, host(&Transcript::to(loopback())));
 
     fs::remove_file(obstacle).unwrap();
     telemetry.report();
@@ -310,7 +310,7 @@ mod directory_lock {
     }
 
     /// Creates a state directory like that of an earlier release, with a state file but no lock file.
-    fn of_an_earlier_release() -> tempfile::TempDir {
+    fn legacy_state_dir() -> tempfile::TempDir {
         let directory = tempfile::tempdir().unwrap();
         fs::write(directory.path().join("telemetry.json"), "{}").unwrap();
         directory
@@ -330,15 +330,15 @@ mod directory_lock {
         let _lock = lock(directory.path());
 
         for _ in 0..2 {
-            assert!(start(host(&Transcript::to(nearby())).state_dir(directory.path())).report().is_delivered());
+            assert!(start(host(&Transcript::to(loopback())).state_dir(directory.path())).report().is_delivered());
         }
     }
 
     #[test]
     fn sending_pauses_while_an_earlier_release_holds_the_directory_lock() {
-        let directory = of_an_earlier_release();
+        let directory = legacy_state_dir();
         let earlier_release = lock(directory.path());
-        let telemetry = start(host(&Transcript::to(nearby())).state_dir(directory.path()));
+        let telemetry = start(host(&Transcript::to(loopback())).state_dir(directory.path()));
 
         assert!(!telemetry.report().is_delivered());
         assert_eq!(state(directory.path()), json!({}));
@@ -350,9 +350,9 @@ mod directory_lock {
 
     #[test]
     fn directory_lock_is_ignored_once_the_first_report_is_due() {
-        let directory = of_an_earlier_release();
+        let directory = legacy_state_dir();
         let _held_by_host = lock(directory.path());
-        let transcript = Transcript::to(nearby());
+        let transcript = Transcript::to(loopback());
         let schedule = Schedule::new(Duration::from_millis(1500), 24 * HOUR).unwrap();
 
         let _telemetry = start(host(&transcript).schedule(schedule).state_dir(directory.path()));

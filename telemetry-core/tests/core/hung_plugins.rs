@@ -4,8 +4,8 @@ use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
-use crate::common::faulty::{Act, Call, DELIVERIES, Fault, Faulty, block};
-use crate::common::gate::{Gate, blocking};
+use crate::common::faulty::{Call, DELIVERIES, Fault, FaultKind, Faulty, block};
+use crate::common::gate::{Gate, blocking_provider};
 use crate::common::*;
 
 const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
@@ -14,35 +14,37 @@ const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 fn remote_sink_that_blocks_is_abandoned_after_10_s() {
     let late = "no response within 10 s; the report may have arrived";
     let stuck = "still blocked in an earlier call";
-    let rows =
-        [(Act::Block, DELIVERIES, &[late, stuck]), (Act::Block, &[Call::Open], &["no response within 10 s", stuck])];
-    let begun = rows.map(|(act, at, results)| {
-        let host = host(&Transcript::to(nearby())).setting(Fault::new(act, at)).sink::<Faulty<Remote>>();
+    let rows = [
+        (FaultKind::Block, DELIVERIES, &[late, stuck]),
+        (FaultKind::Block, &[Call::Open], &["no response within 10 s", stuck]),
+    ];
+    let running = rows.map(|(kind, at, results)| {
+        let host = host(&Transcript::to(loopback())).setting(Fault::new(kind, at)).sink::<Faulty<Remote>>();
         let telemetry = start(host);
         (telemetry.report_now(), telemetry, results)
     });
 
-    for (mut report, telemetry, results) in begun {
+    for (mut report, telemetry, results) in running {
         for why in results {
             let outcome = format!("Telemetry report not delivered to http://127.0.0.9:80: {why}; {SENT}");
             assert_eq!(report.wait(TIMEOUT).unwrap().to_string(), outcome);
             report = telemetry.report_now();
         }
-        assert_eq!(telemetry.previewed().report().text(), ALPHA);
+        assert_eq!(telemetry.wait_for_preview().report().text(), ALPHA);
     }
 }
 
 #[test]
 fn receiver_that_stalls_once_gets_another_attempt() {
-    let stalls = Fault::new(Act::WaitOnce, DELIVERIES);
+    let stalls = Fault::new(FaultKind::WaitOnce, DELIVERIES);
     let outcome = start(without_waits(host(&Transcript::new())).setting(stalls).sink::<Faulty<Remote>>()).report();
     assert_eq!(outcome.to_string(), "Telemetry report sent to http://127.0.0.9:80: taken (2 attempts)");
 }
 
 #[test]
 fn remote_sink_is_skipped_if_its_startup_check_times_out() {
-    let transcript = Transcript::to(nearby());
-    let blocks = Fault::new(Act::Block, &[Call::Destination]);
+    let transcript = Transcript::to(loopback());
+    let blocks = Fault::new(FaultKind::Block, &[Call::Destination]);
     let written = reports(host(&transcript).setting(blocks).sink::<Faulty<Remote>>(), &transcript, 2);
 
     let line = "Telemetry sink Faulty (core) can't be used: its startup check failed (timed out after 10 s)";
@@ -52,8 +54,8 @@ fn remote_sink_is_skipped_if_its_startup_check_times_out() {
 
 #[test]
 fn blocked_local_sink_prevents_sending_but_a_notice_timeout_only_warns() {
-    let transcripts = [Transcript::to(nearby()), Transcript::to(nearby())];
-    let faults = [Fault::new(Act::Block, DELIVERIES), Fault::new(Act::Wait, &[Call::Notice])];
+    let transcripts = [Transcript::to(loopback()), Transcript::to(loopback())];
+    let faults = [Fault::new(FaultKind::Block, DELIVERIES), Fault::new(FaultKind::Wait, &[Call::Notice])];
     let faulty = |(transcript, fault)| start(host(transcript).setting(fault).sink::<Faulty<Local>>());
     let running: Vec<_> = transcripts.iter().zip(faults).map(faulty).collect();
 
@@ -69,17 +71,17 @@ fn blocked_local_sink_prevents_sending_but_a_notice_timeout_only_warns() {
 
 /// Triggers a report, and stops telemetry once a plugin has opened the gate to signal that it is blocked. Dropping
 /// [`Running`] asserts that shutdown finishes in time.
-fn stop_during(host: Builder, at_work: &Gate) {
+fn stop_during(host: Builder, entered: &Gate) {
     let telemetry = start(host);
     drop(telemetry.report_now());
-    at_work.wait();
+    entered.wait();
 }
 
 #[test]
 fn stop_does_not_wait_for_a_postponed_report() {
     let asked = AtomicUsize::new(0);
-    let at_work = Gate::default();
-    let asks_again = at_work.clone();
+    let entered = Gate::default();
+    let asks_again = entered.clone();
     let consent = async move |_: &Context| {
         // Calls 0 and 1 are the consent checks for the notice and the report.
         if asked.fetch_add(1, Ordering::SeqCst) == 2 {
@@ -91,13 +93,13 @@ fn stop_does_not_wait_for_a_postponed_report() {
 
     // Delay the scheduled report by 2 h: a postponed report isn't retried within an hour of the next one.
     let schedule = Schedule::new(2 * HOUR, HOUR).unwrap();
-    stop_during(host(&Transcript::to(nearby())).schedule(schedule).consent(consent), &at_work);
+    stop_during(host(&Transcript::to(loopback())).schedule(schedule).consent(consent), &entered);
 }
 
 #[test]
 fn stop_does_not_wait_for_a_provider() {
-    let transcript = Transcript::to(nearby());
-    let (provider, started, release) = blocking();
+    let transcript = Transcript::to(loopback());
+    let (provider, started, release) = blocking_provider();
 
     stop_during(with_sinks(&transcript).provider(provider), &started);
 
@@ -108,59 +110,59 @@ fn stop_does_not_wait_for_a_provider() {
 
 #[test]
 fn stop_does_not_wait_for_a_sink() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
 
     for at in [&[Call::Notice][..], &[Call::Outcome]] {
-        let fault = Fault::new(Act::Block, at);
-        stop_during(host(&transcript).setting(fault.clone()).sink::<Faulty<Local>>(), &fault.at_work);
+        let fault = Fault::new(FaultKind::Block, at);
+        stop_during(host(&transcript).setting(fault.clone()).sink::<Faulty<Local>>(), &fault.entered);
     }
 
     for at in [&[Call::Destination][..], &[Call::Report]] {
-        let fault = Fault::new(Act::Block, at);
-        stop_during(host(&transcript).setting(fault.clone()).sink::<Faulty<Remote>>(), &fault.at_work);
+        let fault = Fault::new(FaultKind::Block, at);
+        stop_during(host(&transcript).setting(fault.clone()).sink::<Faulty<Remote>>(), &fault.entered);
     }
 }
 
 /// Returns a builder whose first report is due immediately. Only scheduled reports query the server's uptime.
-fn due_at_once() -> Builder {
-    host(&Transcript::to(nearby())).schedule(Schedule::new(Duration::from_millis(1), HOUR).unwrap())
+fn due_immediately() -> Builder {
+    host(&Transcript::to(loopback())).schedule(Schedule::new(Duration::from_millis(1), HOUR).unwrap())
 }
 
 #[test]
 fn stop_does_not_wait_for_the_server_uptime_callback() {
-    let at_work = Gate::default();
-    let started = at_work.clone();
-    let telemetry = start(due_at_once().server_uptime(async move |_| {
+    let entered = Gate::default();
+    let started = entered.clone();
+    let telemetry = start(due_immediately().server_uptime(async move |_| {
         started.open();
         pending().await
     }));
 
-    at_work.wait();
+    entered.wait();
     drop(telemetry);
 }
 
 #[test]
 fn stop_does_not_wait_for_a_sink_to_log_a_delay() {
-    let fault = Fault::new(Act::Block, &[Call::Other]);
-    let waits_for_server = due_at_once().server_uptime(async |_| Some(Duration::ZERO));
+    let fault = Fault::new(FaultKind::Block, &[Call::Other]);
+    let waits_for_server = due_immediately().server_uptime(async |_| Some(Duration::ZERO));
     let telemetry = start(waits_for_server.setting(fault.clone()).sink::<Faulty<Local>>());
 
-    fault.at_work.wait();
+    fault.entered.wait();
     drop(telemetry);
 }
 
 #[test]
 fn stop_does_not_wait_for_an_observer() {
-    let transcript = Transcript::to(nearby());
-    let at_work = Gate::default();
-    let started = at_work.clone();
+    let transcript = Transcript::to(loopback());
+    let entered = Gate::default();
+    let started = entered.clone();
     let observe = move |event: &LogEvent| {
         if matches!(event, LogEvent::Outcome(_)) {
             started.open();
             block();
         }
     };
-    stop_during(host(&transcript).observe(observe), &at_work);
+    stop_during(host(&transcript).observe(observe), &entered);
 }
 
 /// Takes 10 s, because the 5 s and 10 s deadlines run concurrently.
@@ -170,9 +172,9 @@ fn timed_out_provider_is_not_called_again_until_it_returns() {
     let release = Gate::default();
     let calls = Arc::new(AtomicU64::new(0));
     let released = release.clone();
-    let own = Arc::clone(&calls);
-    let blocks = by(async move |_| {
-        let call = own.fetch_add(1, Ordering::SeqCst) + 1;
+    let provider_calls = Arc::clone(&calls);
+    let blocks = provider_fn(async move |_| {
+        let call = provider_calls.fetch_add(1, Ordering::SeqCst) + 1;
         released.wait();
         Ok(Beta { count: call.into(), flag: None.into() })
     });
@@ -204,11 +206,11 @@ fn timed_out_provider_is_not_called_again_until_it_returns() {
 fn providers_run_in_parallel() {
     let barrier = Arc::new(tokio::sync::Barrier::new(2));
     let other = Arc::clone(&barrier);
-    let first = by::<Alpha, _>(async move |_| {
+    let first = provider_fn::<Alpha, _>(async move |_| {
         barrier.wait().await;
         Err(CollectError::Unavailable("it met the other"))
     });
-    let second = by::<Beta, _>(async move |_| {
+    let second = provider_fn::<Beta, _>(async move |_| {
         other.wait().await;
         Err(CollectError::Unavailable("it met the other"))
     });

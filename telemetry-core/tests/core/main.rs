@@ -19,17 +19,17 @@ mod features;
 mod handle;
 mod handover;
 mod hung_plugins;
+mod merged_sections;
 mod notice;
 mod observers;
 mod one_line_notice;
-mod send_to;
-// These tests need `sh`, `ulimit` and `/proc`.
-mod merged_sections;
 mod previews;
 mod providers;
 mod retries_and_receipts;
 mod sections;
+mod send_to;
 mod server_uptime;
 mod state;
+// These tests need `sh`, `ulimit` and `/proc`.
 #[cfg(target_os = "linux")]
 mod subprocess;

@@ -13,11 +13,11 @@ struct MoreGamma {
 }
 
 fn gamma() -> impl Provider {
-    by(async |_| Ok(Gamma { count: 1, flag: true.into() }))
+    provider_fn(async |_| Ok(Gamma { count: 1, flag: true.into() }))
 }
 
 fn more_gamma() -> impl Provider {
-    by(async |_| Ok(MoreGamma { size: 2 }))
+    provider_fn(async |_| Ok(MoreGamma { size: 2 }))
 }
 
 const WHOLE: &str = "{\n  \"gamma\": {\n    \"count\": 1,\n    \"flag\": true,\n    \"size\": 2\n  }\n}";
@@ -26,7 +26,7 @@ const WHOLE: &str = "{\n  \"gamma\": {\n    \"count\": 1,\n    \"flag\": true,\n
 fn section_merges_the_fields_of_all_its_providers() {
     check_report(bare().provider(gamma()).provider(more_gamma()), WHOLE, "");
 
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let written = one_report(with_sinks(&transcript).provider(more_gamma()).provider(gamma()), &transcript);
     assert_eq!(posted(&written), [WHOLE]);
     assert_eq!(warnings(&written), [""; 0]);
@@ -34,13 +34,13 @@ fn section_merges_the_fields_of_all_its_providers() {
 
 #[test]
 fn failing_provider_loses_only_its_own_fields() {
-    let fails = || by::<MoreGamma, _>(async |_| Err(CollectError::NotSupplied));
+    let fails = || provider_fn::<MoreGamma, _>(async |_| Err(CollectError::NotSupplied));
     let first = WHOLE.replace(",\n    \"size\": 2", "");
 
     let why = "not provided by the application";
     check_report(bare().provider(gamma()).provider(fails()), &first, &format!("gamma.size ({why})"));
 
-    let neither = bare().provider(by::<Gamma, _>(async |_| Err(CollectError::NotSupplied))).provider(fails());
+    let neither = bare().provider(provider_fn::<Gamma, _>(async |_| Err(CollectError::NotSupplied))).provider(fails());
     check_report(neither, "{}", &format!("gamma ({why})"));
 
     let both = || bare().provider(gamma()).provider(more_gamma());
@@ -88,7 +88,7 @@ static ROWS: Rows = Rows::new();
 
 #[test]
 fn counters_in_a_merged_section_reset_together() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let telemetry = start(with_sinks(&transcript).counters(&ROWS).counters(&FILES));
     let expected = [(1, 20), (0, 3)].map(|(files, rows)| {
         FILES.files.add(files);

@@ -19,31 +19,31 @@ impl Observed {
         self.0.lock().unwrap().clone()
     }
 
-    fn by(&self, number: u32) -> Vec<Step> {
+    fn seen_by(&self, number: u32) -> Vec<Step> {
         self.all().into_iter().filter(|(observer, _)| *observer == number).map(|(_, step)| step).collect()
     }
 }
 
 /// Returns the expected log when each step reaches observer 1 and then observer 2.
-fn in_turn(steps: &[Step]) -> Vec<(u32, Step)> {
+fn for_both_observers(steps: &[Step]) -> Vec<(u32, Step)> {
     steps.iter().flat_map(|step| [(1, *step), (2, *step)]).collect()
 }
 
 #[test]
 fn observers_get_each_event_in_order_after_the_local_sinks() {
-    let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
+    let transcript = Transcript::to(loopback()).answering([Err(busy(0))]);
     let observed = Observed::default();
     let (sender, logs_seen_by_second) = mpsc::channel();
     let log = transcript.clone();
-    let note = observed.observer(2);
+    let record = observed.observer(2);
     let second = move |event: &LogEvent| {
-        note(event);
+        record(event);
         sender.send(steps(&log.written())).unwrap();
     };
 
     one_report(without_waits(host(&transcript)).observe(observed.observer(1)).observe(second), &transcript);
 
-    assert_eq!(observed.all(), in_turn(&[Notice, Report, Attempt, Outcome]));
+    assert_eq!(observed.all(), for_both_observers(&[Notice, Report, Attempt, Outcome]));
     let expected_logs = [
         vec![Notice],
         vec![Notice, Report],
@@ -55,7 +55,7 @@ fn observers_get_each_event_in_order_after_the_local_sinks() {
 
 #[test]
 fn observers_know_whether_the_notice_was_logged() {
-    let transcript = Transcript::to(nearby()).rejecting_first(1);
+    let transcript = Transcript::to(loopback()).rejecting_first(1);
     let (sender, is_taken) = mpsc::channel();
     let observe = move |event: &LogEvent| {
         if let LogEvent::Notice(notice) = event {
@@ -72,11 +72,11 @@ fn observers_know_whether_the_notice_was_logged() {
 
 #[test]
 fn panicking_observer_gets_the_next_event() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let observed = Observed::default();
-    let note = observed.observer(1);
+    let record = observed.observer(1);
     let panics_at_reports = move |event: &LogEvent| {
-        note(event);
+        record(event);
         assert!(!matches!(event, LogEvent::Report(_)), "in the observer");
     };
 
@@ -84,19 +84,19 @@ fn panicking_observer_gets_the_next_event() {
 
     assert_eq!(steps(&written), [Notice, Report, Warning, Opened, Posted, Outcome, Report, Opened, Posted, Outcome]);
     assert_eq!(warnings(&written), ["Telemetry observer 1 failed: it panicked"]);
-    assert_eq!(observed.all(), in_turn(&[Notice, Report, Warning, Outcome, Report, Outcome]));
+    assert_eq!(observed.all(), for_both_observers(&[Notice, Report, Warning, Outcome, Report, Outcome]));
 }
 
 /// Takes 10 s, because it waits for the observer's deadline.
 #[test]
 fn blocked_observer_is_skipped_until_it_returns() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let observed = Observed::default();
     let release = Gate::default();
     let released = release.clone();
-    let note = observed.observer(1);
+    let record = observed.observer(1);
     let blocks_at_reports = move |event: &LogEvent| {
-        note(event);
+        record(event);
         if matches!(event, LogEvent::Report(_)) {
             released.wait();
         }
@@ -105,13 +105,13 @@ fn blocked_observer_is_skipped_until_it_returns() {
 
     telemetry.report();
     telemetry.report();
-    assert_eq!(observed.by(1), [Notice, Report]);
-    assert_eq!(observed.by(2), [Notice, Report, Warning, Outcome, Report, Outcome]);
+    assert_eq!(observed.seen_by(1), [Notice, Report]);
+    assert_eq!(observed.seen_by(2), [Notice, Report, Warning, Outcome, Report, Outcome]);
 
     release.open();
     wait_until(|| {
         telemetry.report();
-        observed.all().ends_with(&in_turn(&[Outcome]))
+        observed.all().ends_with(&for_both_observers(&[Outcome]))
     });
     assert_eq!(warnings(&transcript.written()), ["Telemetry observer 1 failed: no response within 10 s"]);
 }

@@ -29,7 +29,7 @@ fn notices(written: &[Written]) -> Vec<String> {
 
 /// Returns the startup notice of a server that has an endpoint, after applying `change` to its builder.
 fn notice_with(change: impl FnOnce(Builder) -> Builder) -> String {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let _telemetry = start(change(server(&transcript)));
 
     notices(&transcript.when(TIMEOUT, |written| !written.is_empty())).remove(0)
@@ -37,7 +37,7 @@ fn notice_with(change: impl FnOnce(Builder) -> Builder) -> String {
 
 #[test]
 fn notice_lists_product_company_destination_and_both_opt_outs() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
 
     assert_eq!(notices(&reports(server(&transcript), &transcript, 2)), [SENDS]);
 }
@@ -64,7 +64,7 @@ fn notice_states_the_schedule() {
     let notice = notice_with(|server| server.schedule(Schedule::new(HOUR, 6 * HOUR).unwrap()));
     assert!(notice.starts_with("Acme Server sends a usage report every 6 h to Acme Ltd "), "{notice}");
 
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     assert!(server(&transcript).report_once(std::future::pending()).is_delivered());
     let notice = notices(&transcript.written()).remove(0);
     assert!(notice.starts_with("Acme Server sends one usage report to Acme Ltd "), "{notice}");
@@ -94,7 +94,7 @@ fn notice_mentions_a_missing_endpoint() {
 
 #[test]
 fn notice_mentions_a_misconfigured_endpoint() {
-    let transcript = Transcript::to(elsewhere());
+    let transcript = Transcript::to(non_loopback());
     let too_often = Schedule::new(HOUR, HOUR / 2).unwrap();
 
     let written = one_report(server(&transcript).schedule(too_often), &transcript);
@@ -146,7 +146,7 @@ fn notice_mentions_a_broken_log_and_is_corrected_on_recovery() {
         }
     }
 
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let telemetry = start(server(&transcript).sink::<Unsteady>());
     assert!(!telemetry.report().is_delivered());
     IS_BROKEN.store(false, Ordering::SeqCst);
@@ -158,7 +158,7 @@ fn notice_mentions_a_broken_log_and_is_corrected_on_recovery() {
 
 #[test]
 fn notice_is_corrected_before_the_first_report_after_opting_in() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let telemetry = start(server(&transcript).initial_consent(Consent::opted_out("on the settings page")));
     telemetry.report();
     telemetry.set_consent(Consent::Granted);

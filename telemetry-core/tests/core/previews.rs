@@ -4,22 +4,22 @@ use std::future::{pending, ready};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};
 
-use crate::common::gate::{Gate, blocking};
+use crate::common::gate::{Gate, blocking_provider};
 use crate::common::*;
 
 #[test]
 fn preview_uses_the_running_providers_and_sends_nothing() {
     let calls = Arc::new(AtomicU64::new(0));
-    let own = Arc::clone(&calls);
-    let counts = by(async move |_| Ok(Alpha { count: own.fetch_add(1, Ordering::SeqCst) + 7 }));
-    let transcript = Transcript::to(nearby());
+    let shared = Arc::clone(&calls);
+    let counts = provider_fn(async move |_| Ok(Alpha { count: shared.fetch_add(1, Ordering::SeqCst) + 7 }));
+    let transcript = Transcript::to(loopback());
     let unknown = Consent::unknown("for now");
     let telemetry = start(with_sinks(&transcript).provider(counts).consent(async move |_| unknown));
 
-    let preview = telemetry.previewed();
+    let preview = telemetry.wait_for_preview();
     assert_eq!(preview.report().text(), ALPHA);
     assert_eq!(preview.consent(), unknown);
-    assert_eq!(preview.destinations(), [nearby()]);
+    assert_eq!(preview.destinations(), [loopback()]);
     assert_eq!(preview.next_due(), telemetry.status().next_due());
     assert_eq!(steps(&transcript.written()), [Notice]);
     assert_eq!(calls.load(Ordering::SeqCst), 1);
@@ -27,8 +27,8 @@ fn preview_uses_the_running_providers_and_sends_nothing() {
 
 #[test]
 fn preview_waits_for_a_collection_but_not_for_a_delivery() {
-    let (slow, started, release) = blocking();
-    let telemetry = start(with_sinks(&Transcript::to(nearby())).provider(slow));
+    let (slow, started, release) = blocking_provider();
+    let telemetry = start(with_sinks(&Transcript::to(loopback())).provider(slow));
     drop(telemetry.report_now());
     started.wait();
     let preview = telemetry.preview();
@@ -39,8 +39,8 @@ fn preview_waits_for_a_collection_but_not_for_a_delivery() {
     release.open();
     assert_eq!(preview.wait(TIMEOUT).unwrap().unwrap().report().text(), ALPHA);
 
-    let (sending, _) = waiting_after(busy(200), |host| host);
-    assert_eq!(sending.previewed().report().text(), ALPHA);
+    let (sending, _) = start_until_retry(busy(200), |host| host);
+    assert_eq!(sending.wait_for_preview().report().text(), ALPHA);
 }
 
 /// The preview and the retry both query the consent source, which handles one call at a time.
@@ -48,15 +48,15 @@ fn preview_waits_for_a_collection_but_not_for_a_delivery() {
 fn preview_during_a_retry_does_not_abort_the_delivery() {
     // Block the third consent check, which is the preview's. The first two are for the notice and the report.
     let preview_asks = Gate::default();
-    let answer_preview = Gate::default();
+    let release_preview = Gate::default();
     let consent = {
         let calls = AtomicU64::new(0);
         let preview_asks = preview_asks.clone();
-        let answer_preview = answer_preview.clone();
+        let release_preview = release_preview.clone();
         async move |_: &Context| {
             if calls.fetch_add(1, Ordering::SeqCst) == 2 {
                 preview_asks.open();
-                answer_preview.wait();
+                release_preview.wait();
             }
             Consent::Granted
         }
@@ -76,7 +76,7 @@ fn preview_during_a_retry_does_not_abort_the_delivery() {
         }
     };
 
-    let transcript = Transcript::to(nearby()).answering([Err(busy(0))]);
+    let transcript = Transcript::to(loopback()).answering([Err(busy(0))]);
     let telemetry = start(without_waits(host(&transcript)).consent(consent).observe(observe));
     let report = telemetry.report_now();
     attempt_failed.wait();
@@ -87,7 +87,7 @@ fn preview_during_a_retry_does_not_abort_the_delivery() {
     let early = report.clone().wait(Duration::from_millis(50));
     assert!(early.is_err(), "the retry waits for its turn: {early:?}");
 
-    answer_preview.open();
+    release_preview.open();
     assert!(preview.wait(TIMEOUT).unwrap().unwrap().consent().is_granted());
     assert!(report.wait(TIMEOUT).unwrap().is_delivered());
 }
@@ -95,17 +95,17 @@ fn preview_during_a_retry_does_not_abort_the_delivery() {
 #[test]
 fn reentrant_preview_from_a_provider_is_an_error() {
     let handle = Arc::new(OnceLock::<Telemetry>::new());
-    let own = Arc::clone(&handle);
-    let (answers, answered) = mpsc::channel();
-    let asks = by::<Alpha, _>(async move |_| {
-        answers.send(own.wait().preview().wait(TIMEOUT).unwrap().unwrap_err()).unwrap();
+    let shared = Arc::clone(&handle);
+    let (sender, errors) = mpsc::channel();
+    let asks = provider_fn::<Alpha, _>(async move |_| {
+        sender.send(shared.wait().preview().wait(TIMEOUT).unwrap().unwrap_err()).unwrap();
         Err(CollectError::NotSupplied)
     });
     let telemetry = start(with_sinks(&Transcript::new()).provider(asks));
 
     handle.set(telemetry.clone()).unwrap();
     telemetry.report();
-    assert_eq!(answered.try_recv(), Ok(PreviewError::Reentrant));
+    assert_eq!(errors.try_recv(), Ok(PreviewError::Reentrant));
 }
 
 /// Calls `report_once` as if the previous report was `since_last` ago. Returns the steps and the outcome.
@@ -127,7 +127,8 @@ fn once(
 #[test]
 fn report_once_sends_immediately_unless_rate_limited() {
     let minutes = |minutes: u64| Some(Duration::from_secs(60 * minutes));
-    for (to, since_last) in [(nearby(), None), (nearby(), minutes(0)), (elsewhere(), None), (elsewhere(), minutes(61))]
+    for (to, since_last) in
+        [(loopback(), None), (loopback(), minutes(0)), (non_loopback(), None), (non_loopback(), minutes(61))]
     {
         let (steps, outcome) = once(to, since_last, pending());
         assert_eq!(steps, [Notice, Report, Opened, Posted, Outcome]);
@@ -135,7 +136,7 @@ fn report_once_sends_immediately_unless_rate_limited() {
         assert_eq!(outcome.next_due(), None);
     }
 
-    let (steps, outcome) = once(elsewhere(), minutes(59), pending());
+    let (steps, outcome) = once(non_loopback(), minutes(59), pending());
     let early =
         "Telemetry report not sent: reports to remote receivers are limited to one per hour. Fix: retry in 1 min";
     assert_eq!(steps, []);
@@ -144,11 +145,11 @@ fn report_once_sends_immediately_unless_rate_limited() {
 
 #[test]
 fn report_once_can_be_cancelled() {
-    let (steps_until_stop, outcome) = once(nearby(), None, ready(()));
+    let (steps_until_stop, outcome) = once(loopback(), None, ready(()));
     assert_eq!(*outcome.status(), DeliveryStatus::NotSent(NotSent::Stopped));
     assert!(!steps_until_stop.contains(&Posted), "{steps_until_stop:?}");
 
-    let transcript = Transcript::to(nearby()).answering([Err(busy(60))]);
+    let transcript = Transcript::to(loopback()).answering([Err(busy(60))]);
     let attempted = async {
         while !steps(&transcript.written()).ends_with(&[Attempt]) {
             tokio::time::sleep(Duration::from_millis(5)).await;

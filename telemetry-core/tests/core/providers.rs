@@ -17,7 +17,7 @@ fn check<F>(collect: F, absent: &str)
 where
     F: AsyncFn(&Context) -> Result<Beta, CollectError> + Send + Sync + 'static,
 {
-    check_report(bare().provider(alpha()).provider(by(collect)), ALPHA, absent);
+    check_report(bare().provider(alpha()).provider(provider_fn(collect)), ALPHA, absent);
 }
 
 #[test]
@@ -53,17 +53,17 @@ fn field_without_a_value_is_omitted_with_a_reason() {
         (Reading::Absent(DOWN), "beta.flag (it is down)"),
         (Reading::NotApplicable, ""),
     ] {
-        let half = by(async move |_| Ok(Beta { count: 0.into(), flag }));
+        let half = provider_fn(async move |_| Ok(Beta { count: 0.into(), flag }));
         check_report(bare().provider(half), "{\n  \"beta\": {\n    \"count\": 0\n  }\n}", absent);
     }
 }
 
 #[test]
 fn omitted_top_level_fields_are_listed_without_a_section_prefix() {
-    let failing = by::<TopLevel, _>(async |_| Err(DOWN));
+    let failing = provider_fn::<TopLevel, _>(async |_| Err(DOWN));
     check_report(bare().provider(alpha()).provider(failing), ALPHA, "one, two (it is down)");
 
-    let half = by(async |_| Ok(TopLevel { one: Err(DOWN).into(), two: None.into() }));
+    let half = provider_fn(async |_| Ok(TopLevel { one: Err(DOWN).into(), two: None.into() }));
     check_report(bare().provider(alpha()).provider(half), ALPHA, "one (it is down)");
 }
 
@@ -84,7 +84,7 @@ fn panicking_provider_only_loses_its_section() {
 #[test]
 fn provider_returns_fresh_values_after_a_panic() {
     let calls = AtomicU64::new(0);
-    let good_at_first = by(async move |_| match calls.fetch_add(1, Ordering::SeqCst) {
+    let good_at_first = provider_fn(async move |_| match calls.fetch_add(1, Ordering::SeqCst) {
         1 | 2 => panic!("words"),
         call => Ok(Beta { count: call.into(), flag: None.into() }),
     });
@@ -99,7 +99,7 @@ fn provider_returns_fresh_values_after_a_panic() {
 #[test]
 #[should_panic(expected = "words of the provider")]
 fn testing_collect_propagates_provider_panics() {
-    let _ = testing::collect(&by::<Alpha, _>(async |_| panic!("words of the provider")));
+    let _ = testing::collect(&provider_fn::<Alpha, _>(async |_| panic!("words of the provider")));
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn panic_in_drop_is_harmless() {
                  `provider`, `counters` or `discover`, or register the section only once)";
     let host = || {
         let held = PanicOnDrop;
-        panicking_on_drop(bare()).provider(by(async move |cx| {
+        panicking_on_drop(bare()).provider(provider_fn(async move |cx| {
             held.capture();
             cx.supplied::<Alpha>().await.unwrap()
         }))
@@ -123,24 +123,24 @@ fn panic_in_drop_is_harmless() {
 
 #[test]
 fn supplied_values_override_collected_values() {
-    let looks = || {
-        bare().provider(by(async |cx: &Context| match cx.supplied::<Alpha>().await {
+    let host = || {
+        bare().provider(provider_fn(async |cx: &Context| match cx.supplied::<Alpha>().await {
             Some(supplied) => supplied,
             None => Ok(Alpha { count: 7 }),
         }))
     };
-    check_report(looks(), ALPHA, "");
-    check_report(looks().supply(async |_| Ok(Alpha { count: 8 })), &ALPHA.replace('7', "8"), "");
-    check_report(looks().supply::<Alpha>(async |_| Err(DOWN)), "{}", "alpha (it is down)");
-    check_report(looks().supply::<Alpha>(async |_| panic!("in the host's source")), "{}", "alpha (it panicked)");
+    check_report(host(), ALPHA, "");
+    check_report(host().supply(async |_| Ok(Alpha { count: 8 })), &ALPHA.replace('7', "8"), "");
+    check_report(host().supply::<Alpha>(async |_| Err(DOWN)), "{}", "alpha (it is down)");
+    check_report(host().supply::<Alpha>(async |_| panic!("in the host's source")), "{}", "alpha (it panicked)");
 
     let itself = async |cx: &Context| cx.supplied::<Alpha>().await.unwrap();
-    check_report(looks().supply(itself), "{}", "alpha (the application's source for this section depends on itself)");
+    check_report(host().supply(itself), "{}", "alpha (the application's source for this section depends on itself)");
 }
 
 #[test]
 fn providers_can_use_tokio_and_non_send_futures() {
-    let local = by(async |_| {
+    let local = provider_fn(async |_| {
         let count = Rc::new(7);
         tokio::time::sleep(Duration::from_millis(2)).await;
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -208,7 +208,7 @@ fn provider_that_spins_on_a_closed_channel_is_cancelled() {
     let alive = std::sync::Mutex::new(Some(alive));
     let spinning = Gate::default();
     let has_started = spinning.clone();
-    let spins = by::<Alpha, _>(async move |_| {
+    let spins = provider_fn::<Alpha, _>(async move |_| {
         let _alive = alive.lock().unwrap().take();
         let (_, mut closed) = tokio::sync::mpsc::channel::<()>(1);
         has_started.open();
@@ -228,7 +228,7 @@ fn provider_that_spins_on_a_closed_channel_is_cancelled() {
 #[test]
 fn spawned_tasks_outlive_the_report() {
     let (sender, receiver) = mpsc::channel();
-    let spawns = by(async move |_| {
+    let spawns = provider_fn(async move |_| {
         let sender = sender.clone();
         tokio::spawn(async move {
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -260,8 +260,8 @@ fn context_once_shares_one_value_between_providers_per_report() {
     let second = read(reads);
     let transcript = Transcript::new();
     let host = with_sinks(&transcript)
-        .provider(by(async move |cx| Ok(Alpha { count: first(cx).await })))
-        .provider(by(async move |cx| Ok(Gamma { count: second(cx).await, flag: None.into() })));
+        .provider(provider_fn(async move |cx| Ok(Alpha { count: first(cx).await })))
+        .provider(provider_fn(async move |cx| Ok(Gamma { count: second(cx).await, flag: None.into() })));
 
     let text =
         |n| format!("{{\n  \"alpha\": {{\n    \"count\": {n}\n  }},\n  \"gamma\": {{\n    \"count\": {n}\n  }}\n}}");
@@ -272,7 +272,7 @@ fn context_once_shares_one_value_between_providers_per_report() {
 fn context_once_runs_again_after_a_cancellation_or_panic() {
     let tried = Gate::default();
     let is_reading = tried.clone();
-    let unlucky = by::<Beta, _>(async move |cx| {
+    let panicking = provider_fn::<Beta, _>(async move |cx| {
         let pending = cx.once(async || std::future::pending::<u64>().await);
         assert!(tokio::time::timeout(Duration::from_millis(5), pending).await.is_err());
         cx.once::<u64>(async || {
@@ -282,12 +282,12 @@ fn context_once_runs_again_after_a_cancellation_or_panic() {
         .await;
         Err(CollectError::NotSupplied)
     });
-    let next = by(async move |cx| {
+    let next = provider_fn(async move |cx| {
         tried.wait();
         Ok(Alpha { count: *cx.once(async || 7_u64).await })
     });
 
-    check_report(bare().provider(unlucky).provider(next), ALPHA, "beta (it panicked)");
+    check_report(bare().provider(panicking).provider(next), ALPHA, "beta (it panicked)");
 }
 
 /// A provider whose `Default` implementation panics.

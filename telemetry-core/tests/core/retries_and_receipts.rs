@@ -3,15 +3,15 @@
 use sha2::{Digest, Sha256};
 use telemetry_core::testing::retry_wait;
 
-use crate::common::faulty::{Act, DELIVERIES, Fault, Faulty};
+use crate::common::faulty::{DELIVERIES, Fault, FaultKind, Faulty};
 use crate::common::*;
 
-type Answer = Result<Receipt, DeliverError>;
+type DeliverResult = Result<Receipt, DeliverError>;
 
 /// Sends a two-section report whose first attempts fail with these errors. Asserts the event order and the outcome.
 #[track_caller]
-fn check<const N: usize>(answers: [DeliverError; N], expected_steps: &[Step], outcome: &str) {
-    let transcript = Transcript::to(nearby()).answering(answers.map(Err));
+fn check<const N: usize>(responses: [DeliverError; N], expected_steps: &[Step], outcome: &str) {
+    let transcript = Transcript::to(loopback()).answering(responses.map(Err));
     let written = one_report(without_waits(host(&transcript).provider(beta())), &transcript);
 
     assert_eq!(steps(&written), expected_steps);
@@ -43,7 +43,7 @@ fn only_transient_errors_are_retried_for_up_to_three_attempts() {
 
 #[test]
 fn retries_reuse_the_logged_body_and_idempotency_key() {
-    let transcript = Transcript::to(nearby()).answering([Err(busy(0)), Err(busy(0))]);
+    let transcript = Transcript::to(loopback()).answering([Err(busy(0)), Err(busy(0))]);
     let written = reports(without_waits(host(&transcript)), &transcript, 2);
 
     assert_eq!(logged(&written), [ALPHA; 2]);
@@ -67,37 +67,40 @@ fn retry_delay_is_1_to_30_s_unless_retry_after_is_set() {
         DeliverError::Unreachable("refused".into()),
         DeliverError::Busy { reason: "HTTP 503".into(), retry_after: None },
     ] {
-        for (attempt, longest) in [(1, 8), (2, 30)] {
-            assert_eq!([0, u128::MAX].map(|key| wait(&error, attempt, key)), [Some(1), Some(longest)], "{error}");
+        for (attempt, max_seconds) in [(1, 8), (2, 30)] {
+            assert_eq!([0, u128::MAX].map(|key| wait(&error, attempt, key)), [Some(1), Some(max_seconds)], "{error}");
         }
     }
 }
 
 /// Runs one report per response, and returns the outcomes. Those that are warnings are prefixed with `!`.
-fn outcomes_of(answers: impl IntoIterator<Item = Answer>) -> Vec<String> {
-    let transcript = Transcript::to(nearby());
+fn outcomes_of(responses: impl IntoIterator<Item = DeliverResult>) -> Vec<String> {
+    let transcript = Transcript::to(loopback());
     let telemetry = start(host(&transcript));
-    let outcome = |answer| {
-        let _ = transcript.clone().answering([answer]);
+    let outcome = |response| {
+        let _ = transcript.clone().answering([response]);
         let outcome = telemetry.report();
         if outcome.is_worth_a_warning() { format!("! {outcome}") } else { outcome.to_string() }
     };
-    answers.into_iter().map(outcome).collect()
+    responses.into_iter().map(outcome).collect()
 }
 
 const SENT: &str = "Telemetry report sent to http://localhost:8080: HTTP 202";
 
 #[test]
 fn consecutive_delivery_failures_warn_once() {
-    let taken = Ok(Receipt::new("HTTP 202"));
+    let accepted = Ok(Receipt::new("HTTP 202"));
     let refused = Err(DeliverError::Refused("HTTP 500".into()));
-    let answers = [&taken, &refused, &refused, &refused, &taken, &taken, &refused, &taken];
+    let responses = [&accepted, &refused, &refused, &refused, &accepted, &accepted, &refused, &accepted];
 
     let failed = "Telemetry report not delivered to http://localhost:8080: HTTP 500";
     let warned = format!("! {failed}");
     let three = format!("{SENT}; the previous 3 reports were not delivered");
     let one = format!("{SENT}; the previous report was not delivered");
-    assert_eq!(outcomes_of(answers.map(Answer::clone)), [SENT, &warned, failed, failed, &three, SENT, &warned, &one]);
+    assert_eq!(
+        outcomes_of(responses.map(DeliverResult::clone)),
+        [SENT, &warned, failed, failed, &three, SENT, &warned, &one]
+    );
 }
 
 #[test]
@@ -105,7 +108,7 @@ fn consecutive_receipt_mismatches_warn_once() {
     let receipt = |sha256| Ok(Receipt::new("HTTP 202").with_sha256(sha256));
     let right = receipt(Sha256::digest(ALPHA).into());
     let wrong = receipt([0x3f; 32]);
-    let answers = [&right, &wrong, &Ok(Receipt::new("HTTP 202")), &wrong, &right, &wrong];
+    let responses = [&right, &wrong, &Ok(Receipt::new("HTTP 202")), &wrong, &right, &wrong];
 
     let matches = format!("{SENT}, receipt matches");
     let differs = format!(
@@ -113,12 +116,15 @@ fn consecutive_receipt_mismatches_warn_once() {
         "3f".repeat(32)
     );
     let warned = format!("! {differs}");
-    assert_eq!(outcomes_of(answers.map(Answer::clone)), [matches.as_str(), &warned, SENT, &differs, &matches, &warned]);
+    assert_eq!(
+        outcomes_of(responses.map(DeliverResult::clone)),
+        [matches.as_str(), &warned, SENT, &differs, &matches, &warned]
+    );
 }
 
 #[test]
 fn http_410_stops_further_deliveries() {
-    let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
+    let transcript = Transcript::to(loopback()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
     let written = reports(host(&transcript), &transcript, 2);
 
     assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Report, Outcome]);
@@ -135,8 +141,8 @@ fn http_410_stops_further_deliveries() {
 
 #[test]
 fn http_410_does_not_affect_other_receivers() {
-    let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
-    let refuses = Fault::new(Act::Refuse, DELIVERIES);
+    let transcript = Transcript::to(loopback()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
+    let refuses = Fault::new(FaultKind::Refuse, DELIVERIES);
     let written = reports(host(&transcript).setting(refuses).sink::<Faulty<Remote>>(), &transcript, 2);
 
     let heading = "Sending telemetry data to http://127.0.0.9:80, http://localhost:8080:".to_owned();
@@ -147,7 +153,7 @@ fn http_410_does_not_affect_other_receivers() {
 
 #[test]
 fn outcome_includes_receipts_idempotency_key_and_next_due_time() {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let outcome = start(host(&transcript)).report();
 
     let [receipt] = outcome.receipts() else { panic!("{outcome:?}") };
@@ -175,11 +181,11 @@ fn outcome_includes_receipts_idempotency_key_and_next_due_time() {
 
 #[test]
 fn outcome_summary_is_not_truncated_and_details_list_omissions() {
-    let words = "because ".repeat(50) + "and how to fix it";
-    let transcript = Transcript::to(nearby()).answering([Err(DeliverError::Refused(words.as_str().into()))]);
+    let reason = "because ".repeat(50) + "and how to fix it";
+    let transcript = Transcript::to(loopback()).answering([Err(DeliverError::Refused(reason.as_str().into()))]);
     let outcome = start(host(&transcript).provider(Supplied::<Beta>::default())).report();
 
-    let summary = format!("Telemetry report not delivered to http://localhost:8080: {words}");
+    let summary = format!("Telemetry report not delivered to http://localhost:8080: {reason}");
     assert_eq!(outcome.summary().as_str(), summary);
 
     let first = outcome.details().next().map(|line| line.to_string());

@@ -27,7 +27,7 @@ impl<D: Disclosable + 'static> Section for ByHand<D> {
 /// Asserts a hand-written section's only value. `None` expects it to be omitted for not matching its declaration.
 #[track_caller]
 fn check_by_hand<D: Disclosable + 'static>(values: fn() -> Values, expected: Option<&str>) {
-    let host = bare().provider(by(async move |_| Ok(ByHand::<D>(values, PhantomData))));
+    let host = bare().provider(provider_fn(async move |_| Ok(ByHand::<D>(values, PhantomData))));
     match expected {
         Some(value) => check_report(host, &format!("{{\n  \"written\": {{\n    \"value\": {value}\n  }}\n}}"), ""),
         None => check_report(host, "{}", "written (its values don't match its declaration)"),
@@ -40,11 +40,11 @@ fn hand_written_sections_are_limited_to_declared_fields() {
 
     let wrong: [fn() -> Values; 6] = [
         || Values::fields([true.value()]),
-        || Values::fields([Word::Yes.value()]),
+        || Values::fields([TestLabel::Yes.value()]),
         || Values::fields([Reading::NotApplicable]),
         || Values::fields([]),
         || Values::fields([7_u64.value(), 7_u64.value()]),
-        || Values::map(few(1).entries()),
+        || Values::map(member_map(1).entries()),
     ];
     for values in wrong {
         check_by_hand::<u64>(values, None);
@@ -62,19 +62,19 @@ fn usize_and_isize_fields_serialize_as_integers() {
         /// A difference of lengths.
         growth: isize,
         /// Lengths by label.
-        lengths: BTreeMap<Word, usize>,
+        lengths: BTreeMap<TestLabel, usize>,
         /// Signed numbers by label.
-        signed: BTreeMap<Word, isize>,
+        signed: BTreeMap<TestLabel, isize>,
         /// The same with a negative one.
-        negative: BTreeMap<Word, isize>,
+        negative: BTreeMap<TestLabel, isize>,
     }
 
     let queues = || Queues {
         length: 3,
         growth: -2,
-        lengths: [(Word::Yes, 4)].into(),
-        signed: [(Word::Yes, 5)].into(),
-        negative: [(Word::Yes, -1)].into(),
+        lengths: [(TestLabel::Yes, 4)].into(),
+        signed: [(TestLabel::Yes, 5)].into(),
+        negative: [(TestLabel::Yes, -1)].into(),
     };
     let report = bare().values(move || Ok(queues())).preview().unwrap().into_report();
 
@@ -180,8 +180,8 @@ fn top_level_fields_come_first_and_then_all_sections_by_name() {
     "00000000-0000-0000-0000-000000000000": "Yes"
   }
 }"#;
-    let top_level = || by(async |_| Ok(TopLevel { one: 1.into(), two: 2.into() }));
-    let members = || by(async |_| Ok(Members(few(1))));
+    let top_level = || provider_fn(async |_| Ok(TopLevel { one: 1.into(), two: 2.into() }));
+    let members = || provider_fn(async |_| Ok(Members(member_map(1))));
     let host = bare().provider(members()).provider(alpha()).provider(top_level()).provider(beta());
     let fields: Vec<_> = host.catalogue().fields().map(|field| field.path).collect();
     assert_eq!(fields, ["one", "two", "alpha.count", "beta.count", "beta.flag", "members.*"]);
@@ -197,20 +197,20 @@ macro_rules! members {
         #[section(reason = "Tells a test what it needs")]
         struct $name(
             /// The state of each member.
-            BTreeMap<Identifier, Word>,
+            BTreeMap<Identifier, TestLabel>,
         );
     )* };
 }
 
 members!(Members1 Members2 Members3 Members4 Members5);
 
-fn few(count: u128) -> BTreeMap<Identifier, Word> {
-    (0..count).map(|bits| (Identifier::from(bits), Word::Yes)).collect()
+fn member_map(count: u128) -> BTreeMap<Identifier, TestLabel> {
+    (0..count).map(|bits| (Identifier::from(bits), TestLabel::Yes)).collect()
 }
 
 #[test]
 fn empty_maps_and_sections_over_64_kib_are_absent() {
-    let members = |count| bare().provider(alpha()).provider(by(async move |_| Ok(Members(few(count)))));
+    let members = |count| bare().provider(alpha()).provider(provider_fn(async move |_| Ok(Members(member_map(count)))));
     check_report(members(0), ALPHA, "members (the map is empty)");
     check_report(members(2000), ALPHA, "members (too large at 102021 bytes)");
 
@@ -222,11 +222,11 @@ fn empty_maps_and_sections_over_64_kib_are_absent() {
 #[test]
 fn reports_over_256_kib_lose_their_largest_sections() {
     let host = bare()
-        .provider(by(async |_| Ok(Members1(few(1200)))))
-        .provider(by(async |_| Ok(Members2(few(1200)))))
-        .provider(by(async |_| Ok(Members3(few(1250)))))
-        .provider(by(async |_| Ok(Members4(few(1200)))))
-        .provider(by(async |_| Ok(Members5(few(1200)))));
+        .provider(provider_fn(async |_| Ok(Members1(member_map(1200)))))
+        .provider(provider_fn(async |_| Ok(Members2(member_map(1200)))))
+        .provider(provider_fn(async |_| Ok(Members3(member_map(1250)))))
+        .provider(provider_fn(async |_| Ok(Members4(member_map(1200)))))
+        .provider(provider_fn(async |_| Ok(Members5(member_map(1200)))));
     let report = host.preview().unwrap().into_report();
 
     assert!((200 * 1024..=256 * 1024).contains(&report.text().len()));
@@ -238,7 +238,7 @@ fn reports_over_256_kib_lose_their_largest_sections() {
 #[section(names = "snake_case", reason = "Tells a test what it needs")]
 struct HttpRequests {
     /// Requests by kind.
-    by_kind: BTreeMap<Pair<Word, Status>, u64>,
+    by_kind: BTreeMap<Pair<TestLabel, Status>, u64>,
     /// A number.
     #[section(name = "total_2xx")]
     total: u64,
@@ -255,10 +255,10 @@ enum Status {
 
 #[test]
 fn sections_support_snake_case_names_and_label_pair_keys() {
-    let by_kind = BTreeMap::from([(Pair::new(Word::Yes, Status::Bad), 3)]);
-    let provider = by(async move |_| Ok(HttpRequests { by_kind: by_kind.clone(), total: 4 }));
+    let by_kind = BTreeMap::from([(Pair::new(TestLabel::Yes, Status::Bad), 3)]);
+    let provider = provider_fn(async move |_| Ok(HttpRequests { by_kind: by_kind.clone(), total: 4 }));
 
     let section = "{\n    \"by_kind\": {\n      \"Yes 5xx\": 3\n    },\n    \"total_2xx\": 4\n  }";
     check_report(bare().provider(provider), &format!("{{\n  \"http_requests\": {section}\n}}"), "");
-    assert_eq!(Pair::<Word, Status>::parse("yes 2XX").map(Label::name), Some("Yes 2xx"));
+    assert_eq!(Pair::<TestLabel, Status>::parse("yes 2XX").map(Label::name), Some("Yes 2xx"));
 }

@@ -32,7 +32,7 @@ fn with_log(host: Builder) -> Builder {
 
 /// Runs one report, and returns the number of attempts and the last error.
 fn failure(result: fn() -> Result<(), BoxError>) -> (u32, DeliverError) {
-    let (host, _) = sending_to(nearby(), result);
+    let (host, _) = sending_to(loopback(), result);
     let outcome = start(with_log(host)).report();
 
     let delivery = &outcome.status().results()[0];
@@ -54,7 +54,7 @@ fn invalid_version_is_omitted() {
 
 #[test]
 fn callback_receives_the_report_body_and_idempotency_key() {
-    let (host, calls) = sending_to(nearby(), || Ok(()));
+    let (host, calls) = sending_to(loopback(), || Ok(()));
     let outcome = start(with_log(host)).report();
 
     assert!(outcome.is_delivered(), "{outcome}");
@@ -63,7 +63,7 @@ fn callback_receives_the_report_body_and_idempotency_key() {
 
 #[test]
 fn notice_includes_the_destination() {
-    let (host, _) = sending_to(elsewhere(), || Ok(()));
+    let (host, _) = sending_to(non_loopback(), || Ok(()));
     let (sender, log) = mpsc::channel();
     let _telemetry = start(host.log_to(move |text| sender.send(text.to_owned()).map_err(io::Error::other)));
 
@@ -80,7 +80,7 @@ fn callback_is_not_called_without_consent_or_a_working_log() {
     ];
 
     for change in changes {
-        let (host, calls) = sending_to(nearby(), || Ok(()));
+        let (host, calls) = sending_to(loopback(), || Ok(()));
         start(change(host)).report();
         assert_eq!(*calls.lock().unwrap(), []);
     }
@@ -94,14 +94,14 @@ fn short_intervals_are_only_for_loopback() {
         with_log(host).schedule(Schedule::new(minute, minute).unwrap()).check().err()
     };
 
-    assert_eq!(errors(nearby()), None);
-    let errors = errors(elsewhere()).unwrap();
+    assert_eq!(errors(loopback()), None);
+    let errors = errors(non_loopback()).unwrap();
     assert!(matches!(errors.iter().next(), Some(ConfigError::TooFrequent { .. })), "{errors}");
 }
 
 #[test]
 fn callback_errors_are_retried_with_the_same_body_and_key() {
-    let (host, calls) = sending_to(nearby(), || Err("HTTP 503".into()));
+    let (host, calls) = sending_to(loopback(), || Err("HTTP 503".into()));
     let outcome = start(with_log(host)).report();
 
     let call = (ALPHA.to_owned(), outcome.idempotency_key().unwrap());
@@ -139,7 +139,7 @@ fn callback_panic_fails_the_delivery() {
 fn callback_can_block_on_the_host_runtime() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let handle = runtime.handle().clone();
-    let (host, _) = sending_to(nearby(), move || Ok(handle.block_on(handle.spawn(async {}))?));
+    let (host, _) = sending_to(loopback(), move || Ok(handle.block_on(handle.spawn(async {}))?));
 
     let outcome = start(with_log(host)).report();
     assert!(outcome.is_delivered(), "{outcome}");
@@ -150,7 +150,7 @@ fn callback_can_block_on_the_host_runtime() {
 fn blocked_callback_is_not_called_again_until_it_returns() {
     let lock = Arc::new(Mutex::new(()));
     let needed = Arc::clone(&lock);
-    let (host, calls) = sending_to(nearby(), move || {
+    let (host, calls) = sending_to(loopback(), move || {
         drop(needed.lock());
         Ok(())
     });

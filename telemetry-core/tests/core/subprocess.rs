@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{OnceLock, mpsc};
 use std::{env, iter, thread};
 
-use crate::common::gate::{Gate, blocking};
+use crate::common::gate::{Gate, blocking_provider};
 use crate::common::panic_on_drop::panicking_on_drop;
 use crate::common::*;
 
@@ -39,7 +39,7 @@ fn check_does_not_run(host: Builder) {
 #[test]
 fn startup_fails_cleanly_when_file_descriptors_are_exhausted() {
     if is_child("ulimit -n 32;") {
-        let _taken: Vec<_> = iter::from_fn(|| File::open("/dev/null").ok()).collect();
+        let _open_files: Vec<_> = iter::from_fn(|| File::open("/dev/null").ok()).collect();
         check_does_not_run(panicking_on_drop(Telemetry::builder(PRODUCT)));
     }
 }
@@ -66,7 +66,7 @@ fn panic_hook_can_use_telemetry() {
             }
         }));
         let transcript = Transcript::new();
-        let panics = by::<Beta, _>(async |_| panic!("in a provider"));
+        let panics = provider_fn::<Beta, _>(async |_| panic!("in a provider"));
         let telemetry = TELEMETRY.get_or_init(|| host(&transcript).provider(panics).start());
         drop(telemetry.report_now());
         let written = transcript.after_outcomes(2, TIMEOUT);
@@ -84,13 +84,13 @@ fn abandoned_provider_can_still_use_tokio_timers() {
         }));
         let started = Gate::default();
         let release = Gate::default();
-        let at_work = started.clone();
+        let entered = started.clone();
         let released = release.clone();
         let (ending, has_ended) = mpsc::channel::<()>();
-        let late = by::<Alpha, _>(async move |_| {
+        let late = provider_fn::<Alpha, _>(async move |_| {
             // Capture the sender, so that the channel disconnects when the provider has finished and is dropped.
             let _ending = &ending;
-            at_work.open();
+            entered.open();
             released.wait();
             tokio::time::sleep(Duration::from_millis(1)).await;
             Err(CollectError::NotSupplied)
@@ -116,18 +116,18 @@ fn a_thousand_restarts_leak_nothing() {
         }
 
         let before = threads_and_descriptors();
-        let memory = resident();
+        let memory = resident_memory_kib();
 
         for number in 200..1200 {
             start_and_stop(number);
         }
 
-        wait_for_the_end_of_others(before);
-        let grown = resident().saturating_sub(memory);
+        wait_for_cleanup(before);
+        let grown = resident_memory_kib().saturating_sub(memory);
         assert!(grown < 1024, "memory has grown by {grown} KiB, more than one a life");
 
         for _ in 0..4 {
-            let (provider, started, release) = blocking();
+            let (provider, started, release) = blocking_provider();
             let telemetry = start(with_sinks(&Transcript::new()).provider(provider));
             drop(telemetry.report_now());
             started.wait();
@@ -135,13 +135,13 @@ fn a_thousand_restarts_leak_nothing() {
             release.open();
         }
 
-        wait_for_the_end_of_others(before);
+        wait_for_cleanup(before);
     }
 }
 
 /// Starts and stops telemetry: without a report, with one, with a preview, or during a collection.
 fn start_and_stop(number: u32) {
-    let transcript = Transcript::to(nearby());
+    let transcript = Transcript::to(loopback());
     let host = host(&transcript);
     match number % 4 {
         0 => drop(start(host)),
@@ -149,9 +149,9 @@ fn start_and_stop(number: u32) {
         2 => drop(host.preview().unwrap()),
         _ => {
             let started = Gate::default();
-            let at_work = started.clone();
-            let waits = by::<Beta, _>(async move |_| {
-                at_work.open();
+            let entered = started.clone();
+            let waits = provider_fn::<Beta, _>(async move |_| {
+                entered.open();
                 std::future::pending().await
             });
             let telemetry = start(host.provider(waits));
@@ -166,11 +166,11 @@ fn threads_and_descriptors() -> [usize; 2] {
 }
 
 /// Waits until the thread and descriptor counts drop to `allowed`, because threads exit asynchronously.
-fn wait_for_the_end_of_others(allowed: [usize; 2]) {
+fn wait_for_cleanup(allowed: [usize; 2]) {
     wait_until(|| threads_and_descriptors().iter().zip(allowed).all(|(count, allowed)| *count <= allowed));
 }
 
-fn resident() -> u64 {
+fn resident_memory_kib() -> u64 {
     let status = fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
     line.trim().trim_end_matches(" kB").parse().unwrap()

@@ -1,7 +1,7 @@
 //! The history directory and its file names. Files that this crate couldn't have created are never opened.
 
 #[cfg(any(not(unix), test))]
-mod elsewhere;
+mod non_unix;
 #[cfg(unix)]
 mod unix;
 
@@ -10,7 +10,7 @@ use std::str::FromStr;
 use std::time::SystemTime;
 
 #[cfg(not(unix))]
-pub(crate) use self::elsewhere::Directory;
+pub(crate) use self::non_unix::Directory;
 #[cfg(unix)]
 pub(crate) use self::unix::Directory;
 use crate::line::date_time;
@@ -25,12 +25,12 @@ pub(crate) struct FileName {
 const SUFFIX: &str = ".jsonl";
 
 /// The length of `2026-11`.
-const MONTH: usize = 7;
+const MONTH_LENGTH: usize = 7;
 
 impl FileName {
     /// Returns the name of the first file for the month that contains `now`.
     pub(crate) fn first_at(now: SystemTime) -> Self {
-        Self { month: date_time(now).chars().take(MONTH).collect(), number: 1 }
+        Self { month: date_time(now).chars().take(MONTH_LENGTH).collect(), number: 1 }
     }
 
     /// Returns the name of the next file in the same month.
@@ -38,7 +38,7 @@ impl FileName {
         Self { month: self.month.clone(), number: self.number.saturating_add(1) }
     }
 
-    pub(crate) fn is_of_month_before(&self, other: &Self) -> bool {
+    pub(crate) fn is_earlier_month(&self, other: &Self) -> bool {
         self.month < other.month
     }
 
@@ -65,10 +65,11 @@ impl FromStr for FileName {
         let (month, number) = stem.split_once('.').unwrap_or((stem, "1"));
         let name = Self { month: month.to_owned(), number: number.parse().map_err(drop)? };
 
-        let is_month = month.len() == MONTH && humantime::parse_rfc3339(&format!("{month}-01T00:00:00Z")).is_ok();
+        let is_month =
+            month.len() == MONTH_LENGTH && humantime::parse_rfc3339(&format!("{month}-01T00:00:00Z")).is_ok();
         // Reject names that don't round-trip: `2026-01.02.jsonl` would later be opened as `2026-01.2.jsonl`.
-        let is_own_spelling = name.to_string() == text;
-        if is_month && is_own_spelling { Ok(name) } else { Err(()) }
+        let is_canonical = name.to_string() == text;
+        if is_month && is_canonical { Ok(name) } else { Err(()) }
     }
 }
 
@@ -76,7 +77,7 @@ impl FromStr for FileName {
 mod tests {
     use std::io::{self, Write};
 
-    use super::elsewhere::Directory;
+    use super::non_unix::Directory;
     use super::*;
 
     #[test]
@@ -95,7 +96,7 @@ mod tests {
         assert!(Directory::open(&temp.path().join("record")).is_err());
         Directory::check_access(&temp.path().join("record")).unwrap();
 
-        let directory = Directory::make(&temp.path().join("record")).unwrap();
+        let directory = Directory::open_or_create(&temp.path().join("record")).unwrap();
         for name in ["2026-01.10.jsonl", "2026-01.9.jsonl", "lock"] {
             directory.append(name).unwrap().write_all(b"one\ntorn").unwrap();
             directory.append(name).unwrap().set_len(4).unwrap();

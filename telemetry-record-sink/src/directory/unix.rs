@@ -17,7 +17,7 @@ pub(crate) struct Directory(File);
 
 impl Directory {
     /// Opens the directory. Creates it with mode 0700 if it is missing.
-    pub(crate) fn make(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open_or_create(path: &Path) -> io::Result<Self> {
         if let Ok(directory) = Self::open(path) {
             return Ok(directory);
         }
@@ -67,15 +67,15 @@ impl Directory {
     /// Opens a file for reading. Hard links are allowed, because backup tools create them.
     pub(crate) fn read(&self, name: &FileName) -> io::Result<File> {
         let name = name.to_string();
-        telemetry_files::open(&self.0, Path::new(&name), Access::Read).map_err(|cause| named(&name, cause))
+        telemetry_files::open(&self.0, Path::new(&name), Access::Read).map_err(|cause| with_file_name(&name, cause))
     }
 
     /// Opens a file for reading and appending. Creates it with mode 0600 if it is missing.
     pub(crate) fn append(&self, name: &str) -> io::Result<File> {
         let directory = self.0.metadata()?;
-        let file =
-            telemetry_files::open(&self.0, Path::new(name), Access::Append).map_err(|cause| named(name, cause))?;
-        check_owner(&file, &directory).map_err(|cause| named(name, cause))?;
+        let file = telemetry_files::open(&self.0, Path::new(name), Access::Append)
+            .map_err(|cause| with_file_name(name, cause))?;
+        check_owner(&file, &directory).map_err(|cause| with_file_name(name, cause))?;
 
         give_to_owner(&file, &directory);
         if file.metadata()?.mode() & 0o777 != 0o600 {
@@ -92,10 +92,10 @@ impl Directory {
     pub(crate) fn check_append(&self, name: &str) -> io::Result<()> {
         let file = match telemetry_files::open(&self.0, Path::new(name), Access::Read) {
             Err(cause) if cause.kind() == io::ErrorKind::NotFound => return Ok(()),
-            opened => opened.map_err(|cause| named(name, cause))?,
+            opened => opened.map_err(|cause| with_file_name(name, cause))?,
         };
 
-        check_owner(&file, &self.0.metadata()?).map_err(|cause| named(name, cause))?;
+        check_owner(&file, &self.0.metadata()?).map_err(|cause| with_file_name(name, cause))?;
         Ok(rustix::fs::accessat(&self.0, name, rustix::fs::Access::WRITE_OK, AtFlags::empty())?)
     }
 
@@ -123,6 +123,6 @@ impl Directory {
 }
 
 /// Prefixes an error with the file name. OS errors are returned unchanged.
-fn named(name: &str, cause: io::Error) -> io::Error {
+fn with_file_name(name: &str, cause: io::Error) -> io::Error {
     if cause.raw_os_error().is_some() { cause } else { io::Error::other(format!("{name}: {cause}")) }
 }

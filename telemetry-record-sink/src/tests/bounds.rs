@@ -4,8 +4,8 @@ use std::fs;
 use std::time::{Duration, SystemTime};
 
 use super::{DAY, Fixture, NO_DAMAGE, START, damages, kinds};
-use crate::record::TOTAL_LIMIT;
-use crate::writer::FILE_LIMIT;
+use crate::record::MAX_TOTAL_SIZE;
+use crate::writer::MAX_FILE_SIZE;
 
 /// Records a report of `size` bytes per day. The history must stay within its limits and keep at least `kept` reports.
 #[track_caller]
@@ -23,8 +23,8 @@ fn check(days: u32, size: usize, kept: usize) {
 #[track_caller]
 fn check_bounds(fixture: &Fixture, day: u32, kept: usize) {
     let sizes: Vec<_> = fixture.files().iter().map(|(_, bytes)| bytes.len() as u64).collect();
-    assert!(sizes.iter().sum::<u64>() <= TOTAL_LIMIT, "day {day}: {sizes:?}");
-    assert!(sizes.iter().all(|size| *size <= FILE_LIMIT), "day {day}: {sizes:?}");
+    assert!(sizes.iter().sum::<u64>() <= MAX_TOTAL_SIZE, "day {day}: {sizes:?}");
+    assert!(sizes.iter().all(|size| *size <= MAX_FILE_SIZE), "day {day}: {sizes:?}");
 
     let record = fixture.record();
     assert_eq!(damages(&record), NO_DAMAGE, "day {day}");

@@ -103,8 +103,8 @@ fn full_disk_leaves_no_partial_line() {
     // Limit files to 4 KiB, so that a write fails mid-line, as on a full disk.
     match role("trap '' XFSZ; ulimit -f 8;", temp.path()) {
         Role::Child(directory) => {
-            let taken = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
-            assert!((1..100).contains(&taken), "{taken}");
+            let recorded = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
+            assert!((1..100).contains(&recorded), "{recorded}");
             assert!(matches!(record(&directory), Err(DeliverError::Unreachable(_))));
             return;
         }
@@ -127,7 +127,7 @@ fn no_recorded_line_is_lost_after_a_kill() {
             temp = tempfile::tempdir().unwrap();
         }
         let mut child = match role("", temp.path()) {
-            Role::Child(directory) => record_without_end(&directory),
+            Role::Child(directory) => record_forever(&directory),
             Role::Parent(mut child) => child.spawn().unwrap(),
         };
 
@@ -152,7 +152,7 @@ fn no_recorded_line_is_lost_after_a_kill() {
 }
 
 /// Records reports until the process is killed, and prints the hash of each line.
-fn record_without_end(directory: &Path) -> ! {
+fn record_forever(directory: &Path) -> ! {
     loop {
         let hash = record(directory).unwrap().sha256_hex().unwrap();
         println!("taken {hash}.");

@@ -18,8 +18,8 @@ struct Sales {
 }
 
 /// Runs one report against a mock receiver with these responses. Returns the outcome and the request bodies.
-fn report(directory: &Path, variables: EnvVars, answers: &[Result<Receipt, DeliverError>]) -> (Outcome, Vec<String>) {
-    let transcript = Transcript::to(Destination::new("http", "localhost", 8080)).answering(answers.to_vec());
+fn report(directory: &Path, variables: EnvVars, responses: &[Result<Receipt, DeliverError>]) -> (Outcome, Vec<String>) {
+    let transcript = Transcript::to(Destination::new("http", "localhost", 8080)).answering(responses.to_vec());
     let telemetry = without_waits(Telemetry::builder(PRODUCT))
         .env_vars(variables)
         .provider(Supplied::<Sales>::default())
@@ -41,9 +41,9 @@ fn report(directory: &Path, variables: EnvVars, answers: &[Result<Receipt, Deliv
 
 /// Runs one report, and asserts that each history line contains the substrings that `parts` lists for its kind.
 #[track_caller]
-fn check(variables: EnvVars, answers: &[Result<Receipt, DeliverError>], parts: &[(LineKind, &str)]) {
+fn check(variables: EnvVars, responses: &[Result<Receipt, DeliverError>], parts: &[(LineKind, &str)]) {
     let temp = tempfile::tempdir().unwrap();
-    report(temp.path(), variables, answers);
+    report(temp.path(), variables, responses);
 
     let record = Record::open(temp.path()).unwrap();
     let kinds: Vec<_> = record.events().map(|event| event.kind().word()).collect();

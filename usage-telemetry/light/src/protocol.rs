@@ -50,7 +50,7 @@ pub(crate) fn parse(text: &str) -> Result<(Uri, Destination), &'static str> {
 /// Builds the request for a report, which is also a CloudEvents event in binary mode.
 pub(crate) fn request(url: &Uri, delivery: &Delivery<Remote>) -> http::Result<Request<String>> {
     let key = delivery.idempotency_key().to_string();
-    let product: String = delivery.product().bytes().map(encoded).collect();
+    let product: String = delivery.product().bytes().map(percent_encode_twice).collect();
 
     Request::post(url)
         .header("content-type", "application/json")
@@ -66,16 +66,16 @@ pub(crate) fn request(url: &Uri, delivery: &Delivery<Remote>) -> http::Result<Re
 }
 
 /// Percent-encodes a byte twice: for the URN, and for the header.
-fn encoded(byte: u8) -> String {
+fn percent_encode_twice(byte: u8) -> String {
     let is_plain = byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
     if is_plain { char::from(byte).to_string() } else { format!("%25{byte:02X}") }
 }
 
 /// Classifies a response. Of these errors, the core retries only [`DeliverError::Busy`].
-pub(crate) fn verdict(response: &Response<()>, attempt: Attempt) -> Result<Receipt, DeliverError> {
+pub(crate) fn classify_response(response: &Response<()>, attempt: Attempt) -> Result<Receipt, DeliverError> {
     let status = response.status().as_u16();
     let reason = Line::new(format_args!("HTTP {status}"));
-    let retry_after = response.headers().get_all("retry-after").iter().filter_map(wait).max();
+    let retry_after = response.headers().get_all("retry-after").iter().filter_map(parse_retry_after).max();
 
     match status {
         200..=299 => Ok(receipt(reason.as_str(), response.headers())),
@@ -100,7 +100,7 @@ fn receipt(text: &str, headers: &HeaderMap) -> Receipt {
 }
 
 /// Parses a `Retry-After` value: a number of seconds or a future date. Returns `None` for anything else.
-fn wait(value: &HeaderValue) -> Option<Duration> {
+fn parse_retry_after(value: &HeaderValue) -> Option<Duration> {
     let text = value.to_str().ok()?.trim();
 
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {

@@ -84,7 +84,7 @@ impl RemoteSink for OwnClientSink {
         });
 
         match response {
-            Ok(response) => protocol::verdict(&response, attempt),
+            Ok(response) => protocol::classify_response(&response, attempt),
             Err(error) => Err(DeliverError::Unreachable(root_cause(&*error, &self.url))),
         }
     }

@@ -10,7 +10,7 @@ use super::FileName;
 pub(crate) struct Directory(PathBuf);
 
 impl Directory {
-    pub(crate) fn make(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open_or_create(path: &Path) -> io::Result<Self> {
         fs::create_dir_all(path)?;
         Self::open(path)
     }
