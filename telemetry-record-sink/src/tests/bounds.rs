@@ -15,7 +15,7 @@ fn check(days: u32, size: usize, kept: usize) {
         fixture.report(day, size).unwrap();
         // Check five times per simulated year, and on the last day.
         if day % 73 == 72 || day + 1 == days {
-            check_bounds(&fixture, day, kept);
+            check_bounds(&fixture, day, kept.min(usize::try_from(day).unwrap()));
         }
     }
 }
@@ -34,7 +34,7 @@ fn check_bounds(fixture: &Fixture, day: u32, kept: usize) {
     assert!(age <= DAY * 400, "day {day}: the oldest line is {age:?} old");
 
     let reports = kinds(&record).iter().filter(|kind| **kind == "report").count();
-    assert!(reports >= kept.min(usize::try_from(day).unwrap()), "day {day}: only {reports} reports");
+    assert!(reports >= kept, "day {day}: only {reports} reports");
 }
 
 #[test]
