@@ -79,7 +79,7 @@ fn sub_hourly_schedules_are_allowed_only_for_loopback() {
 }
 
 #[test]
-fn duplicates_are_errors_and_the_first_counts() {
+fn duplicates_are_errors_and_the_first_wins() {
     struct Cards(u64);
     impl Setting for Cards {
         type Reader = Providers;
@@ -94,7 +94,7 @@ fn duplicates_are_errors_and_the_first_counts() {
         .supply(async |_| Ok(Alpha { count: 1 }))
         .supply(async |_| Ok(Alpha { count: 2 }));
     let expected = [
-        "the telemetry setting core::config_errors::duplicates_are_errors_and_the_first_counts::Cards is set twice. \
+        "the telemetry setting core::config_errors::duplicates_are_errors_and_the_first_wins::Cards is set twice. \
          Fix: remove one of the values",
         "the telemetry section `alpha` is supplied twice. Fix: remove one of the sources",
     ];
