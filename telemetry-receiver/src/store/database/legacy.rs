@@ -5,12 +5,12 @@ use sqlx::AssertSqlSafe;
 use super::Store;
 use super::driver::Transaction;
 
-/// The setting that exists until the old reports and sets are converted. Migration 15 creates it.
+/// A marker setting, created by migration 15 and deleted once the old reports and sets are converted.
 pub(crate) const UPGRADE_SETTING: &str = "update";
 
 pub(crate) struct OldTable {
     pub(crate) name: &'static str,
-    /// The column by which SQLite deletes a batch.
+    /// The key column for batched deletes in SQLite.
     pub(crate) column: &'static str,
     pub(crate) rows_in_batch: u32,
 }
@@ -21,7 +21,7 @@ pub(crate) const OLD_TABLES: [OldTable; 8] = [
     OldTable { name: "receipt", column: "key", rows_in_batch: 2_000 },
     OldTable { name: "installation", column: "rowid", rows_in_batch: 2_000 },
     OldTable { name: "counted_day", column: "rowid", rows_in_batch: 2_000 },
-    // The set of a million installations has up to 128 KiB.
+    // These rows are large: a set of a million installations takes up to 128 KiB.
     OldTable { name: "installation_set", column: "rowid", rows_in_batch: 200 },
     OldTable { name: "telemetry_fleet", column: "rowid", rows_in_batch: 2_000 },
     OldTable { name: "telemetry_active", column: "day", rows_in_batch: 2_000 },
@@ -35,7 +35,7 @@ impl Store {
 }
 
 impl Transaction {
-    /// Ends the upgrade of a new database, whose old tables are empty: the migrations have just created them.
+    /// Marks a new database as upgraded, dropping the empty legacy tables that the migrations have just created.
     pub(super) async fn skip_upgrade(&mut self) -> sqlx::Result<()> {
         for table in &OLD_TABLES {
             self.drop_table(table).await?;

@@ -1,4 +1,4 @@
-//! Parameters and rows of statements, which are the same for SQLite and PostgreSQL.
+//! Query parameters and result rows that work with both SQLite and PostgreSQL.
 
 use std::borrow::Cow;
 use std::sync::{Mutex, PoisonError};
@@ -13,14 +13,14 @@ use tokio::time;
 use super::error::Problem;
 use crate::values::day::Day;
 
-/// The time limit for a statement. A server that accepts connections may still not respond.
+/// The client-side timeout for a statement, because a server can accept connections and then hang.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The log warns of a statement that takes longer than this, at most once in [`WARNING_INTERVAL`].
+/// Statements slower than this trigger a warning, at most once per [`WARNING_INTERVAL`].
 const SLOW: Duration = Duration::from_secs(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Runs the same code for both variants of an enum with `Sqlite` and `Postgres`, although their types differ.
+/// Expands `$code` for both the `Sqlite` and `Postgres` variants of an enum, whose payloads have different types.
 macro_rules! with_either {
     ($kind:ident, $value:expr, $name:pat => $code:expr) => {
         match $value {
@@ -31,7 +31,7 @@ macro_rules! with_either {
 }
 pub(crate) use with_either;
 
-/// A parameter of a statement. `None` is NULL.
+/// A bind parameter. `None` is NULL.
 #[derive(Clone, Debug)]
 pub(crate) enum Value<'a> {
     Integer(Option<i64>),
@@ -40,7 +40,7 @@ pub(crate) enum Value<'a> {
     Bytes(Vec<u8>),
 }
 
-/// Adds parameters to a query.
+/// Binds a list of [`Value`]s to a query.
 macro_rules! bind {
     ($query:expr, $values:expr) => {
         $values.into_iter().fold($query, |query, value| match value {
@@ -73,12 +73,12 @@ macro_rules! read_by_name {
 
 pub(crate) use read_by_name;
 
-/// A row that a statement returns, and that both databases can read: a struct with `read_by_name!`, or a pair.
+/// A result row that can be decoded from either database: a struct that uses `read_by_name!`, or a tuple.
 pub(crate) trait Record: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, PgRow> + Send + Unpin {}
 
 impl<T> Record for T where T: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, PgRow> + Send + Unpin {}
 
-/// Runs a statement within its time limit. A timeout is treated as an outage.
+/// Runs a statement with [`STATEMENT_TIMEOUT`]. A timeout is treated as an outage.
 pub(super) async fn limited<T>(statement: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
     let began = Instant::now();
     let Ok(result) = time::timeout(STATEMENT_TIMEOUT, statement).await else {
@@ -105,7 +105,7 @@ fn warn_of_slowness(time: Duration) {
     }
 }
 
-// A day is stored as its number.
+// A `Day` is stored as the number of days since the Unix epoch.
 impl<D: Database> Type<D> for Day
 where
     i64: Type<D>,

@@ -4,8 +4,8 @@
 //! |---|---|
 //! | one of the [deltas](crate::store::tables::deltas) | they are recomputed from the other sets |
 //! | any other set of an open day | the day is rolled up again from its reports |
-//! | who is active, new or retained on a closed day | it is recomputed from who reported |
-//! | who reported on a closed day, and with which values | none: the operator chooses a backup, or gives up the day |
+//! | a closed day's active, new or retained set | it is recomputed from the `.all` sets |
+//! | a closed day's `.all` set or value sets | none: the operator restores a backup or discards the day |
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,13 +19,13 @@ use crate::values::day::{Day, Days};
 /// The days that had damaged sets.
 #[derive(Debug, Default)]
 pub(crate) struct Damage {
-    /// The next rollup repairs these.
+    /// Days that the next rollup will repair.
     pub(crate) repairable: Vec<Day>,
-    /// These stay as they are, because they can't be rolled up again from their reports.
+    /// Days that are left untouched, because they can't be rebuilt from their reports.
     pub(crate) beyond_repair: Vec<Day>,
 }
 
-/// Reads all sets, and prepares the next rollup to replace the damaged ones.
+/// Checks every set and removes the damaged ones that the next rollup can rebuild.
 pub(crate) async fn remove_damaged_sets(store: &LockedStore) -> sqlx::Result<Damage> {
     let mut damage = Damage::default();
     for (day, damaged) in damaged_days(store, Days { first: Day::EPOCH, last: Day::MAX }).await? {
@@ -65,7 +65,7 @@ async fn damaged_days(store: &Store, days: Days) -> sqlx::Result<BTreeMap<Day, D
 }
 
 struct DamagedDay {
-    /// The fields with a set that can't be read.
+    /// The fields that have an unreadable set.
     fields: BTreeSet<String>,
     is_open: bool,
 }

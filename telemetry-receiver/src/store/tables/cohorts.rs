@@ -1,6 +1,6 @@
 //! Reads how many installations were new on each day, and how many of them were retained.
 //!
-//! These are stored counts, so they outlast `--retention`.
+//! These numbers come from the stored counts, so they remain available after `--retention`.
 
 use std::collections::BTreeMap;
 
@@ -20,9 +20,9 @@ pub(crate) const COHORT_WEEKS: [i64; 3] = [1, 4, 8];
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DailyCohort {
     pub(crate) day: Day,
-    /// `None` is unknown.
+    /// The number of new installations, or `None` if unknown.
     pub(crate) new: Option<u64>,
-    /// How many were retained, for each of [`COHORT_WEEKS`] that has ended and is known.
+    /// The number retained at each of [`COHORT_WEEKS`]. Weeks that are unfinished or unknown are omitted.
     pub(crate) retained: BTreeMap<i64, u64>,
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn days_until_retained(weeks: i64) -> i64 {
     (weeks + 1) * WEEK - 1
 }
 
-/// A count, added up over all releases.
+/// A count summed across all releases.
 struct TotalRow {
     day: Day,
     field: String,
@@ -60,12 +60,12 @@ impl Transaction {
     }
 }
 
-/// The numbers of installations in all releases together, by day, field and value.
+/// Installation counts across all releases, keyed by day, field and value.
 struct Totals<'r>(BTreeMap<(Day, &'r str, &'r str), Option<i64>>);
 
 impl Totals<'_> {
     fn cohort(&self, day: Day) -> DailyCohort {
-        // After a week without any report, a day has no counts.
+        // A day has no counts if there were no reports for a week, so it had no new installations.
         if !self.has_counts(day) {
             return DailyCohort { day, new: Some(0), retained: BTreeMap::new() };
         }
@@ -76,7 +76,7 @@ impl Totals<'_> {
             if let Some(new) = new
                 && let Some(count) = self.get(day + days_until_retained(weeks), RETAINED, &weeks.to_string())
             {
-                // An import can make more installations new on a day whose counts no longer change.
+                // Clamp, because an import can add installations to a cohort whose `new` count is already frozen.
                 retained.insert(weeks, count.min(new));
             }
         }

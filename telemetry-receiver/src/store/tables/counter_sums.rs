@@ -1,7 +1,8 @@
-//! Stores the sum of each counter on a day, so that a page need not read the number of every installation.
+//! Stores each counter's daily sum, so that pages don't have to read every installation's value.
 //!
-//! An unfiltered page sums the day's active installations, plus a few newcomers that have become active since. The store
-//! can't know who will come back, so it keeps one *amount* for the active ones, and the others individually:
+//! An unfiltered page sums the day's active installations, plus a few newcomers that have become active since. The
+//! store can't predict which will return, so it keeps one subtotal (the *amount*) for the active installations, and the
+//! other values individually:
 //!
 //! | installation | active | reported | is stored |
 //! |---|---|---|---|
@@ -26,24 +27,24 @@ use crate::store::sets::{DELTAS, Sets, digits_of};
 use crate::values::day::Day;
 use crate::values::ranges::Scale;
 
-/// The prefix of the fields stored here.
+/// The field prefix of the sets that store counter sums.
 pub(crate) const SUMS: &str = ".sum.";
 
 /// The sum of one counter on one day.
 #[derive(Debug)]
 pub(crate) struct StoredSum {
-    /// The installations whose numbers are overflows.
+    /// The installations whose values are integer overflows.
     pub(crate) overflows: Bitmap,
     /// The sum over the day's active installations, excluding integer overflows.
     amount: f64,
-    /// All other installations that reported on the day.
+    /// The installations that reported on the day but aren't included in `amount`.
     others: Bitmap,
-    /// Their numbers.
+    /// The bucket and digit sets that hold the values of `others`.
     sets: Sets,
 }
 
 impl StoredSum {
-    /// Sums `senders`, a subset of `reported`. Returns `None` unless they include every installation in the amount.
+    /// Sums the values of `senders`, a subset of `reported`. Returns `None` if it omits an installation in `amount`.
     pub(crate) fn of(&self, path: &str, scale: Scale, senders: &Bitmap, reported: &Bitmap) -> Option<f64> {
         let has_whole_amount = (reported - senders).is_subset(&self.others);
         has_whole_amount.then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
@@ -51,7 +52,7 @@ impl StoredSum {
 }
 
 impl Transaction {
-    /// Loads the sum of a counter as it is stored, valid or not, or `None` if there is none.
+    /// Loads a counter's stored sum, if any, without checking whether it is stale.
     pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
         let prefix = format!("{DELTAS}{SUMS}");
         let fields =
@@ -65,7 +66,7 @@ impl Transaction {
         Ok(Some(StoredSum { overflows, amount, others: others.clone(), sets }))
     }
 
-    /// Loads the amounts of a counter on these days as they are stored, valid or not. It reads none of their sets.
+    /// Loads a counter's daily subtotals, without reading their sets or checking whether they are stale.
     pub(crate) async fn stored_amounts(
         &mut self,
         days: RangeInclusive<Day>,
@@ -85,12 +86,12 @@ fn read_amount(value: &str) -> sqlx::Result<f64> {
     value.parse().map_err(|_| sqlx::Error::Decode("a stored sum is damaged".into()))
 }
 
-/// Returns the field whose value is a counter's amount, and whose set holds the installations excluded from it.
+/// Returns the name of the field that stores a counter's subtotal as its value, and excluded installations as its set.
 pub(crate) fn amount_of(path: &str) -> String {
     format!(".amount.{path}")
 }
 
-/// Returns the field of the set with the installations whose number is an overflow. Most days have none.
+/// Returns the name of the field that lists the installations whose counter overflowed. It is absent on most days.
 pub(crate) fn overflows_of(path: &str) -> String {
     format!(".overflows.{path}")
 }

@@ -1,4 +1,4 @@
-//! Which installations are active on a day.
+//! Tests which installations are active on each day.
 
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ async fn installations_stay_active_for_a_week_without_reports() {
     assert_eq!(store.headline(14).await, None);
 }
 
-/// The reports are older than the default of `--retention`.
+/// The reports are older than the default `--retention`.
 #[tokio::test]
 async fn old_reports_can_be_imported_month_by_month_in_any_order() {
     let months = [1..=30, 61..=90, 31..=60];
@@ -114,7 +114,7 @@ async fn who_is_active_is_unknown_after_a_week_without_sets() {
     store.add(daily(1..=3, 20..=25)).await;
     store.roll_up_through(40).await;
 
-    // Days 11 to 17 had active installations, and have lost their sets.
+    // Days 11 to 17 had active installations, but their sets have expired.
     assert_eq!(store.headline(24).await, None);
     assert_eq!(store.headline(25).await, Some(DayCounts { reported: 3, first_time: 0, active: 3 }));
 }

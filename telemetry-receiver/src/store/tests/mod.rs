@@ -1,4 +1,4 @@
-//! Tests of the store without a receiver. Most have a small history that a reader can follow; `random` has large ones.
+//! Tests the store without a running receiver. Most tests use small, readable histories; `random` generates large ones.
 
 mod active_installations;
 mod aggregate;

@@ -1,11 +1,11 @@
-//! The bytes in which sets are stored.
+//! Tests the serialization format of sets.
 
 use croaring::Bitmap;
 
 use super::support::{TestStore, day};
 use crate::store::sets::{ALL, Sets};
 
-/// The installations 1 and 2 in the portable format of Roaring bitmaps, which all releases read and write.
+/// The set {1, 2} in the portable Roaring bitmap format, which all releases read and write.
 const ONE_AND_TWO: &str = "3A30000001000000000001001000000001000200";
 
 async fn store_with_one_and_two() -> TestStore {

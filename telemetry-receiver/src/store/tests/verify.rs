@@ -1,9 +1,9 @@
-//! What `verify` finds, and what it must not.
+//! Tests that `verify` finds real differences and reports no false positives.
 
 use super::support::{DayCounts, TestStore, daily, day};
 use crate::store::maintenance::verify;
 
-/// Lets a further report of this day arrive whenever a count has written a day.
+/// Installs a trigger that inserts a report for the given day whenever the rollup finishes a day.
 async fn let_reports_arrive_during_counts(store: &TestStore, on: i64) {
     let trigger = format!(
         "CREATE TRIGGER arrives AFTER UPDATE ON telemetry_day WHEN NEW.counted IS NOT NULL BEGIN

@@ -1,8 +1,8 @@
-//! Connection pools for PostgreSQL, which follow the first writable server of the URL.
+//! PostgreSQL connection pools that fail over to the first writable server in the URL.
 //!
-//! The driver's pool knows only one server, reads certificates and `.pgpass` only once, and reports most failures as a
-//! timeout. So whenever a pool fails, a [search] connects to each server afresh. It either gives the pools
-//! options that work, or finds the real cause.
+//! An `sqlx` pool supports only one server, reads certificates and `.pgpass` only once, and reports most failures as
+//! timeouts. So whenever a pool fails, a [search] opens a fresh connection to each server. It either finds working
+//! connection options for the pools, or the real cause of the failure.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -17,17 +17,17 @@ use crate::store::database::driver::Access;
 use crate::store::database::error::Problem;
 use crate::store::database::statement::limited;
 
-/// The maximum number of connections for reading, and for writing. The manual states the total.
+/// The size of the read pool, and of the write pool. The total is documented in the manual.
 const CONNECTIONS: u32 = 4;
 
-/// The time for ending the sessions. No data depends on it.
+/// How long to wait for connections to close. Timing out loses no data.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct Pools {
     pub(crate) reading: PgPool,
     pub(crate) writing: PgPool,
-    /// The connection that holds the lock. It must lead to the same server as the others.
+    /// The single-connection pool for the advisory lock. It must point to the same server as the other pools.
     pub(crate) locking: PgPool,
     servers: Servers,
     state: SharedState,
@@ -35,7 +35,7 @@ pub(crate) struct Pools {
     last_search: tokio::sync::Mutex<Result<(), Problem>>,
 }
 
-/// Creates the pools. They connect when they are first used.
+/// Creates the pools, which connect lazily.
 pub(crate) fn pools(servers: &Servers) -> Pools {
     let primary = servers.first_primary.get().map(|&index| Primary { index, since: Instant::now() });
     let needs_search = primary.is_none() && servers.all.len() > 1;
@@ -66,7 +66,7 @@ impl Pools {
         self.begin(&self.reading, statement).await
     }
 
-    /// Begins a transaction that needs the primary, in one of these pools.
+    /// Begins a transaction in `pool`, first searching for the primary if necessary.
     pub(crate) async fn begin_on_primary(
         &self,
         pool: &PgPool,
@@ -78,7 +78,7 @@ impl Pools {
         self.begin(pool, statement).await
     }
 
-    /// Ends the sessions. A pool would wait for all of its connections, even one to a server that has stopped responding.
+    /// Closes the pools, with a timeout: they would otherwise wait indefinitely for an unresponsive server.
     pub(crate) async fn close(&self) {
         let close = async { tokio::join!(self.reading.close(), self.writing.close()) };
         let _ = time::timeout(CLOSE_TIMEOUT, close).await;
@@ -98,7 +98,7 @@ impl Pools {
         self.state.lock().needs_search
     }
 
-    /// Points the pools at the first writable server, or explains why nothing can be written.
+    /// Points the pools at the first writable server, or returns the reason why there is none.
     async fn search(&self) -> Result<(), Problem> {
         // Concurrent callers share one search, so that they don't open a connection each.
         let Ok(mut result) = self.last_search.try_lock() else { return self.last_search.lock().await.clone() };
@@ -114,7 +114,7 @@ impl Pools {
     fn switch_to(&self, found: &Found) {
         let mut state = self.state.lock();
         let is_standby = found.status == Status::ReadOnly;
-        // A standby can lag behind, and a rollup must see what it has written.
+        // Never fall back from a primary to a standby: it may lag, and a rollup must read its own writes.
         if is_standby && state.primary.is_some() {
             return;
         }
@@ -134,23 +134,23 @@ impl Pools {
     }
 }
 
-/// What the pools and their callbacks know about the servers.
+/// Failover state, shared between the pools and their callbacks.
 #[derive(Debug)]
 struct State {
-    /// Whether a search must succeed before the next write. A failure to connect doesn't set it, because at a connection
-    /// limit, the search would fail while the open connections still work.
+    /// Whether a search must succeed before the next write. Connection failures don't set this: if the server is at its
+    /// connection limit, the search would fail even though existing connections still work.
     needs_search: bool,
     primary: Option<Primary>,
-    /// Whether the pools lead to a standby, because no search has found a primary yet. That is enough for reading.
+    /// Whether the pools point to a standby because no primary has been found yet. Reads still work.
     uses_standby: bool,
 }
 
-/// The writable server that a search found last.
+/// The most recently discovered primary.
 #[derive(Clone, Copy, Debug)]
 struct Primary {
-    /// Its position in the URL.
+    /// The server's index in the URL's host list.
     index: usize,
-    /// Connections from before this time may lead to another server.
+    /// When the pools switched to this server. Older connections may point to a different one.
     since: Instant,
 }
 
@@ -178,13 +178,13 @@ fn pool_options(state: &SharedState, access: Access) -> PgPoolOptions {
         .after_release(move |connection, _| Box::pin(ping(connection, access, for_release.clone())))
 }
 
-/// Returns whether an idle connection still leads to the primary.
+/// Returns whether an idle connection is still connected to the primary.
 async fn is_reusable(connection: &mut PgConnection, age: Duration, state: SharedState) -> sqlx::Result<bool> {
     if state.lock().primary.is_some_and(|primary| age > primary.since.elapsed()) {
         return Ok(false);
     }
 
-    // The pool would log an error, but a closed connection is normal after a restart of the server.
+    // Don't return the error, which the pool would log: closed connections are normal after a server restart.
     let Ok(is_writable) = is_writable(connection).await else { return Ok(false) };
     if !is_writable {
         state.lock().needs_search = true;
@@ -192,12 +192,12 @@ async fn is_reusable(connection: &mut PgConnection, age: Duration, state: Shared
     Ok(is_writable)
 }
 
-/// Checks that a connection still works. The pool's own ping has no time limit, so a server that does not respond would
-/// keep the connection's place for ever.
+/// Checks that a connection is alive. The pool's built-in ping has no timeout, so an unresponsive server would tie up
+/// the pool slot indefinitely.
 async fn ping(connection: &mut PgConnection, access: Access, state: SharedState) -> sqlx::Result<bool> {
     let Ok(result) = time::timeout(CONNECT_TIMEOUT, connection.ping()).await else {
-        // A commit may live on in the server. The search finds out whether further ones would get stuck, too. A slow
-        // read says nothing about that.
+        // A commit may be stuck on the server, so request a search to check whether new commits would hang too. A slow
+        // read is no evidence of that.
         if access != Access::Read {
             state.lock().needs_search = true;
         }

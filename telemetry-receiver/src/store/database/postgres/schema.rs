@@ -1,9 +1,9 @@
-//! Finds the PostgreSQL schema with the receiver's tables, and says what to do if the role lacks a privilege there.
+//! Locates the PostgreSQL schema that contains the receiver's tables, and suggests fixes for missing privileges.
 
 use crate::store::database::driver::{Access, Transaction};
 use crate::store::database::statement::read_by_name;
 
-/// Depending on its version, a database has `receipt`, `telemetry_report` or both.
+/// Selects the [`Schema`]. Depending on its version, a database contains `receipt`, `telemetry_report` or both.
 const FIND: &str = "SELECT quote_ident(name) AS name, has_tables, quote_ident(current_schema()) AS first_in_path,
         quote_ident(current_user) AS role, format('%I IN DATABASE %I', session_user, current_database()) AS login,
         (SELECT quote_ident(tableowner) FROM pg_tables WHERE schemaname = name AND tablename = 'setting'
@@ -15,16 +15,16 @@ const FIND: &str = "SELECT quote_ident(name) AS name, has_tables, quote_ident(cu
             AND tablename IN ('_sqlx_migrations', 'setting', 'receipt', 'telemetry_report')) AS tables
     ORDER BY has_tables DESC, place LIMIT 1";
 
-/// The first schema in the search path that contains the receiver's tables, or else the one that will get them. All
-/// names are quoted for SQL.
+/// The first schema in the search path that contains the receiver's tables, or else the one in which they will be
+/// created. All names are quoted SQL identifiers.
 pub(crate) struct Schema {
     name: String,
     has_tables: bool,
     first_in_path: String,
     role: String,
-    /// The role and the database whose settings apply to the session, as `ALTER ROLE` expects them.
+    /// The session's `role IN DATABASE name` clause, for use in `ALTER ROLE`.
     login: String,
-    /// The owner of the tables, unless the role has its privileges.
+    /// The owner of the tables, or `None` if the current role already has the owner's privileges.
     other_owner: Option<String>,
     /// Whether the role may write to the existing tables.
     can_write: bool,
@@ -35,8 +35,7 @@ read_by_name!(Schema { name, has_tables, first_in_path, role, login, other_owner
 impl Schema {
     /// Finds the schema, and makes it the transaction's current one. `None` for SQLite, or if the search path is empty.
     ///
-    /// Queries look through the whole path, but migrations see only the current schema, and would create all tables
-    /// again.
+    /// Queries search the whole path, but migrations see only the current schema and would recreate every table.
     pub(crate) async fn select(transaction: &mut Transaction) -> sqlx::Result<Option<Self>> {
         let Transaction::Postgres(_) = transaction else { return Ok(None) };
         let Some(schema) = transaction.fetch::<Self>(FIND, []).await?.pop() else { return Ok(None) };
@@ -49,7 +48,7 @@ impl Schema {
         Ok(Some(schema))
     }
 
-    /// Returns the fix for a role that may not use the tables. They could also belong to another receiver.
+    /// Suggests a fix for a role that can't access the tables, allowing for the case that they are another receiver's.
     pub(crate) fn access_fix(&self, access: Access) -> Option<String> {
         let Self { name, first_in_path, login, .. } = self;
         if !self.has_tables {
@@ -64,8 +63,8 @@ impl Schema {
         Some(format!("{grant} to use the tables in {name}, or `{separate}` to get separate tables"))
     }
 
-    /// Returns the fix for a role that may not migrate. Only their owner can alter existing tables, but membership in
-    /// that role is no fix, because it may be a superuser.
+    /// Suggests a fix for a role that can't run migrations. Only the owner can alter existing tables, but we don't
+    /// suggest granting membership in the owner's role, because it may be a superuser.
     pub(crate) fn migration_fix(&self) -> String {
         let Self { name, role, .. } = self;
         let Some(owner) = &self.other_owner else {

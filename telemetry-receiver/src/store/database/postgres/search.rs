@@ -1,4 +1,4 @@
-//! Finds the first writable server of a URL, or what is wrong with each one.
+//! Finds the first writable server in a URL, or reports why each one is unusable.
 
 use std::time::Duration;
 
@@ -10,12 +10,12 @@ use tokio::time;
 use super::url::{Server, Servers};
 use crate::store::database::error::Problem;
 
-/// The time for a new connection. It is short, because senders get a response within 5 seconds.
+/// The timeout for opening a connection. It is short because clients must get a response within 5 seconds.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Finds this role's commits that have waited for a standby long enough for a pool to give up on them.
+/// Finds this role's commits that have been waiting for a synchronous standby for longer than the pool's timeout.
 ///
-/// They go on waiting if `synchronous_commit` is lowered afterwards, but then say nothing about new commits.
+/// They are ignored if `synchronous_commit` has since been lowered: they stay stuck, but new commits won't.
 const STALLED_COMMITS: &str = "SELECT 1 FROM pg_stat_activity
     WHERE usename = session_user AND wait_event = 'SyncRep' AND query_start < now() - INTERVAL '3 seconds'
         AND current_setting('synchronous_commit') NOT IN ('local', 'off')";
@@ -23,17 +23,16 @@ const STALLED_COMMITS: &str = "SELECT 1 FROM pg_stat_activity
 const STALLED: &str =
     "commits are waiting for a synchronous standby. Fix: start the standby or change synchronous_standby_names";
 
-/// The result of a search.
 pub(super) struct Outcome {
     /// The first primary, or else the first read-only server.
     pub(super) found: Option<Found>,
-    /// Why nothing can be written.
+    /// The reason why no server accepts writes, or `None` if one does.
     pub(super) problem: Option<Problem>,
 }
 
 /// A server that accepted a connection.
 pub(super) struct Found {
-    /// Its position in the URL.
+    /// The server's index in the URL's host list.
     pub(super) index: usize,
     pub(super) options: PgConnectOptions,
     pub(super) status: Status,
@@ -42,13 +41,13 @@ pub(super) struct Found {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Status {
     Writable,
-    /// A primary whose synchronous standby is away. Each further commit would occupy a connection until the standby
-    /// returns, even if its client disconnects.
+    /// A primary whose synchronous standby is down. Every new commit would tie up a connection until the standby
+    /// returns, even if the client disconnects.
     Stalled,
     ReadOnly,
 }
 
-/// Connects to all servers at once, and considers their responses in the order of the URL.
+/// Probes all servers concurrently, and evaluates the results in URL order.
 pub(super) async fn run(servers: &Servers) -> Outcome {
     let probes: Vec<_> = servers.all.iter().map(Probe::start).collect();
     let mut probes = probes.into_iter().enumerate();
@@ -60,7 +59,7 @@ pub(super) async fn run(servers: &Servers) -> Outcome {
             Ok(status @ (Status::Writable | Status::Stalled)) => {
                 let problem =
                     (status == Status::Stalled).then(|| Problem::Outage(format!("{}: {STALLED}", probe.name)));
-                // A silent standby must not delay the reports.
+                // Check the other servers in the background, so that an unresponsive one doesn't delay ingestion.
                 tokio::spawn(warn_of_other_primaries(probe.name, probes.map(|(_, probe)| probe).collect()));
                 return Outcome { found: Some(Found { index, options: probe.options, status }), problem };
             }
@@ -80,7 +79,7 @@ pub(super) async fn is_writable(connection: &mut PgConnection) -> sqlx::Result<b
     Ok(row.try_get::<String, _>(0)? == "off")
 }
 
-/// A running attempt to connect to one server.
+/// An in-flight connection attempt to one server.
 struct Probe {
     name: String,
     options: PgConnectOptions,
@@ -129,7 +128,7 @@ async fn warn_of_other_primaries(first: String, others: Vec<Probe>) {
     }
 }
 
-/// Lists each server's problem after its name. The first server decides whether the receiver waits or exits.
+/// Joins the servers' problems into one. It takes the first one's kind, which decides whether to retry or exit.
 fn combine(problems: &[(String, Problem)]) -> Problem {
     let causes: Vec<_> = problems.iter().map(|(name, problem)| format!("{name}: {problem}")).collect();
     let message = causes.join("; ");

@@ -24,7 +24,7 @@ impl Store {
     }
 }
 
-/// Advances each sequence that is behind, provided that the role may do so. Inserting needs no such privilege.
+/// Advances lagging sequences, skipping those that the role can't update. Inserts work without that privilege.
 pub(crate) async fn advance_sequences(transaction: &mut Transaction) -> sqlx::Result<()> {
     let find = "SELECT name FROM pg_get_serial_sequence($1, 'number') AS name
         WHERE has_sequence_privilege(name, 'SELECT') AND has_sequence_privilege(name, 'UPDATE')";
@@ -46,7 +46,7 @@ pub(crate) async fn advance_sequences(transaction: &mut Transaction) -> sqlx::Re
     Ok(())
 }
 
-/// Returns whether this constraint is the primary key that a sequence fills.
+/// Returns whether a constraint is a sequence-generated primary key.
 pub(crate) fn is_sequence_key(constraint: &str) -> bool {
     constraint.strip_suffix("_pkey").is_some_and(|table| TABLES.contains(&table))
 }

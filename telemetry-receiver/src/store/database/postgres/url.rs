@@ -1,6 +1,6 @@
-//! Parses a PostgreSQL URL as `psql` does. The driver alone supports only one server, and trusts more authorities.
+//! Parses a PostgreSQL URL as `psql` does. On its own, `sqlx` supports only one host and always trusts the system CAs.
 //!
-//! No message repeats any part of the URL that could be a password.
+//! Messages never include any part of the URL that could be a password.
 
 use std::fs::File;
 use std::sync::{Arc, OnceLock};
@@ -13,38 +13,37 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use crate::failure::Failure;
 use crate::system;
 
-/// The parameters that a URL can have.
 const PARAMETERS: [&str; 13] = [
     "application_name", "dbname", "host", "hostaddr", "options", "password", "port", "sslcert", "sslkey", "sslmode",
     "sslrootcert", "statement-cache-capacity", "user",
 ];
 
-/// The parameters that can have a value for each server, separated by commas.
+/// The parameters that accept a comma-separated list, with one value per server.
 const PER_SERVER: [&str; 3] = ["host", "hostaddr", "port"];
 
-/// The value of `sslrootcert` that stands for the system's authorities.
+/// The special `sslrootcert` value that selects the system's CA certificates.
 const SYSTEM_AUTHORITIES: &str = "system";
 
 const INVALID: &str =
     "invalid database URL: expected postgres://USER@HOST/NAME, with special characters percent-encoded";
 
-/// The servers of a URL. There is at least one.
+/// The servers listed in a URL. Never empty.
 #[derive(Clone)]
 pub(crate) struct Servers {
     pub(super) all: Vec<Server>,
-    /// The position of the server that was first found writable. Clones share it, so that a command's lock and its
-    /// store use the same server, and only one of them waits for a silent server.
+    /// The index of the first server found to be writable. It is shared between clones, so that a command's lock and
+    /// store use the same server, and only one of them has to wait for an unresponsive server to time out.
     pub(super) first_primary: Arc<OnceLock<usize>>,
 }
 
 #[derive(Clone)]
 pub(super) struct Server {
-    /// What messages call it, such as `db1:5432`.
+    /// The name used in messages, such as `db1:5432`.
     pub(super) name: String,
     url: String,
     /// The value of `sslrootcert`.
     authority: Option<String>,
-    /// The options as they were parsed at the start.
+    /// The connection options as parsed at startup.
     initial: PgConnectOptions,
 }
 
@@ -71,7 +70,7 @@ impl Servers {
             system::trust_only_given_authority()?;
         }
 
-        // The driver doesn't reveal a `hostaddr`, so the host would be the wrong name.
+        // `sqlx` doesn't expose `hostaddr`, so if it is set, the host name would be misleading.
         let can_show_hosts = !has_stray_at_sign(url) && parameters.iter().all(|parameter| parameter.name != "hostaddr");
 
         let mut all = Vec::new();
@@ -85,11 +84,11 @@ impl Servers {
 }
 
 impl Server {
-    /// Returns options with the current `.pgpass` and certificates. Clones of earlier options would keep the old ones.
+    /// Builds fresh options, to pick up changes to `.pgpass` and certificates. A clone would keep stale values.
     pub(super) fn options(&self) -> PgConnectOptions {
         let options = self.url.parse().unwrap_or_else(|_| self.initial.clone());
 
-        // PgBouncer refuses `extra_float_digits`. It changes only fractions in text, which the driver never asks for.
+        // PgBouncer rejects `extra_float_digits`. It only affects floats in text format, which `sqlx` never requests.
         let options = options.extra_float_digits(None).disable_statement_logging();
         with_authority(options, self.authority.as_deref())
     }
@@ -102,13 +101,13 @@ fn host_and_port(options: &PgConnectOptions) -> String {
     }
 }
 
-/// Returns whether an `@` follows the hosts. They may then be part of a password, as in `postgres://user:12/34@host`.
+/// Returns whether an `@` follows the host, which may then really be a password, as in `postgres://user:12/34@host`.
 fn has_stray_at_sign(url: &str) -> bool {
     let after_scheme = url.split_once("://").map_or(url, |(_, rest)| rest);
     after_scheme.split_once(['/', '?', '#']).is_some_and(|(_, after_hosts)| after_hosts.contains('@'))
 }
 
-/// A parameter of a URL. Its value is still encoded.
+/// A URL query parameter, with its value still percent-encoded.
 struct Parameter<'a> {
     name: &'a str,
     value: &'a str,
@@ -122,14 +121,14 @@ fn known_parameters(query: &str) -> Vec<Parameter<'_>> {
     let (known, unknown): (Vec<_>, Vec<_>) = parameters.partition(|parameter| PARAMETERS.contains(&parameter.name));
 
     if !unknown.is_empty() {
-        // They aren't listed, because they could be the rest of a password that contains `?` or `&`.
+        // Don't log the unknown names: they could be part of a password that contains `?` or `&`.
         let known_names = PARAMETERS.join(", ");
         tracing::warn!("Ignoring unknown parameters in the database URL (supported: {known_names})");
     }
     known
 }
 
-/// Splits `postgres://one,other/name` or `postgres:///name?host=one,other`. `None` if the URL is invalid.
+/// Splits `postgres://a,b/name` or `postgres:///name?host=a,b` into one URL per server. Returns `None` if invalid.
 fn url_of_each_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<String>> {
     let (scheme, rest) = base.split_once("://")?;
     if !["postgres", "postgresql"].contains(&scheme) {
@@ -138,7 +137,7 @@ fn url_of_each_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<St
     let (user_and_hosts, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let (user, hosts) = user_and_hosts.split_at(user_and_hosts.rfind('@').map_or(0, |index| index + 1));
 
-    // The driver needs a host after a user. A host in the parameters still wins.
+    // `sqlx` requires a host after the user name. A `host` parameter still overrides this placeholder.
     let hosts = if hosts.is_empty() && !user.is_empty() { "localhost" } else { hosts };
     let hosts: Vec<_> = hosts.split(',').map(ToOwned::to_owned).collect();
     let parameters: Vec<_> = parameters.iter().map(|parameter| (parameter.name, parameter.values())).collect();
@@ -156,9 +155,9 @@ fn url_of_each_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<St
 }
 
 impl Parameter<'_> {
-    /// Returns one value for all servers, or one for each.
+    /// Returns either a single value that applies to all servers, or one value per server.
     fn values(&self) -> Vec<String> {
-        // The driver would read a plus as a space. `psql` does not.
+        // Escape `+`, because `sqlx` would decode it as a space, unlike `psql`.
         let value = self.value.replace('+', "%2B");
         if !PER_SERVER.contains(&self.name) {
             return vec![value];
@@ -175,7 +174,7 @@ fn value_for(server: usize, values: &[String]) -> Option<&String> {
     }
 }
 
-/// Returns the path in a URL parameter, or else in an environment variable.
+/// Returns a file path from a URL parameter, falling back to an environment variable.
 fn file_parameter(parameters: &[Parameter<'_>], name: &str, variable: &str) -> Option<String> {
     let path = match parameters.iter().rfind(|parameter| parameter.name == name) {
         Some(parameter) => percent_decode_str(parameter.value).decode_utf8_lossy().into_owned(),
@@ -184,7 +183,7 @@ fn file_parameter(parameters: &[Parameter<'_>], name: &str, variable: &str) -> O
     Some(path).filter(|path| !path.is_empty())
 }
 
-/// Checks that a certificate or key is readable. Later, a missing file would look like an outage.
+/// Checks up front that a certificate or key is readable. At connect time, a missing file would look like an outage.
 fn check_file(name: &str, path: &str) -> Result<(), Failure> {
     // The driver also accepts PEM text instead of a path.
     if path.starts_with("-----BEGIN") {
@@ -195,12 +194,11 @@ fn check_file(name: &str, path: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Adds the certificate authority of `sslrootcert` to the options. As in `psql`, a server then needs a valid
-/// certificate.
+/// Applies `sslrootcert` to the options. As in `psql`, setting it turns on certificate verification.
 fn with_authority(options: PgConnectOptions, authority: Option<&str>) -> PgConnectOptions {
     let is_socket = options.get_socket().is_some() || options.get_host().starts_with('/');
     match authority {
-        // The driver always trusts the system's authorities, and would treat `system` as a file name.
+        // `sqlx` always trusts the system CAs, and would treat `system` as a file name.
         Some(SYSTEM_AUTHORITIES) if is_socket => options.ssl_root_cert_from_pem(Vec::new()),
         Some(SYSTEM_AUTHORITIES) => options.ssl_root_cert_from_pem(Vec::new()).ssl_mode(PgSslMode::VerifyFull),
         Some(_) if matches!(options.get_ssl_mode(), PgSslMode::Require) => options.ssl_mode(PgSslMode::VerifyCa),

@@ -16,7 +16,7 @@ use crate::store::tables::day_states::{Calendar, DayState, RolledUp, week_before
 use crate::store::tables::sets::StoredSet;
 use crate::values::day::Day;
 
-/// The maximum number of installations read per statement, which has a time limit.
+/// The maximum number of installations read per query, to stay within the statement timeout.
 const INSTALLATIONS_AT_ONCE: i64 = if cfg!(test) { 20 } else { 10_000 };
 
 /// A row of the old table `installation`.
@@ -68,12 +68,12 @@ pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> 
     let is_frozen = |day: &Day| calendar.is_closed(*day) && !calendar.days.contains_key(day);
 
     for day in calendar.reported.keys().copied().filter(is_frozen) {
-        // Without the sets of the week before, the old counts are the best that there is.
+        // The day can't be recomputed without the previous week's sets, so keep its old counts.
         if !week_before(day).all(|earlier| calendar.is_known(earlier)) {
             continue;
         }
 
-        // A wrong clock can put a few reports on a day whose reports are deleted. They must not replace its counts.
+        // A wrong clock can add a few stray reports to an expired day. They must not overwrite its counts.
         let query = "SELECT COUNT(*) FROM telemetry_report WHERE day = $1";
         let stored: Vec<i64> = store.snapshot().await?.fetch_column(query, [day.into()]).await?;
         if stored.first() < calendar.rolled_up.get(&day) {
@@ -88,7 +88,7 @@ pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> 
     Ok(())
 }
 
-/// Loads the days whose old sets are converted, because they are not rolled up again from their reports.
+/// Returns the days whose old sets must be converted, because they won't be rebuilt from reports.
 async fn days_that_keep_their_sets(
     store: &LockedStore,
     calendar: &Calendar,
@@ -112,7 +112,7 @@ async fn days_that_keep_their_sets(
     Ok(days)
 }
 
-/// Loads installations that reported before the first day with sets, by the days on which they are to appear in `.all`.
+/// Builds `.all` sets, keyed by day, for the installations that first reported before `first_with_sets`.
 ///
 /// Each appears on its first day, so that it isn't new when it reports again. It also appears on the day before the sets
 /// begin, because an installation becomes active on its second day.
@@ -144,7 +144,7 @@ async fn write_converted_sets(store: &LockedStore, day: Day, sets: &Sets) -> sql
 fn days_to_count(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
     let mut days: BTreeSet<_> = calendar.reported.keys().copied().flat_map(with_week_after).collect();
 
-    // The rollup adds a day once it ends, but not if it has counts. The earlier release may have counted today.
+    // Leave unfinished days to the rollup, unless the earlier release already counted them: it wouldn't add those.
     days.retain(|day| *day < today || calendar.rolled_up.contains_key(day));
 
     // Rolling up a day whose reports were deleted would wipe its counts.
@@ -152,10 +152,10 @@ fn days_to_count(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
     days
 }
 
-/// Reads the sets of a day as an earlier release stored them.
+/// Loads a day's sets from the legacy tables.
 ///
-/// It had two sets for each value: the installations that reported it on the day, and those that were absent and
-/// had it from an earlier day. Each kind has a table that says which of its versions is the valid one.
+/// The old format had two sets per value: installations that reported it that day, and absent ones that carried it over
+/// from an earlier day. `counted_day` and `telemetry_fleet` point to the current version of each kind.
 async fn old_sets(transaction: &mut Transaction, day: Day) -> sqlx::Result<Sets> {
     let reported = "SELECT field, value, installations FROM installation_set WHERE day = $1
         AND sets = (SELECT sets FROM counted_day WHERE day = $1)";
@@ -169,7 +169,7 @@ async fn old_sets(transaction: &mut Transaction, day: Day) -> sqlx::Result<Sets>
                 "" => field_of_whole_kind,
                 "." => RELEASE,
                 ".." => FIRST,
-                // These are sets for pairs of values, which nothing reads today.
+                // Skip the obsolete sets for value pairs.
                 field if field.starts_with('.') => continue,
                 field => field,
             };
@@ -177,7 +177,7 @@ async fn old_sets(transaction: &mut Transaction, day: Day) -> sqlx::Result<Sets>
         }
     }
 
-    // So far, `.active` has only the absent installations.
+    // At this point, `.active` contains only the absent installations.
     let returning = &*sets.holders(ALL) - &*sets.holders(FIRST);
     sets.add(ACTIVE, "", returning);
     Ok(sets)

@@ -11,8 +11,8 @@
 //!
 //! The rollup is suspended until step 2 ends, because a day's reports may be incomplete until then.
 //!
-//! The process can be killed at any moment. Step 1 deletes what it has moved in the same transaction, step 2 can be
-//! repeated, and two settings say which steps are left.
+//! It is safe to kill the process at any point. Step 1 copies and deletes each batch in one transaction, step 2 is
+//! idempotent, and two settings track the remaining steps.
 
 mod days;
 mod old_tables;
@@ -39,7 +39,7 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
 
         let mut transaction = store.begin().await?;
         transaction.write_days(days.into_iter()).await?;
-        // Only now can the dashboard find the converted sets.
+        // The converted sets become visible in this transaction, so invalidate the dashboard's caches.
         transaction.increase_sets_revision().await?;
         list_old_tables(&mut transaction).await?;
         transaction.delete_setting(UPGRADE_SETTING).await?;
@@ -55,6 +55,6 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
 async fn first_day_to_move(store: &LockedStore, today: Day) -> sqlx::Result<Day> {
     let stored = store.setting(FIRST_DAY_SETTING).await?.and_then(|day| day.parse().ok());
 
-    // A day in the future was recorded while the clock was wrong.
+    // Ignore a future date, which must have been recorded while the clock was wrong.
     Ok(stored.filter(|day| *day <= today).unwrap_or_default())
 }

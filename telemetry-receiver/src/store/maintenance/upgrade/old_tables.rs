@@ -1,7 +1,7 @@
 //! Step 3 of an upgrade: empties and drops the tables of earlier releases.
 //!
-//! A setting lists the tables that are left. Their names alone would not do, because an analyst may later create a
-//! table called `installation`.
+//! A setting tracks the remaining tables. Dropping them by name alone would be unsafe, because a user might later
+//! create their own table called `installation`.
 
 use sqlx::AssertSqlSafe;
 
@@ -10,7 +10,7 @@ use crate::store::database::error::Problem;
 use crate::store::database::legacy::{OLD_TABLES, OldTable};
 use crate::store::database::lock::LockedStore;
 
-/// The setting that stores the names of the tables that are left, separated by spaces.
+/// The setting that lists the remaining old tables, separated by spaces.
 const SETTING: &str = "old tables";
 
 /// Drops the remaining old tables. A failure is logged and retried next time.
@@ -39,7 +39,7 @@ pub(super) async fn drop_old_tables(store: &LockedStore) -> sqlx::Result<()> {
 }
 
 async fn drop_old_table(store: &LockedStore, table: &OldTable, others: &[&str]) -> sqlx::Result<()> {
-    // Even if the table has to stay, its data must not outlast `--retention`.
+    // Empty the table first, so that its data doesn't outlive `--retention` even if the drop fails.
     empty_old_table(store, table).await?;
 
     let mut transaction = store.begin().await?;
@@ -55,7 +55,7 @@ async fn drop_old_table(store: &LockedStore, table: &OldTable, others: &[&str]) 
 async fn empty_old_table(store: &LockedStore, table: &OldTable) -> sqlx::Result<()> {
     let OldTable { name, column, rows_in_batch } = table;
 
-    // SQLite overwrites every deleted page while new reports wait, so it deletes in batches.
+    // SQLite overwrites every deleted page, which blocks ingestion, so delete in batches.
     let statement = match store.connections.sqlite() {
         Some(_) => {
             format!("DELETE FROM {name} WHERE {column} IN (SELECT {column} FROM {name} LIMIT {rows_in_batch})")
@@ -73,7 +73,7 @@ async fn empty_old_table(store: &LockedStore, table: &OldTable) -> sqlx::Result<
     }
 }
 
-/// Records that the old tables are not needed any more.
+/// Schedules the old tables to be dropped.
 pub(super) async fn list_old_tables(transaction: &mut Transaction) -> sqlx::Result<()> {
     transaction.set(SETTING, &OLD_TABLES.map(|table| table.name).join(" ")).await
 }

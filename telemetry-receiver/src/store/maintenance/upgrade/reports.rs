@@ -1,6 +1,6 @@
-//! Step 1 of an upgrade: moves the reports of earlier releases to `telemetry_report`, the newest day first.
+//! Step 1 of an upgrade: moves reports from the legacy tables to `telemetry_report`, newest day first.
 //!
-//! Today each report is a row with its key. Earlier releases had three tables:
+//! The current schema has one row per report, which includes its key. Earlier releases used three tables:
 //!
 //! | table | one row for |
 //! |---|---|
@@ -12,8 +12,8 @@
 //! fields. The others are placeholders: they have the keys `b` and `c`, no fields, and the time [`UNKNOWN_TIME`]. Which
 //! key belonged to which report is not known, and `backfill.rs` allows for that.
 //!
-//! New reports wait for each batch. Therefore every statement here reads one range of an index, which begins where
-//! the batch before ended, and a batch costs the same in a day of any size.
+//! Each batch blocks ingestion, so every statement uses keyset pagination over an index. That keeps the cost of a batch
+//! independent of the size of the day.
 
 use std::collections::BTreeMap;
 
@@ -26,10 +26,10 @@ use crate::store::maintenance::backfill::UNKNOWN_TIME;
 use crate::store::tables::reports::{COLUMNS, NewReport, non_empty};
 use crate::values::day::Day;
 
-/// About how many reports move in one transaction. The reports of a node are never split.
+/// The approximate number of reports moved per transaction. A node's reports are never split across batches.
 const BATCH: i64 = if cfg!(test) { 50 } else { 1_000 };
 
-/// The fields of a row that stands only for a key.
+/// The `fields` value of a placeholder row, which exists only to preserve a key.
 const NO_FIELDS: &str = "{}";
 
 /// The hashes that identify a node, ordered like the old tables' indexes.
@@ -39,7 +39,7 @@ struct NodeName {
     node: String,
 }
 
-/// The nodes of a day from `start` up to, but without, `end`.
+/// A day's nodes in the half-open range `start..end`.
 #[derive(Debug)]
 struct NodeBatch {
     day: Day,
@@ -71,7 +71,7 @@ struct Receipt {
 }
 read_by_name!(Receipt { installation, node, key, content, dropped });
 
-/// How many reports a row of a node stands for.
+/// The number of reports merged into one legacy row.
 struct RowSize {
     installation: String,
     node: String,
@@ -79,11 +79,11 @@ struct RowSize {
 }
 read_by_name!(RowSize { installation, node, reports });
 
-/// Moves the old reports of this day and all later ones.
+/// Moves the legacy reports from day `first` onwards.
 pub(super) async fn move_reports_since(store: &LockedStore, first: Day) -> sqlx::Result<()> {
     let mut before = Day::MAX;
     while let Some(day) = newest_old_day(store, before).await?.filter(|day| *day >= first) {
-        // Move the keys first: after an interruption, only remaining reports show that a day is unfinished.
+        // Move the keys first, because a resumed upgrade only revisits days that still have reports.
         move_keys_without_node(store, day).await?;
         move_nodes(store, day).await?;
         before = day;
@@ -140,7 +140,7 @@ async fn move_nodes(store: &LockedStore, day: Day) -> sqlx::Result<()> {
     }
 }
 
-/// Loads the nodes from `start` on that have [`BATCH`] reports together, or `None` if the day has no more.
+/// Returns the range of nodes from `start` that covers about [`BATCH`] reports, or `None` at the end of the day.
 async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) -> sqlx::Result<Option<NodeBatch>> {
     let mut reports_by_node = BTreeMap::<NodeName, i64>::new();
     for (table, reports) in [("old_report", "reports"), ("old_inbox", "CAST(1 AS BIGINT)")] {
@@ -165,13 +165,13 @@ async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) ->
         }
     }
 
-    // In `receipt`, a space and the name of the database that a key was copied from can follow the node.
-    // `!` sorts after that space, and before the next node.
+    // In `receipt`, the node may be followed by a space and the name of the database that the key was copied from. `!`
+    // sorts after that space but before the next node.
     let after = |last: NodeName| NodeName { node: format!("{}!", last.node), ..last };
     Ok(last.map(|last| NodeBatch { day, start, end: after(last) }))
 }
 
-/// Loads the reports of a batch, the oldest of each node first.
+/// Loads a batch's reports, oldest first.
 async fn read_old_reports(transaction: &mut Transaction, batch: &NodeBatch) -> sqlx::Result<Vec<OldReport>> {
     let columns = "installation, node, received, COALESCE(cluster, '') AS cluster, release, dropped, fields";
     let condition = batch.condition();
@@ -192,8 +192,8 @@ async fn receipts(transaction: &mut Transaction, batch: &NodeBatch) -> sqlx::Res
     transaction.fetch(AssertSqlSafe(query), batch.parameters()).await
 }
 
-/// Writes moved reports into today's table. A sender may have repeated one of them since the upgrade began. The old
-/// row replaces that copy, because it has the right day.
+/// Writes converted reports to `telemetry_report`. If a client has resent one since the upgrade began, the legacy row
+/// overwrites the duplicate, because it has the correct day.
 async fn write_moved_reports(transaction: &mut Transaction, reports: &[NewReport]) -> sqlx::Result<()> {
     let upsert = format!(
         "INSERT INTO telemetry_report ({COLUMNS}) {{rows}}
@@ -205,11 +205,11 @@ async fn write_moved_reports(transaction: &mut Transaction, reports: &[NewReport
 }
 
 impl NodeBatch {
-    /// Selects the rows of this batch in any of the three tables, with [`Self::parameters`].
+    /// Returns the `WHERE` condition for this batch in any of the three legacy tables. Bind [`Self::parameters`] to it.
     ///
-    /// PostgreSQL estimates a comparison of pairs, and ends its scan, by the first column alone. So the condition
-    /// also limits single columns. One installation can fill many batches: without a persistent identifier, all
-    /// nodes have an empty one.
+    /// For a row comparison, PostgreSQL uses only the first column to estimate and end the scan, so the condition also
+    /// bounds individual columns. One installation can span many batches, because all nodes without a persistent
+    /// identifier share the empty one.
     fn condition(&self) -> &'static str {
         if self.start.installation == self.end.installation {
             "day = $1 AND installation = $2 AND node >= $3 AND installation = $4 AND node < $5"
@@ -231,7 +231,7 @@ impl NodeBatch {
     }
 }
 
-/// Makes a row for each report, and gives it one of the keys of its node. The oldest report comes first.
+/// Expands legacy rows into one row per report, oldest first, and assigns each one of its node's keys.
 fn convert(day: Day, old_reports: Vec<OldReport>, receipts: Vec<Receipt>) -> Vec<NewReport> {
     let mut reports_by_node = BTreeMap::<NodeName, Vec<NewReport>>::new();
     for old in old_reports {
@@ -271,9 +271,9 @@ fn convert(day: Day, old_reports: Vec<OldReport>, receipts: Vec<Receipt>) -> Vec
     reports
 }
 
-/// Gives the smallest key of a node to its newest report, and so on. Reports that are left get an invented key.
+/// Assigns a node's keys, in ascending order, to its reports from newest to oldest. Extra reports get synthetic keys.
 ///
-/// Two databases with the same reports thus get the same rows, and `copy` between them adds nothing.
+/// This is deterministic, so `copy` between two upgraded databases with the same reports adds no duplicates.
 fn assign_keys(reports: &mut [NewReport], mut receipts: Vec<Receipt>) {
     reports.sort_by_key(|report| report.received);
     receipts.sort_by(|one, other| one.key.cmp(&other.key));

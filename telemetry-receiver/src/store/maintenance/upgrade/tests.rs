@@ -1,4 +1,4 @@
-//! Upgrades of the databases in `tests/data`, with interruptions and with states that are hard to reach from outside.
+//! Tests upgrades of the fixtures in `tests/data`, including interruptions and states that are hard to set up by CLI.
 
 use std::path::Path;
 use std::process::Command;
@@ -21,19 +21,19 @@ use crate::store::tables::reports::NewReport;
 use crate::values::day::Day;
 use crate::values::identifier::Key;
 
-/// It has 383 reports of 20 days. Its release counted nodes, and had no sets.
+/// A fixture with 383 reports over 20 days, from a release that counted nodes and stored no sets.
 const COUNTED_BY_NODES: &str = "receiver-21a5f55.tar.gz";
 
-/// It has reports and sets from 2026-10-23 to 2026-12-21.
+/// A fixture with reports and sets from 2026-10-23 to 2026-12-21.
 const WITH_SETS: &str = "receiver-99a77951.tar.xz";
 
-/// It has today's tables, reports from 2026-11-15 to 2026-12-25, and counts of a month before that.
+/// A fixture with the current schema, reports from 2026-11-15 to 2026-12-25, and counts for the month before.
 const UPGRADED: &str = "receiver-8857a919.tar.gz";
 
-/// Later than all reports of the archives.
+/// A date after every report in the fixtures.
 const TODAY: Day = Day(20_900);
 
-/// An unpacked database of an earlier release.
+/// A database from an earlier release, unpacked into a temporary directory.
 struct Archive(TempDir);
 
 impl Archive {
@@ -45,7 +45,7 @@ impl Archive {
         Self(directory)
     }
 
-    /// Changes the file without opening it as a receiver.
+    /// Runs SQL directly on the file, without triggering migrations.
     async fn change(&self, statements: &str) {
         let options = sqlx::sqlite::SqliteConnectOptions::new().filename(self.0.path().join("telemetry.sqlite"));
         let mut connection = options.connect().await.unwrap();
@@ -85,7 +85,7 @@ async fn texts(store: &Store, query: &'static str) -> Vec<String> {
     store.snapshot().await.unwrap().fetch_column(query, []).await.unwrap()
 }
 
-/// All that an upgrade writes, as lines of text. The revision of the sets also counts repeated steps, so it is left out.
+/// Dumps everything that an upgrade writes, except the sets revision, which also increases when a step is repeated.
 async fn contents(store: &Store) -> Vec<String> {
     let query = "SELECT name FROM sqlite_master
         UNION ALL SELECT name || value FROM setting WHERE name <> 'sets revision'
@@ -96,13 +96,13 @@ async fn contents(store: &Store) -> Vec<String> {
     texts(store, query).await
 }
 
-/// How many installations reported on a day, by its counts.
+/// Returns how many installations reported on a day, according to the stored counts.
 async fn reported(store: &Store, day: Day) -> i64 {
     let counts = store.snapshot().await.unwrap().counts(day..=day, &[ALL]).await.unwrap();
     counts.iter().filter_map(|count| count.installations).sum()
 }
 
-/// How many installations count on each day until 2026-12-20, the last one that the archive has counted.
+/// Returns the number of active installations per day through 2026-12-20, the fixture's last rolled-up day.
 async fn active_by_day(store: &Store) -> Vec<String> {
     let query = "SELECT format('%s %d', date(day * 86400, 'unixepoch'), SUM(active)) FROM telemetry_count
         WHERE field = '.all' AND date(day * 86400, 'unixepoch') <= '2026-12-20' GROUP BY day ORDER BY day";
@@ -115,7 +115,7 @@ async fn reports_of_an_earlier_release_move_while_others_arrive() {
     let store = archive.open().await;
     assert!(store.has_old_reports().await.unwrap());
 
-    // A sender repeats a report that has not moved yet, another one sends a new report, and the process ends.
+    // Resend a report that hasn't been moved yet, add a new one, and then restart.
     let waiting = texts(&store, "SELECT key FROM receipt WHERE node IS NOT NULL ORDER BY day LIMIT 1").await;
     store.insert(&[vec![report(&waiting[0], TODAY), report("new", TODAY)]]).await.unwrap();
     store.close().await;
@@ -144,7 +144,7 @@ async fn the_store_is_upgrading_until_the_moved_days_are_rolled_up() {
     assert!(!is_upgrading().await);
 }
 
-/// The earlier release has begun to delete the reports before this day, so the upgrade needs its sets.
+/// Simulates an earlier release that has started expiring reports before 2026-12-12, so the upgrade needs the old sets.
 const WITH_RETENTION: &str = "UPDATE setting SET value = '2026-12-12' WHERE name = 'first day'";
 
 #[tokio::test]
@@ -163,12 +163,12 @@ async fn the_sets_of_days_without_reports_lead_to_the_same_counts() {
     }
 }
 
-/// A kill undoes the open transaction. Here each attempt is stopped in that way as soon as it has made progress, so the
-/// upgrade starts again from every state that it can leave behind.
+/// Simulates a crash by rolling back the open transaction as soon as an attempt has made progress, so that the upgrade
+/// resumes from every possible intermediate state.
 #[tokio::test]
 async fn an_upgrade_can_be_interrupted_after_each_transaction() {
     let [whole, interrupted] = [(); 2].map(|()| Archive::unpack(WITH_SETS));
-    // A little of everything is left: reports to move and to leave behind, and sets to convert and to delete.
+    // Shrink the fixture but keep every case: reports to move and to skip, and sets to convert and to delete.
     let keep_few_days = "UPDATE setting SET value = '2026-12-19' WHERE name = 'first day';
         DELETE FROM report WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
         DELETE FROM receipt WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
@@ -190,7 +190,7 @@ async fn an_upgrade_can_be_interrupted_after_each_transaction() {
             break store;
         }
 
-        // Some steps begin again, and need more transactions to get any further.
+        // Some steps restart from scratch, so they need more than one commit to make progress.
         let has_progressed = progress(&store).await != before;
         allowed_commits = if has_progressed { 1 } else { allowed_commits + 1 };
         assert!(allowed_commits < 20, "the upgrade is stuck: {result:?}");
@@ -202,7 +202,7 @@ async fn an_upgrade_can_be_interrupted_after_each_transaction() {
     assert_eq!(contents(&store).await, contents(&expected).await);
 }
 
-/// How many rows each table has. This changes with each transaction that gets the upgrade further.
+/// Returns each table's row count, which changes whenever the upgrade makes progress.
 async fn progress(store: &Store) -> Vec<i64> {
     let mut snapshot = store.snapshot().await.unwrap();
     let mut sizes = Vec::new();
@@ -213,7 +213,7 @@ async fn progress(store: &Store) -> Vec<i64> {
     sizes
 }
 
-/// Lets all transactions fail after this many.
+/// Makes every commit fail after the first `allowed`.
 async fn allow_commits(store: &Store, allowed: u32) {
     let mut commits = 0;
     let mut connection = writing_pool(store).acquire().await.unwrap();
@@ -233,7 +233,7 @@ async fn ten_times_the_nodes_in_a_day_take_ten_times_the_work() {
     }
 }
 
-/// How many hundreds of instructions SQLite runs to move a day with this many nodes. Unlike time, this is repeatable.
+/// Measures the cost of moving a day's nodes, in hundreds of SQLite VM instructions. Unlike time, this is repeatable.
 async fn work_to_move(nodes: u32, installation: &str) -> u64 {
     let archive = Archive::unpack(COUNTED_BY_NODES);
     let statements = format!(
@@ -317,7 +317,7 @@ async fn importing_known_reports_again_keeps_the_last_one_of_a_node() {
     }
 }
 
-/// Leaves a day as release 8857a919 left the day of its upgrade: with reports and too small counts, and nothing else.
+/// Reproduces how release 8857a919 left the day of its upgrade: reports and partial counts, but no sets or day state.
 async fn freeze(archive: &Archive, Day(day): Day) {
     let statements = format!(
         "DELETE FROM telemetry_day WHERE day = {day}; DELETE FROM telemetry_set WHERE day = {day};
@@ -350,7 +350,7 @@ async fn a_frozen_day_without_the_sets_of_its_week_keeps_its_counts_and_loses_it
     let store = archive.open().await;
     let before = reported(&store, frozen).await;
 
-    // Retention has reached the frozen day, and has deleted sets that only this day would need.
+    // Expire everything before the frozen day, including the sets needed to recompute it.
     retention::delete_before(&store, frozen, TODAY).await.unwrap();
     maintenance::run(&store, TODAY, day("2026-12-11")).await.unwrap();
 

@@ -1,4 +1,4 @@
-//! Where the stores of a history are: in files, or on a PostgreSQL server.
+//! Creates the SQLite or PostgreSQL databases for the randomized tests.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -41,7 +41,7 @@ impl Databases {
         Some(Self::Postgres(Arc::new(TestServer { script, directory, databases: AtomicU32::new(0) })))
     }
 
-    /// An empty store that knows the field `version`, and these fields.
+    /// Creates an empty store whose catalogue contains `version` and `fields`.
     pub(super) async fn create(&self, fields: Vec<Value>) -> TestStore {
         let Self::Postgres(server) = self else { return TestStore::with_fields(&fields.into()).await };
         let name = format!("history_{}", server.databases.fetch_add(1, Ordering::Relaxed));

@@ -1,7 +1,7 @@
-//! Compares the numbers of the dashboard with the model.
+//! Compares the dashboard's figures with the reference model.
 //!
-//! The model knows every report, but the store has deleted some sets. So each check first asks whether the dashboard may
-//! say anything about a day, and then whether it says the right thing.
+//! The model keeps every report, but the store's sets expire. So each check first determines whether the dashboard
+//! should have data for a day, and then whether that data is correct.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -14,14 +14,14 @@ use crate::store::sets::ACTIVE;
 use crate::store::tests::support::DELETE_DELTAS;
 use crate::values::day::Day;
 
-/// Pages that follow installations from day to day, with filters that do so, too, and pages with stored sums.
+/// Pages that read deltas or stored counter sums, either directly or through a filter.
 const PAGES_WITH_DELTAS: [&str; 15] = [
     "/?os=a", "/?_left=os:a", "/?_left=ssl:true", "/?_left=size:1..", "/?_left=size:3..4", "/?_back=25.0",
     "/fields/version", "/fields/os?_mixed=false", "/fields/os?size=3..", "/fields/ssl?_new=true", "/fields/size",
     "/fields/_oldest", "/", "/fields/calls", "/fields/calls?os=a",
 ];
 
-/// A field and the value that a filter asks for.
+/// An optional `(field, value)` filter.
 type Filter = Option<(&'static str, &'static str)>;
 
 struct Pages<'a> {
@@ -29,16 +29,16 @@ struct Pages<'a> {
     visitor: Visitor,
     /// The newest day with reports.
     last: Day,
-    /// The days whose sets tell who counts.
+    /// The days that have an `.active` set.
     with_sets: BTreeSet<Day>,
 }
 
-/// Checks the pages of a store whose days are all counted. It removes the stored deltas.
+/// Checks the dashboard pages of a fully rolled-up store. Deletes the stored deltas as a side effect.
 pub(super) async fn assert_pages(comparison: &Expectation<'_>, today: Day) {
     let Expectation { store, calendar, .. } = comparison;
     let with_sets = BTreeSet::from_iter(store.snapshot().await.unwrap().days_with(ACTIVE).await.unwrap());
 
-    // On the first day of all, a visit would count by the real clock. And filters need the sets of the last day.
+    // Skip the first day of data, when a request would roll up by the real clock. Filters also need sets for `last`.
     let Some((&last, _)) = calendar.rolled_up.iter().rfind(|(_, reports)| **reports > 0) else { return };
     if last == today || !calendar.is_open(last) || !with_sets.contains(&last) {
         return;
@@ -50,7 +50,7 @@ pub(super) async fn assert_pages(comparison: &Expectation<'_>, today: Day) {
     }
     pages.assert_derived_segments().await;
     pages.assert_download("ssl", "true").await;
-    // `_nodes=1..` selects everybody, but its period begins only after a hole.
+    // `_nodes=1..` matches every installation, but makes the period start after any gap in the sets.
     for counter in COUNTERS {
         pages.assert_counter(counter, "", None).await;
         pages.assert_counter(counter, "_nodes=1..&vs=start", None).await;
@@ -60,7 +60,7 @@ pub(super) async fn assert_pages(comparison: &Expectation<'_>, today: Day) {
 }
 
 impl Pages<'_> {
-    /// The number of installations, and the figures that explain its growth.
+    /// Checks the overview's installation count and its growth breakdown.
     async fn assert_headline(&self, filter: Filter) {
         let url = filter.map_or("/".to_owned(), |(field, value)| format!("/?{field}={value}"));
         let page = self.visitor.page(&url).await;
@@ -105,11 +105,11 @@ impl Pages<'_> {
         }
     }
 
-    /// `_gone`, `_new`, `_left`, and the columns "Ever used" and "Stopped using".
+    /// Checks the `_gone`, `_new` and `_left` filters, and the "Ever used" and "Stopped using" columns.
     async fn assert_derived_segments(&self) {
         let on_last_day = async |filter| *self.visitor.active_by_day(filter).await.last().unwrap();
 
-        // Those who are gone are shown on the day from which installations are followed.
+        // The series for churned installations ends on the first day of the tracking period.
         let (start, gone) = on_last_day("_gone=true").await;
         if start == self.last {
             let week_ago = self.last - 7;
@@ -132,14 +132,14 @@ impl Pages<'_> {
         let no_longer = &had - &with_a(self.last);
         assert_eq!(on_last_day("_left=os:a").await.1, size(&no_longer));
 
-        // If nobody gave up any value, the page lacks these columns.
+        // The page omits these columns if no installation stopped using any value.
         match self.visitor.page("/fields/os").await.history_of("a") {
             Some(shown) => assert_eq!(shown, [had.len() as f64, no_longer.len() as f64], "since {start}"),
             None => assert!(no_longer.is_empty() || !self.days_with("os").await.contains(&self.last)),
         }
     }
 
-    /// A download with a filter has the right number on each day, or none at all.
+    /// Checks that a filtered download has the correct count for each day, or null where it is unknown.
     async fn assert_download(&self, field: &'static str, value: &'static str) {
         let lacking = self.days_lacking(field).await;
 
@@ -152,7 +152,7 @@ impl Pages<'_> {
         }
     }
 
-    /// The total of a counter is the average of the days since it was first stored, and only whole weeks are compared.
+    /// Checks that a counter's daily total averages only days since it first appeared, and compares only full weeks.
     async fn assert_counter(&self, counter: &str, query: &str, filter: Filter) {
         let Some(&first) = self.days_with(counter).await.first() else { return };
         let page = self.visitor.page(&format!("/fields/{counter}?{query}")).await;
@@ -186,7 +186,7 @@ impl Pages<'_> {
             sum += self.comparison.timeline.sum(counter, day, &(&followed | &for_one_day));
         }
 
-        // The page has at least two digits, and the stored digits of a number are a little coarser than it.
+        // Allow 5%: the page may round to two significant digits, and stored values are approximate.
         let expected = sum as f64 / days.len() as f64;
         assert!((total.number - expected).abs() <= 0.05 * expected, "{counter}?{query}: {total:?}, not {expected}");
     }
@@ -203,7 +203,7 @@ impl Pages<'_> {
         }
     }
 
-    /// The installations that are active on a day and match the filter.
+    /// Returns the installations that are active on `day` and match the filter.
     fn selected(&self, day: Day, filter: Filter) -> Names {
         let timeline = &self.comparison.timeline;
         let mut names = timeline.active(day);
@@ -217,12 +217,12 @@ impl Pages<'_> {
         (start + 1).through(self.last).flat_map(|day| self.comparison.timeline.new_on(day)).collect()
     }
 
-    /// Whether each of these days has its sets, or had no installations.
+    /// Returns whether every day in the range either has sets or had no installations.
     fn is_whole(&self, days: RangeInclusive<Day>) -> bool {
         self.comparison.calendar.rolled_up.range(days).all(|(day, _)| self.with_sets.contains(day))
     }
 
-    /// Whether the model has the reports that these days were counted from.
+    /// Returns whether the model still has the same reports that these days were rolled up from.
     fn is_like_model(&self, days: RangeInclusive<Day>) -> bool {
         self.comparison.outdated.range(days).next().is_none()
     }
@@ -233,8 +233,8 @@ impl Pages<'_> {
         days
     }
 
-    /// The days with sets that lack a field although a later day has it. A day without reports lacks it only if the last
-    /// day with reports did.
+    /// Returns the days whose sets are missing a field that a later day has. A day without reports is included only if
+    /// the preceding day with reports is.
     async fn days_lacking(&self, field: &str) -> BTreeSet<Day> {
         let with_field = self.days_with(field).await;
         let newest = with_field.last().copied().unwrap_or(Day::EPOCH);
@@ -247,7 +247,7 @@ impl Pages<'_> {
         self.with_sets.range(..newest).copied().filter(lacks_field).collect()
     }
 
-    /// The day in a text such as `On 3 October 2024`.
+    /// Parses the date from a label such as `Active on 3 October 2024`.
     fn day_in(&self, text: &str) -> Day {
         let is_named = |day: &Day| text.starts_with(&day.date().strftime("Active on %-d %B %Y").to_string());
         (self.last - 365).through(self.last).find(is_named).unwrap()

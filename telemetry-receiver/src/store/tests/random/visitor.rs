@@ -1,4 +1,4 @@
-//! Opens the pages and downloads of a store as a visitor does, but without a network.
+//! An in-process client for the dashboard's pages and downloads.
 
 use axum::Router;
 use axum::body::{self, Body};
@@ -20,12 +20,12 @@ pub(super) struct Visitor(TowerToHyperService<Router>);
 /// The HTML of a page.
 pub(super) struct Page(String);
 
-/// A large number of a page.
+/// A headline figure on a page.
 #[derive(Debug)]
 pub(super) struct ShownFigure {
-    /// Without its sign.
+    /// The figure's absolute value.
     pub(super) number: f64,
-    /// Its name, its number, and what stands beside and below it.
+    /// The figure's full text, including its label and captions.
     pub(super) text: String,
 }
 
@@ -58,7 +58,7 @@ impl Visitor {
         Page(self.get(url).await)
     }
 
-    /// How many installations a filter selects on each day, oldest first. `None` is unknown.
+    /// Returns how many installations match a filter on each day, oldest first. `None` means unknown.
     pub(super) async fn active_by_day(&self, filter: &str) -> Vec<(Day, Option<u64>)> {
         let download = self.get(&format!("/api/v1/installations.json?{filter}")).await;
         let rows: Vec<Value> = serde_json::from_str(&download).unwrap();
@@ -67,7 +67,7 @@ impl Visitor {
 }
 
 impl Page {
-    /// The first figure whose name begins like this.
+    /// Finds the first figure whose label starts with `name`.
     pub(super) fn figure(&self, name: &str) -> Option<ShownFigure> {
         let html = Html::parse_document(&self.0);
         let figure =
@@ -75,7 +75,7 @@ impl Page {
         Some(ShownFigure { number: leading_number(select(figure, "strong")[0]), text: words(figure) })
     }
 
-    /// "Ever used" and "Stopped using" of a value, which are the last two columns of its row.
+    /// Returns a value's "Ever used" and "Stopped using" counts, from the last two columns of its row.
     pub(super) fn history_of(&self, value: &str) -> Option<[f64; 2]> {
         let html = Html::parse_document(&self.0);
         let mut rows = select(html.root_element(), "table.history tbody tr").into_iter();
