@@ -7,7 +7,7 @@ use crate::store::rollup;
 use crate::store::sets::ACTIVE;
 
 #[tokio::test]
-async fn the_example_in_the_documentation_is_right() {
+async fn active_counts_match_the_documented_example() {
     let weekly = daily(1..=1, [1, 8, 15]);
     let test_system = daily(2..=2, [3]);
     let rare = daily(3..=3, [2, 12]);
@@ -30,7 +30,7 @@ async fn the_example_in_the_documentation_is_right() {
 }
 
 #[tokio::test]
-async fn test_systems_are_active_only_in_the_first_week() {
+async fn one_time_reporters_are_active_only_in_the_first_week_of_data() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=9)).await;
     store.add((1..=9).map(|on| report(100 + on as u32, on))).await;
@@ -78,7 +78,7 @@ async fn old_reports_can_be_imported_month_by_month_in_any_order() {
 
 /// Four installations are new on day 11. They send their last reports on days 17, 18, 39 and 67.
 #[tokio::test]
-async fn cohorts_are_measured_after_their_reports_expire() {
+async fn retention_cohorts_survive_report_expiry() {
     let store = TestStore::new().await;
     let last_reports = [(1, 80), (2, 17), (3, 18), (4, 39), (5, 67)];
 
@@ -105,7 +105,7 @@ async fn cohorts_are_measured_after_their_reports_expire() {
 }
 
 #[tokio::test]
-async fn who_is_active_is_unknown_after_a_week_without_sets() {
+async fn active_count_is_unknown_for_a_week_after_days_with_expired_sets() {
     let store = TestStore::new().await;
     store.add(daily(1..=3, (1..=10).chain(30..=40))).await;
     store.roll_up_through(40).await;
@@ -120,7 +120,7 @@ async fn who_is_active_is_unknown_after_a_week_without_sets() {
 }
 
 #[tokio::test]
-async fn a_rollup_writes_only_the_days_that_change() {
+async fn rollup_does_not_rewrite_unchanged_days() {
     let store = TestStore::new().await;
     store.add(daily(1..=1, 1..=19)).await;
     store.roll_up_through(19).await;
@@ -138,7 +138,7 @@ async fn a_rollup_writes_only_the_days_that_change() {
 }
 
 #[tokio::test]
-async fn the_rollup_waits_while_an_upgrade_moves_reports() {
+async fn rollup_is_suspended_during_an_upgrade() {
     let store = TestStore::new().await;
     store.add([report(1, 1)]).await;
     store.execute("INSERT INTO setting (name, value) VALUES ('update', 'reports')").await;
@@ -149,7 +149,7 @@ async fn the_rollup_waits_while_an_upgrade_moves_reports() {
 }
 
 #[tokio::test]
-async fn progress_reports_the_remaining_days() {
+async fn progress_callback_counts_down_the_remaining_days() {
     let store = TestStore::new().await;
     store.add(daily(1..=1, 1..=3)).await;
 

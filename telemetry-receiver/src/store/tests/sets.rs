@@ -29,7 +29,7 @@ async fn sets_are_stored_in_the_portable_format() {
 }
 
 #[tokio::test]
-async fn a_damaged_set_is_an_error() {
+async fn loading_a_corrupt_set_returns_an_error() {
     let store = store_with_one_and_two().await;
     let unsorted = ONE_AND_TWO.replace("1000000001000200", "1000000002000100");
     let cut_off = &ONE_AND_TWO[..ONE_AND_TWO.len() - 2];

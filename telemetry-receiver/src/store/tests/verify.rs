@@ -17,7 +17,7 @@ async fn let_reports_arrive_during_counts(store: &TestStore, on: i64) {
 }
 
 #[tokio::test]
-async fn each_wrong_count_and_set_is_found_and_corrected() {
+async fn verify_finds_and_corrects_wrong_counts_and_sets() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=5)).await;
     store.roll_up_through(5).await;
@@ -41,7 +41,7 @@ async fn each_wrong_count_and_set_is_found_and_corrected() {
 }
 
 #[tokio::test]
-async fn reports_arriving_on_the_first_day_are_not_differences() {
+async fn verify_tolerates_concurrent_reports_on_the_first_day() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, [1])).await;
     let_reports_arrive_during_counts(&store, 1).await;
@@ -53,7 +53,7 @@ async fn reports_arriving_on_the_first_day_are_not_differences() {
 }
 
 #[tokio::test]
-async fn late_reports_for_yesterday_are_not_differences() {
+async fn verify_tolerates_late_reports_for_yesterday() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=3)).await;
     let_reports_arrive_during_counts(&store, 3).await;

@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_url_can_list_several_servers() {
+    fn multi_host_url_is_split_into_one_url_per_server() {
         for (url, expected) in [
             ("postgres://u:a,b@h/db?", &["postgres://u:a,b@h/db?"][..]),
             ("postgres://u@a:1,b:2/db?user=x,y", &["postgres://u@a:1/db?user=x,y", "postgres://u@b:2/db?user=x,y"]),
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_of_a_server_is_never_part_of_a_password() {
+    fn server_name_never_leaks_part_of_the_password() {
         let name = |url| Servers::read(url).unwrap().all[0].name.clone();
 
         assert_eq!(name("postgres://user:1234@host:5/db"), "host:5");
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn other_schemes_and_lists_of_different_lengths_are_invalid() {
+    fn rejects_unknown_schemes_and_mismatched_host_and_port_lists() {
         assert_eq!(split("postgres:///?host=a,b,c&port=1,2"), None);
         assert_eq!(split("mysql://h/db?"), None);
     }

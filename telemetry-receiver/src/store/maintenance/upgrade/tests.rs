@@ -110,7 +110,7 @@ async fn active_by_day(store: &Store) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn reports_of_an_earlier_release_move_while_others_arrive() {
+async fn reports_received_during_an_upgrade_are_kept_and_deduplicated() {
     let archive = Archive::unpack(COUNTED_BY_NODES);
     let store = archive.open().await;
     assert!(store.has_old_reports().await.unwrap());
@@ -131,7 +131,7 @@ async fn reports_of_an_earlier_release_move_while_others_arrive() {
 }
 
 #[tokio::test]
-async fn the_store_is_upgrading_until_the_moved_days_are_rolled_up() {
+async fn upgrade_is_in_progress_until_migrated_days_are_rolled_up() {
     let archive = Archive::unpack(COUNTED_BY_NODES);
     let store = archive.open().await;
     let is_upgrading = async || store.snapshot().await.unwrap().is_upgrading().await.unwrap();
@@ -148,7 +148,7 @@ async fn the_store_is_upgrading_until_the_moved_days_are_rolled_up() {
 const WITH_RETENTION: &str = "UPDATE setting SET value = '2026-12-12' WHERE name = 'first day'";
 
 #[tokio::test]
-async fn the_sets_of_days_without_reports_lead_to_the_same_counts() {
+async fn upgrade_preserves_active_counts_when_old_reports_have_expired() {
     let sets_are_deleted =
         "DELETE FROM installation_set WHERE date(day * 86400, 'unixepoch') < '2026-12-12'".to_owned();
     for change in [WITH_RETENTION.to_owned(), format!("{WITH_RETENTION}; {sets_are_deleted}")] {
@@ -166,7 +166,7 @@ async fn the_sets_of_days_without_reports_lead_to_the_same_counts() {
 /// Simulates a crash by rolling back the open transaction as soon as an attempt has made progress, so that the upgrade
 /// resumes from every possible intermediate state.
 #[tokio::test]
-async fn an_upgrade_can_be_interrupted_after_each_transaction() {
+async fn upgrade_resumes_after_interruption_at_any_transaction() {
     let [whole, interrupted] = [(); 2].map(|()| Archive::unpack(WITH_SETS));
     // Shrink the fixture but keep every case: reports to move and to skip, and sets to convert and to delete.
     let keep_few_days = "UPDATE setting SET value = '2026-12-19' WHERE name = 'first day';
@@ -224,7 +224,7 @@ async fn allow_commits(store: &Store, allowed: u32) {
 }
 
 #[tokio::test]
-async fn ten_times_the_nodes_in_a_day_take_ten_times_the_work() {
+async fn report_migration_scales_linearly_with_node_count() {
     // Without a persistent identifier, all nodes have the same empty installation.
     for installation in ["lower(hex(randomblob(16)))", "''"] {
         let small = work_to_move(500, installation).await;
@@ -261,7 +261,7 @@ async fn work_to_move(nodes: u32, installation: &str) -> u64 {
 }
 
 #[tokio::test]
-async fn the_keys_of_erased_reports_stay_known() {
+async fn upgrade_preserves_the_keys_of_erased_reports() {
     let archive = Archive::unpack(WITH_SETS);
     let store = archive.open().await;
     let keys = texts(&store, "SELECT key FROM receipt ORDER BY key").await;
@@ -272,7 +272,7 @@ async fn the_keys_of_erased_reports_stay_known() {
 
 /// A node reported twice, the second time with a newer release. The same file is imported again, with a new field.
 #[tokio::test]
-async fn importing_known_reports_again_keeps_the_last_one_of_a_node() {
+async fn reimport_after_upgrade_keeps_the_latest_node_values() {
     const DAY: Day = Day(20_800);
     const MERGED: &str = "INSERT INTO report (day, installation, node, release, received, reports, dropped, fields)
         VALUES (20800, 'i', 'n', '26.0', 7200, 2, 0, '{\"version\":\"26.0.0\"}')";
@@ -327,7 +327,7 @@ async fn freeze(archive: &Archive, Day(day): Day) {
 }
 
 #[tokio::test]
-async fn a_frozen_day_is_rolled_up_again() {
+async fn day_frozen_by_an_earlier_upgrade_is_recomputed() {
     let frozen = day("2026-12-10");
     let intact = Archive::unpack(UPGRADED);
     let intact_store = intact.open().await;
@@ -343,7 +343,7 @@ async fn a_frozen_day_is_rolled_up_again() {
 }
 
 #[tokio::test]
-async fn a_frozen_day_without_the_sets_of_its_week_keeps_its_counts_and_loses_its_reports() {
+async fn frozen_day_expires_with_its_old_counts_if_it_cannot_be_recomputed() {
     let frozen = day("2026-12-10");
     let archive = Archive::unpack(UPGRADED);
     freeze(&archive, frozen).await;
@@ -360,7 +360,7 @@ async fn a_frozen_day_without_the_sets_of_its_week_keeps_its_counts_and_loses_it
 }
 
 #[tokio::test]
-async fn a_stray_report_does_not_reopen_a_day_whose_reports_are_deleted() {
+async fn stray_report_does_not_reopen_an_expired_day() {
     let archive = Archive::unpack(UPGRADED);
     let store = archive.open().await;
     let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
