@@ -12,19 +12,19 @@ pub(crate) struct OldTable {
     pub(crate) name: &'static str,
     /// The key column for batched deletes in SQLite.
     pub(crate) column: &'static str,
-    pub(crate) rows_in_batch: u32,
+    pub(crate) batch_size: u32,
 }
 
 pub(crate) const OLD_TABLES: [OldTable; 8] = [
-    OldTable { name: "old_report", column: "rowid", rows_in_batch: 2_000 },
-    OldTable { name: "old_inbox", column: "rowid", rows_in_batch: 2_000 },
-    OldTable { name: "receipt", column: "key", rows_in_batch: 2_000 },
-    OldTable { name: "installation", column: "rowid", rows_in_batch: 2_000 },
-    OldTable { name: "counted_day", column: "rowid", rows_in_batch: 2_000 },
+    OldTable { name: "old_report", column: "rowid", batch_size: 2_000 },
+    OldTable { name: "old_inbox", column: "rowid", batch_size: 2_000 },
+    OldTable { name: "receipt", column: "key", batch_size: 2_000 },
+    OldTable { name: "installation", column: "rowid", batch_size: 2_000 },
+    OldTable { name: "counted_day", column: "rowid", batch_size: 2_000 },
     // These rows are large: a set of a million installations takes up to 128 KiB.
-    OldTable { name: "installation_set", column: "rowid", rows_in_batch: 200 },
-    OldTable { name: "telemetry_fleet", column: "rowid", rows_in_batch: 2_000 },
-    OldTable { name: "telemetry_active", column: "day", rows_in_batch: 2_000 },
+    OldTable { name: "installation_set", column: "rowid", batch_size: 200 },
+    OldTable { name: "telemetry_fleet", column: "rowid", batch_size: 2_000 },
+    OldTable { name: "telemetry_active", column: "day", batch_size: 2_000 },
 ];
 
 impl Store {

@@ -17,11 +17,11 @@ use crate::values::day::Day;
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Statements slower than this trigger a warning, at most once per [`WARNING_INTERVAL`].
-const SLOW: Duration = Duration::from_secs(1);
+const SLOW_THRESHOLD: Duration = Duration::from_secs(1);
 const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// Expands `$code` for both the `Sqlite` and `Postgres` variants of an enum, whose payloads have different types.
-macro_rules! with_either {
+macro_rules! with_backend {
     ($kind:ident, $value:expr, $name:pat => $code:expr) => {
         match $value {
             $kind::Sqlite($name) => $code,
@@ -29,7 +29,7 @@ macro_rules! with_either {
         }
     };
 }
-pub(crate) use with_either;
+pub(crate) use with_backend;
 
 /// A bind parameter. `None` is NULL.
 #[derive(Clone, Debug)]
@@ -79,8 +79,8 @@ pub(crate) trait Record: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, Pg
 impl<T> Record for T where T: for<'r> FromRow<'r, SqliteRow> + for<'r> FromRow<'r, PgRow> + Send + Unpin {}
 
 /// Runs a statement with [`STATEMENT_TIMEOUT`]. A timeout is treated as an outage.
-pub(super) async fn limited<T>(statement: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
-    let began = Instant::now();
+pub(super) async fn with_timeout<T>(statement: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
+    let start = Instant::now();
     let Ok(result) = time::timeout(STATEMENT_TIMEOUT, statement).await else {
         let seconds = STATEMENT_TIMEOUT.as_secs();
         return Err(
@@ -88,13 +88,13 @@ pub(super) async fn limited<T>(statement: impl Future<Output = sqlx::Result<T>>)
         );
     };
 
-    if result.is_ok() && began.elapsed() > SLOW {
-        warn_of_slowness(began.elapsed());
+    if result.is_ok() && start.elapsed() > SLOW_THRESHOLD {
+        warn_slow_query(start.elapsed());
     }
     result
 }
 
-fn warn_of_slowness(time: Duration) {
+fn warn_slow_query(time: Duration) {
     static LAST_WARNING: Mutex<Option<Instant>> = Mutex::new(None);
 
     let mut last_warning = LAST_WARNING.lock().unwrap_or_else(PoisonError::into_inner);

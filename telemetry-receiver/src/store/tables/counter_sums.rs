@@ -55,14 +55,14 @@ impl Transaction {
     /// Loads a counter's stored sum, if any, without checking whether it is stale.
     pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
         let prefix = format!("{DELTAS}{SUMS}");
-        let fields =
-            [&amount_of(path), &overflows_of(path), path, &digits_of(path)].map(|field| format!("{prefix}{field}"));
+        let fields = [&amount_field(path), &overflows_field(path), path, &digits_of(path)]
+            .map(|field| format!("{prefix}{field}"));
         let stored = self.sets(day, &fields.each_ref().map(String::as_str)).await?;
         let sets = stored.renamed(|field| field[prefix.len()..].to_owned());
 
-        let Some((amount, others)) = sets.values(&amount_of(path)).next() else { return Ok(None) };
+        let Some((amount, others)) = sets.values(&amount_field(path)).next() else { return Ok(None) };
         let amount = read_amount(amount)?;
-        let overflows = sets.holders(&overflows_of(path)).into_owned();
+        let overflows = sets.holders(&overflows_field(path)).into_owned();
         Ok(Some(StoredSum { overflows, amount, others: others.clone(), sets }))
     }
 
@@ -72,7 +72,7 @@ impl Transaction {
         days: RangeInclusive<Day>,
         path: &str,
     ) -> sqlx::Result<BTreeMap<Day, f64>> {
-        let field = format!("{DELTAS}{SUMS}{}", amount_of(path));
+        let field = format!("{DELTAS}{SUMS}{}", amount_field(path));
         let query = "SELECT sets.day, value FROM telemetry_day AS days CROSS JOIN telemetry_set AS sets
             WHERE days.day BETWEEN $1 AND $2 AND sets.day = days.day AND field = $3";
         let parameters = [(*days.start()).into(), (*days.end()).into(), field.as_str().into()];
@@ -87,11 +87,11 @@ fn read_amount(value: &str) -> sqlx::Result<f64> {
 }
 
 /// Returns the name of the field that stores a counter's subtotal as its value, and excluded installations as its set.
-pub(crate) fn amount_of(path: &str) -> String {
+pub(crate) fn amount_field(path: &str) -> String {
     format!(".amount.{path}")
 }
 
 /// Returns the name of the field that lists the installations whose counter overflowed. It is absent on most days.
-pub(crate) fn overflows_of(path: &str) -> String {
+pub(crate) fn overflows_field(path: &str) -> String {
     format!(".overflows.{path}")
 }

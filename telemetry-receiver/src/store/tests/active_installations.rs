@@ -19,8 +19,8 @@ async fn active_counts_match_the_documented_example() {
     store.roll_up_through(21).await;
 
     let mut active = Vec::new();
-    for on in 1..=21 {
-        active.push(store.headline(on).await.unwrap().active);
+    for day_no in 1..=21 {
+        active.push(store.totals(day_no).await.unwrap().active);
     }
     assert_eq!(active, [1, 2, 3, 3, 3, 3, 3, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 2, 2, 2, 2]);
 
@@ -33,12 +33,12 @@ async fn active_counts_match_the_documented_example() {
 async fn one_time_reporters_are_active_only_in_the_first_week_of_data() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=9)).await;
-    store.add((1..=9).map(|on| report(100 + on as u32, on))).await;
+    store.add((1..=9).map(|day_no| report(100 + day_no as u32, day_no))).await;
 
     store.roll_up_through(9).await;
 
-    assert_eq!(store.headline(7).await, Some(DayCounts { reported: 6, first_time: 0, active: 12 }));
-    assert_eq!(store.headline(8).await, Some(DayCounts { reported: 6, first_time: 1, active: 5 }));
+    assert_eq!(store.totals(7).await, Some(DayCounts { reported: 6, first_time: 0, active: 12 }));
+    assert_eq!(store.totals(8).await, Some(DayCounts { reported: 6, first_time: 1, active: 5 }));
 }
 
 #[tokio::test]
@@ -48,9 +48,9 @@ async fn installations_stay_active_for_a_week_without_reports() {
 
     store.roll_up_through(20).await;
 
-    assert_eq!(store.headline(4).await, Some(DayCounts { reported: 0, first_time: 0, active: 20 }));
-    assert_eq!(store.headline(13).await, Some(DayCounts { reported: 0, first_time: 0, active: 20 }));
-    assert_eq!(store.headline(14).await, None);
+    assert_eq!(store.totals(4).await, Some(DayCounts { reported: 0, first_time: 0, active: 20 }));
+    assert_eq!(store.totals(13).await, Some(DayCounts { reported: 0, first_time: 0, active: 20 }));
+    assert_eq!(store.totals(14).await, None);
 }
 
 /// The reports are older than the default `--retention`.
@@ -67,10 +67,10 @@ async fn old_reports_can_be_imported_month_by_month_in_any_order() {
     }
     at_once.roll_up_through(150).await;
 
-    for on in 1..=90 {
+    for day_no in 1..=90 {
         let expected = Some(DayCounts { reported: 7, first_time: 0, active: 7 });
-        assert_eq!(one_by_one.headline(on).await, expected, "day {on}");
-        assert_eq!(at_once.headline(on).await, expected, "day {on}");
+        assert_eq!(one_by_one.totals(day_no).await, expected, "day {day_no}");
+        assert_eq!(at_once.totals(day_no).await, expected, "day {day_no}");
     }
     let with_filters = one_by_one.snapshot().await.unwrap().days_with(ACTIVE).await.unwrap();
     assert_eq!(with_filters, (1..=97).map(day).collect::<Vec<_>>());
@@ -82,15 +82,15 @@ async fn retention_cohorts_survive_report_expiry() {
     let store = TestStore::new().await;
     let last_reports = [(1, 80), (2, 17), (3, 18), (4, 39), (5, 67)];
 
-    for on in 1..=80 {
+    for day_no in 1..=80 {
         let first_report = |installation| if installation == 1 { 1 } else { 10 };
-        let reporting = last_reports.iter().filter(|(number, last)| (first_report(*number)..=*last).contains(&on));
-        store.add(reporting.map(|(installation, _)| report(*installation, on))).await;
-        store.roll_up_through(on).await;
-        store.delete_through(on - 2, on + 1).await;
+        let reporting = last_reports.iter().filter(|(number, last)| (first_report(*number)..=*last).contains(&day_no));
+        store.add(reporting.map(|(installation, _)| report(*installation, day_no))).await;
+        store.roll_up_through(day_no).await;
+        store.delete_through(day_no - 2, day_no + 1).await;
 
-        if on == 44 {
-            let too_young = &store.daily_cohorts(day(on)).await[&day(11)];
+        if day_no == 44 {
+            let too_young = &store.daily_cohorts(day(day_no)).await[&day(11)];
             assert_eq!(too_young.retained, BTreeMap::from([(1, 3)]));
         }
     }
@@ -115,8 +115,8 @@ async fn active_count_is_unknown_for_a_week_after_days_with_expired_sets() {
     store.roll_up_through(40).await;
 
     // Days 11 to 17 had active installations, but their sets have expired.
-    assert_eq!(store.headline(24).await, None);
-    assert_eq!(store.headline(25).await, Some(DayCounts { reported: 3, first_time: 0, active: 3 }));
+    assert_eq!(store.totals(24).await, None);
+    assert_eq!(store.totals(25).await, Some(DayCounts { reported: 3, first_time: 0, active: 3 }));
 }
 
 #[tokio::test]
@@ -134,7 +134,7 @@ async fn rollup_does_not_rewrite_unchanged_days() {
     store.add([report(1, 20)]).await;
     store.roll_up_through(20).await;
 
-    assert_eq!(store.headline(20).await, Some(DayCounts { reported: 1, first_time: 0, active: 1 }));
+    assert_eq!(store.totals(20).await, Some(DayCounts { reported: 1, first_time: 0, active: 1 }));
 }
 
 #[tokio::test]
@@ -145,7 +145,7 @@ async fn rollup_is_suspended_during_an_upgrade() {
 
     store.roll_up_through(1).await;
 
-    assert_eq!(store.headline(1).await, None);
+    assert_eq!(store.totals(1).await, None);
 }
 
 #[tokio::test]

@@ -4,14 +4,14 @@ use super::support::{DayCounts, TestStore, daily, day};
 use crate::store::maintenance::verify;
 
 /// Installs a trigger that inserts a report for the given day whenever the rollup finishes a day.
-async fn let_reports_arrive_during_counts(store: &TestStore, on: i64) {
+async fn insert_reports_during_rollup(store: &TestStore, day_no: i64) {
     let trigger = format!(
         "CREATE TRIGGER arrives AFTER UPDATE ON telemetry_day WHEN NEW.counted IS NOT NULL BEGIN
             INSERT INTO telemetry_report
                 (key, content, day, received, installation, cluster, node, release, dropped, fields)
             SELECT MAX(number), '', {}, 0, MAX(number), '', MAX(number), '', 0, '{{}}' FROM telemetry_report;
         END",
-        day(on).0
+        day(day_no).0
     );
     store.execute(&trigger).await;
 }
@@ -44,19 +44,19 @@ async fn verify_finds_and_corrects_wrong_counts_and_sets() {
 async fn verify_tolerates_concurrent_reports_on_the_first_day() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, [1])).await;
-    let_reports_arrive_during_counts(&store, 1).await;
+    insert_reports_during_rollup(&store, 1).await;
 
     let verified = verify::run(&store, day(1)).await.unwrap();
 
     assert_eq!(verified.differences, [""; 0]);
-    assert_eq!(store.headline(1).await, Some(DayCounts { reported: 6, first_time: 0, active: 6 }));
+    assert_eq!(store.totals(1).await, Some(DayCounts { reported: 6, first_time: 0, active: 6 }));
 }
 
 #[tokio::test]
 async fn verify_tolerates_late_reports_for_yesterday() {
     let store = TestStore::new().await;
     store.add(daily(1..=5, 1..=3)).await;
-    let_reports_arrive_during_counts(&store, 3).await;
+    insert_reports_during_rollup(&store, 3).await;
 
     assert_eq!(verify::run(&store, day(4)).await.unwrap().differences, [""; 0]);
 }

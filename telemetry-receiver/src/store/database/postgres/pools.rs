@@ -12,13 +12,13 @@ use sqlx::{Connection, PgPool, Postgres, Transaction};
 use tokio::time;
 
 use super::Servers;
-use super::search::{self, CONNECT_TIMEOUT, Found, Status, is_writable};
+use super::search::{self, CONNECT_TIMEOUT, FoundServer, Status, is_writable};
 use crate::store::database::driver::Access;
 use crate::store::database::error::Problem;
-use crate::store::database::statement::limited;
+use crate::store::database::statement::with_timeout;
 
 /// The size of the read pool, and of the write pool. The total is documented in the manual.
-const CONNECTIONS: u32 = 4;
+const POOL_SIZE: u32 = 4;
 
 /// How long to wait for connections to close. Timing out loses no data.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -46,8 +46,8 @@ pub(crate) fn pools(servers: &Servers) -> Pools {
         pool_options(&state, access).max_connections(connections).connect_lazy_with(options.clone())
     };
     Pools {
-        reading: pool(Access::Read, CONNECTIONS),
-        writing: pool(Access::Write, CONNECTIONS),
+        reading: pool(Access::Read, POOL_SIZE),
+        writing: pool(Access::Write, POOL_SIZE),
         locking: pool(Access::Write, 1),
         servers: servers.clone(),
         state,
@@ -85,10 +85,10 @@ impl Pools {
     }
 
     async fn begin(&self, pool: &PgPool, statement: &'static str) -> sqlx::Result<Transaction<'static, Postgres>> {
-        match limited(pool.begin_with(statement)).await {
+        match with_timeout(pool.begin_with(statement)).await {
             Err(cause) if !matches!(Problem::new(&cause), Problem::Locked) => {
                 self.search().await?;
-                limited(pool.begin_with(statement)).await
+                with_timeout(pool.begin_with(statement)).await
             }
             result => result,
         }
@@ -111,7 +111,7 @@ impl Pools {
         result.clone()
     }
 
-    fn switch_to(&self, found: &Found) {
+    fn switch_to(&self, found: &FoundServer) {
         let mut state = self.state.lock();
         let is_standby = found.status == Status::ReadOnly;
         // Never fall back from a primary to a standby: it may lag, and a rollup must read its own writes.

@@ -23,15 +23,15 @@ const STALLED_COMMITS: &str = "SELECT 1 FROM pg_stat_activity
 const STALLED: &str =
     "commits are waiting for a synchronous standby. Fix: start the standby or change synchronous_standby_names";
 
-pub(super) struct Outcome {
+pub(super) struct SearchOutcome {
     /// The first primary, or else the first read-only server.
-    pub(super) found: Option<Found>,
+    pub(super) found: Option<FoundServer>,
     /// The reason why no server accepts writes, or `None` if one does.
     pub(super) problem: Option<Problem>,
 }
 
 /// A server that accepted a connection.
-pub(super) struct Found {
+pub(super) struct FoundServer {
     /// The server's index in the URL's host list.
     pub(super) index: usize,
     pub(super) options: PgConnectOptions,
@@ -48,7 +48,7 @@ pub(super) enum Status {
 }
 
 /// Probes all servers concurrently, and evaluates the results in URL order.
-pub(super) async fn run(servers: &Servers) -> Outcome {
+pub(super) async fn run(servers: &Servers) -> SearchOutcome {
     let probes: Vec<_> = servers.all.iter().map(Probe::start).collect();
     let mut probes = probes.into_iter().enumerate();
     let mut standby = None;
@@ -61,16 +61,16 @@ pub(super) async fn run(servers: &Servers) -> Outcome {
                     (status == Status::Stalled).then(|| Problem::Outage(format!("{}: {STALLED}", probe.name)));
                 // Check the other servers in the background, so that an unresponsive one doesn't delay ingestion.
                 tokio::spawn(warn_of_other_primaries(probe.name, probes.map(|(_, probe)| probe).collect()));
-                return Outcome { found: Some(Found { index, options: probe.options, status }), problem };
+                return SearchOutcome { found: Some(FoundServer { index, options: probe.options, status }), problem };
             }
             Ok(status @ Status::ReadOnly) => {
-                standby.get_or_insert(Found { index, options: probe.options, status });
+                standby.get_or_insert(FoundServer { index, options: probe.options, status });
                 problems.push((probe.name, Problem::Outage("the server is read-only".to_owned())));
             }
             Err(problem) => problems.push((probe.name, problem)),
         }
     }
-    Outcome { found: standby, problem: Some(combine(&problems)) }
+    SearchOutcome { found: standby, problem: Some(combine(&problems)) }
 }
 
 pub(super) async fn is_writable(connection: &mut PgConnection) -> sqlx::Result<bool> {

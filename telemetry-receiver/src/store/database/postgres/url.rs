@@ -13,7 +13,7 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use crate::failure::Failure;
 use crate::system;
 
-const PARAMETERS: [&str; 13] = [
+const SUPPORTED_PARAMETERS: [&str; 13] = [
     "application_name", "dbname", "host", "hostaddr", "options", "password", "port", "sslcert", "sslkey", "sslmode",
     "sslrootcert", "statement-cache-capacity", "user",
 ];
@@ -22,7 +22,7 @@ const PARAMETERS: [&str; 13] = [
 const PER_SERVER: [&str; 3] = ["host", "hostaddr", "port"];
 
 /// The special `sslrootcert` value that selects the system's CA certificates.
-const SYSTEM_AUTHORITIES: &str = "system";
+const SYSTEM_CA: &str = "system";
 
 const INVALID: &str =
     "invalid database URL: expected postgres://USER@HOST/NAME, with special characters percent-encoded";
@@ -42,7 +42,7 @@ pub(super) struct Server {
     pub(super) name: String,
     url: String,
     /// The value of `sslrootcert`.
-    authority: Option<String>,
+    ca: Option<String>,
     /// The connection options as parsed at startup.
     initial: PgConnectOptions,
 }
@@ -64,8 +64,8 @@ impl Servers {
                 check_file(name, &path)?;
             }
         }
-        let authority = file_parameter(&parameters, "sslrootcert", "PGSSLROOTCERT");
-        if let Some(path) = authority.as_ref().filter(|path| *path != SYSTEM_AUTHORITIES) {
+        let ca = file_parameter(&parameters, "sslrootcert", "PGSSLROOTCERT");
+        if let Some(path) = ca.as_ref().filter(|path| *path != SYSTEM_CA) {
             check_file("sslrootcert", path)?;
             system::trust_only_given_authority()?;
         }
@@ -74,10 +74,10 @@ impl Servers {
         let can_show_hosts = !has_stray_at_sign(url) && parameters.iter().all(|parameter| parameter.name != "hostaddr");
 
         let mut all = Vec::new();
-        for url in url_of_each_server(base, &parameters).ok_or(INVALID)? {
+        for url in split_by_server(base, &parameters).ok_or(INVALID)? {
             let initial = url.parse().map_err(|_| INVALID)?;
             let name = if can_show_hosts { host_and_port(&initial) } else { format!("server {}", all.len() + 1) };
-            all.push(Server { name, url, authority: authority.clone(), initial });
+            all.push(Server { name, url, ca: ca.clone(), initial });
         }
         Ok(Self { all, first_primary: Arc::default() })
     }
@@ -90,7 +90,7 @@ impl Server {
 
         // PgBouncer rejects `extra_float_digits`. It only affects floats in text format, which `sqlx` never requests.
         let options = options.extra_float_digits(None).disable_statement_logging();
-        with_authority(options, self.authority.as_deref())
+        with_ca(options, self.ca.as_deref())
     }
 }
 
@@ -118,18 +118,19 @@ fn known_parameters(query: &str) -> Vec<Parameter<'_>> {
         let (name, value) = text.split_once('=').unwrap_or((text, ""));
         Parameter { name, value }
     });
-    let (known, unknown): (Vec<_>, Vec<_>) = parameters.partition(|parameter| PARAMETERS.contains(&parameter.name));
+    let (known, unknown): (Vec<_>, Vec<_>) =
+        parameters.partition(|parameter| SUPPORTED_PARAMETERS.contains(&parameter.name));
 
     if !unknown.is_empty() {
         // Don't log the unknown names: they could be part of a password that contains `?` or `&`.
-        let known_names = PARAMETERS.join(", ");
+        let known_names = SUPPORTED_PARAMETERS.join(", ");
         tracing::warn!("Ignoring unknown parameters in the database URL (supported: {known_names})");
     }
     known
 }
 
 /// Splits `postgres://a,b/name` or `postgres:///name?host=a,b` into one URL per server. Returns `None` if invalid.
-fn url_of_each_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<String>> {
+fn split_by_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<String>> {
     let (scheme, rest) = base.split_once("://")?;
     if !["postgres", "postgresql"].contains(&scheme) {
         return None;
@@ -195,12 +196,12 @@ fn check_file(name: &str, path: &str) -> Result<(), Failure> {
 }
 
 /// Applies `sslrootcert` to the options. As in `psql`, setting it turns on certificate verification.
-fn with_authority(options: PgConnectOptions, authority: Option<&str>) -> PgConnectOptions {
+fn with_ca(options: PgConnectOptions, ca: Option<&str>) -> PgConnectOptions {
     let is_socket = options.get_socket().is_some() || options.get_host().starts_with('/');
-    match authority {
+    match ca {
         // `sqlx` always trusts the system CAs, and would treat `system` as a file name.
-        Some(SYSTEM_AUTHORITIES) if is_socket => options.ssl_root_cert_from_pem(Vec::new()),
-        Some(SYSTEM_AUTHORITIES) => options.ssl_root_cert_from_pem(Vec::new()).ssl_mode(PgSslMode::VerifyFull),
+        Some(SYSTEM_CA) if is_socket => options.ssl_root_cert_from_pem(Vec::new()),
+        Some(SYSTEM_CA) => options.ssl_root_cert_from_pem(Vec::new()).ssl_mode(PgSslMode::VerifyFull),
         Some(_) if matches!(options.get_ssl_mode(), PgSslMode::Require) => options.ssl_mode(PgSslMode::VerifyCa),
         _ => options,
     }
@@ -212,7 +213,7 @@ mod tests {
 
     fn split(url: &str) -> Option<Vec<String>> {
         let (base, query) = url.split_once('?').unwrap();
-        url_of_each_server(base, &known_parameters(query))
+        split_by_server(base, &known_parameters(query))
     }
 
     #[test]

@@ -17,7 +17,7 @@ use crate::store::tables::sets::StoredSet;
 use crate::values::day::Day;
 
 /// The maximum number of installations read per query, to stay within the statement timeout.
-const INSTALLATIONS_AT_ONCE: i64 = if cfg!(test) { 20 } else { 10_000 };
+const INSTALLATIONS_PER_QUERY: i64 = if cfg!(test) { 20 } else { 10_000 };
 
 /// A row of the old table `installation`.
 struct OldInstallation {
@@ -40,13 +40,13 @@ pub(super) async fn convert_days(store: &LockedStore, today: Day) -> sqlx::Resul
     let first_with_reports = calendar.reported.keys().next().copied().unwrap_or(today);
     let mut days = BTreeMap::new();
 
-    for day in days_that_keep_their_sets(store, &calendar, first_with_reports, today).await? {
+    for day in days_to_convert(store, &calendar, first_with_reports, today).await? {
         let sets = old_sets(&mut store.snapshot().await?, day).await?;
         write_converted_sets(store, day, &sets).await?;
         days.insert(day, DayState { rolled_up: Some(RolledUp::WITHOUT_REPORTS), kept: None });
     }
 
-    for day in days_to_count(&calendar, today) {
+    for day in days_to_roll_up(&calendar, today) {
         days.entry(day).or_insert(DayState { rolled_up: None, kept: Some(day) });
     }
 
@@ -89,7 +89,7 @@ pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> 
 }
 
 /// Returns the days whose old sets must be converted, because they won't be rebuilt from reports.
-async fn days_that_keep_their_sets(
+async fn days_to_convert(
     store: &LockedStore,
     calendar: &Calendar,
     first_with_reports: Day,
@@ -121,7 +121,7 @@ async fn earlier_installations(store: &LockedStore, first_with_sets: Day) -> sql
     let mut by_day = BTreeMap::<Day, Bitmap>::new();
     let mut last_number = -1;
     loop {
-        let parameters = [last_number.into(), INSTALLATIONS_AT_ONCE.into()];
+        let parameters = [last_number.into(), INSTALLATIONS_PER_QUERY.into()];
         let installations: Vec<OldInstallation> = store.snapshot().await?.fetch(query, parameters).await?;
         let Some(last) = installations.last() else { return Ok(by_day) };
         last_number = last.number;
@@ -141,7 +141,7 @@ async fn write_converted_sets(store: &LockedStore, day: Day, sets: &Sets) -> sql
 }
 
 /// Returns the days with reports, plus the following week, during which their installations stay active.
-fn days_to_count(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
+fn days_to_roll_up(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
     let mut days: BTreeSet<_> = calendar.reported.keys().copied().flat_map(with_week_after).collect();
 
     // Leave unfinished days to the rollup, unless the earlier release already counted them: it wouldn't add those.
@@ -163,10 +163,10 @@ async fn old_sets(transaction: &mut Transaction, day: Day) -> sqlx::Result<Sets>
         AND sets = (SELECT sets FROM telemetry_fleet WHERE day = $1)";
 
     let mut sets = Sets::default();
-    for (query, field_of_whole_kind) in [(reported, ALL), (absent, ACTIVE)] {
+    for (query, total_field) in [(reported, ALL), (absent, ACTIVE)] {
         for old in transaction.fetch::<OldSet>(query, [day.into()]).await? {
             let field = match old.field.as_str() {
-                "" => field_of_whole_kind,
+                "" => total_field,
                 "." => RELEASE,
                 ".." => FIRST,
                 // Skip the obsolete sets for value pairs.

@@ -21,7 +21,7 @@ mod reports;
 mod tests;
 
 use self::days::{convert_days, reopen_frozen_days};
-use self::old_tables::{drop_old_tables, list_old_tables};
+use self::old_tables::{drop_old_tables, schedule_old_table_drop};
 use self::reports::move_reports_since;
 use crate::store::database::legacy::UPGRADE_SETTING;
 use crate::store::database::lock::LockedStore;
@@ -40,8 +40,8 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
         let mut transaction = store.begin().await?;
         transaction.write_days(days.into_iter()).await?;
         // The converted sets become visible in this transaction, so invalidate the dashboard's caches.
-        transaction.increase_sets_revision().await?;
-        list_old_tables(&mut transaction).await?;
+        transaction.bump_sets_revision().await?;
+        schedule_old_table_drop(&mut transaction).await?;
         transaction.delete_setting(UPGRADE_SETTING).await?;
         transaction.delete_setting(FIRST_DAY_SETTING).await?;
         transaction.commit().await?;

@@ -53,12 +53,12 @@ async fn drop_old_table(store: &LockedStore, table: &OldTable, others: &[&str]) 
 }
 
 async fn empty_old_table(store: &LockedStore, table: &OldTable) -> sqlx::Result<()> {
-    let OldTable { name, column, rows_in_batch } = table;
+    let OldTable { name, column, batch_size } = table;
 
     // SQLite overwrites every deleted page, which blocks ingestion, so delete in batches.
     let statement = match store.connections.sqlite() {
         Some(_) => {
-            format!("DELETE FROM {name} WHERE {column} IN (SELECT {column} FROM {name} LIMIT {rows_in_batch})")
+            format!("DELETE FROM {name} WHERE {column} IN (SELECT {column} FROM {name} LIMIT {batch_size})")
         }
         None => format!("TRUNCATE {name}"),
     };
@@ -67,13 +67,13 @@ async fn empty_old_table(store: &LockedStore, table: &OldTable) -> sqlx::Result<
         let mut transaction = store.begin().await?;
         let deleted = transaction.execute(AssertSqlSafe(statement.as_str()), []).await?;
         transaction.commit().await?;
-        if deleted < u64::from(*rows_in_batch) {
+        if deleted < u64::from(*batch_size) {
             return Ok(());
         }
     }
 }
 
 /// Schedules the old tables to be dropped.
-pub(super) async fn list_old_tables(transaction: &mut Transaction) -> sqlx::Result<()> {
+pub(super) async fn schedule_old_table_drop(transaction: &mut Transaction) -> sqlx::Result<()> {
     transaction.set(SETTING, &OLD_TABLES.map(|table| table.name).join(" ")).await
 }

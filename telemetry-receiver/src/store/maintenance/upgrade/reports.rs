@@ -27,7 +27,7 @@ use crate::store::tables::reports::{COLUMNS, NewReport, non_empty};
 use crate::values::day::Day;
 
 /// The approximate number of reports moved per transaction. A node's reports are never split across batches.
-const BATCH: i64 = if cfg!(test) { 50 } else { 1_000 };
+const BATCH_SIZE: i64 = if cfg!(test) { 50 } else { 1_000 };
 
 /// The `fields` value of a placeholder row, which exists only to preserve a key.
 const NO_FIELDS: &str = "{}";
@@ -106,7 +106,7 @@ async fn move_keys_without_node(store: &LockedStore, day: Day) -> sqlx::Result<(
     loop {
         let mut transaction = store.begin().await?;
         let query = "SELECT key FROM receipt WHERE day = $1 AND installation IS NULL LIMIT $2";
-        let keys: Vec<String> = transaction.fetch_column(query, [day.into(), BATCH.into()]).await?;
+        let keys: Vec<String> = transaction.fetch_column(query, [day.into(), BATCH_SIZE.into()]).await?;
         if keys.is_empty() {
             return Ok(());
         }
@@ -140,7 +140,7 @@ async fn move_nodes(store: &LockedStore, day: Day) -> sqlx::Result<()> {
     }
 }
 
-/// Returns the range of nodes from `start` that covers about [`BATCH`] reports, or `None` at the end of the day.
+/// Returns the range of nodes from `start` that covers about [`BATCH_SIZE`] reports, or `None` at the end of the day.
 async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) -> sqlx::Result<Option<NodeBatch>> {
     let mut reports_by_node = BTreeMap::<NodeName, i64>::new();
     for (table, reports) in [("old_report", "reports"), ("old_inbox", "CAST(1 AS BIGINT)")] {
@@ -148,7 +148,7 @@ async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) ->
             "SELECT installation, node, {reports} AS reports FROM {table}
             WHERE day = $1 AND (installation, node) >= ($2, $3) ORDER BY installation, node LIMIT $4"
         );
-        let parameters = [day.into(), (&start.installation).into(), (&start.node).into(), BATCH.into()];
+        let parameters = [day.into(), (&start.installation).into(), (&start.node).into(), BATCH_SIZE.into()];
         let rows: Vec<RowSize> = transaction.fetch(AssertSqlSafe(query), parameters).await?;
         for RowSize { installation, node, reports } in rows {
             *reports_by_node.entry(NodeName { installation, node }).or_default() += reports;
@@ -160,7 +160,7 @@ async fn next_batch(transaction: &mut Transaction, day: Day, start: NodeName) ->
     for (name, reports) in reports_by_node {
         last = Some(name);
         total += reports;
-        if total >= BATCH {
+        if total >= BATCH_SIZE {
             break;
         }
     }

@@ -81,7 +81,7 @@ fn writing_pool(store: &Store) -> &SqlitePool {
     &store.connections.sqlite().unwrap().writing
 }
 
-async fn texts(store: &Store, query: &'static str) -> Vec<String> {
+async fn query_strings(store: &Store, query: &'static str) -> Vec<String> {
     store.snapshot().await.unwrap().fetch_column(query, []).await.unwrap()
 }
 
@@ -93,7 +93,7 @@ async fn contents(store: &Store) -> Vec<String> {
         UNION ALL SELECT format('%d %s %s', day, counted, kept) FROM telemetry_day
         UNION ALL SELECT format('%d %s %s %s', day, field, value, hex(installations)) FROM telemetry_set
         ORDER BY 1";
-    texts(store, query).await
+    query_strings(store, query).await
 }
 
 /// Returns how many installations reported on a day, according to the stored counts.
@@ -106,7 +106,7 @@ async fn reported(store: &Store, day: Day) -> i64 {
 async fn active_by_day(store: &Store) -> Vec<String> {
     let query = "SELECT format('%s %d', date(day * 86400, 'unixepoch'), SUM(active)) FROM telemetry_count
         WHERE field = '.all' AND date(day * 86400, 'unixepoch') <= '2026-12-20' GROUP BY day ORDER BY day";
-    texts(store, query).await
+    query_strings(store, query).await
 }
 
 #[tokio::test]
@@ -116,7 +116,7 @@ async fn reports_received_during_an_upgrade_are_kept_and_deduplicated() {
     assert!(store.has_old_reports().await.unwrap());
 
     // Resend a report that hasn't been moved yet, add a new one, and then restart.
-    let waiting = texts(&store, "SELECT key FROM receipt WHERE node IS NOT NULL ORDER BY day LIMIT 1").await;
+    let waiting = query_strings(&store, "SELECT key FROM receipt WHERE node IS NOT NULL ORDER BY day LIMIT 1").await;
     store.insert(&[vec![report(&waiting[0], TODAY), report("new", TODAY)]]).await.unwrap();
     store.close().await;
 
@@ -167,16 +167,16 @@ async fn upgrade_preserves_active_counts_when_old_reports_have_expired() {
 /// resumes from every possible intermediate state.
 #[tokio::test]
 async fn upgrade_resumes_after_interruption_at_any_transaction() {
-    let [whole, interrupted] = [(); 2].map(|()| Archive::unpack(WITH_SETS));
+    let [uninterrupted, interrupted] = [(); 2].map(|()| Archive::unpack(WITH_SETS));
     // Shrink the fixture but keep every case: reports to move and to skip, and sets to convert and to delete.
     let keep_few_days = "UPDATE setting SET value = '2026-12-19' WHERE name = 'first day';
         DELETE FROM report WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
         DELETE FROM receipt WHERE date(day * 86400, 'unixepoch') < '2026-12-18';
         DELETE FROM installation_set WHERE date(day * 86400, 'unixepoch') < '2026-12-18' OR length(field) > 7;
         DELETE FROM total; DELETE FROM telemetry_active WHERE field <> ''; UPDATE installation SET first_day = 20700";
-    whole.change(keep_few_days).await;
+    uninterrupted.change(keep_few_days).await;
     interrupted.change(keep_few_days).await;
-    let expected = whole.open().await;
+    let expected = uninterrupted.open().await;
     super::finish(&expected).await.unwrap();
 
     let mut allowed_commits = 1;
@@ -206,7 +206,7 @@ async fn upgrade_resumes_after_interruption_at_any_transaction() {
 async fn progress(store: &Store) -> Vec<i64> {
     let mut snapshot = store.snapshot().await.unwrap();
     let mut sizes = Vec::new();
-    for table in texts(store, "SELECT name FROM sqlite_master WHERE type = 'table'").await {
+    for table in query_strings(store, "SELECT name FROM sqlite_master WHERE type = 'table'").await {
         let query = format!("SELECT COUNT(*) FROM {table}");
         sizes.extend(snapshot.fetch_column::<i64>(AssertSqlSafe(query), []).await.unwrap());
     }
@@ -227,14 +227,14 @@ async fn allow_commits(store: &Store, allowed: u32) {
 async fn report_migration_scales_linearly_with_node_count() {
     // Without a persistent identifier, all nodes have the same empty installation.
     for installation in ["lower(hex(randomblob(16)))", "''"] {
-        let small = work_to_move(500, installation).await;
-        let large = work_to_move(5_000, installation).await;
+        let small = migration_cost(500, installation).await;
+        let large = migration_cost(5_000, installation).await;
         assert!(large < 12 * small, "{installation}: {small} and {large}");
     }
 }
 
 /// Measures the cost of moving a day's nodes, in hundreds of SQLite VM instructions. Unlike time, this is repeatable.
-async fn work_to_move(nodes: u32, installation: &str) -> u64 {
+async fn migration_cost(nodes: u32, installation: &str) -> u64 {
     let archive = Archive::unpack(COUNTED_BY_NODES);
     let statements = format!(
         "DELETE FROM report; DELETE FROM receipt;
@@ -256,7 +256,7 @@ async fn work_to_move(nodes: u32, installation: &str) -> u64 {
     drop(connection);
 
     move_reports_since(&store, Day::EPOCH).await.unwrap();
-    assert_eq!(texts(&store, "SELECT key FROM telemetry_report WHERE key = node").await.len(), nodes as usize);
+    assert_eq!(query_strings(&store, "SELECT key FROM telemetry_report WHERE key = node").await.len(), nodes as usize);
     work.load(Relaxed)
 }
 
@@ -264,10 +264,10 @@ async fn work_to_move(nodes: u32, installation: &str) -> u64 {
 async fn upgrade_preserves_the_keys_of_erased_reports() {
     let archive = Archive::unpack(WITH_SETS);
     let store = archive.open().await;
-    let keys = texts(&store, "SELECT key FROM receipt ORDER BY key").await;
+    let keys = query_strings(&store, "SELECT key FROM receipt ORDER BY key").await;
 
     super::finish(&store).await.unwrap();
-    assert_eq!(texts(&store, "SELECT key FROM telemetry_report ORDER BY key").await, keys);
+    assert_eq!(query_strings(&store, "SELECT key FROM telemetry_report ORDER BY key").await, keys);
 }
 
 /// A node reported twice, the second time with a newer release. The same file is imported again, with a new field.
@@ -312,7 +312,7 @@ async fn reimport_after_upgrade_keeps_the_latest_node_values() {
 
         let [node] = reports_of(&store, "i").await.unwrap().try_into().unwrap();
         assert_eq!(node["fields"], json!({ "version": "26.0.0", "os": "Fedora" }), "{earlier_key} {stored}");
-        let releases = texts(&store, "SELECT release FROM telemetry_report WHERE received = 7200").await;
+        let releases = query_strings(&store, "SELECT release FROM telemetry_report WHERE received = 7200").await;
         assert_eq!(releases, ["26.0"], "{earlier_key} {stored}");
     }
 }

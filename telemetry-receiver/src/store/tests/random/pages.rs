@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::compare::Expectation;
+use super::compare::Comparison;
 use super::model::{Names, persistent};
 use super::senders::COUNTERS;
 use super::visitor::Visitor;
@@ -25,7 +25,7 @@ const PAGES_WITH_DELTAS: [&str; 15] = [
 type Filter = Option<(&'static str, &'static str)>;
 
 struct Pages<'a> {
-    comparison: &'a Expectation<'a>,
+    comparison: &'a Comparison<'a>,
     visitor: Visitor,
     /// The newest day with reports.
     last: Day,
@@ -34,8 +34,8 @@ struct Pages<'a> {
 }
 
 /// Checks the dashboard pages of a fully rolled-up store. Deletes the stored deltas as a side effect.
-pub(super) async fn assert_pages(comparison: &Expectation<'_>, today: Day) {
-    let Expectation { store, calendar, .. } = comparison;
+pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
+    let Comparison { store, calendar, .. } = comparison;
     let with_sets = BTreeSet::from_iter(store.snapshot().await.unwrap().days_with(ACTIVE).await.unwrap());
 
     // Skip the first day of data, when a request would roll up by the real clock. Filters also need sets for `last`.
@@ -70,13 +70,13 @@ impl Pages<'_> {
         if page.figure("New").is_none() {
             return;
         }
-        let start = self.day_in(&page.figure("Active on ").unwrap().text);
-        assert!(self.is_whole(start..=self.last), "{url} follows installations since {start}");
+        let start = self.parse_day(&page.figure("Active on ").unwrap().text);
+        assert!(self.has_all_sets(start..=self.last), "{url} follows installations since {start}");
         if let Some((field, _)) = filter {
             let lacking = self.days_lacking(field).await;
             assert_eq!(lacking.range(start - 7..).next(), None, "{url} compares with the field's first week");
         }
-        if !self.is_like_model(start..=self.last) {
+        if !self.is_model_current(start..=self.last) {
             return;
         }
 
@@ -114,11 +114,11 @@ impl Pages<'_> {
         if start == self.last {
             let week_ago = self.last - 7;
             let is_old_enough = self.comparison.calendar.rolled_up.keys().any(|first| *first <= week_ago - 14);
-            let can_follow = self.with_sets.contains(&week_ago) && self.is_whole(week_ago..=self.last);
+            let can_follow = self.with_sets.contains(&week_ago) && self.has_all_sets(week_ago..=self.last);
             return assert!(!(is_old_enough && can_follow), "nobody is followed, not even since {week_ago}");
         }
-        assert!(self.is_whole(start..=self.last), "installations are followed since {start}");
-        if !self.is_like_model(start..=self.last) {
+        assert!(self.has_all_sets(start..=self.last), "installations are followed since {start}");
+        if !self.is_model_current(start..=self.last) {
             return;
         }
 
@@ -144,9 +144,9 @@ impl Pages<'_> {
         let lacking = self.days_lacking(field).await;
 
         for (day, active) in self.visitor.active_by_day(&format!("{field}={value}")).await {
-            if !self.is_whole(day..=day) || lacking.contains(&day) {
+            if !self.has_all_sets(day..=day) || lacking.contains(&day) {
                 assert_eq!(active, None, "{field} on {day}");
-            } else if self.with_sets.contains(&day) && self.is_like_model(day..=day) {
+            } else if self.with_sets.contains(&day) && self.is_model_current(day..=day) {
                 assert_eq!(active, Some(self.selected(day, Some((field, value))).len() as u64), "{field} on {day}");
             }
         }
@@ -159,12 +159,13 @@ impl Pages<'_> {
         let Some(total) = page.figure("Daily total") else { return };
 
         let week = self.last - 6..=self.last;
-        assert!(self.is_whole(week.clone()), "{total:?} is of a part of a week");
+        assert!(self.has_all_sets(week.clone()), "{total:?} is of a part of a week");
         if total.text.contains(" since ") {
-            let start = self.day_in(&self.visitor.page(&format!("/?{query}")).await.figure("Active on ").unwrap().text);
-            assert!(first <= start - 6 && self.is_whole(start - 6..=start), "{total:?} compares a part of a week");
+            let start =
+                self.parse_day(&self.visitor.page(&format!("/?{query}")).await.figure("Active on ").unwrap().text);
+            assert!(first <= start - 6 && self.has_all_sets(start - 6..=start), "{total:?} compares a part of a week");
         }
-        if !self.is_like_model(week.clone()) {
+        if !self.is_model_current(week.clone()) {
             return;
         }
 
@@ -218,12 +219,12 @@ impl Pages<'_> {
     }
 
     /// Returns whether every day in the range either has sets or had no installations.
-    fn is_whole(&self, days: RangeInclusive<Day>) -> bool {
+    fn has_all_sets(&self, days: RangeInclusive<Day>) -> bool {
         self.comparison.calendar.rolled_up.range(days).all(|(day, _)| self.with_sets.contains(day))
     }
 
     /// Returns whether the model still has the same reports that these days were rolled up from.
-    fn is_like_model(&self, days: RangeInclusive<Day>) -> bool {
+    fn is_model_current(&self, days: RangeInclusive<Day>) -> bool {
         self.comparison.outdated.range(days).next().is_none()
     }
 
@@ -241,14 +242,14 @@ impl Pages<'_> {
 
         let has_reports = |day: &Day| self.comparison.calendar.rolled_up.get(day).is_some_and(|reports| *reports > 0);
         let lacks_field = |day: &Day| {
-            let telling = self.with_sets.range(..=day).rfind(|day| has_reports(day) || with_field.contains(day));
-            telling.is_none_or(|day| !with_field.contains(day))
+            let reference_day = self.with_sets.range(..=day).rfind(|day| has_reports(day) || with_field.contains(day));
+            reference_day.is_none_or(|day| !with_field.contains(day))
         };
         self.with_sets.range(..newest).copied().filter(lacks_field).collect()
     }
 
     /// Parses the date from a label such as `Active on 3 October 2024`.
-    fn day_in(&self, text: &str) -> Day {
+    fn parse_day(&self, text: &str) -> Day {
         let is_named = |day: &Day| text.starts_with(&day.date().strftime("Active on %-d %B %Y").to_string());
         (self.last - 365).through(self.last).find(is_named).unwrap()
     }

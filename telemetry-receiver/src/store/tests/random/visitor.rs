@@ -71,15 +71,15 @@ impl Page {
     pub(super) fn figure(&self, name: &str) -> Option<ShownFigure> {
         let html = Html::parse_document(&self.0);
         let figure =
-            select(html.root_element(), ".figure").into_iter().find(|figure| words(*figure).starts_with(name))?;
-        Some(ShownFigure { number: leading_number(select(figure, "strong")[0]), text: words(figure) })
+            select(html.root_element(), ".figure").into_iter().find(|figure| text_of(*figure).starts_with(name))?;
+        Some(ShownFigure { number: leading_number(select(figure, "strong")[0]), text: text_of(figure) })
     }
 
     /// Returns a value's "Ever used" and "Stopped using" counts, from the last two columns of its row.
     pub(super) fn history_of(&self, value: &str) -> Option<[f64; 2]> {
         let html = Html::parse_document(&self.0);
         let mut rows = select(html.root_element(), "table.history tbody tr").into_iter();
-        let row = rows.find(|row| words(select(*row, "th")[0]).eq_ignore_ascii_case(value))?;
+        let row = rows.find(|row| text_of(select(*row, "th")[0]).eq_ignore_ascii_case(value))?;
         Some(select(row, "td").last_chunk()?.map(leading_number))
     }
 }
@@ -88,12 +88,12 @@ fn select<'a>(parent: ElementRef<'a>, selector: &str) -> Vec<ElementRef<'a>> {
     parent.select(&Selector::parse(selector).unwrap()).collect()
 }
 
-fn words(element: ElementRef<'_>) -> String {
+fn text_of(element: ElementRef<'_>) -> String {
     element.text().flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ")
 }
 
 fn leading_number(element: ElementRef<'_>) -> f64 {
-    let text = words(element).replace(['+', '−', ','], "");
+    let text = text_of(element).replace(['+', '−', ','], "");
     let number = text.split(' ').next().unwrap().parse();
     assert!(number.is_ok(), "{text:?} is no number");
     number.unwrap()
