@@ -144,7 +144,7 @@ async fn write_converted_sets(store: &LockedStore, day: Day, sets: &Sets) -> sql
 fn days_to_roll_up(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
     let mut days: BTreeSet<_> = calendar.reported.keys().copied().flat_map(with_week_after).collect();
 
-    // Leave unfinished days to the rollup, unless the earlier release already counted them: it wouldn't add those.
+    // The rollup adds each day when it ends, but skips days with counts, so keep today if the old release counted it.
     days.retain(|day| *day < today || calendar.rolled_up.contains_key(day));
 
     // Rolling up a day whose reports were deleted would wipe its counts.

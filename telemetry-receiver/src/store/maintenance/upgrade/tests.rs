@@ -1,4 +1,4 @@
-//! Tests upgrades of the fixtures in `tests/data`, including interruptions and states that are hard to set up by CLI.
+//! Tests upgrades of the `tests/data` fixtures, including interruptions and states that are hard to reach end to end.
 
 use std::path::Path;
 use std::process::Command;

@@ -17,7 +17,7 @@ use crate::values::day::Day;
 
 pub(super) struct Visitor(TowerToHyperService<Router>);
 
-/// The HTML of a page.
+/// A page's HTML.
 pub(super) struct Page(String);
 
 /// A headline figure on a page.
