@@ -4,34 +4,33 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::io::Write;
 use std::path::Path;
-use std::process::{Child, ChildStderr, Command, Stdio};
-use std::time::Duration;
+use std::process::{Command, Stdio};
 
-use telemetry_testkit::required_variables;
+use telemetry_testkit::{Receiver, http, required_variables, succeed};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_telemetry-receiver");
 
 #[test]
 fn a_stored_report_survives_a_kill() {
     let directory = tempfile::tempdir().unwrap();
-    Receiver::start(directory.path()).post_report("26.1.0");
+    post_report(&serve(command(directory.path())), "26.1.0");
 
-    let restarted = Receiver::start(directory.path());
+    let restarted = serve(command(directory.path()));
+    let [_, dashboard] = restarted.addresses();
 
     assert_eq!(stored_versions(directory.path()), ["26.1.0"]);
-    assert_eq!(status_of(&restarted.dashboard, "GET / HTTP/1.1", ""), 200);
+    assert_eq!(http::get(&dashboard, "/").status, 200);
 }
 
 #[test]
 fn a_backup_is_restored_but_not_under_a_running_receiver() {
     let directory = tempfile::tempdir().unwrap();
-    let receiver = Receiver::start(directory.path());
-    receiver.post_report("26.1.0");
+    let receiver = serve(command(directory.path()));
+    post_report(&receiver, "26.1.0");
     succeed(command(directory.path()).args(["backup", "backup.sqlite"]));
-    receiver.post_report("26.2.0");
+    post_report(&receiver, "26.2.0");
 
     let refused = command(directory.path()).args(["restore", "backup.sqlite"]).output().unwrap();
     let message = String::from_utf8(refused.stderr).unwrap();
@@ -67,7 +66,7 @@ fn a_small_stack_is_enough() {
     let directory = tempfile::tempdir().unwrap();
     let with_small_stack = || limited("-s 256", directory.path());
 
-    Receiver::run(with_small_stack()).post_report("26.1.0");
+    post_report(&serve(with_small_stack()), "26.1.0");
 
     assert!(succeed(with_small_stack().arg("export")).contains("26.1.0"));
     succeed(with_small_stack().arg("verify"));
@@ -81,13 +80,15 @@ fn idle_connections_do_not_use_up_few_open_files() {
 
     for (limit, has_warning) in [("-S -n 256", false), ("-n 256", true)] {
         let directory = tempfile::tempdir().unwrap();
-        let receiver = Receiver::run(limited(limit, directory.path()));
+        let receiver = serve(limited(limit, directory.path()));
+        let [reports, _] = receiver.addresses();
+        let log = receiver.log().unwrap();
 
-        let _idle = [(); 260].map(|()| TcpStream::connect(&receiver.reports).unwrap());
-        receiver.post_report("26.1.0");
+        let _idle = [(); 260].map(|()| std::net::TcpStream::connect(&reports).unwrap());
+        post_report(&receiver, "26.1.0");
 
         let warning = "to 64 concurrent connections: the open file limit is 256";
-        assert_eq!(receiver.start_log.contains(warning), has_warning, "{}", receiver.start_log);
+        assert_eq!(log.contains(warning), has_warning, "{log}");
     }
 }
 
@@ -95,7 +96,7 @@ fn idle_connections_do_not_use_up_few_open_files() {
 #[test]
 fn the_key_can_be_read_during_a_restore() {
     let directory = tempfile::tempdir().unwrap();
-    Receiver::start(directory.path()).post_report("26.1.0");
+    post_report(&serve(command(directory.path())), "26.1.0");
     succeed(command(directory.path()).args(["backup", "backup.sqlite"]));
     let backup = fs::read(directory.path().join("backup.sqlite")).unwrap();
 
@@ -109,69 +110,26 @@ fn the_key_can_be_read_during_a_restore() {
     assert!(!key.unwrap().is_empty());
 }
 
-/// A running receiver. Dropping it kills the process.
-struct Receiver {
-    process: Child,
-    /// Stays open, so that the receiver can go on writing its log.
-    _log: BufReader<ChildStderr>,
-    /// The log until the receiver took reports.
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only the test of open files reads it"))]
-    start_log: String,
-    /// Such as `127.0.0.1:8480`.
-    reports: String,
-    dashboard: String,
+#[test]
+fn harness_reports_an_early_exit_with_the_log() {
+    let directory = tempfile::tempdir().unwrap();
+
+    let result = Receiver::start_with(command(directory.path()), PROGRAM.as_ref(), &["--catalogue", "missing.json"]);
+
+    let message = result.unwrap_err().to_string();
+    assert!(message.starts_with("the receiver exited during startup"), "{message}");
+    assert!(message.contains("missing.json"), "{message}");
 }
 
-impl Receiver {
-    fn start(directory: &Path) -> Self {
-        Self::run(command(directory))
-    }
-
-    fn run(mut serve: Command) -> Self {
-        serve.args(["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]);
-        let mut process = serve.stderr(Stdio::piped()).spawn().unwrap();
-
-        let mut log = BufReader::new(process.stderr.take().unwrap());
-        let mut start_log = String::new();
-        while !start_log.contains("Serving the dashboard at") {
-            assert_ne!(log.read_line(&mut start_log).unwrap(), 0, "the receiver has ended: {start_log}");
-        }
-
-        let reports = address_after("Accepting reports at http://", &start_log);
-        let dashboard = address_after("Serving the dashboard at http://", &start_log);
-        Self { process, _log: log, start_log, reports, dashboard }
-    }
-
-    #[track_caller]
-    fn post_report(&self, version: &str) {
-        let report = format!(r#"{{"version": "{version}"}}"#);
-        assert_eq!(status_of(&self.reports, "POST /v1/reports HTTP/1.1", &report), 202);
-    }
+fn serve(command: Command) -> Receiver {
+    Receiver::start_with(command, PROGRAM.as_ref(), &[]).unwrap()
 }
 
-impl Drop for Receiver {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-/// Returns the host and port that follow this text in a log.
-fn address_after(text: &str, log: &str) -> String {
-    let (_, url) = log.split_once(text).unwrap();
-    url.split(['/', '\n']).next().unwrap().to_owned()
-}
-
-/// Sends a request, and returns the status of the response.
-fn status_of(address: &str, request_line: &str, body: &str) -> u16 {
-    let headers = format!("Host: {address}\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
-    let mut connection = TcpStream::connect(address).unwrap();
-    connection.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
-    connection.write_all(format!("{request_line}\r\n{headers}\r\n{body}").as_bytes()).unwrap();
-
-    let mut response = String::new();
-    connection.read_to_string(&mut response).unwrap();
-    response.split(' ').nth(1).unwrap().parse().unwrap()
+#[track_caller]
+fn post_report(receiver: &Receiver, version: &str) {
+    let [reports, _] = receiver.addresses();
+    let request = http::report_request(&[], &format!(r#"{{"version": "{version}"}}"#));
+    assert_eq!(http::send(&reports, request.as_bytes()).unwrap().status, 202);
 }
 
 /// The version in each report of the database in this directory.
@@ -202,12 +160,4 @@ fn isolated(mut command: Command, directory: &Path) -> Command {
     // Otherwise, commands would prefer the database of an installed service.
     command.env("TELEMETRY_RECEIVER_DATABASE", "telemetry.sqlite");
     command
-}
-
-/// Runs a command, and returns what it prints.
-#[track_caller]
-fn succeed(command: &mut Command) -> String {
-    let output = command.output().unwrap();
-    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
 }

@@ -23,13 +23,21 @@
 //! # }
 //! ```
 
+#[cfg(feature = "dashboard-page")]
+mod dashboard_page;
 mod fleet;
+pub mod http;
 mod node;
 mod open_files;
 mod peers;
 mod programs;
+mod random;
+mod skip;
 pub mod system_errors;
+mod wait;
 
+#[cfg(feature = "dashboard-page")]
+pub use dashboard_page::{DashboardPage, Figure, Link};
 pub use fleet::Fleet;
 pub use node::canaries::CANARIES;
 pub use node::grpc::{GrpcCall, READ_STREAM};
@@ -52,5 +60,9 @@ pub use programs::browser::{Browser, Key};
 pub use programs::clock::stopped_clock;
 pub use programs::manual::{CodeBlock, Page, Place, check_manual};
 pub use programs::packaged::write_manual_pages;
+pub use programs::postgres::Postgres;
 pub use programs::receiver::Receiver;
-pub use programs::running::Running;
+pub use programs::running::{Running, succeed};
+pub use random::Random;
+pub use skip::{Requirement, skip};
+pub use wait::wait_until;

@@ -1,20 +1,21 @@
 //! What a commit waits for: the server's disk, and a synchronous standby.
 
+use telemetry_testkit::{Postgres, skip_unless, wait_until};
+
 use crate::database;
-use crate::server::{Server, installed};
-use crate::support::{Receiver, report, wait_until};
+use crate::support::{TestReceiver, report};
 
 const WAITING_COMMITS: &str = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
 
 #[test]
 fn synchronous_commit_is_raised_only_if_it_is_off() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
 
     for (configured, expected) in [("off", "local"), ("remote_apply", "remote_apply")] {
-        let owner = Receiver::start();
+        let owner = TestReceiver::start();
         owner.query("ALTER TABLE telemetry_report ADD mode TEXT DEFAULT current_setting('synchronous_commit')");
         let url = format!("{}&options=--synchronous_commit%3D{configured}", database::location(owner.directory.path()));
-        let receiver = Receiver::beside(&owner, &["--database", &url]);
+        let receiver = TestReceiver::beside(&owner, &["--database", &url]);
 
         wait_until(|| receiver.post(&["Idempotency-Key: 1"], &report(1, 1, "26.1.0")).is_stored());
         assert_eq!(owner.query("SELECT mode FROM telemetry_report"), [expected]);
@@ -23,8 +24,8 @@ fn synchronous_commit_is_raised_only_if_it_is_off() {
 
 #[test]
 fn commits_do_not_pile_up_while_the_synchronous_standby_is_away() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     let receiver = stalled_receiver(&server);
 
     server.sql("postgres", "ALTER SYSTEM RESET synchronous_standby_names");
@@ -35,8 +36,8 @@ fn commits_do_not_pile_up_while_the_synchronous_standby_is_away() {
 
 #[test]
 fn local_commits_resume_intake_although_earlier_commits_still_wait() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     let receiver = stalled_receiver(&server);
 
     server.set("synchronous_commit", "local");
@@ -48,9 +49,9 @@ fn local_commits_resume_intake_although_earlier_commits_still_wait() {
 /// Kubernetes sends no reports to a receiver that isn't ready, so the probe has to recover on its own.
 #[test]
 fn local_commits_restore_readiness_although_an_earlier_probe_still_waits() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::with(&["--database", &server.url("postgres")]);
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::with(&["--database", &server.url("postgres")]);
     let is_ready = || receiver.get("/readyz").status == 200;
     wait_until(is_ready);
 
@@ -63,8 +64,8 @@ fn local_commits_restore_readiness_although_an_earlier_probe_still_waits() {
 }
 
 /// Starts a receiver, and sends it reports until it notices that the synchronous standby is away.
-fn stalled_receiver(server: &Server) -> Receiver {
-    let receiver = Receiver::with(&["--database", &server.url("postgres")]);
+fn stalled_receiver(server: &Postgres) -> TestReceiver {
+    let receiver = TestReceiver::with(&["--database", &server.url("postgres")]);
     let mut node = 0;
     let mut post = || {
         node += 1;

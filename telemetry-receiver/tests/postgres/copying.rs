@@ -1,9 +1,9 @@
 //! A receiver moves from its file to PostgreSQL.
 
 use serde_json::{Value, json};
+use telemetry_testkit::{skip_unless, wait_until};
 
-use crate::server::installed;
-use crate::support::{Receiver, exported, fleet, report, time, uuid, wait_until};
+use crate::support::{TestReceiver, exported, fleet, report, time, uuid};
 
 const FILE: [&str; 4] = ["--database", "telemetry.sqlite", "--key-file", "telemetry.key"];
 
@@ -13,17 +13,17 @@ const CATALOGUE: &str =
 const OPTION: [&str; 2] = ["--catalogue", "catalogue"];
 
 /// A receiver with a file, and the catalogue.
-fn old() -> Receiver {
-    Receiver::with_files(&[("--catalogue", CATALOGUE)], &FILE)
+fn old() -> TestReceiver {
+    TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &FILE)
 }
 
 /// A receiver that shares PostgreSQL with the commands of another one, and its catalogue.
-fn beside(old: &Receiver) -> Receiver {
-    Receiver::beside(old, &["--catalogue", old.path("catalogue").to_str().unwrap()])
+fn beside(old: &TestReceiver) -> TestReceiver {
+    TestReceiver::beside(old, &["--catalogue", old.path("catalogue").to_str().unwrap()])
 }
 
 /// Copies this file to PostgreSQL, and returns how many reports are new: the first number of `Copied 12 reports`.
-fn copy(receiver: &Receiver, file: &str) -> u64 {
+fn copy(receiver: &TestReceiver, file: &str) -> u64 {
     let text = receiver.succeed(&[&["copy", "--from", file], &OPTION[..]].concat());
     text.split(' ').nth(1).unwrap().parse().unwrap()
 }
@@ -37,13 +37,13 @@ fn requests(node: u128, number: u128) -> Value {
 }
 
 /// Imports reports of the same node from this many days ago.
-fn import(receiver: &Receiver, options: &[&str], days: u64, keys: &[u128]) {
+fn import(receiver: &TestReceiver, options: &[&str], days: u64, keys: &[u128]) {
     receiver.import(options, keys.iter().map(|key| exported(&requests(1, *key), days, *key)));
 }
 
 /// Checks the totals in PostgreSQL.
 #[track_caller]
-fn check(receiver: &Receiver, reports: u64, requests: u64) {
+fn check(receiver: &TestReceiver, reports: u64, requests: u64) {
     let verified = receiver.succeed(&["verify"]);
     let expected = format!("Recounted {reports} report");
     assert!(verified.starts_with(&expected) && verified.contains("totals are correct"), "{expected} {verified}");
@@ -53,12 +53,12 @@ fn check(receiver: &Receiver, reports: u64, requests: u64) {
 
 #[test]
 fn everything_is_copied_and_counts_once() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let old = old();
     let mut export = Vec::new();
     fleet(20, 10).export(&mut export).unwrap();
     old.import(&FILE, serde_json::Deserializer::from_slice(&export).into_iter().map(Result::unwrap));
-    let post = |receiver: &Receiver, number, node| receiver.post_as(number, &requests(node, number));
+    let post = |receiver: &TestReceiver, number, node| receiver.post_as(number, &requests(node, number));
     assert_eq!(post(&old, 1, 1), 202);
 
     // The new receiver has one of these reports, and another one.
@@ -84,7 +84,7 @@ fn everything_is_copied_and_counts_once() {
 
 #[test]
 fn a_report_in_both_databases_counts_once_beside_others() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let old = old();
     let file = [&FILE[..], &OPTION].concat();
     import(&old, &file, 1, &[1, 2, 3]);
@@ -102,11 +102,11 @@ fn a_report_in_both_databases_counts_once_beside_others() {
 /// Behind a load balancer, each receiver has a part of a node's day.
 #[test]
 fn two_files_with_reports_of_the_same_node_add_up() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let one = old();
     let two = old();
     let file = [&FILE[..], &OPTION].concat();
-    let copy = |receiver: &Receiver| copy(&one, receiver.path("telemetry.sqlite").to_str().unwrap());
+    let copy = |receiver: &TestReceiver| copy(&one, receiver.path("telemetry.sqlite").to_str().unwrap());
 
     // The sender got no answer to the third report, and sent it to the other receiver, too.
     import(&one, &file, 1, &[1, 2, 3]);
@@ -121,11 +121,11 @@ fn two_files_with_reports_of_the_same_node_add_up() {
 
 #[test]
 fn totals_are_copied_once_when_the_new_receivers_keep_reports_for_less_time() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let old = old();
     old.import(&FILE, [exported(&report(1, 1, "26.1.0"), 50, 1), exported(&report(1, 1, "26.1.0"), 0, 2)]);
     copy(&old, "telemetry.sqlite");
-    let new = Receiver::beside(&old, &["--retention", "30d"]);
+    let new = TestReceiver::beside(&old, &["--retention", "30d"]);
     wait_until(|| old.export(&[]).len() == 1);
     copy(&old, "telemetry.sqlite");
     assert_eq!(new.days(), [(time(50)[..10].to_owned(), 1)]);
@@ -134,7 +134,7 @@ fn totals_are_copied_once_when_the_new_receivers_keep_reports_for_less_time() {
 /// Counts of days whose reports are deleted, who is not new, and who was erased.
 #[test]
 fn the_new_receiver_knows_the_past() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let old = old();
     let line = |(installation, days)| {
         exported(&report(installation, installation, "26.1.0"), days, installation << 8 | u128::from(days))

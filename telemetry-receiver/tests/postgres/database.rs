@@ -4,13 +4,15 @@ use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use crate::server::{Server, installed};
+use telemetry_testkit::{Postgres, skip_unless};
+
 use crate::support::query_file;
 
 /// Without it, the tests of SQLite run once more.
-static SERVER: LazyLock<Option<Server>> = LazyLock::new(|| installed().map(|()| Server::start()));
+static SERVER: LazyLock<Option<Postgres>> = LazyLock::new(|| Postgres::is_installed().then(Postgres::start));
 
 pub(crate) fn create(directory: &Path) {
+    skip_unless!(Postgres);
     let Some(server) = &*SERVER else { return };
     fs::write(directory.join("telemetry.key"), "0123456789abcdef".repeat(4)).unwrap();
     server.sql("postgres", &format!("CREATE DATABASE \"{}\"", name(directory)));
@@ -51,7 +53,7 @@ pub(crate) fn query(directory: &Path, query: &'static str) -> Vec<String> {
 }
 
 pub(crate) fn dump(directory: &Path) -> Option<Vec<u8>> {
-    SERVER.as_ref().map(|server| server.run("pg_dump", &[name(directory)]))
+    SERVER.as_ref().map(|server| server.run("pg_dump", &[name(directory)]).into_bytes())
 }
 
 fn name(directory: &Path) -> &str {

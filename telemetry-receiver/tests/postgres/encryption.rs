@@ -4,15 +4,14 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use telemetry_testkit::{Authority, Flaw, ReservedPort};
+use telemetry_testkit::{Authority, Flaw, Postgres, ReservedPort, skip_unless, wait_until};
 
-use crate::server::{Server, installed};
-use crate::support::{Receiver, is_missing, report, wait_until};
+use crate::support::{TestReceiver, report};
 
 const PASSWORD: &str = "g3heim";
 
 /// What `verify` prints with these parameters of the URL and these variables.
-fn verify(receiver: &Receiver, port: &str, parameters: &str, variables: &[(&str, &Path)]) -> String {
+fn verify(receiver: &TestReceiver, port: &str, parameters: &str, variables: &[(&str, &Path)]) -> String {
     let url = format!("postgres://test:{PASSWORD}@127.0.0.1:{port}/postgres?{parameters}");
     let mut command = receiver.command(&["verify"]);
     command.env("TELEMETRY_RECEIVER_DATABASE", url).envs(variables.iter().copied());
@@ -27,13 +26,13 @@ const WRONG: &str = "unknown certificate authority). Fix: check sslmode, sslroot
 
 #[test]
 fn the_certificate_of_the_server_is_checked() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let authority = Authority::new().unwrap();
     let other = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
-    let server = Server::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
-    let receiver = Receiver::start();
+    let server = Postgres::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
+    let receiver = TestReceiver::start();
 
     let [right, wrong, none, system] = [authority.file(), other.file(), Path::new("/none.pem"), Path::new("system")];
     let with = |mode: &str, file: &Path| format!("sslmode={mode}&sslrootcert={}", file.display());
@@ -66,12 +65,12 @@ fn the_certificate_of_the_server_is_checked() {
 
 #[test]
 fn a_certificate_for_another_name_is_refused() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let authority = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
-    let _server = Server::encrypted(&port, &authority.certificate(Flaw::WrongName).unwrap());
-    let receiver = Receiver::start();
+    let _server = Postgres::encrypted(&port, &authority.certificate(Flaw::WrongName).unwrap());
+    let receiver = TestReceiver::start();
 
     for (mode, expected) in [("verify-full", "not valid for name"), ("require", RIGHT), ("verify-ca", RIGHT)] {
         let parameters = format!("sslmode={mode}&sslrootcert={}", authority.file().display());
@@ -82,15 +81,15 @@ fn a_certificate_for_another_name_is_refused() {
 
 #[test]
 fn a_renewed_authority_is_used_without_a_restart() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let old = Authority::new().unwrap();
     let new = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
-    let server = Server::encrypted(&port, &old.certificate(Flaw::None).unwrap());
+    let server = Postgres::encrypted(&port, &old.certificate(Flaw::None).unwrap());
     let url =
         format!("postgres://test@127.0.0.1:{port}/postgres?sslmode=verify-full&sslrootcert={}", old.file().display());
-    let receiver = Receiver::with(&["--database", &url]);
+    let receiver = TestReceiver::with(&["--database", &url]);
     wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).is_stored());
 
     fs::copy(new.file(), old.file()).unwrap();
@@ -102,15 +101,12 @@ fn a_renewed_authority_is_used_without_a_restart() {
 
 #[test]
 fn unusable_certificates_are_explained() {
-    let Some(()) = installed() else { return };
-    if is_missing("openssl", "openssl") {
-        return;
-    }
+    skip_unless!(Postgres, OpenSsl);
     let authority = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
-    let server = Server::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
-    let receiver = Receiver::start();
+    let server = Postgres::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
+    let receiver = TestReceiver::start();
 
     // Before OpenSSL 3.2, which added `-x509v1`, any certificate without extensions had version 1.
     let request =
@@ -129,7 +125,7 @@ fn unusable_certificates_are_explained() {
     }
 }
 
-fn replace_certificate(server: &Server, pem: &str) {
+fn replace_certificate(server: &Postgres, pem: &str) {
     server.set("ssl", "off");
     fs::write(server.directory.join("data/server.pem"), pem).unwrap();
     server.set("ssl", "on");

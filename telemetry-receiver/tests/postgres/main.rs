@@ -23,8 +23,6 @@ mod import_and_erase;
 mod kills;
 mod manual;
 mod outages;
-#[path = "../receiver/page.rs"]
-mod page;
 mod passwords;
 mod plans;
 mod pooling;
@@ -36,7 +34,6 @@ mod released;
 mod roles;
 mod schemas;
 mod sequences;
-mod server;
 mod several;
 #[path = "../receiver/storing.rs"]
 mod storing;

@@ -3,14 +3,12 @@
 //! They run in a separate network namespace: all ports are free, and the names in the manual lead to this machine. Commands that
 //! build or install packages run in `cargo xtask ci --packages`.
 
-use std::io::{self, Write};
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-use telemetry_testkit::{Authority, CodeBlock, Flaw, Node, Page, Place};
+use telemetry_testkit::{Authority, CodeBlock, Flaw, Node, Page, Place, Postgres, skip, skip_unless};
 
-use crate::server::{Server, installed};
 use crate::support::PROGRAM;
 
 /// The file that replaces `/etc/hosts`. Only set inside the namespace.
@@ -42,11 +40,7 @@ fn commands_of_the_manual_succeed() {
     if env::var_os(HOSTS).is_some() {
         return run_all();
     }
-    let Some(()) = installed() else { return };
-    let network = Command::new("unshare").args(["--net", "--mount", "ip", "link", "set", "lo", "up"]).output();
-    if !network.is_ok_and(|network| network.status.success()) {
-        return skip("be root, and install Debian's packages `iproute2` and `util-linux`");
-    }
+    skip_unless!(Postgres, Namespaces);
     if !Path::new(PROGRAM).with_file_name("telemetry-agent").exists() {
         return skip("build `telemetry-agent`");
     }
@@ -59,14 +53,10 @@ fn commands_of_the_manual_succeed() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }
 
-fn skip(how_to_run: &str) {
-    let _ = writeln!(io::stderr(), "Skipped the commands of the manual: {how_to_run}");
-}
-
 fn run_all() {
     let authority = Authority::new().unwrap();
     let certificate = authority.certificate(Flaw::None).unwrap();
-    let server = Server::encrypted("5432", &certificate);
+    let server = Postgres::encrypted("5432", &certificate);
     let node = Node::recorded("23.10/single-loaded").option("TelemetryOptout", "False");
     let _node = node.at_usual_port().start().unwrap();
     let files = [
@@ -102,7 +92,7 @@ fn runs_here(block: &CodeBlock) -> bool {
     block.place() == Place::Anywhere && !is_other_language
 }
 
-fn run(block: &CodeBlock, server: &Server, authority: &Authority) -> Result<(), String> {
+fn run(block: &CodeBlock, server: &Postgres, authority: &Authority) -> Result<(), String> {
     let mut script = Command::new("timeout");
     script.args(["60", "bash", SCRIPT, &block.language, &block.text]).current_dir(DIRECTORY);
     script.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap());

@@ -8,19 +8,18 @@ use std::process::{Child, Output};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
-use telemetry_testkit::ReservedPort;
+use telemetry_testkit::{Postgres, ReservedPort, http, skip_unless, wait_until};
 
 use crate::database;
-use crate::server::{Server, installed};
-use crate::support::{Receiver, exported, get, report, wait_until};
+use crate::support::{TestReceiver, exported, report};
 
 #[test]
 fn reports_are_refused_until_the_server_answers() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     let url = server.url("postgres");
-    server.tell("kill");
-    let mut receiver = Receiver::with(&["--database", &url]);
+    server.control("kill");
+    let mut receiver = TestReceiver::with(&["--database", &url]);
 
     let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
     let expect_outage = |node| {
@@ -28,30 +27,30 @@ fn reports_are_refused_until_the_server_answers() {
         assert_eq!(refused.status, 503);
         assert!(refused.body.contains("is unavailable"), "{}", refused.body);
         assert!(refused.head.contains("retry-after: "), "{}", refused.head);
-        let ready = get(&receiver.reports, "/readyz");
+        let ready = http::get(&receiver.reports, "/readyz");
         assert_eq!(ready.status, 503);
         assert_eq!(ready.body, "the database is unavailable; see the receiver's log for details\n");
-        assert_eq!(get(&receiver.reports, "/livez").status, 200);
+        assert_eq!(http::get(&receiver.reports, "/livez").status, 200);
     };
 
     expect_outage(1);
-    server.tell("start");
+    server.control("start");
     wait_until(|| post(1).is_stored());
 
     // It accepts connections, and is silent.
-    server.tell("pause");
+    server.control("pause");
     expect_outage(2);
-    server.tell("resume");
+    server.control("resume");
     wait_until(|| post(2).is_stored());
 
-    server.tell("kill");
+    server.control("kill");
     expect_outage(3);
-    server.tell("start");
+    server.control("start");
     wait_until(|| post(3).is_stored());
     let Output { status, stdout, .. } = receiver.run(&["verify", "--database", &url]);
     assert!(status.success() && String::from_utf8(stdout).unwrap().contains("Recounted 3 reports"));
 
-    server.tell("pause");
+    server.control("pause");
     receiver.signal(Signal::TERM);
     assert!(receiver.wait());
 }
@@ -59,9 +58,9 @@ fn reports_are_refused_until_the_server_answers() {
 /// The tables are locked in this way while another receiver upgrades them.
 #[test]
 fn a_start_waits_for_locked_tables_and_obeys_signals() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::start();
     let url = server.url("postgres");
     receiver.succeed(&["verify", "--database", &url]);
     let mut lock = server.transaction("postgres", "LOCK TABLE setting");
@@ -91,15 +90,15 @@ fn a_start_waits_for_locked_tables_and_obeys_signals() {
 /// Another server takes over under the same name, while the old one still answers.
 #[test]
 fn a_read_only_server_is_left() {
-    let Some(()) = installed() else { return };
-    let old = Server::start();
-    let new = Server::start();
+    skip_unless!(Postgres);
+    let old = Postgres::start();
+    let new = Postgres::start();
     let directory = tempfile::tempdir().unwrap();
     let name = directory.path().join("name");
     symlink(&old.directory, &name).unwrap();
     let url = format!("postgres:///postgres?host={}&user=test", name.display());
 
-    let receiver = Receiver::with(&["--database", &url]);
+    let receiver = TestReceiver::with(&["--database", &url]);
     let post = |node| receiver.post(&[], &report(1, node, "26.1.0"));
     assert_eq!(post(1).status, 202);
     // The new server has the tables, as a standby has.
@@ -119,24 +118,24 @@ fn a_read_only_server_is_left() {
 /// As in psql, a URL can name several servers. Only one of them can be written.
 #[test]
 fn the_next_server_of_the_url_takes_over() {
-    let Some(()) = installed() else { return };
-    let first = Server::start();
-    let second = Server::start();
+    skip_unless!(Postgres);
+    let first = Postgres::start();
+    let second = Postgres::start();
     let url =
         format!("postgres:///postgres?host={},{}&user=test", first.directory.display(), second.directory.display());
-    first.tell("kill");
+    first.control("kill");
 
-    let receiver = Receiver::with(&["--database", &url]);
+    let receiver = TestReceiver::with(&["--database", &url]);
     let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
     assert_eq!(post(1).status, 202);
 
-    second.tell("kill");
-    first.tell("start");
+    second.control("kill");
+    first.control("start");
     // It has the tables, as a standby has.
     receiver.succeed(&["verify", "--database", &first.url("postgres")]);
     wait_until(|| post(2).is_stored());
 
-    second.tell("start");
+    second.control("start");
     first.set("default_transaction_read_only", "on");
     wait_until(|| post(3).is_stored());
 
@@ -147,14 +146,14 @@ fn the_next_server_of_the_url_takes_over() {
 
 #[test]
 fn the_first_of_two_writable_servers_is_used_even_if_it_is_slower() {
-    let Some(()) = installed() else { return };
-    let first = Server::start();
-    let second = Server::start();
+    skip_unless!(Postgres);
+    let first = Postgres::start();
+    let second = Postgres::start();
     first.set("pre_auth_delay", "1s");
     let url =
         format!("postgres:///postgres?host={},{}&user=test", first.directory.display(), second.directory.display());
 
-    let receiver = Receiver::with(&["--database", &url]);
+    let receiver = TestReceiver::with(&["--database", &url]);
     wait_until(|| receiver.post(&["Idempotency-Key: 1"], &report(1, 1, "26.1.0")).is_stored());
 
     assert_eq!(first.sql("postgres", "SELECT COUNT(*) FROM usage"), "1\n");
@@ -163,8 +162,8 @@ fn the_first_of_two_writable_servers_is_used_even_if_it_is_slower() {
 
 #[test]
 fn a_connection_error_gives_the_cause_for_each_server() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     receiver.query("CREATE ROLE limited LOGIN CONNECTION LIMIT 0");
     let url = database::location_as(receiver.directory.path(), "limited");
 
@@ -181,8 +180,8 @@ fn a_connection_error_gives_the_cause_for_each_server() {
 
 #[test]
 fn a_lasting_failure_is_logged_again_when_its_cause_changes() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     let post = || assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 503);
 
     receiver.query("ALTER TABLE telemetry_report ADD CONSTRAINT first_cause CHECK (FALSE)");
@@ -198,10 +197,10 @@ fn a_lasting_failure_is_logged_again_when_its_cause_changes() {
 
 #[test]
 fn an_abandoned_page_does_not_stop_writes_at_the_connection_limit() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     server.sql("postgres", "CREATE ROLE service LOGIN; GRANT CREATE ON SCHEMA public TO service");
-    let receiver = Receiver::with(&["--database", &server.url("postgres").replace("user=test", "user=service")]);
+    let receiver = TestReceiver::with(&["--database", &server.url("postgres").replace("user=test", "user=service")]);
     let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
     wait_until(|| post(1).is_stored());
     wait_until(|| receiver.get("/").status == 200);
@@ -223,10 +222,10 @@ fn an_abandoned_page_does_not_stop_writes_at_the_connection_limit() {
 
 #[test]
 fn a_command_waits_for_a_silent_server_once() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     let url = server.url("postgres");
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&["--database", &url], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
 
     // The system queues each connection, and nobody responds to it.
@@ -239,9 +238,9 @@ fn a_command_waits_for_a_silent_server_once() {
     };
 
     let beside_primary = attempts("verify");
-    server.tell("kill");
+    server.control("kill");
     fs::write(server.directory.join("data/standby.signal"), "").unwrap();
-    server.tell("start");
+    server.control("start");
     let beside_standby = attempts("export");
 
     assert_eq!([beside_primary, beside_standby], [1, 1]);

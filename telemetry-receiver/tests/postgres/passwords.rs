@@ -4,9 +4,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
+use telemetry_testkit::{Postgres, skip_unless, wait_until};
+
 use crate::database;
-use crate::server::{Server, installed};
-use crate::support::{Receiver, fail, report, wait_until};
+use crate::support::{TestReceiver, fail, report};
 
 /// The password `g3+heim!` in a URL. `psql` does not read the plus as a space.
 const PASSWORD: &str = "g3+heim%21";
@@ -20,8 +21,8 @@ fn run(command: &mut Command) -> (Option<i32>, String) {
 
 #[test]
 fn a_password_comes_from_a_variable_or_a_file() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     let directory = receiver.directory.path();
     database::query(directory, "CREATE ROLE guarded LOGIN SUPERUSER PASSWORD 'g3+heim!'");
 
@@ -49,8 +50,8 @@ fn a_password_comes_from_a_variable_or_a_file() {
 
 #[test]
 fn no_message_shows_a_password() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
 
     for database in [
         format!("postgres://u:{PASSWORD}@localhost/db"),
@@ -76,14 +77,14 @@ fn no_message_shows_a_password() {
 
 #[test]
 fn a_renewed_password_file_is_used_without_a_restart() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     server.sql("postgres", "CREATE ROLE guarded LOGIN SUPERUSER PASSWORD 'old'");
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, "*:*:*:guarded:old\n").unwrap();
     let url = server.url("postgres").replace("user=test", "user=guarded");
     let variable = format!("PGPASSFILE={}", file.path().display());
-    let receiver = Receiver::traced(&["/usr/bin/env", &variable], &["--database", &url]);
+    let receiver = TestReceiver::traced(&["/usr/bin/env", &variable], &["--database", &url]);
 
     fs::write(&file, "*:*:*:guarded:new\n").unwrap();
     server.sql("postgres", "ALTER ROLE guarded PASSWORD 'new'");
@@ -97,7 +98,7 @@ fn a_renewed_password_file_is_used_without_a_restart() {
 
 #[test]
 fn a_keyword_connection_string_is_rejected_unless_it_is_a_file() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let keywords = "host=localhost password=g3heim";
     fs::write(receiver.path("empty"), "").unwrap();
 

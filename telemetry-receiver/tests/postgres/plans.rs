@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use crate::server::{Server, installed};
-use crate::support::Receiver;
+use telemetry_testkit::{Postgres, skip_unless};
+
+use crate::support::TestReceiver;
 
 /// Adds 15,000 reports to each of the last four days. They are erased ones, which take the least time to roll up.
 const FILL: &str = "INSERT INTO telemetry_report
@@ -19,9 +20,9 @@ const LOG_PLANS: &str = "ALTER ROLE test SET session_preload_libraries = auto_ex
 
 #[test]
 fn no_statement_of_the_rollup_or_of_verify_scans_other_days() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::start();
     let verify = ["verify", "--database", &server.url("postgres")];
     receiver.succeed(&verify);
     server.sql("postgres", FILL);

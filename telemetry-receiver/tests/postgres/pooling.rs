@@ -2,25 +2,25 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process};
+use telemetry_testkit::{Postgres, Running, skip_unless, wait_until};
 
-use crate::server::{Server, installed, skip};
-use crate::support::{Receiver, report, wait_until};
+use crate::support::{TestReceiver, report};
 
 /// Where Debian has it. Users have no `/usr/sbin` in their `PATH`.
 const PGBOUNCER: &str = "/usr/sbin/pgbouncer";
 
 /// A running `PgBouncer` with few connections to the server, and its socket in a directory of its own.
 struct Pooler {
+    _process: Running,
     directory: tempfile::TempDir,
-    child: Child,
 }
 
 impl Pooler {
-    fn start(server: &Server) -> Self {
+    fn start(server: &Postgres) -> Self {
         let directory = tempfile::tempdir().unwrap();
         // PgBouncer refuses to run as root.
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o777)).unwrap();
@@ -42,30 +42,20 @@ impl Pooler {
         let child =
             command.args(as_nobody).args([PGBOUNCER, "--quiet"]).arg(file).stderr(Stdio::null()).spawn().unwrap();
         wait_until(|| directory.path().join(".s.PGSQL.5432").exists());
-        Self { directory, child }
-    }
-}
-
-impl Drop for Pooler {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        Self { _process: Running(child), directory }
     }
 }
 
 #[test]
 fn pgbouncer_transaction_pooling_loses_no_reports() {
-    let Some(()) = installed() else { return };
-    if !fs::exists(PGBOUNCER).unwrap() {
-        return skip("pgbouncer");
-    }
+    skip_unless!(Postgres, PgBouncer);
 
-    let server = Server::start();
+    let server = Postgres::start();
     let pooler = Pooler::start(&server);
     let directory = pooler.directory.path().display();
     // The URL of the manual.
     let url = format!("postgres:///postgres?host={directory}&user=test&statement-cache-capacity=0");
-    let receivers = [(); 2].map(|()| Receiver::with(&["--database", &url]));
+    let receivers = [(); 2].map(|()| TestReceiver::with(&["--database", &url]));
 
     let script = pooler.directory.path().join("script");
     fs::write(&script, "SELECT 1 WHERE 1 = :client_id;\n").unwrap();
@@ -91,7 +81,7 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
     kill_process(Pid::from_child(&other), Signal::KILL).unwrap();
     other.wait().unwrap();
 
-    let log = receivers.each_ref().map(Receiver::log).concat();
+    let log = receivers.each_ref().map(TestReceiver::log).concat();
     let is_other_failure = |line: &&str| line.contains("Can't store reports") && !line.contains("timed out");
     assert_eq!(log.lines().find(is_other_failure), None);
 

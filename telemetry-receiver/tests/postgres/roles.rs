@@ -2,14 +2,15 @@
 
 use std::fs;
 
+use telemetry_testkit::{Postgres, skip_unless, wait_until};
+
 use crate::database::location_as;
-use crate::server::{Server, installed};
-use crate::support::{Receiver, exported, report, wait_until};
+use crate::support::{TestReceiver, exported, report};
 
 #[test]
 fn table_privileges_are_enough_if_no_migration_is_due() {
-    let Some(()) = installed() else { return };
-    let owner = Receiver::start();
+    skip_unless!(Postgres);
+    let owner = TestReceiver::start();
     owner.query(
         "REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE service LOGIN;
         GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO service",
@@ -17,7 +18,7 @@ fn table_privileges_are_enough_if_no_migration_is_due() {
     let options = ["--database", &location_as(owner.directory.path(), "service")];
 
     owner.import(&options, [exported(&report(1, 1, "26.1.0"), 1, 1)]);
-    let receiver = Receiver::beside(&owner, &options);
+    let receiver = TestReceiver::beside(&owner, &options);
     wait_until(|| receiver.post(&["Idempotency-Key: 2"], &report(2, 2, "26.1.0")).is_stored());
 
     receiver.verify(2);
@@ -25,8 +26,8 @@ fn table_privileges_are_enough_if_no_migration_is_due() {
 
 #[test]
 fn a_denied_migration_gives_the_grant() {
-    let Some(()) = installed() else { return };
-    let owner = Receiver::start();
+    skip_unless!(Postgres);
+    let owner = TestReceiver::start();
     owner.query(
         "CREATE ROLE newcomer LOGIN; CREATE SCHEMA empty; GRANT USAGE ON SCHEMA empty TO newcomer;
         ALTER ROLE newcomer SET search_path = empty",
@@ -42,15 +43,15 @@ fn a_denied_migration_gives_the_grant() {
 
 #[test]
 fn the_owner_migrates_tables_that_the_role_can_only_use() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     let sql = |statement: &str| server.sql("postgres", statement);
     sql(include_str!("../data/postgres-bee869b.sql"));
     // The owner's search path doesn't lead to the tables.
     sql(r#"ALTER SCHEMA public RENAME TO "Usage"; CREATE SCHEMA public;
         CREATE ROLE service LOGIN; ALTER ROLE service SET search_path = "Usage";
         GRANT ALL ON SCHEMA "Usage" TO service; GRANT ALL ON ALL TABLES IN SCHEMA "Usage" TO service"#);
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let owner_url = server.url("postgres");
     let verify = ["verify", "--database", &owner_url.replace("user=test", "user=service")];
 
@@ -74,8 +75,8 @@ fn the_owner_migrates_tables_that_the_role_can_only_use() {
 
 #[test]
 fn a_read_only_role_can_export_hash_and_copy() {
-    let Some(()) = installed() else { return };
-    let owner = Receiver::start();
+    skip_unless!(Postgres);
+    let owner = TestReceiver::start();
     owner.query("CREATE ROLE analyst LOGIN; GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst");
     let url = location_as(owner.directory.path(), "analyst");
     owner.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
@@ -97,15 +98,15 @@ fn a_read_only_role_can_export_hash_and_copy() {
 
 #[test]
 fn a_standby_can_export() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
     let url = server.url("postgres");
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&["--database", &url], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
 
-    server.tell("kill");
+    server.control("kill");
     fs::write(server.directory.join("data/standby.signal"), "").unwrap();
-    server.tell("start");
+    server.control("start");
 
     assert_eq!(receiver.export(&["--database", &url]).len(), 1);
     let with_missing_primary = url.replace("host=", &format!("host={},", receiver.directory.path().display()));
@@ -114,8 +115,8 @@ fn a_standby_can_export() {
 
 #[test]
 fn verify_outlasts_a_timeout_for_idle_transactions() {
-    let Some(()) = installed() else { return };
-    let owner = Receiver::start();
+    skip_unless!(Postgres);
+    let owner = TestReceiver::start();
     owner.import(&[], [exported(&report(1, 1, "26.1.0"), 2, 1)]);
     owner.query("CREATE ROLE hasty LOGIN SUPERUSER; ALTER ROLE hasty SET idle_in_transaction_session_timeout = '1ms'");
 

@@ -1,13 +1,14 @@
 //! The receiver shares its database with other schemas and programs.
 
+use telemetry_testkit::{Postgres, skip_unless};
+
 use crate::database;
-use crate::server::{Server, installed};
-use crate::support::{Receiver, exported, report};
+use crate::support::{TestReceiver, exported, report};
 
 #[test]
 fn the_tables_are_found_behind_a_new_schema() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
 
     // The default search path begins with the role's name.
@@ -21,9 +22,9 @@ fn the_tables_are_found_behind_a_new_schema() {
 
 #[test]
 fn inaccessible_tables_lead_to_a_grant_or_a_separate_schema() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::start();
     let url = |role| server.url("postgres").replace("user=test", &format!("user={role}"));
     receiver.import(&["--database", &url("test")], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
 
@@ -49,8 +50,8 @@ fn inaccessible_tables_lead_to_a_grant_or_a_separate_schema() {
 
 #[test]
 fn the_migrations_of_another_program_require_a_separate_schema() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     receiver.query(
         "CREATE SCHEMA shop; CREATE TABLE shop._sqlx_migrations (LIKE _sqlx_migrations);
         INSERT INTO shop._sqlx_migrations VALUES (20250301090000, 'customers', now(), TRUE, 'x', 1)",

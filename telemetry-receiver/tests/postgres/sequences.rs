@@ -1,18 +1,19 @@
 //! Logical replication copies all rows, but leaves each sequence at its start.
 
-use crate::server::installed;
-use crate::support::{Receiver, exported, report, wait_until};
+use telemetry_testkit::{skip_unless, wait_until};
+
+use crate::support::{TestReceiver, exported, report};
 
 const RESET: &str = "SELECT setval(oid::regclass, 1, FALSE) FROM pg_class WHERE relkind = 'S'";
 
-fn import(receiver: &Receiver, installation: u128) {
+fn import(receiver: &TestReceiver, installation: u128) {
     receiver.import(&[], [exported(&report(installation, installation, "26.1.0"), 1, installation)]);
 }
 
 #[test]
 fn sequences_are_advanced_at_the_start() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     import(&receiver, 1);
 
     receiver.query(RESET);
@@ -23,8 +24,8 @@ fn sequences_are_advanced_at_the_start() {
 
 #[test]
 fn a_running_receiver_advances_them_too() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     // A failed insert uses up a number, which would be enough to get past a single report.
     receiver.import(&[], (1..=5).map(|node| exported(&report(1, node, "26.1.0"), 1, node)));
 
@@ -36,8 +37,8 @@ fn a_running_receiver_advances_them_too() {
 
 #[test]
 fn a_sequence_is_never_moved_back() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     import(&receiver, 1);
 
     receiver.query("ALTER TABLE telemetry_report ALTER number RESTART WITH 1000");

@@ -2,16 +2,17 @@
 
 use std::{fs, thread};
 
+use telemetry_testkit::{Postgres, skip_unless};
+
 use crate::kills::{self, is_long};
-use crate::server::{Server, installed};
-use crate::support::{Receiver, fail, report};
+use crate::support::{TestReceiver, fail, report};
 
 #[test]
 fn a_repeated_report_is_known_to_each_receiver() {
-    let Some(()) = installed() else { return };
-    let first = Receiver::start();
-    let second = Receiver::beside(&first, &[]);
-    let post = |receiver: &Receiver, number, product| {
+    skip_unless!(Postgres);
+    let first = TestReceiver::start();
+    let second = TestReceiver::beside(&first, &[]);
+    let post = |receiver: &TestReceiver, number, product| {
         let source = format!("ce-source: urn:telemetry-product:{product}");
         receiver.post(&[&format!("Idempotency-Key: {number}"), &source], &report(1, number, "26.1.0")).status
     };
@@ -25,16 +26,16 @@ fn a_repeated_report_is_known_to_each_receiver() {
 
 #[test]
 fn kills_of_receivers_and_server_lose_and_repeat_nothing() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let (receivers, servers) = if is_long() { (20, 5) } else { (2, 1) };
-    let server = Server::start();
+    let server = Postgres::start();
     let url = server.url("postgres");
-    let mut running = [(); 2].map(|()| Receiver::with(&["--database", &url]));
+    let mut running = [(); 2].map(|()| TestReceiver::with(&["--database", &url]));
 
     kills::check(&mut running, receivers, |round| {
         if round % (receivers / servers) == 0 {
-            server.tell("kill");
-            server.tell("start");
+            server.control("kill");
+            server.control("start");
         }
     });
 }
@@ -44,9 +45,9 @@ const DATABASE: &str = include_str!("../data/postgres-bee869b.sql");
 
 #[test]
 fn a_database_of_the_first_release_is_used_whole() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::start();
     server.sql("postgres", DATABASE);
     let verified = receiver.succeed(&["verify", "--database", &server.url("postgres")]);
     assert_eq!(
@@ -57,9 +58,9 @@ fn a_database_of_the_first_release_is_used_whole() {
 
 #[test]
 fn receivers_that_start_together_create_the_tables_once() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::start();
     let verify = || receiver.succeed(&["verify", "--database", &server.url("postgres")]);
     thread::scope(|scope| {
         let threads = [(); 4].map(|()| scope.spawn(verify));
@@ -71,9 +72,9 @@ fn receivers_that_start_together_create_the_tables_once() {
 
 #[test]
 fn a_message_names_the_view_that_is_in_the_way_of_an_update() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::start();
     server.sql("postgres", DATABASE);
     server.sql("postgres", "CREATE VIEW usage AS SELECT 1 AS one");
     let message = receiver.fail(&["verify", "--database", &server.url("postgres")]);
@@ -83,13 +84,13 @@ fn a_message_names_the_view_that_is_in_the_way_of_an_update() {
 /// A sender uses the same key for another report by mistake. Only one of both is stored, whichever receiver they reach.
 #[test]
 fn a_key_belongs_to_one_report_at_any_moment() {
-    let Some(()) = installed() else { return };
-    let first = Receiver::start();
-    let second = Receiver::beside(&first, &[]);
+    skip_unless!(Postgres);
+    let first = TestReceiver::start();
+    let second = TestReceiver::beside(&first, &[]);
 
     let mut stored = 0;
     for key in 0..150 {
-        let post = |receiver: &Receiver, version| receiver.post_as(key, &report(key, key, version));
+        let post = |receiver: &TestReceiver, version| receiver.post_as(key, &report(key, key, version));
         let statuses = thread::scope(|scope| {
             let other = scope.spawn(|| post(&second, "26.1.0"));
             [post(&first, "25.1.0"), other.join().unwrap()]
@@ -103,8 +104,8 @@ fn a_key_belongs_to_one_report_at_any_moment() {
 
 #[test]
 fn all_receivers_need_the_same_key() {
-    let Some(()) = installed() else { return };
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
     receiver.succeed(&["key", "other.key"]);
     assert_eq!(fs::read_to_string(receiver.path("other.key")).unwrap().len(), 65);
 
@@ -121,9 +122,9 @@ fn all_receivers_need_the_same_key() {
 /// Other encodings lack characters that reports can have.
 #[test]
 fn a_new_database_needs_utf_8() {
-    let Some(()) = installed() else { return };
-    let server = Server::start();
-    let receiver = Receiver::start();
+    skip_unless!(Postgres);
+    let server = Postgres::start();
+    let receiver = TestReceiver::start();
     let create = |name, encoding| {
         let statement = format!("CREATE DATABASE {name} ENCODING '{encoding}' LOCALE 'C' TEMPLATE template0");
         server.sql("postgres", &statement);

@@ -3,8 +3,9 @@
 use std::net::TcpListener;
 use std::process::Stdio;
 
-use crate::server::{Server, installed};
-use crate::support::{Receiver, get, post, report, try_ask, wait_until};
+use telemetry_testkit::{Postgres, http, skip_unless, wait_until};
+
+use crate::support::{TestReceiver, report};
 
 /// The database of commit bee869b with four reports.
 const EARLIER: &str = include_str!("../data/postgres-bee869b.sql");
@@ -13,17 +14,17 @@ const VERIFIED: &str = "Recounted 4 reports from 1 day: totals are correct up to
 
 /// A server whose database `telemetry` is of an earlier release.
 struct Upgrade {
-    server: Server,
+    server: Postgres,
     /// Runs the commands. Its own database is not used.
-    receiver: Receiver,
+    receiver: TestReceiver,
 }
 
 impl Upgrade {
     fn new() -> Self {
-        let server = Server::start();
+        let server = Postgres::start();
         server.sql("postgres", "CREATE DATABASE telemetry");
         server.sql("telemetry", EARLIER);
-        Self { server, receiver: Receiver::start() }
+        Self { server, receiver: TestReceiver::start() }
     }
 
     fn sql(&self, statement: &str) -> String {
@@ -50,7 +51,7 @@ impl Upgrade {
 
 #[test]
 fn a_view_on_a_table_that_the_migration_drops_is_named_before_anything_changes() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     upgrade.sql("CREATE VIEW growth AS SELECT day, installations FROM daily");
     let tables = upgrade.tables();
@@ -65,7 +66,7 @@ fn a_view_on_a_table_that_the_migration_drops_is_named_before_anything_changes()
 
 #[test]
 fn a_view_on_the_old_reports_does_not_keep_them_from_being_counted() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     upgrade.sql("CREATE VIEW releases AS SELECT day, release FROM report");
 
@@ -84,7 +85,7 @@ fn a_view_on_the_old_reports_does_not_keep_them_from_being_counted() {
 
 #[test]
 fn the_way_back_works_twice() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
 
     // The first is the manual's command. The second leaves the tables that the dump does not know.
     for restore in [["--clean", "--create", "--dbname=postgres"], ["--clean", "--if-exists", "--dbname=telemetry"]] {
@@ -107,7 +108,7 @@ fn the_way_back_works_twice() {
 
 #[test]
 fn the_server_does_not_compile_the_statements_that_move_reports() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     upgrade.sql("ALTER DATABASE telemetry SET jit = on");
 
@@ -121,7 +122,7 @@ fn the_server_does_not_compile_the_statements_that_move_reports() {
 
 #[test]
 fn probes_and_senders_get_answers_while_the_tables_change() {
-    let Some(()) = installed() else { return };
+    skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     // The upgrade waits for this lock, as it would for a large index.
     let mut obstacle = upgrade.server.transaction("telemetry", "LOCK receipt");
@@ -129,19 +130,19 @@ fn probes_and_senders_get_answers_while_the_tables_change() {
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let serve = ["serve", "--listen", &address, "--dashboard", "127.0.0.1:0", "--database", &upgrade.url()];
     let mut receiver = upgrade.receiver.command(&serve).stderr(Stdio::null()).spawn().unwrap();
-    let request = post(&[], &report(1, 1, "26.1.0").to_string());
+    let request = http::report_request(&[], &report(1, 1, "26.1.0").to_string());
     let mut refusal = None;
     wait_until(|| {
-        refusal = try_ask(&address, request.as_bytes()).ok();
+        refusal = http::send(&address, request.as_bytes()).ok();
         refusal.is_some()
     });
     let refusal = refusal.unwrap();
-    let alive = get(&address, "/livez").status;
-    let ready = get(&address, "/readyz").status;
+    let alive = http::get(&address, "/livez").status;
+    let ready = http::get(&address, "/readyz").status;
 
     obstacle.kill().unwrap();
     obstacle.wait().unwrap();
-    wait_until(|| try_ask(&address, request.as_bytes()).is_ok_and(|reply| reply.is_stored()));
+    wait_until(|| http::send(&address, request.as_bytes()).is_ok_and(|reply| reply.is_stored()));
     receiver.kill().unwrap();
     receiver.wait().unwrap();
 

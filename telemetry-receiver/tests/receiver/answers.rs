@@ -7,8 +7,9 @@ use std::path::Path;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
+use telemetry_testkit::{http, wait_until};
 
-use crate::support::{Receiver, Reply, ask, report, wait_until};
+use crate::support::{TestReceiver, report};
 
 const VALID: &str = r#"{"version":"26.1.0"}"#;
 
@@ -16,15 +17,15 @@ const VALID: &str = r#"{"version":"26.1.0"}"#;
 const NEWEST_RELEASE: &str = r#"{"versions":[{"name":"v1.9.0"}]}"#;
 
 /// Sends a request with a method and path such as `PUT /stats`.
-fn send(receiver: &Receiver, method_and_path: &str, headers: &[&str], body: impl AsRef<[u8]>) -> Reply {
+fn send(receiver: &TestReceiver, method_and_path: &str, headers: &[&str], body: impl AsRef<[u8]>) -> http::Response {
     let body = body.as_ref();
     let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
     let head = format!("{method_and_path} HTTP/1.1\r\nHost: x\r\n{headers}Content-Length: {}\r\n\r\n", body.len());
-    ask(&receiver.reports, &[head.as_bytes(), body].concat())
+    http::send(&receiver.reports, &[head.as_bytes(), body].concat()).unwrap()
 }
 
 #[track_caller]
-fn assert_header(reply: &Reply, header: &str) {
+fn assert_header(reply: &http::Response, header: &str) {
     assert!(reply.head.lines().any(|line| line == header), "{}", reply.head);
 }
 
@@ -33,14 +34,14 @@ fn data(name: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name)).unwrap()
 }
 
-fn receiver_with_kurrentdb_plugins() -> Receiver {
+fn receiver_with_kurrentdb_plugins() -> TestReceiver {
     let plugins = Path::new(env!("CARGO_MANIFEST_DIR")).join("catalogues/kurrentdb-plugins.json");
-    Receiver::with(&["--catalogue", plugins.to_str().unwrap()])
+    TestReceiver::with(&["--catalogue", plugins.to_str().unwrap()])
 }
 
 #[test]
 fn the_receipt_is_the_hash_of_the_body() {
-    let reply = Receiver::start().post(&[], VALID);
+    let reply = TestReceiver::start().post(&[], VALID);
 
     assert_eq!(reply.status, 202);
     assert_eq!(reply.json(), json!({ "dropped": [], "droppedCount": 0 }));
@@ -50,7 +51,7 @@ fn the_receipt_is_the_hash_of_the_body() {
 
 #[test]
 fn a_report_is_known_by_its_key() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let post = |headers: &[&str], version: &str| receiver.post(headers, &report(1, 2, version)).status;
 
     assert_eq!(post(&["Idempotency-Key: a"], "26.1.0"), 202);
@@ -70,7 +71,7 @@ fn a_report_is_known_by_its_key() {
 
 #[test]
 fn headers_are_taken_as_senders_and_proxies_write_them() {
-    let receiver = Receiver::with(&["--product", "Acme Server"]);
+    let receiver = TestReceiver::with(&["--product", "Acme Server"]);
 
     for header in [
         "Content-Type: application/cloudevents+json",
@@ -89,7 +90,7 @@ fn headers_are_taken_as_senders_and_proxies_write_them() {
 
 #[test]
 fn invalid_requests_are_told_what_is_wrong() {
-    let receiver = Receiver::with(&["--product", "Acme Server"]);
+    let receiver = TestReceiver::with(&["--product", "Acme Server"]);
     let check = |headers: &[&str], body: &str, status: u16, message: &str| {
         let reply = receiver.post(headers, body);
         assert_eq!(reply.status, status, "{headers:?} {body:.40}: {}", reply.body);
@@ -115,7 +116,7 @@ fn invalid_requests_are_told_what_is_wrong() {
 
 #[test]
 fn a_report_can_be_compressed() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let pack = |text: &str| {
         let mut packed = GzEncoder::new(Vec::new(), Compression::default());
         packed.write_all(text.as_bytes()).unwrap();
@@ -131,7 +132,7 @@ fn a_report_can_be_compressed() {
 
 #[test]
 fn of_a_list_all_reports_are_taken_or_none() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let post = |key: &str, versions: &[&str]| {
         let reports: Vec<_> = versions.iter().map(|version| json!({ "version": version, "new": 1 })).collect();
         receiver.post(&[&format!("Idempotency-Key: {key}")], &json!(reports))
@@ -158,7 +159,7 @@ fn of_a_list_all_reports_are_taken_or_none() {
 
 #[test]
 fn an_invalid_field_costs_only_itself() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let body = r#"{
         "version": "26.1.0", "tag": null, "edition": "secret", "uptime": "1.02:03:04.5",
         "configuration": { "clusterSize": 9007199254740993, "insecure": true, "insecure": false, "new": [1] },
@@ -192,7 +193,7 @@ fn a_response_names_50_dropped_fields_and_counts_all() {
         report[format!("a{number}")] = json!(0);
     }
 
-    let response = Receiver::start().post(&[], &report).json();
+    let response = TestReceiver::start().post(&[], &report).json();
 
     assert_eq!(response["dropped"].as_array().unwrap().len(), 50);
     assert_eq!(response["droppedCount"], 60);
@@ -201,18 +202,18 @@ fn a_response_names_50_dropped_fields_and_counts_all() {
 /// Many senders send everything before they look for a response. Others announce more than they ever send.
 #[test]
 fn a_report_that_is_too_large_is_refused_at_once() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
 
     for (announced, sent) in [(1_000_000_000, 0), (1_000_000_000, 300_000), (3_000_000, 3_000_000)] {
         let head = format!("POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: {announced}\r\n\r\n");
-        let reply = ask(&receiver.reports, &[head.as_bytes(), &vec![b' '; sent]].concat());
+        let reply = http::send(&receiver.reports, &[head.as_bytes(), &vec![b' '; sent]].concat()).unwrap();
         assert_eq!(reply.status, 413, "{sent} of {announced} bytes");
     }
 }
 
 #[test]
 fn senders_can_ask_whether_their_reports_would_be_taken() {
-    let receiver = Receiver::with_files(&[("--token-file", "t0ken")], &["--product", "Acme Server"]);
+    let receiver = TestReceiver::with_files(&[("--token-file", "t0ken")], &["--product", "Acme Server"]);
     let check = |headers: &[&str]| {
         let reply = send(&receiver, "GET /v1/reports", headers, "");
         assert_header(&reply, concat!("telemetry-receiver: ", env!("CARGO_PKG_VERSION")));
@@ -230,7 +231,7 @@ fn senders_can_ask_whether_their_reports_would_be_taken() {
 
 #[test]
 fn the_first_report_decides_the_product_and_a_question_does_not() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let status = |method: &str, product: &str| {
         let source = format!("ce-source: urn:telemetry-product:{product}");
         send(&receiver, &format!("{method} /v1/reports"), &[&source], VALID).status
@@ -243,7 +244,7 @@ fn the_first_report_decides_the_product_and_a_question_does_not() {
 
 #[test]
 fn released_senders_keep_their_url_and_get_the_response_that_they_expect() {
-    let receiver = Receiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
+    let receiver = TestReceiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
 
     for (request, body) in [
         ("POST /", VALID),
@@ -269,7 +270,7 @@ fn released_senders_keep_their_url_and_get_the_response_that_they_expect() {
 
 #[test]
 fn senders_with_a_key_and_invalid_requests_get_the_usual_response() {
-    let receiver = Receiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
+    let receiver = TestReceiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
 
     let with_key = send(&receiver, "POST /", &["Idempotency-Key: a"], VALID);
     assert_eq!(with_key.status, 202);
@@ -282,7 +283,7 @@ fn senders_with_a_key_and_invalid_requests_get_the_usual_response() {
 
 #[test]
 fn only_the_proxy_says_the_country() {
-    let receiver = Receiver::with(&["--country-header", "CF-IPCountry"]);
+    let receiver = TestReceiver::with(&["--country-header", "CF-IPCountry"]);
     let post = |headers: &[&str], version: &str| {
         assert_eq!(receiver.post(headers, &json!({ "version": version, "country": "Atlantis" })).status, 202);
     };
@@ -308,7 +309,8 @@ fn only_the_proxy_says_the_country() {
 
 #[test]
 fn without_the_option_the_country_is_an_unknown_field() {
-    let reply = Receiver::start().post(&["CF-IPCountry: DE"], &json!({ "version": "26.1.0", "country": "Atlantis" }));
+    let reply =
+        TestReceiver::start().post(&["CF-IPCountry: DE"], &json!({ "version": "26.1.0", "country": "Atlantis" }));
 
     assert_eq!(reply.json()["droppedCount"], 1);
 }
@@ -318,7 +320,7 @@ fn reports_of_kurrentdb_itself_are_taken() {
     let receiver = receiver_with_kurrentdb_plugins();
 
     // The server posts in chunks, without a key.
-    let reply = ask(&receiver.reports, data("posted-26.1.http").as_bytes());
+    let reply = http::send(&receiver.reports, data("posted-26.1.http").as_bytes()).unwrap();
     assert_eq!(reply.status, 202);
     assert_eq!(reply.json()["dropped"], json!([]));
     assert!(receiver.query("SELECT fields FROM usage")[0].contains(r#""environment.os":"Debian""#));

@@ -5,8 +5,7 @@ use std::ops::RangeInclusive;
 use serde_json::{Value, json};
 
 use crate::dashboard::{shop_line, with_lines};
-use crate::page::Page;
-use crate::support::{Receiver, exported};
+use crate::support::{TestReceiver, exported};
 
 /// The installations with these numbers report on these days ago.
 fn reporting(numbers: RangeInclusive<u128>, days: RangeInclusive<u64>, shop: &Value) -> Vec<Value> {
@@ -14,7 +13,7 @@ fn reporting(numbers: RangeInclusive<u128>, days: RangeInclusive<u64>, shop: &Va
 }
 
 /// With `period=30d`, a page compares yesterday with the day 29 days ago, which is 23 November.
-fn shops(options: &[&str]) -> Receiver {
+fn shops(options: &[&str]) -> TestReceiver {
     let with_tls = json!({ "tls": true });
     let without = json!({ "tls": false });
     let lines = [
@@ -35,7 +34,7 @@ fn shops(options: &[&str]) -> Receiver {
 
 #[test]
 fn the_figures_compare_two_days_and_add_up() {
-    let page = Page::open(&shops(&[]), "/?period=30d");
+    let page = shops(&[]).page("/?period=30d");
 
     let figures =
         ["Active on 23 November", "New", "Returned", "Gone", "Active installations on"].map(|name| page.number(name));
@@ -47,8 +46,8 @@ fn the_figures_compare_two_days_and_add_up() {
 #[test]
 fn new_and_gone_lead_to_their_installations() {
     let receiver = shops(&[]);
-    let links = Page::open(&receiver, "/?period=30d").links();
-    let follow = |number: &str| Page::open(&receiver, &links.iter().find(|link| link.text == number).unwrap().url);
+    let links = receiver.page("/?period=30d").links();
+    let follow = |number: &str| receiver.page(&links.iter().find(|link| link.text == number).unwrap().url);
 
     assert_eq!(follow("+5").number("Active installations on Monday, 21 December"), "5");
 
@@ -56,13 +55,13 @@ fn new_and_gone_lead_to_their_installations() {
     assert_eq!(gone.texts(".chip"), ["Gone since 23 November ✕"]);
     assert_eq!(gone.figure("Active installations on Monday, 23 November"), "12 | 38% of all 32");
     assert_eq!(gone.row("Shop", "TLS"), "12 of 12");
-    gone.check_links(&receiver, 2);
+    receiver.check_links(&gone, 2);
 }
 
 #[test]
 fn the_public_gets_rounded_figures_without_links() {
     let receiver = shops(&["--public"]);
-    let page = Page::open(&receiver, "/?period=30d");
+    let page = receiver.page("/?period=30d");
 
     assert_eq!(["New", "Gone"].map(|name| page.number(name)), ["fewer than 10", "−10"]);
     assert_eq!(page.texts("strong a"), [""; 0]);
@@ -77,7 +76,7 @@ fn installations_without_an_identifier_have_their_own_figure() {
             lines.push(exported(&json!({ "version": format!("1.0.{}", lines.len()) }), days_ago, lines.len() as u128));
         }
     }
-    let page = Page::open(&with_lines(&json!([{ "path": "x", "type": "flag" }]), &[], lines), "/");
+    let page = with_lines(&json!([{ "path": "x", "type": "flag" }]), &[], lines).page("/");
 
     assert_eq!(
         ["Active on 14 December", "New", "Active installations on"].map(|name| page.number(name)),

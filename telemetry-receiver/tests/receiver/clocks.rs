@@ -3,16 +3,17 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use telemetry_testkit::http;
 
-use crate::support::{Receiver, exported, get, report, time};
+use crate::support::{TestReceiver, exported, report, time};
 
 #[test]
 fn reports_wait_until_the_clock_is_set() {
-    let receiver = Receiver::start_at("2019-05-01T00:00:00Z");
+    let receiver = TestReceiver::start_at("2019-05-01T00:00:00Z");
     let refused = receiver.post(&[], &report(1, 1, "26.1.0"));
     assert!(refused.status == 503 && refused.head.contains("retry-after: "), "{} {}", refused.status, refused.head);
     assert!(refused.body.contains("clock"), "{}", refused.body);
-    let statuses = ["/readyz", "/v1/reports", "/livez"].map(|path| get(&receiver.reports, path).status);
+    let statuses = ["/readyz", "/v1/reports", "/livez"].map(|path| http::get(&receiver.reports, path).status);
     assert_eq!(statuses, [503, 503, 200]);
     assert!(receiver.log().contains("2019-05-01"), "{}", receiver.log());
     receiver.set_clock(&time(0));
@@ -23,7 +24,7 @@ fn reports_wait_until_the_clock_is_set() {
 /// At the first start, nothing tells that the clock is wrong.
 #[test]
 fn reports_are_kept_after_a_start_in_the_future() {
-    let mut receiver = Receiver::start_at("2037-12-01T00:00:00Z");
+    let mut receiver = TestReceiver::start_at("2037-12-01T00:00:00Z");
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     assert_eq!(receiver.days(), [("2037-12-01".to_owned(), 1)]);
     receiver.set_clock(&time(0));
@@ -39,7 +40,7 @@ fn reports_are_kept_after_a_start_in_the_future() {
 
 #[test]
 fn an_import_skips_days_that_never_were() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let row = |time: Value| json!({ "at": time, "body": report(1, 1, "26.1.0") });
     let good = (1..=20).map(|days| row(time(days).into()));
     let wrong =

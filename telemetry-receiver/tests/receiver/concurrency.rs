@@ -6,12 +6,13 @@ use std::ops::Range;
 use std::process::{Output, Stdio};
 
 use serde_json::json;
+use telemetry_testkit::wait_until;
 
 use crate::database;
-use crate::support::{Receiver, exported, report, time, uuid, wait_until};
+use crate::support::{TestReceiver, exported, report, time, uuid};
 
 /// A file with a report of each installation on each of these days.
-fn write_export(receiver: &Receiver, name: &str, days: Range<u64>, installations: Range<u128>) {
+fn write_export(receiver: &TestReceiver, name: &str, days: Range<u64>, installations: Range<u128>) {
     let line = |days_ago, installation| {
         exported(&report(installation, installation, "26.1.0"), days_ago, installation << 16 | u128::from(days_ago))
             .to_string()
@@ -22,13 +23,13 @@ fn write_export(receiver: &Receiver, name: &str, days: Range<u64>, installations
 }
 
 /// Another receiver with the same database.
-fn beside(receiver: &Receiver) -> Receiver {
-    Receiver::beside(receiver, &["--database", &database::location(receiver.directory.path())])
+fn beside(receiver: &TestReceiver) -> TestReceiver {
+    TestReceiver::beside(receiver, &["--database", &database::location(receiver.directory.path())])
 }
 
 /// Runs commands at the same time, which all have to succeed. Returns what they print.
 #[track_caller]
-fn run_together<const COUNT: usize>(receiver: &Receiver, commands: [&[&str]; COUNT]) -> [String; COUNT] {
+fn run_together<const COUNT: usize>(receiver: &TestReceiver, commands: [&[&str]; COUNT]) -> [String; COUNT] {
     let start = |arguments| {
         let mut command = receiver.command(arguments);
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
@@ -43,7 +44,7 @@ fn run_together<const COUNT: usize>(receiver: &Receiver, commands: [&[&str]; COU
 
 #[test]
 fn imports_at_once_beside_receivers_add_up() {
-    let first = Receiver::start();
+    let first = TestReceiver::start();
     let _second = beside(&first);
     for (name, installations) in [("one", 0..300), ("two", 300..600), ("three", 600..900)] {
         write_export(&first, name, 1..3, installations);
@@ -59,7 +60,7 @@ fn imports_at_once_beside_receivers_add_up() {
 /// Whichever comes first.
 #[test]
 fn an_erased_installation_stays_away_from_an_import() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     write_export(&receiver, "export", 1..20, 0..30);
     let installation = uuid(7);
     run_together(&receiver, [&["import", "export"], &["erase", "--installation", &installation]]);
@@ -70,7 +71,7 @@ fn an_erased_installation_stays_away_from_an_import() {
 #[test]
 fn an_export_has_each_report_once_while_reports_move() {
     let field = json!([{ "path": "acme.id", "type": "identifier", "installation": true }]).to_string();
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let line = |node| {
         let mut report = json!({ "version": "26.1.0", "cluster": { "nodeId": uuid(node) } });
         report["acme"] = json!({ "id": uuid(node) });
@@ -92,7 +93,7 @@ fn an_export_has_each_report_once_while_reports_move() {
 /// Each pair of commands that people run, with the receivers that they run beside.
 #[test]
 fn any_commands_at_once_lose_nothing() {
-    let first = Receiver::start();
+    let first = TestReceiver::start();
     let _second = beside(&first);
     write_export(&first, "one", 1..4, 0..200);
     write_export(&first, "two", 1..4, 200..400);
@@ -124,7 +125,7 @@ fn any_commands_at_once_lose_nothing() {
 /// The page shows the first day while it lasts. Its last reports arrive after the page was read.
 #[test]
 fn the_first_day_is_complete_right_after_midnight() {
-    let mut receiver = Receiver::start_at(&time(1));
+    let mut receiver = TestReceiver::start_at(&time(1));
     let post = |installations: Range<u128>| {
         let report = |installation| report(installation, installation, "26.1.0");
         installations.for_each(|installation| assert_eq!(receiver.post(&[], &report(installation)).status, 202));
@@ -142,7 +143,7 @@ fn the_first_day_is_complete_right_after_midnight() {
 #[test]
 fn a_changed_type_changes_the_counts() {
     let field = |kind: &str| json!([{ "path": "acme.driver", "type": kind }]).to_string();
-    let receiver = Receiver::with_files(&[("--catalogue", &field("label"))], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &field("label"))], &[]);
     let line = |node: u128, driver: &str| {
         let mut report = report(1, node, "26.1.0");
         report["acme"] = json!({ "driver": driver });
@@ -162,7 +163,7 @@ fn a_changed_type_changes_the_counts() {
 /// Another process adds the reports of a node before the receiver has counted anything with the new field.
 #[test]
 fn a_field_adds_up_from_its_first_report_on() {
-    let receiver = Receiver::with_files(&[("--catalogue", "[]")], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", "[]")], &[]);
     let post = |installation, requests| {
         let mut report = report(installation, installation, "26.1.0");
         report["acme"] = json!({ "requests": requests });

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
 
-use crate::support::{Receiver, exported, report, time, uuid, wait_until};
+use crate::support::{TestReceiver, exported, report, time, uuid};
 
 /// The report of a node that does not know its database. Only the nodes of leader 1 run on Kubernetes.
 fn node(number: u128, leader: u128, projections: u64) -> Value {
@@ -37,7 +38,7 @@ fn line_with(installation: u128, days_ago: u64, report: &Value) -> Value {
 }
 
 /// The rows of a download, such as `installations.json?version=26.1`.
-fn rows(receiver: &Receiver, download: &str) -> Vec<Value> {
+fn rows(receiver: &TestReceiver, download: &str) -> Vec<Value> {
     receiver.get(&format!("/api/v1/{download}")).json().as_array().unwrap().clone()
 }
 
@@ -46,14 +47,14 @@ fn column(rows: &[Value], name: &str) -> Vec<u64> {
 }
 
 /// The values of a field with how many installations reported each, such as `3 to 4: 1`.
-fn values(receiver: &Receiver, field: &str, filters: &str) -> Vec<String> {
+fn values(receiver: &TestReceiver, field: &str, filters: &str) -> Vec<String> {
     let rows = rows(receiver, &format!("fields/{field}.json?{filters}"));
     rows.iter().map(|row| format!("{}: {}", row["value"].as_str().unwrap(), row["installations"])).collect()
 }
 
 #[test]
 fn a_cluster_is_one_installation() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let with_one_identified_node = [of_database(100, node(1, 1, 40)), node(2, 1, 0), node(3, 1, 0)];
     let without_identifier = [node(4, 4, 0), node(5, 4, 3)];
     let single = [of_database(101, node(6, 6, 0))];
@@ -77,7 +78,7 @@ fn a_cluster_is_one_installation() {
 #[test]
 fn a_node_counts_once_whatever_it_knew_first() {
     let field = json!([{ "path": "acme.requests", "type": "count", "accumulates": true }]);
-    let receiver = Receiver::with_files(&[("--catalogue", &field.to_string())], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &field.to_string())], &[]);
     let mut starting = node(1, 0, 7);
     starting["acme"] = json!({ "requests": 5 });
     let mut running = of_database(100, node(1, 1, 1));
@@ -92,7 +93,7 @@ fn a_node_counts_once_whatever_it_knew_first() {
 
 #[test]
 fn each_node_counts_on_a_day_without_identifiers() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let without_identifier = |number| {
         let mut report = report(number, number, "26.1.0");
         report["database"] = Value::Null;
@@ -109,7 +110,7 @@ fn each_node_counts_on_a_day_without_identifiers() {
 /// In the first week, no report is a first one. Later, the import of an older day can show that one was not.
 #[test]
 fn first_reports_are_counted_apart() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let days_with_reports = || {
         let mut days = rows(&receiver, "installations.json");
         days.retain(|day| day["installations"] != 0);
@@ -129,7 +130,7 @@ fn first_reports_are_counted_apart() {
 /// Nobody runs a command, and the dashboard counts only the first day of all.
 #[test]
 fn the_receiver_counts_new_reports_after_midnight() {
-    let mut receiver = Receiver::start_at(&time(1));
+    let mut receiver = TestReceiver::start_at(&time(1));
     receiver.import(&[], [line(1, 3)]);
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
 
@@ -142,7 +143,7 @@ fn the_receiver_counts_new_reports_after_midnight() {
 /// Installation 1 stopped reporting a week ago, so it still counts on days on which it sent nothing.
 #[test]
 fn an_erased_installation_leaves_all_days() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let stopped = (7..=12).map(|days_ago| line(1, days_ago));
     let running = (1..=12).map(|days_ago| line(2, days_ago));
     receiver.import(&["--retention", "8d"], stopped.chain(running));
@@ -163,7 +164,7 @@ fn an_erased_installation_leaves_all_days() {
 /// On the last day, there are more versions than a field of labels could have.
 #[test]
 fn many_versions_hide_no_installation() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let with_own_version = |number, days_ago| {
         let mut report = report(number, number, "26.1.0");
         report["environment"]["osVersion"] = format!("12.{number}").into();
@@ -180,7 +181,7 @@ fn many_versions_hide_no_installation() {
 
 #[test]
 fn builds_count_as_an_unknown_release_but_are_stored_as_sent() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let versions = ["26.1.0", "26.1.0", "26.1.2", "abc1234", "nightly-20261201"];
     let reports: Vec<_> = (1..).zip(versions).map(|(number, version)| report(number, number, version)).collect();
 
@@ -200,7 +201,7 @@ fn builds_count_as_an_unknown_release_but_are_stored_as_sent() {
 
 #[test]
 fn built_in_fields_stay_out_of_exports_and_of_downloads_with_several_fields() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], yesterday(&[of_database(100, node(1, 1, 7)), of_database(100, node(1, 1, 8))]));
 
     let outputs = [

@@ -1,8 +1,9 @@
 //! A damaged set is repaired if that is possible. Otherwise, `verify` names its day and a way out that works.
 
 use serde_json::Value;
+use telemetry_testkit::wait_until;
 
-use crate::support::{Receiver, exported, report, time, wait_until};
+use crate::support::{TestReceiver, exported, report, time};
 
 /// The day that the tests damage: 2026-12-12, which is 10 days ago.
 const DAY: &str = "2026-12-12";
@@ -25,14 +26,14 @@ fn lines_of(days_ago: u64) -> [Value; 3] {
 }
 
 /// A receiver with the reports of 20 days.
-fn with_reports() -> Receiver {
-    let receiver = Receiver::start();
+fn with_reports() -> TestReceiver {
+    let receiver = TestReceiver::start();
     receiver.import(&[], (1..=20).flat_map(lines_of));
     receiver
 }
 
 /// The same, but only the last 5 days still have their reports. [`DAY`] still has its sets.
-fn with_deleted_reports() -> Receiver {
+fn with_deleted_reports() -> TestReceiver {
     let mut receiver = with_reports();
     receiver.import(&["--retention", "5d"], lines_of(1));
     receiver.restart();
@@ -42,7 +43,7 @@ fn with_deleted_reports() -> Receiver {
 
 /// Runs `verify`, which has to find and repair damage on [`DAY`].
 #[track_caller]
-fn check_repair(receiver: &Receiver) {
+fn check_repair(receiver: &TestReceiver) {
     let output = receiver.run(&["verify"]);
     let message = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
 
@@ -127,7 +128,7 @@ fn a_damaged_day_without_reports_can_be_imported_again() {
 /// Such a day has the sets of those who reported in the week before.
 #[test]
 fn a_damaged_day_on_which_nobody_reported_can_be_erased() {
-    let mut receiver = Receiver::start();
+    let mut receiver = TestReceiver::start();
     receiver.import(&[], (1..=20).filter(|days_ago| *days_ago != 10).flat_map(lines_of));
     receiver.import(&["--retention", "5d"], lines_of(1));
     receiver.restart();

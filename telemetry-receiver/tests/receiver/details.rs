@@ -5,12 +5,12 @@ use std::io::{self, Cursor};
 
 use scraper::{Html, Selector};
 use serde_json::{Value, json};
+use telemetry_testkit::{DashboardPage, wait_until};
 use zip::ZipArchive;
 
 use crate::dashboard::{shop_line, with_fleet, with_lines};
-use crate::page::Page;
 use crate::recount::{Recount, Seen};
-use crate::support::{Receiver, exported, fleet, report, wait_until};
+use crate::support::{TestReceiver, exported, fleet, report};
 
 /// The cells of each sheet of an Excel file, by row.
 pub(crate) fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
@@ -46,7 +46,7 @@ fn page_excel_file_and_recount_have_the_same_numbers() {
         ("", (|_| true) as fn(&&Seen) -> bool),
         ("environment.isKubernetes=false&vs=start", |seen| !seen.is_kubernetes),
     ] {
-        let page = Page::open(&receiver, &format!("/fields/environment.os?{filter}"));
+        let page = receiver.page(&format!("/fields/environment.os?{filter}"));
         let sheets = sheets(&receiver.get(&format!("/api/v1/fields/environment.os.xlsx?{filter}")).bytes);
 
         for system in ["Debian 12", "Ubuntu 22.04", "Ubuntu 24.04"] {
@@ -61,7 +61,7 @@ fn page_excel_file_and_recount_have_the_same_numbers() {
 
 #[test]
 fn a_filter_that_matches_nobody_gives_an_empty_workbook() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
 
     for table in ["releases", "fields/version", "fields/environment.os", "fields/environment.coreCount", "flags"] {
@@ -90,7 +90,7 @@ fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
         }
     }
     let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
-    let page = Page::open(&receiver, "/fields/shop.sales");
+    let page = receiver.page("/fields/shop.sales");
 
     assert_eq!(page.number("Daily total"), "878");
     assert_eq!(page.rows("By version"), ["2.0.0 | – | – | 14 | 100% | 10", "1.0.0 | – | – | 6.4 | 100% | 22"]);
@@ -120,12 +120,12 @@ fn a_system_is_shown_with_its_version() {
     }
     let receiver = with_lines(&fields, &[], lines);
 
-    let page = Page::open(&receiver, "/fields/shop.os");
+    let page = receiver.page("/fields/shop.os");
     assert_eq!(
         page.rows("Distribution"),
         ["Debian 12 | 2 of 5", "Debian | 2 of 5", "Ubuntu | 1 of 5", "Windows | 1 of 5"]
     );
-    page.check_links(&receiver, 3);
+    receiver.check_links(&page, 3);
 }
 
 /// These names mean something else in a URL.
@@ -157,15 +157,15 @@ fn links_work_with_any_name() {
     }
     let receiver = with_lines(&fields, &[], lines);
 
-    let urls = |page: &Page| page.links().into_iter().map(|link| link.url).collect::<BTreeSet<_>>();
-    let mut all = urls(&Page::open(&receiver, "/"));
+    let urls = |page: &DashboardPage| page.links().into_iter().map(|link| link.url).collect::<BTreeSet<_>>();
+    let mut all = urls(&receiver.page("/"));
     let field_urls: Vec<_> = all.iter().filter(|url| url.starts_with("/fields/")).cloned().collect();
     // The others are the release, the system, the cores and the reports.
     assert_eq!(field_urls.len(), names.len() + 4, "{field_urls:#?}");
 
     for url in field_urls {
-        let page = Page::open(&receiver, &url);
-        page.check_links(&receiver, 1);
+        let page = receiver.page(&url);
+        receiver.check_links(&page, 1);
         all.extend(urls(&page).into_iter().filter(|url| !url.contains("period=") || !url.starts_with("/fields/")));
     }
     for url in all {
@@ -175,12 +175,12 @@ fn links_work_with_any_name() {
 
 #[test]
 fn only_reports_with_dropped_fields_count_as_such() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     for extra in [json!({}), json!({ "unknown": 1, "other": 2 }), json!({})] {
         let mut report = report(1, 1, "26.1.0");
         report["extra"] = extra;
         assert_eq!(receiver.post(&[], &report).status, 202);
     }
 
-    wait_until(|| Page::open(&receiver, "/").text().contains(" 1 report on the last day had fields "));
+    wait_until(|| receiver.page("/").text().contains(" 1 report on the last day had fields "));
 }

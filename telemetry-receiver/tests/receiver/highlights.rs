@@ -4,10 +4,10 @@ use std::fs;
 use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
 
 use crate::dashboard::{check_has, shop_line, with_lines};
-use crate::page::Page;
-use crate::support::{Receiver, time, uuid, wait_until};
+use crate::support::{TestReceiver, time, uuid};
 
 const HIGHLIGHT: &str = ".remark .high";
 
@@ -35,23 +35,23 @@ fn lines(installations: RangeInclusive<u128>) -> Vec<Value> {
     lines
 }
 
-fn highlights(receiver: &Receiver) -> Vec<String> {
-    Page::open(receiver, "/").texts(HIGHLIGHT)
+fn highlights(receiver: &TestReceiver) -> Vec<String> {
+    receiver.page("/").texts(HIGHLIGHT)
 }
 
-fn new_version(receiver: &Receiver) -> String {
-    Page::open(receiver, "/fields/shop.crashes").row("By version", "2.0.0")
+fn new_version(receiver: &TestReceiver) -> String {
+    receiver.page("/fields/shop.crashes").row("By version", "2.0.0")
 }
 
 #[test]
 fn the_overview_links_to_the_highlighted_version_of_a_counter() {
     let receiver = with_lines(&fields(), &[], lines(1..=12));
-    let page = Page::open(&receiver, "/?period=30d");
+    let page = receiver.page("/?period=30d");
 
     check_has(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0");
     assert_eq!(page.texts(HIGHLIGHT).len(), 1);
     assert_eq!(page.attributes(".remark a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
-    assert_eq!(Page::open(&receiver, "/fields/shop.crashes").texts("#by-version h2"), ["By version"]);
+    assert_eq!(receiver.page("/fields/shop.crashes").texts("#by-version h2"), ["By version"]);
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn the_overview_shows_the_largest_of_several_highlights() {
     }
     let receiver = with_lines(&fields(), &[], lines);
 
-    assert_eq!(Page::open(&receiver, "/fields/shop.crashes").texts(".high"), ["+200%", "+300%", "+100%"]);
+    assert_eq!(receiver.page("/fields/shop.crashes").texts(".high"), ["+200%", "+300%", "+100%"]);
     assert_eq!(highlights(&receiver), ["+300% after upgrading to 2.1.0"]);
 }
 
@@ -76,8 +76,8 @@ fn filtered_and_public_overviews_have_no_highlights() {
     let public = with_lines(&fields(), &["--public"], lines(1..=12));
     assert_eq!(highlights(&private).len(), 1);
 
-    assert_eq!(Page::open(&private, "/?version=2.0").texts(".remark"), [""; 0]);
-    assert_eq!(Page::open(&public, "/").texts(".remark"), [""; 0]);
+    assert_eq!(private.page("/?version=2.0").texts(".remark"), [""; 0]);
+    assert_eq!(public.page("/").texts(".remark"), [""; 0]);
 }
 
 #[test]
@@ -85,8 +85,7 @@ fn filters_and_periods_do_not_share_a_cached_table() {
     let old_lines = (40..=42)
         .flat_map(|days_ago| (1..=12).map(move |number| shop_line(number, days_ago, "0.9.0", json!({ "crashes": 1 }))));
     let receiver = with_lines(&fields(), &[], old_lines.chain(lines(1..=12)));
-    let versions =
-        |query| Page::open(&receiver, &format!("/fields/shop.crashes?{query}")).texts("#by-version tbody th");
+    let versions = |query| receiver.page(&format!("/fields/shop.crashes?{query}")).texts("#by-version tbody th");
 
     assert_eq!(versions(""), ["2.0.0", "1.0.0", "0.9.0"]);
     assert_eq!(versions("period=30d"), ["2.0.0", "1.0.0"]);

@@ -6,8 +6,9 @@ use std::io::Write;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
 
-use crate::support::{Receiver, exported, report, time, uuid, wait_until};
+use crate::support::{TestReceiver, exported, report, time, uuid};
 
 /// A row of another collector's table, received this many days ago.
 fn row(days_ago: u64, body: &Value) -> Value {
@@ -26,13 +27,13 @@ fn of(installation: u128, version: &str) -> Value {
 }
 
 /// How many installations each day has.
-fn counts(receiver: &Receiver) -> Vec<u64> {
+fn counts(receiver: &TestReceiver) -> Vec<u64> {
     receiver.days().into_iter().map(|(_, count)| count).collect()
 }
 
 #[test]
 fn forged_reports_are_erased_by_the_filters_of_the_page() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let real = (1..=3).flat_map(|days| (1..=10).map(move |installation| row(days, &of(installation, "9.9.0"))));
     let older = (8..=20).map(|days| row(days, &of(1, "9.9.0")));
     let forged = (100..130).map(|installation| row(1 + (installation % 2) as u64, &of(installation, "9.9.1")));
@@ -57,7 +58,7 @@ fn forged_reports_are_erased_by_the_filters_of_the_page() {
 
 #[test]
 fn reports_are_erased_by_their_country() {
-    let receiver = Receiver::with(&["--country-header", "CF-IPCountry"]);
+    let receiver = TestReceiver::with(&["--country-header", "CF-IPCountry"]);
     for (installation, country) in [(1, "DE"), (2, "FR"), (3, "FR")] {
         assert_eq!(receiver.post(&[&format!("CF-IPCountry: {country}")], &of(installation, "9.9.0")).status, 202);
     }
@@ -71,7 +72,7 @@ fn reports_are_erased_by_their_country() {
 /// Only the most common labels of a day keep their names in its totals.
 #[test]
 fn rare_values_are_erased_by_their_own_names() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let fields = json!([{ "path": "id", "type": "identifier", "installation": true, "meaning": "Random." },
         { "path": "target", "type": "label", "meaning": "Target." }]);
     fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
@@ -91,7 +92,7 @@ fn rare_values_are_erased_by_their_own_names() {
 
 #[test]
 fn an_erased_installation_does_not_come_back() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let lines = [1, 2, 3, 4].map(|days| [of(1, "26.1.0"), of(2, "26.1.0")].map(|report| row(days, &report)));
     let lines = || lines.concat();
     receiver.import(&TABLE, lines().into_iter().filter(|line| line["received_at"] != time(2)));
@@ -105,7 +106,7 @@ fn an_erased_installation_does_not_come_back() {
 
 #[test]
 fn a_user_learns_what_is_stored() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&TABLE, [(1, 1), (1, 2), (2, 1)].map(|(days, number)| row(days, &of(number, "26.1.0"))));
 
     let exported = receiver.succeed(&["export", "--installation", &uuid(1)]);
@@ -123,7 +124,7 @@ fn a_user_learns_what_is_stored() {
 
 #[test]
 fn erase_says_why_it_finds_nothing() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
 
     let erase = |options: &[&str]| receiver.succeed(&[&["erase"], options].concat());
     assert!(erase(&["--day", &date(1)]).contains("Fix: check --database"));
@@ -146,7 +147,7 @@ fn erase_says_why_it_finds_nothing() {
 /// Such as the dumps of two months that have a day in common.
 #[test]
 fn a_report_in_several_files_counts_once() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     // Without an identifier, equal servers send equal reports.
     let lines = [1, 1, 2, 2].map(|days| row(days, &json!({ "version": "26.1.0" })));
     for name in ["one", "other"] {
@@ -160,7 +161,7 @@ fn a_report_in_several_files_counts_once() {
 
 #[test]
 fn equal_reports_of_one_node_and_day_are_named_as_likely_retries() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let retried = [row(1, &of(1, "26.1.0")), row(1, &of(1, "26.1.0")), row(1, &of(1, "26.1.0"))];
     let other_day_or_content = [row(2, &of(1, "26.1.0")), row(1, &of(1, "26.1.1"))];
     let without_identifier = [(); 2].map(|()| row(1, &json!({ "version": "26.1.0" })));
@@ -178,14 +179,14 @@ fn equal_reports_of_one_node_and_day_are_named_as_likely_retries() {
     let skipping = [&TABLE[..], &["--skip-retries"]].concat();
     assert_eq!(receiver.import(&skipping, rows.clone()), "Imported 0 reports; skipped 7 already stored\n");
 
-    let fresh = Receiver::start();
+    let fresh = TestReceiver::start();
     assert_eq!(fresh.import(&skipping, rows), "Imported 5 reports; skipped 2 because of --skip-retries\n");
     fresh.verify(5);
 }
 
 #[test]
 fn a_report_is_recognised_by_its_content() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let sent = [r#"{"version":"26.1.0","environment":{"os":"Debian","coreCount":4}}"#; 2];
     assert_eq!(sent.map(|body| receiver.post(&[], body).status), [202; 2]);
 
@@ -200,7 +201,7 @@ fn a_report_is_recognised_by_its_content() {
 /// The other collector added the time to each report, or it was there from the beginning.
 #[test]
 fn the_line_can_be_the_report() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let sent = json!({ "version": "26.1.0" });
     let dated = json!({ "version": "26.1.0", "at": time(0) });
     assert_eq!([&sent, &dated].map(|body| receiver.post(&[], body).status), [202; 2]);
@@ -215,7 +216,7 @@ fn the_line_can_be_the_report() {
 /// Several files at once, as people save them.
 #[test]
 fn files_may_have_any_order_and_encoding() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let line = |days, installation| row(days, &of(installation, "26.1.0")).to_string();
     let pack = |text: &str| {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
@@ -247,7 +248,7 @@ fn files_may_have_any_order_and_encoding() {
 /// A table has the country beside the report, and the product's next release has more fields than the catalogue.
 #[test]
 fn import_names_what_it_skips() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &of(1, "26.1.0")).status, 202);
     let mut new = of(2, "26.1.0");
     new["environment"] = json!({ "os": "BeOS", "coreCount": "many", "gpus": 2 });
@@ -279,7 +280,7 @@ To include new fields and labels, add them to the catalogue and import the files
 
 #[test]
 fn mistakes_in_files_are_named_before_anything_is_stored() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let without_mark = json!({ "text": "{}", "time": time(1) }).to_string();
     for (text, options, expected) in [
         ("time,body\n", &TABLE[..], "expected columns named received_at and body (found time, body)"),
@@ -298,7 +299,7 @@ fn mistakes_in_files_are_named_before_anything_is_stored() {
 /// A vendor describes their fields after the first import. One of them tells installations apart.
 #[test]
 fn importing_again_adds_new_fields() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let rows = || {
         let report = |id: &str, day, uptime, jobs| {
             row(day, &json!({ "version": "3.1.0", "build": "7.2.1", "id": id, "jobs": jobs, "uptime": uptime }))
@@ -338,7 +339,7 @@ fn importing_again_adds_new_fields() {
 
 #[test]
 fn importing_again_completes_equal_reports_in_a_file_that_begins_with_the_newest() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let heartbeat = json!({ "version": "3.1.0", "database": { "firstEpochId": uuid(1) }, "jobs": 5 });
     let rows =
         || ["20", "08"].map(|hour| json!({ "received_at": format!("{}T{hour}:00:00Z", date(1)), "body": heartbeat }));
@@ -354,7 +355,7 @@ fn importing_again_completes_equal_reports_in_a_file_that_begins_with_the_newest
 
 #[test]
 fn analysts_get_a_row_per_node_and_day() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&of(1, "26.1.0"), 3, 1), exported(&of(1, "26.1.0"), 1, 2)]);
     let [line] = receiver.export(&["--since", &date(2)]).try_into().unwrap();
     let fields = json!({ "environment.coreCount": 4, "environment.os": "Debian", "version": "26.1.0" });
@@ -369,7 +370,7 @@ fn analysts_get_a_row_per_node_and_day() {
 
 #[test]
 fn import_names_a_retention_that_keeps_all_days() {
-    let mut receiver = Receiver::start();
+    let mut receiver = TestReceiver::start();
     let rows = |ages: &[u64]| ages.iter().map(|days| row(*days, &of(1, "26.1.0"))).collect::<Vec<_>>();
     assert_eq!(receiver.import(&TABLE, rows(&[90, 1])), "Imported 2 reports\n");
 
@@ -390,7 +391,7 @@ fn import_names_a_retention_that_keeps_all_days() {
 
 #[test]
 fn a_separator_of_thousands_never_makes_a_count_smaller() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let cells = ["15.000", "15,000", "15.500", "15", "15,0", "0,000", "1500.000"];
     let rows = (1..).zip(cells).map(|(number, cell)| format!("{};{};{cell}\n", time(1), uuid(number)));
     let table = format!("at;database.firstEpochId;environment.coreCount\n{}", rows.collect::<String>());

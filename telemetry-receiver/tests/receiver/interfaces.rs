@@ -2,12 +2,12 @@
 //!
 //! Tables may grow. Change an existing line only if it describes a wrong result that is now right.
 
-use crate::support::{Receiver, exported, query_file, report, uuid, write_database};
+use crate::support::{TestReceiver, exported, query_file, report, uuid, write_database};
 
 /// Each command with all its options. `--help` at the end keeps the command from running, but does not hide errors before it.
 #[test]
 fn every_option_is_known() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let place = "--database telemetry.sqlite --key-file telemetry.key";
     let check = |options: &str| {
         let options: Vec<_> = options.split(' ').chain(place.split(' ')).chain(["--help"]).collect();
@@ -35,7 +35,7 @@ fn every_option_is_known() {
 
 #[test]
 fn every_route_is_there() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
     for route in [
         "/", "/?period=30d&version=26.1", "/installations", "/releases", "/fields/environment.os", "/badge.svg",
@@ -48,7 +48,7 @@ fn every_route_is_there() {
 /// The first columns of each table, in their order. New ones may follow. In JSON, they are the keys of each row.
 #[test]
 fn every_table_has_its_columns() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], [40, 1].map(|days| exported(&report(1, 1, "26.1.0"), days, days.into())));
     for (table, columns) in [
         ("installations", "day,installations,first_time,active"),
@@ -70,7 +70,7 @@ fn every_table_has_its_columns() {
 
 #[test]
 fn every_metric_has_its_name() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let metrics = receiver.get("/metrics").body;
     for expected in [
         "telemetry_receiver_build_info{version=\"",
@@ -89,7 +89,7 @@ fn every_metric_has_its_name() {
 /// Analysts read these.
 #[test]
 fn exports_and_the_view_have_their_columns() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     let keys = |options: &[&str]| {
         let line = receiver.export(options).remove(0);
@@ -107,7 +107,7 @@ fn the_schema_for_readers_has_the_tables_of_all_migrations() {
     let columns = "SELECT tables.name || ' ' || columns.name || ' ' || columns.type || ' ' || \"notnull\" || ' ' || pk
         FROM sqlite_master AS tables, pragma_table_info(tables.name) AS columns
         WHERE tables.name NOT LIKE 'sqlite%' AND tables.name <> '_sqlx_migrations' ORDER BY tables.name, columns.cid";
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     write_database(&receiver.path("schema"), include_str!("../../src/store/schema.sql"));
     assert_eq!(receiver.query(columns), query_file(&receiver.path("schema"), columns));
 }

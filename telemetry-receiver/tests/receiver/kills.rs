@@ -4,7 +4,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::thread;
 
-use crate::support::{Receiver, post, report, try_ask, wait_until};
+use telemetry_testkit::{http, wait_until};
+
+use crate::support::{TestReceiver, report};
 
 const REPORTS_BETWEEN_KILLS: u64 = 40;
 
@@ -12,7 +14,7 @@ const SENDERS: usize = 8;
 
 #[test]
 fn kills_lose_and_repeat_nothing() {
-    check(&mut [Receiver::start()], if is_long() { 50 } else { 10 }, |_| {});
+    check(&mut [TestReceiver::start()], if is_long() { 50 } else { 10 }, |_| {});
 }
 
 /// `cargo xtask release` sets this variable.
@@ -22,7 +24,7 @@ pub(crate) fn is_long() -> bool {
 
 /// Kills each receiver `times` times while reports arrive, and calls `disturb` in between.
 #[track_caller]
-pub(crate) fn check(receivers: &mut [Receiver], times: usize, disturb: impl Fn(usize)) {
+pub(crate) fn check(receivers: &mut [TestReceiver], times: usize, disturb: impl Fn(usize)) {
     let addresses: Vec<_> = receivers.iter().map(|receiver| Mutex::new(receiver.reports.clone())).collect();
     let sent = AtomicU64::new(0);
     let answered = AtomicU64::new(0);
@@ -33,11 +35,11 @@ pub(crate) fn check(receivers: &mut [Receiver], times: usize, disturb: impl Fn(u
         while !is_done.load(SeqCst) {
             let number = sent.fetch_add(1, SeqCst);
             let report = report(u128::from(number / 3), u128::from(number), "26.1.0").to_string();
-            let request = post(&[&format!("Idempotency-Key: {number}")], &report);
+            let request = http::report_request(&[&format!("Idempotency-Key: {number}")], &report);
 
             let is_taken = |address: &Mutex<String>| {
                 let address = address.lock().unwrap().clone();
-                try_ask(&address, request.as_bytes()).is_ok_and(|reply| [200, 202].contains(&reply.status))
+                http::send(&address, request.as_bytes()).is_ok_and(|reply| [200, 202].contains(&reply.status))
             };
             wait_until(|| addresses.iter().any(is_taken));
             answered.fetch_add(1, SeqCst);

@@ -24,7 +24,6 @@ mod maintenance;
 mod mistakes;
 mod overview;
 mod owners;
-mod page;
 mod products;
 mod public;
 mod questions;

@@ -5,12 +5,13 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use serde_json::json;
+use telemetry_testkit::{skip_unless, wait_until};
 
-use crate::support::{Receiver, exported, is_missing, query_file, report, uuid, wait_until, with_database};
+use crate::support::{TestReceiver, exported, query_file, report, uuid, with_database};
 
 #[test]
 fn an_export_is_imported_once() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(receiver.post_as(1, &report(1, 1, "26.1.0")), 202);
 
     let posted = exported(&report(1, 1, "26.1.0"), 0, 1);
@@ -31,7 +32,7 @@ fn an_export_is_imported_once() {
 
 #[test]
 fn a_command_says_what_it_waits_for() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let lock = File::options().append(true).create(true).open(receiver.path("telemetry.sqlite.lock")).unwrap();
     lock.lock().unwrap();
 
@@ -45,7 +46,7 @@ fn a_command_says_what_it_waits_for() {
 
 #[test]
 fn a_backup_is_a_whole_database() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
 
     assert!(receiver.succeed(&["backup", "copy.sqlite"]).contains("telemetry.key"));
@@ -68,7 +69,7 @@ fn a_backup_is_a_whole_database() {
 
 #[test]
 fn a_copy_brings_no_erased_installation_back() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], [1, 2].map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
     receiver.succeed(&["backup", "copy.sqlite"]);
     receiver.succeed(&["erase", "--installation", &uuid(1)]);
@@ -80,7 +81,7 @@ fn a_copy_brings_no_erased_installation_back() {
 
 #[test]
 fn wrong_totals_are_found() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
     receiver.query("UPDATE telemetry_count SET nodes = 2 WHERE field = 'version' RETURNING field");
 
@@ -93,9 +94,7 @@ fn wrong_totals_are_found() {
 
 #[test]
 fn alerts_are_right() {
-    if is_missing("promtool", "prometheus") {
-        return;
-    }
+    skip_unless!(Promtool);
 
     let tests = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rules.test.yaml");
     let output = Command::new("promtool").args(["test", "rules", tests]).output().unwrap();
@@ -107,7 +106,7 @@ fn alerts_are_right() {
 /// The log of the database keeps the text as long as another program reads an older state.
 #[test]
 fn erasing_waits_for_readers_or_fails() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.77")).status, 202);
 
     let message = with_database(&receiver.path("telemetry.sqlite"), async |pool| {
@@ -123,11 +122,11 @@ fn erasing_waits_for_readers_or_fails() {
 
 #[test]
 fn deleted_reports_give_their_space_back() {
-    let mut receiver = Receiver::with(&["--retention", "1d"]);
+    let mut receiver = TestReceiver::with(&["--retention", "1d"]);
     let lines = (1..=1000).map(|number| exported(&report(number, 1, "26.1.0"), 9, number));
     receiver.import(&["--retention", "99d"], lines);
 
-    let pages = |receiver: &Receiver| {
+    let pages = |receiver: &TestReceiver| {
         let pages = receiver.query("SELECT CAST(page_count AS TEXT) FROM pragma_page_count");
         pages[0].parse::<u32>().unwrap()
     };

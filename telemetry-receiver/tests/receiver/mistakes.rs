@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::json;
 use telemetry_testkit::Page;
 
-use crate::support::{self, Receiver, command, write_database};
+use crate::support::{self, TestReceiver, command, write_database};
 
 /// The only line that a command prints in this directory.
 #[track_caller]
@@ -73,7 +73,7 @@ fn mistakes_are_told_in_one_line() {
     }
     assert!(fail(directory, "verfiy").contains("'verify'"));
 
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.succeed(&["key", "other.key"]);
     for (arguments, expected) in [
         (["verify", "--key-file", "other.key"], "key file doesn't match"),
@@ -105,7 +105,7 @@ fn transient_failures_have_another_exit_code() {
 fn files_may_have_a_byte_order_mark_and_other_line_ends() {
     let catalogue = "\u{feff}[\r\n{\"path\":\"acme.users\",\"type\":\"count\",\"meaning\":\"Users.\"}\r\n]\r\n";
     let tokens = "\u{feff}first\r\nsecond\r\n";
-    let receiver = Receiver::with_files(&[("--catalogue", catalogue), ("--token-file", tokens)], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", catalogue), ("--token-file", tokens)], &[]);
     for (header, status) in [("Bearer first", 202), ("bearer second", 202), ("Bearer other", 401)] {
         let reply = receiver.post(&[&format!("Authorization: {header}")], &json!({ "acme": { "users": 5 } }));
         assert_eq!(reply.status, status, "{header}: {}", reply.body);

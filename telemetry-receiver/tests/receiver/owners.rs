@@ -1,12 +1,12 @@
 //! Root runs commands on the database of a receiver that runs as another user. These tests need root.
 
 use std::fs::{self, Permissions};
-use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 
-use rustix::process::{Signal, geteuid};
+use rustix::process::Signal;
+use telemetry_testkit::skip_unless;
 
-use crate::support::{Receiver, exported, report};
+use crate::support::{TestReceiver, exported, report};
 
 const ROOT: u32 = 0;
 const SERVICE: u32 = 65_532;
@@ -18,14 +18,10 @@ const LOCK: &str = "telemetry.sqlite.lock";
 
 /// A stopped receiver whose files belong to [`SERVICE`], in a directory of root that everybody can write.
 /// `None` if the test does not run as root.
-fn on_volume_of_root() -> Option<Receiver> {
-    if !geteuid().is_root() {
-        // The test harness would hide `eprintln!`.
-        let _ = writeln!(io::stderr(), "Skipped: only root can give files to another user");
-        return None;
-    }
+fn on_volume_of_root() -> Option<TestReceiver> {
+    skip_unless!(Root);
 
-    let mut receiver = Receiver::start();
+    let mut receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
     receiver.succeed(&["backup", "backup.sqlite"]);
     receiver.signal(Signal::TERM);
@@ -38,16 +34,16 @@ fn on_volume_of_root() -> Option<Receiver> {
     Some(receiver)
 }
 
-fn give(receiver: &Receiver, name: &str, user: u32) {
+fn give(receiver: &TestReceiver, name: &str, user: u32) {
     chown(receiver.path(name), Some(user), Some(user)).unwrap();
 }
 
-fn owner(receiver: &Receiver, name: &str) -> u32 {
+fn owner(receiver: &TestReceiver, name: &str) -> u32 {
     fs::metadata(receiver.path(name)).unwrap().uid()
 }
 
 /// Removes the database with its log and its lock.
-fn remove_database(receiver: &Receiver) {
+fn remove_database(receiver: &TestReceiver) {
     for ending in ["", "-wal", "-shm", ".lock"] {
         let _ = fs::remove_file(receiver.path(&format!("{DATABASE}{ending}")));
     }

@@ -6,7 +6,7 @@ use std::process::Command;
 use expect_test::expect;
 use serde_json::{Value, json};
 
-use crate::support::{PROGRAM, Receiver, uuid};
+use crate::support::{PROGRAM, TestReceiver, uuid};
 
 /// Reports of an invented product, in forms that real ones have: versions with a `v`, numbers as text, lists, months as
 /// keys, and identifiers without hyphens.
@@ -91,7 +91,7 @@ fn the_catalogue_of_a_product_takes_all_its_reports() {
     "#]]
     .assert_eq(&proposal.notes);
 
-    let receiver = Receiver::with_files(&[("--catalogue", &proposal.catalogue)], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &proposal.catalogue)], &[]);
     for report in library_reports() {
         let reply = receiver.post(&[], &report);
         assert_eq!(reply.status, 202);
@@ -429,7 +429,7 @@ fn the_proposed_type_reads_every_grouped_value_of_a_column() {
         let proposal = propose_from(&[("reports", &table)], &["reports"]);
         assert_eq!(proposal.type_of(name), expected, "{values:?}");
 
-        let receiver = Receiver::with_files(&[("--catalogue", &proposal.catalogue)], &[]);
+        let receiver = TestReceiver::with_files(&[("--catalogue", &proposal.catalogue)], &[]);
         fs::write(receiver.path("table"), table).unwrap();
         let imported = receiver.succeed(&["import", "table", "--time", "at", "--catalogue", "catalogue"]);
         assert_eq!(imported, "Imported 60 reports\n", "{values:?}");
@@ -442,7 +442,7 @@ fn an_installation_is_erased_by_its_own_text() {
         { "path": "url", "type": "identifier", "installation": true },
         { "path": "id", "type": "identifier", "installation": true },
     ]);
-    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
     for report in
         [json!({ "url": "https://shop.example.com" }), json!({ "id": "81e9ca2a-8acc-41ed-b9d0-65a652b36801" })]
     {
@@ -458,7 +458,7 @@ fn an_installation_is_erased_by_its_own_text() {
 #[test]
 fn a_placeholder_does_not_make_servers_one_installation() {
     let fields = json!([{ "path": "host", "type": "identifier", "installation": true }]);
-    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 
     for host in ["Unknown", "Unknown", "(none)", "localhost.localdomain", "unknown-7", "unknown-7"] {
         let reply = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));

@@ -3,17 +3,16 @@
 use serde_json::{Value, json};
 
 use crate::dashboard::{check_has, shop_line, with_lines};
-use crate::page::Page;
-use crate::support::{Receiver, exported, report};
+use crate::support::{TestReceiver, exported, report};
 
 #[test]
 fn small_counts_are_hidden_and_others_rounded() {
-    let receiver = Receiver::with_files(&[("--password-file", "secret\n")], &["--public"]);
+    let receiver = TestReceiver::with_files(&[("--password-file", "secret\n")], &["--public"]);
     let version = |number| if number < 9 { "25.0.1" } else { "26.1.0" };
     receiver.import(&[], (0..24).map(|number| exported(&report(number, number, version(number)), 1, number)));
 
     // 15 of 24 are 63%.
-    let page = Page::open(&receiver, "/");
+    let page = receiver.page("/");
     assert_eq!(page.number("Active installations on"), "20");
     assert_eq!(page.rows("Releases"), ["26.1 | 20 60% | 20 100%", "25.0 | fewer than 10 | fewer than 10"]);
     let counts: Vec<_> = receiver.table("releases").iter().map(|row| row["installations"].clone()).collect();
@@ -38,7 +37,7 @@ fn small_counts_are_hidden_and_others_rounded() {
         let table = receiver.get(&format!("/api/v1/numbers.csv?version={release}")).body;
         assert_eq!(table.lines().count(), lines, "{table}");
     }
-    assert_eq!(Page::open(&receiver, "/fields/environment.coreCount").rows("By release"), [""; 0]);
+    assert_eq!(receiver.page("/fields/environment.coreCount").rows("By release"), [""; 0]);
 }
 
 /// Three clusters of five nodes are 15 nodes, but only 3 installations. A version that only one sender has could tell who it is.
@@ -52,12 +51,12 @@ fn values_of_few_installations_are_hidden() {
     let clusters =
         (0..15).map(|node| line(node, 1 + node / 5, json!({ "coreCount": 8, "osVersion": format!("9.{node}") })));
     let singles = (20..32).map(|node| line(node, node, json!({ "coreCount": 1, "osVersion": "12" })));
-    let receiver = Receiver::with(&["--public"]);
+    let receiver = TestReceiver::with(&["--public"]);
     receiver.import(&[], clusters.chain(singles));
 
-    let cores = Page::open(&receiver, "/fields/environment.coreCount");
+    let cores = receiver.page("/fields/environment.coreCount");
     assert_eq!(cores.rows("Distribution"), ["1 | 10 80%", "5 to 8 | fewer than 10"]);
-    assert_eq!(Page::open(&receiver, "/fields/environment.osVersion").rows("Distribution"), ["12 | 10 80%"]);
+    assert_eq!(receiver.page("/fields/environment.osVersion").rows("Distribution"), ["12 | 10 80%"]);
 
     let hidden = |columns| ",fewer than 10".repeat(columns);
     for (field, rows) in [
@@ -74,7 +73,7 @@ fn values_of_few_installations_are_hidden() {
 const PATHS: [&str; 7] = ["shop.db", "shop.theme", "shop.sso", "shop.beta", "shop.jobs", "shop.users", "shop.sales"];
 
 /// A public receiver with 44 installations on release 1.0, and one on 2.4 that has this version and these settings.
-fn shops(version: &str, settings: &Value) -> Receiver {
+fn shops(version: &str, settings: &Value) -> TestReceiver {
     let fields = json!([
         { "path": "shop.db", "type": "label", "labels": ["sqlite", "oracle", "mysql"] },
         { "path": "shop.theme", "type": "label" },
@@ -129,7 +128,7 @@ fn no_response_tells_the_settings_of_one_installation() {
         assert!(one.get(url).bytes == other.get(url).bytes, "{url} differs");
     }
     assert!(!other.get("/api/v1/unused.csv").body.contains("shop.beta"));
-    assert!(!Page::open(&other, "/").text().contains("Beta"));
+    assert!(!other.page("/").text().contains("Beta"));
 }
 
 #[test]
@@ -137,12 +136,12 @@ fn pages_have_no_totals_and_no_outlier_count() {
     let receiver = shops("2.4.0", &json!({ "users": 9000, "sales": 70_000 }));
 
     // The 90th percentile of 45 installations would describe four of them.
-    let page = Page::open(&receiver, "/");
+    let page = receiver.page("/");
     assert_eq!(page.row("Shop", "Users"), "3 | 0% | –");
     assert_eq!(page.row("Counters", "Sales"), "50 100%");
 
     for url in ["/", "/fields/shop.users", "/fields/shop.sales", "/fields/_reports"] {
-        let main = Page::open(&receiver, url).texts("main").concat();
+        let main = receiver.page(url).texts("main").concat();
         for private in ["Total", "Daily total", "of which", "from 1 installation", "outlier", "9,000", "10,000"] {
             assert!(!main.contains(private), "{url} has {private}: {main}");
         }

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
+use telemetry_testkit::Random;
 
 use crate::dashboard::with_lines;
-use crate::page::Page;
-use crate::support::{Receiver, exported, time, uuid};
+use crate::support::{TestReceiver, exported, time, uuid};
 
 /// A field with the values that its installations report, the smallest first.
 struct Field {
@@ -86,27 +86,17 @@ const fn field(
 /// The places of an installation's values, by field.
 type Said = BTreeMap<&'static str, BTreeSet<usize>>;
 
-/// Reproducible random numbers.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, end: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) as usize % end
-    }
-}
-
 /// The report of a node, in which some fields are missing.
 fn node(random: &mut Random, installation: u128, node: u128, said: &mut Said) -> Value {
     let mut own = Map::new();
     let mut report = json!({ "cluster": { "nodeId": uuid(node) }, "database": { "firstEpochId": uuid(installation) } });
 
     for field in &FIELDS {
-        if field.path != "version" && random.below(5) == 0 {
+        if field.path != "version" && random.index(5) == 0 {
             continue;
         }
 
-        let place = random.below(field.values.len());
+        let place = random.index(field.values.len());
         let places = said.entry(field.path).or_default();
         places.insert(place);
         if field.is_largest {
@@ -137,12 +127,12 @@ fn fleet(random: &mut Random, lines: &mut Vec<Value>) -> [(String, Vec<Installat
     [10, 1].map(|days_ago| {
         let mut installations = Vec::new();
         for installation in 1..=60 {
-            if random.below(6) == 0 {
+            if random.index(6) == 0 {
                 continue;
             }
 
             let mut said = Said::new();
-            for number in 0..[1, 1, 1, 3][random.below(4)] {
+            for number in 0..[1, 1, 1, 3][random.index(4)] {
                 let report = node(random, installation, installation << 8 | number, &mut said);
                 lines.push(exported(&report, days_ago, lines.len() as u128 + 1));
             }
@@ -155,9 +145,9 @@ fn fleet(random: &mut Random, lines: &mut Vec<Value>) -> [(String, Vec<Installat
 /// Up to two conditions, each with one or two values: as the parameters of a URL, and as places by field.
 fn question(random: &mut Random) -> (String, Said) {
     let mut wanted = Said::new();
-    for _ in 0..random.below(3) {
-        let field = &FIELDS[random.below(FIELDS.len())];
-        let places = (0..=random.below(2)).map(|_| random.below(field.values.len())).collect();
+    for _ in 0..random.index(3) {
+        let field = &FIELDS[random.index(FIELDS.len())];
+        let places = (0..=random.index(2)).map(|_| random.index(field.values.len())).collect();
         wanted.insert(field.path, places);
     }
 
@@ -177,7 +167,7 @@ fn encode(text: &str) -> String {
         .fold(text.to_owned(), |text, (from, to)| text.replace(from, to))
 }
 
-fn rows(receiver: &Receiver, address: &str) -> Vec<Value> {
+fn rows(receiver: &TestReceiver, address: &str) -> Vec<Value> {
     let reply = receiver.get(address);
     assert_eq!(reply.status, 200, "{address}: {}", reply.body);
     reply.json().as_array().unwrap().clone()
@@ -195,15 +185,15 @@ fn random_questions_have_the_right_answers() {
         for _ in 0..30 {
             check_question(&receiver, &mut random, &days);
         }
-        Page::open(&receiver, "/").check_links(&receiver, 20);
-        Page::open(&receiver, "/?x.on=true").check_links(&receiver, 15);
+        receiver.check_links(&receiver.page("/"), 20);
+        receiver.check_links(&receiver.page("/?x.on=true"), 15);
     }
 }
 
 /// Asks how many installations match a random filter, and which values of a random field they have.
-fn check_question(receiver: &Receiver, random: &mut Random, days: &[(String, Vec<Installation>)]) {
+fn check_question(receiver: &TestReceiver, random: &mut Random, days: &[(String, Vec<Installation>)]) {
     let (parameters, wanted) = question(random);
-    let field = &FIELDS[random.below(FIELDS.len())];
+    let field = &FIELDS[random.index(FIELDS.len())];
     let counted = rows(receiver, &format!("/api/v1/installations.json?period=30d{parameters}"));
     let values = rows(receiver, &format!("/api/v1/fields/{}.json?period=30d{parameters}", encode(field.path)));
 

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::ToSpan;
 use jiff::civil::Date;
 use serde_json::Value;
+use telemetry_testkit::DashboardPage;
 
 use crate::dashboard::with_fleet;
-use crate::page::Page;
-use crate::support::{Receiver, fleet};
+use crate::support::{TestReceiver, fleet};
 
 /// What the nodes of an installation reported on a day.
 #[derive(Clone, Debug, Default)]
@@ -79,7 +79,7 @@ fn each_figure_equals_a_recount() {
         ("/fields/environment.os?environment.isKubernetes=false", 5),
         ("/fields/uptime?period=30d", 4),
     ] {
-        Page::open(&receiver, url).check_links(&receiver, least);
+        receiver.check_links(&receiver.page(url), least);
     }
 
     let erased = went_back.first().unwrap();
@@ -88,19 +88,19 @@ fn each_figure_equals_a_recount() {
     check_figures(&receiver, &Recount::new(&lines));
 }
 
-fn check_figures(receiver: &Receiver, recount: &Recount) {
+fn check_figures(receiver: &TestReceiver, recount: &Recount) {
     for (parameters, filter) in FILTERS {
-        let home = Page::open(receiver, &format!("/?{parameters}"));
+        let home = receiver.page(&format!("/?{parameters}"));
         check_headline(&home, recount, filter, parameters);
         check_releases(&home, recount, filter);
         assert_eq!(home.rows("Retention"), recount.stays_by_month(filter), "{parameters}");
 
-        let releases = Page::open(receiver, &format!("/fields/version?{parameters}&vs=start"));
+        let releases = receiver.page(&format!("/fields/version?{parameters}&vs=start"));
         check_history(&releases, recount, filter, "25.1", |seen| seen.newest() == (25, 1));
         let went_back = recount.went_back((25, 1)).into_iter().filter(|id| recount.today().get(id).is_some_and(filter));
         assert_eq!(releases.counts("Distribution", "25.1")[4], went_back.count(), "{parameters}");
 
-        let flag = Page::open(receiver, &format!("/fields/configuration.enableAtomPubOverHttp?{parameters}&vs=start"));
+        let flag = receiver.page(&format!("/fields/configuration.enableAtomPubOverHttp?{parameters}&vs=start"));
         check_history(&flag, recount, filter, "Yes", |seen| seen.has_atom_pub);
         assert_eq!(
             flag.row("Retention", "No"),
@@ -110,7 +110,7 @@ fn check_figures(receiver: &Receiver, recount: &Recount) {
     }
 }
 
-fn check_headline(home: &Page, recount: &Recount, filter: Filter, parameters: &str) {
+fn check_headline(home: &DashboardPage, recount: &Recount, filter: Filter, parameters: &str) {
     let selected: Vec<_> = recount.today().values().filter(|seen| filter(seen)).collect();
     let at_start = recount.active[&recount.start].values().filter(|seen| filter(seen)).count();
     assert_eq!(home.number("Active installations on"), selected.len().to_string(), "{parameters}");
@@ -146,7 +146,7 @@ fn check_headline(home: &Page, recount: &Recount, filter: Filter, parameters: &s
     assert_eq!(cells[cells.len() - 1], percentile(90).to_string(), "{parameters}");
 }
 
-fn check_releases(home: &Page, recount: &Recount, filter: Filter) {
+fn check_releases(home: &DashboardPage, recount: &Recount, filter: Filter) {
     let selected: Vec<_> = recount.today().values().filter(|seen| filter(seen)).collect();
     for release in selected.iter().map(|seen| seen.newest()).collect::<BTreeSet<_>>() {
         let with_it = selected.iter().filter(|seen| seen.newest() == release).count();
@@ -163,7 +163,7 @@ fn check_releases(home: &Page, recount: &Recount, filter: Filter) {
 }
 
 /// Checks who had a value at the start, has it today, had it on any day, and no longer has it.
-fn check_history(page: &Page, recount: &Recount, filter: Filter, row: &str, has_it: Filter) {
+fn check_history(page: &DashboardPage, recount: &Recount, filter: Filter, row: &str, has_it: Filter) {
     let with_value = |day| recount.active[&day].values().filter(|seen| filter(seen) && has_it(seen)).count();
     let had_it =
         |id: &String| recount.active.range(recount.start..).any(|(_, active)| active.get(id).is_some_and(has_it));

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
 
-use crate::page::Page;
-use crate::support::{Receiver, command, exported, query_file, report, uuid, wait_until, write_database};
+use crate::support::{TestReceiver, command, exported, query_file, report, uuid, write_database};
 
 /// What commit 583a358 stored: three reports of two installations, one of them with the key 1.
 const DATABASE: &str = include_str!("../data/database-583a358.sql");
@@ -20,13 +20,13 @@ const OPTIONS: [&str; 4] = ["--catalogue", "own-fields.json", "--country-header"
 /// Keeps all reports, whenever the test runs.
 const FOR_EVER: [&str; 2] = ["--retention", "36500d"];
 
-fn with_old_sets() -> Receiver {
-    Receiver::released(WITH_OLD_SETS, &[&OPTIONS[..], &FOR_EVER].concat())
+fn with_old_sets() -> TestReceiver {
+    TestReceiver::released(WITH_OLD_SETS, &[&OPTIONS[..], &FOR_EVER].concat())
 }
 
 /// Compares a table with a file of the archive. Later releases may add columns at the end.
 #[track_caller]
-fn check_table(receiver: &Receiver, file: &str, address: &str) {
+fn check_table(receiver: &TestReceiver, file: &str, address: &str) {
     let expected = fs::read_to_string(receiver.path("expected").join(file)).unwrap();
     let found = receiver.get(&format!("/api/v1/{address}")).body;
     let columns = expected.lines().next().unwrap().split(',').count();
@@ -72,7 +72,7 @@ fn a_release_with_stored_sums_keeps_its_numbers() {
 #[track_caller]
 fn check_archive(archive: &str, time: &str, reports: u64) {
     let options = [&OPTIONS[..2], &FOR_EVER].concat();
-    let receiver = Receiver::released_at(time, archive, &options);
+    let receiver = TestReceiver::released_at(time, archive, &options);
     receiver.verify(reports);
 
     for (file, address) in [
@@ -92,7 +92,7 @@ fn check_archive(archive: &str, time: &str, reports: u64) {
 /// Commit e9ba781 was the first to keep new reports apart until their day had ended. It has 12 of these.
 #[test]
 fn a_release_with_waiting_reports_keeps_its_numbers() {
-    let receiver = Receiver::released_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &FOR_EVER);
+    let receiver = TestReceiver::released_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &FOR_EVER);
     receiver.verify(3277);
 
     for (file, address) in [
@@ -123,7 +123,7 @@ fn reported_rows(table: &str, earlier: &str) -> Vec<String> {
 #[test]
 fn the_day_of_an_upgrade_counts_the_reports_that_follow_it() {
     let options = [&OPTIONS[..2], &FOR_EVER].concat();
-    let receiver = Receiver::released_at("2026-12-20T12:00:00Z", "receiver-21a5f55.tar.gz", &options);
+    let receiver = TestReceiver::released_at("2026-12-20T12:00:00Z", "receiver-21a5f55.tar.gz", &options);
 
     receiver.verify(383);
     for installation in 1..=20 {
@@ -171,7 +171,7 @@ fn reports_and_keys_survive_an_update() {
 #[test]
 fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
     let options = [&OPTIONS[..], &["--retention", "1d"]].concat();
-    let receiver = Receiver::released(WITH_OLD_SETS, &options);
+    let receiver = TestReceiver::released(WITH_OLD_SETS, &options);
     wait_until(|| !receiver.query("SELECT day FROM usage WHERE day = '2026-12-21'").is_empty());
     // This command waits for the receiver, which has the lock until it has moved, counted and deleted.
     receiver.succeed(&["verify"]);
@@ -194,7 +194,7 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
     }
 
     // How many came and left is stored for all installations only. For a release, it is known for the last week.
-    let page = || Page::open(&receiver, "/?period=all&version=25.0");
+    let page = || receiver.page("/?period=all&version=25.0");
     wait_until(|| page().text().contains("Active on 14 December"));
     assert_eq!(
         ["New", "Returned", "Gone", "Switched in", "Switched out"].map(|name| page().number(name)),
@@ -243,7 +243,7 @@ fn days_with_only_counts_change_on_request() {
 /// Commit 21a5f55 counted nodes. Days whose reports are deleted keep its counts, and others are counted again, by installation.
 #[test]
 fn tables_of_an_earlier_release_keep_their_rows() {
-    let receiver = Receiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
+    let receiver = TestReceiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
 
     receiver.verify(383);
     // The database has a gap after these days. Tables show it only when a later day is complete.
@@ -270,7 +270,7 @@ fn tables_of_an_earlier_release_keep_their_rows() {
 /// Until a day is counted again, its numbers are missing, not 0.
 #[test]
 fn kills_during_an_update_change_no_number() {
-    let mut receiver = Receiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
+    let mut receiver = TestReceiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
     let tables = ["", "&environment.os=Debian"].map(|filter| format!("/api/v1/installations.csv?period=all{filter}"));
 
     let mut answers = Vec::new();

@@ -6,13 +6,14 @@ use std::path::Path;
 use std::process::Output;
 
 use rustix::process::Signal;
+use telemetry_testkit::skip_unless;
 
 use crate::kills::is_long;
-use crate::support::{Receiver, exported, is_missing, query_file, report, write_database};
+use crate::support::{TestReceiver, exported, query_file, report, write_database};
 
 /// A receiver that was killed, so that its newest reports are only in the log of its database.
-fn killed(reports: u128) -> Receiver {
-    let mut receiver = Receiver::start();
+fn killed(reports: u128) -> TestReceiver {
+    let mut receiver = TestReceiver::start();
     receiver.succeed(&["backup", "early.sqlite"]);
     for number in 1..=reports {
         assert_eq!(receiver.post_as(number, &report(number, number, "26.1.0")), 202);
@@ -24,7 +25,7 @@ fn killed(reports: u128) -> Receiver {
 
 /// How many reports a database has.
 #[track_caller]
-fn reports(receiver: &Receiver, file: &str) -> u64 {
+fn reports(receiver: &TestReceiver, file: &str) -> u64 {
     let text = receiver.succeed(&["verify", "--database", file, "--key-file", "telemetry.key"]);
     text.split(' ').nth(1).unwrap().parse().unwrap()
 }
@@ -230,7 +231,7 @@ fn an_interrupted_upgrade_loses_nothing_and_leaves_one_whole_copy() {
 }
 
 /// Removes all files whose names begin so.
-fn remove(receiver: &Receiver, start: &str) {
+fn remove(receiver: &TestReceiver, start: &str) {
     let files = fs::read_dir(receiver.directory.path()).unwrap().map(|file| file.unwrap());
     for file in files.filter(|file| file.file_name().to_str().unwrap().starts_with(start)) {
         fs::remove_file(file.path()).unwrap();
@@ -240,9 +241,7 @@ fn remove(receiver: &Receiver, start: &str) {
 /// Runs a command by strace, which kills it at one of its calls that change names or sync files, until it has run whole.
 #[track_caller]
 fn interrupt(mut run: impl FnMut(&[&str]) -> bool) {
-    if is_missing("/usr/bin/strace", "strace") {
-        return;
-    }
+    skip_unless!(Strace);
 
     let names = "rename,renameat,renameat2,link,linkat";
     let mut interrupted = 0;

@@ -10,16 +10,16 @@ use std::thread;
 
 use rustix::process::{Resource, Rlimit, Signal, prlimit};
 use serde_json::{Value, json};
-use telemetry_testkit::Page;
+use telemetry_testkit::{Page, http, skip_unless, wait_until};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
-use crate::support::{self, Receiver, exported, get, is_missing, report, wait_until};
+use crate::support::{TestReceiver, exported, report};
 
 /// Clients that stall don't delay the end, and what was taken is stored.
 #[test]
 fn a_signal_ends_it_whatever_clients_do() {
-    let mut receiver = Receiver::start();
+    let mut receiver = TestReceiver::start();
     let stalled =
         ["", "POST /v1/rep", "POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n{"].map(|text| {
             let mut stream = TcpStream::connect(&receiver.reports).unwrap();
@@ -36,7 +36,7 @@ fn a_signal_ends_it_whatever_clients_do() {
 /// Such as the service, and a command that follows its installation at once.
 #[test]
 fn programs_that_start_together_create_the_tables_once() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     for round in 0..5 {
         let database = format!("{round}.sqlite");
         fs::write(receiver.path(&database), "").unwrap();
@@ -54,7 +54,7 @@ fn programs_that_start_together_create_the_tables_once() {
 #[test]
 fn idle_connections_make_room_for_reports() {
     telemetry_testkit::allow_many_open_files();
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let connect = || TcpStream::connect(&receiver.reports).unwrap();
     let idle = [(); 230].map(|()| connect());
     // The head of a request may never end.
@@ -80,7 +80,7 @@ fn a_service_finds_its_credentials_and_says_when_it_has_started() {
         format!("CREDENTIALS_DIRECTORY={}", directory.path().display()),
         format!("NOTIFY_SOCKET={}", file("notify").display()),
     ];
-    let receiver = Receiver::traced(&["/usr/bin/env", &variables[0], &variables[1]], &[]);
+    let receiver = TestReceiver::traced(&["/usr/bin/env", &variables[0], &variables[1]], &[]);
     let mut message = [0; 16];
     let length = socket.recv(&mut message).unwrap();
     assert_eq!(&message[..length], b"READY=1");
@@ -91,7 +91,7 @@ fn a_service_finds_its_credentials_and_says_when_it_has_started() {
 /// Kubernetes leads senders to a receiver for some time after it has sent SIGTERM.
 #[test]
 fn in_kubernetes_it_takes_reports_after_the_signal() {
-    let mut receiver = Receiver::traced(&["/usr/bin/env", "KUBERNETES_SERVICE_HOST=10.0.0.1"], &[]);
+    let mut receiver = TestReceiver::traced(&["/usr/bin/env", "KUBERNETES_SERVICE_HOST=10.0.0.1"], &[]);
     receiver.signal(Signal::TERM);
     wait_until(|| receiver.log().contains("Shutting down in 5 seconds"));
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
@@ -102,7 +102,7 @@ fn in_kubernetes_it_takes_reports_after_the_signal() {
 #[test]
 fn changed_files_apply_while_it_runs() {
     let field = |path: &str| json!([{ "path": path, "type": "count", "meaning": "Users." }]).to_string();
-    let receiver = Receiver::with_files(&[("--token-file", "old"), ("--catalogue", &field("acme.users"))], &[]);
+    let receiver = TestReceiver::with_files(&[("--token-file", "old"), ("--catalogue", &field("acme.users"))], &[]);
     let post = |token: &str, body: &Value| receiver.post(&[&format!("Authorization: Bearer {token}")], body).status;
     let users = json!({ "acme": { "users": 1 } });
     let guests = json!({ "acme": { "guests": 1 } });
@@ -123,14 +123,14 @@ fn changed_files_apply_while_it_runs() {
 /// A limit for files stands for a full disk.
 #[test]
 fn a_disk_that_can_not_be_written_is_told_and_recovers() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let limit = |size| prlimit(Some(receiver.pid()), Resource::Fsize, Rlimit { current: size, maximum: None }).unwrap();
     let post = |node| receiver.post(&[], &report(1, node, "26.1.0"));
     limit(Some(0));
     let refused = post(1);
     assert_eq!(refused.status, 503, "{}", refused.body);
     assert!(refused.head.contains("retry-after: "), "{}", refused.head);
-    let get = |path| get(&receiver.reports, path).status;
+    let get = |path| http::get(&receiver.reports, path).status;
     assert_eq!([get("/readyz"), get("/livez")], [503, 200]);
     limit(None);
     assert_eq!([post(1).status, get("/readyz")], [202, 200]);
@@ -140,7 +140,7 @@ fn a_disk_that_can_not_be_written_is_told_and_recovers() {
 /// Each request can use another connection to the database.
 #[test]
 fn the_dashboard_shows_what_it_has_while_the_disk_is_full() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     assert_eq!(receiver.get("/").status, 200);
     let full = Rlimit { current: Some(0), maximum: None };
@@ -151,7 +151,7 @@ fn the_dashboard_shows_what_it_has_while_the_disk_is_full() {
 /// Bodies share their memory, so the receiver refuses large ones while too many are under way.
 #[test]
 fn too_many_reports_at_once_are_refused() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let head = "POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: 262144\r\n\r\n";
     let begun = [head.as_bytes(), &[b' '; 262_000]].concat();
     let stalled = [(); 70].map(|()| {
@@ -167,7 +167,7 @@ fn too_many_reports_at_once_are_refused() {
 
 /// How many responses with this status the metrics have counted.
 #[track_caller]
-fn responses_with_status(receiver: &Receiver, status: u16) -> u64 {
+fn responses_with_status(receiver: &TestReceiver, status: u16) -> u64 {
     let metrics = receiver.get("/metrics").body;
     let name = format!("telemetry_receiver_requests_total{{status=\"{status}\"}} ");
     let count = metrics.lines().find_map(|line| line.strip_prefix(&name));
@@ -181,7 +181,7 @@ fn both_addresses_speak_tls_also_with_a_renewed_certificate() {
     let first = create();
     let second = create();
     let files = [("--tls-cert", &*first.cert.pem()), ("--tls-key", &*first.signing_key.serialize_pem())];
-    let receiver = Receiver::with_files(&files, &[]);
+    let receiver = TestReceiver::with_files(&files, &[]);
     let addresses = [&receiver.reports, &receiver.dashboard];
     assert!(addresses.iter().all(|address| speaks_tls(address, first.cert.der())));
     fs::write(receiver.path("tls-cert"), second.cert.pem()).unwrap();
@@ -201,19 +201,17 @@ fn speaks_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
     let session = ClientConnection::new(config, address.ip().into()).unwrap();
     let mut stream = StreamOwned::new(session, TcpStream::connect(address).unwrap());
     let sent = stream.write_all(b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n");
-    sent.is_ok() && support::read(stream).is_ok_and(|reply| reply.status == 200)
+    sent.is_ok() && http::Response::read(stream).is_ok_and(|reply| reply.status == 200)
 }
 
 /// So a power cut loses no report that was confirmed.
 #[test]
 fn each_report_is_synced_before_its_answer() {
-    if is_missing("/usr/bin/strace", "strace") {
-        return;
-    }
+    skip_unless!(Strace);
     let trace = tempfile::NamedTempFile::new().unwrap();
     let output = trace.path().to_str().unwrap();
     let strace = ["/usr/bin/strace", "-D", "-f", "-o", output, "--trace=fsync,fdatasync"];
-    let receiver = Receiver::traced(&strace, &[]);
+    let receiver = TestReceiver::traced(&strace, &[]);
     let syncs = || fs::read_to_string(&trace).unwrap().matches("sync(").count();
     for node in 0..40 {
         let before = syncs();
@@ -225,10 +223,8 @@ fn each_report_is_synced_before_its_answer() {
 /// sqlx would print each slow statement with all its parameters.
 #[test]
 fn a_slow_disk_is_told_in_one_line() {
-    if is_missing("/usr/bin/strace", "strace") {
-        return;
-    }
-    let receiver = Receiver::start();
+    skip_unless!(Strace);
+    let receiver = TestReceiver::start();
     let lines = (0..3).map(|number| format!("{}\n", exported(&report(1, number, "26.1.0"), 1, number)));
     fs::write(receiver.path("export"), lines.collect::<String>()).unwrap();
     let delay = "--inject=fdatasync,fsync:delay_exit=1100000:when=11..12";

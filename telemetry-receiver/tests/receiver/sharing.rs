@@ -3,11 +3,10 @@
 use serde_json::{Value, json};
 
 use crate::dashboard::with_lines;
-use crate::page::Page;
-use crate::support::{Receiver, exported, report};
+use crate::support::{TestReceiver, exported, report};
 
 /// Ten installations, whose reports have these further fields.
-fn receiver(fields: &Value, values: impl Fn(u128) -> Value) -> Receiver {
+fn receiver(fields: &Value, values: impl Fn(u128) -> Value) -> TestReceiver {
     let lines = (1..=10).map(|number| {
         let mut report = report(number, number, "1.0.0");
         report.as_object_mut().unwrap().append(values(number).as_object_mut().unwrap());
@@ -22,12 +21,12 @@ fn no_link_ends_with_a_character_that_chat_programs_drop() {
     let receiver = receiver(&fields, |number| json!({ "workers": number % 5, "vendor": "Inc." }));
 
     for url in ["/", "/?period=30d", "/fields/vendor?workers=1.."] {
-        let page = Page::open(&receiver, url);
+        let page = receiver.page(url);
         let with_dot: Vec<_> = page.links().into_iter().map(|link| link.url).filter(|url| url.ends_with('.')).collect();
         assert_eq!(with_dot, [""; 0], "{url}");
-        page.check_links(&receiver, 1);
+        receiver.check_links(&page, 1);
     }
-    assert_eq!(Page::open(&receiver, "/?workers=1..").number("Active installations on"), "8");
+    assert_eq!(receiver.page("/?workers=1..").number("Active installations on"), "8");
 }
 
 #[test]
@@ -35,8 +34,8 @@ fn tracking_parameters_are_ignored_unless_a_field_has_their_name() {
     let receiver =
         receiver(&json!([{ "path": "ref", "type": "label" }]), |number| json!({ "ref": number.to_string() }));
 
-    assert_eq!(Page::open(&receiver, "/?fbclid=a&gclid=b&mc_cid=c&mc_eid=d").number("Active installations on"), "10");
-    assert_eq!(Page::open(&receiver, "/?ref=7").number("Active installations on"), "1");
+    assert_eq!(receiver.page("/?fbclid=a&gclid=b&mc_cid=c&mc_eid=d").number("Active installations on"), "10");
+    assert_eq!(receiver.page("/?ref=7").number("Active installations on"), "1");
 }
 
 #[test]

@@ -5,8 +5,9 @@ use std::io::Write;
 use std::net::TcpStream;
 
 use serde_json::{Value, json};
+use telemetry_testkit::http;
 
-use crate::support::{Receiver, exported, fleet, post, read, report, time, uuid};
+use crate::support::{TestReceiver, exported, fleet, report, time, uuid};
 
 /// A line of an export, which a node of an installation sent yesterday.
 fn line(installation: u128, node: u128, version: &str, key: u128) -> Value {
@@ -14,7 +15,7 @@ fn line(installation: u128, node: u128, version: &str, key: u128) -> Value {
 }
 
 /// The releases that installations count under, such as `26.1: 3`.
-fn releases(receiver: &Receiver) -> Vec<String> {
+fn releases(receiver: &TestReceiver) -> Vec<String> {
     let rows = receiver.table("releases").into_iter().filter(|row| row["installations"] != 0);
     rows.map(|row| format!("{}: {}", row["release"].as_str().unwrap(), row["installations"])).collect()
 }
@@ -28,7 +29,7 @@ fn a_later_report_replaces_state_and_adds_counts() {
         { "path": "acme.command", "type": "label", "accumulates": true },
         { "path": "acme.remote", "type": "flag", "accumulates": true },
     ]);
-    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 
     for section in [
         json!({ "requests": 5, "imports": { "csv": 1 }, "users": 7, "command": "login", "remote": true }),
@@ -51,7 +52,7 @@ fn a_later_report_replaces_state_and_adds_counts() {
 
 #[test]
 fn installations_count_under_their_newest_release() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let cluster = [line(1, 1, "9.0.1", 1), line(1, 2, "26.1.0", 2), line(1, 3, "25.1.0", 3)];
     let single = line(2, 1, "25.1.0", 4);
 
@@ -68,7 +69,7 @@ fn installations_count_under_their_newest_release() {
 /// Invented versions come first, and in larger numbers.
 #[test]
 fn the_most_common_versions_keep_their_names() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let forged = (1..=1100).map(|number| line(number, number, &format!("0.0.{number}"), number));
     let real = (2000..2009).map(|number| line(number, number, "26.1.0", number));
 
@@ -86,7 +87,7 @@ fn the_most_common_versions_keep_their_names() {
 #[test]
 fn absurd_numbers_break_no_total() {
     let catalogue = r#"[{ "path": "bytes", "type": "count", "meaning": "Bytes." }]"#;
-    let receiver = Receiver::with_files(&[("--catalogue", catalogue)], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", catalogue)], &[]);
     let lines = (0..1100).map(|node| {
         let mut report = report(1, node, "26.1.0");
         report["bytes"] = (1_u64 << 53).into();
@@ -103,7 +104,7 @@ fn absurd_numbers_break_no_total() {
 /// Files, log and metrics contain no identifying text.
 #[test]
 fn identifiers_addresses_and_unknown_text_are_not_stored() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let canary = "canary-7c1f.example.com";
     let installation = 0xc0ff_ee00_c0ff_ee00;
     let node = 0xbeef_beef_beef;
@@ -116,8 +117,8 @@ fn identifiers_addresses_and_unknown_text_are_not_stored() {
     let headers = ["Idempotency-Key: canary-7c1f.example.com", "X-Forwarded-For: canary-7c1f.example.com"];
 
     let client = TcpStream::connect(&receiver.reports).unwrap();
-    (&client).write_all(post(&headers, &body.to_string()).as_bytes()).unwrap();
-    assert_eq!(read(&client).unwrap().status, 202);
+    (&client).write_all(http::report_request(&headers, &body.to_string()).as_bytes()).unwrap();
+    assert_eq!(http::Response::read(&client).unwrap().status, 202);
     assert_eq!(receiver.post(&[], &format!("{canary}{{")).status, 400);
 
     // The search does find what is stored.
@@ -130,7 +131,7 @@ fn identifiers_addresses_and_unknown_text_are_not_stored() {
 
 #[test]
 fn erased_reports_are_gone_and_stay_away() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let post = |installation| receiver.post_as(installation, &report(installation, 1, "26.1.77"));
     assert_eq!(post(1), 202);
     assert_eq!(post(2), 202);
@@ -147,7 +148,7 @@ fn erased_reports_are_gone_and_stay_away() {
 
 #[test]
 fn reports_without_the_identifier_are_erased_with_their_nodes() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let led_by = |leader, node| {
         let mut report = report(100, node, "26.1.0");
         report["cluster"]["leaderId"] = uuid(leader).into();
@@ -178,7 +179,7 @@ fn reports_without_the_identifier_are_erased_with_their_nodes() {
 /// The fleet of the demo has a value of every field of the linked sections, except one that its releases lack.
 #[test]
 fn a_simulated_fleet_has_every_field() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     fleet(60, 1).export(&mut File::create(receiver.path("export")).unwrap()).unwrap();
 
     receiver.succeed(&["import", "export"]);

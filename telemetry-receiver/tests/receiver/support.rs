@@ -1,26 +1,21 @@
 //! A receiver process with a temporary directory.
 
-use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::sync::LazyLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use sqlx::SqlitePool;
-use telemetry_testkit::{Fleet, stopped_clock};
+use telemetry_testkit::{DashboardPage, Fleet, Receiver, http, stopped_clock, succeed};
 use tempfile::TempDir;
 
 use crate::database;
 
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_telemetry-receiver");
-
-/// Bounds the wait for an answer on a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The time of all tests and receivers: 2026-12-22T12:00:00Z. It stands still, so that no minute or day ends during a test.
 const NOW: Timestamp = Timestamp::constant(1_797_940_800, 0);
@@ -29,18 +24,19 @@ const NOW: Timestamp = Timestamp::constant(1_797_940_800, 0);
 static CLOCK: LazyLock<PathBuf> = LazyLock::new(|| stopped_clock(Path::new(env!("CARGO_TARGET_TMPDIR"))).unwrap());
 
 /// A directory with a database, and the receiver that runs there.
-pub(crate) struct Receiver {
+pub(crate) struct TestReceiver {
+    /// Declared first, so that the process is killed before its directory is deleted.
+    running: Receiver,
     pub(crate) directory: TempDir,
     /// The directory of the receiver that it shares a database with, or its own.
     database: PathBuf,
     options: Vec<String>,
-    child: Child,
     /// Such as `127.0.0.1:8480`.
     pub(crate) reports: String,
     pub(crate) dashboard: String,
 }
 
-impl Receiver {
+impl TestReceiver {
     pub(crate) fn start() -> Self {
         Self::with(&[])
     }
@@ -107,10 +103,11 @@ impl Receiver {
     }
 
     fn start_with(directory: TempDir, database: PathBuf, tracer: &[&str], options: &[&str]) -> Self {
-        let options: Vec<_> = options.iter().map(ToString::to_string).collect();
         let command = command(directory.path(), &database, tracer);
-        let (child, [reports, dashboard]) = serve(command, directory.path(), &options);
-        Self { directory, database, options, child, reports, dashboard }
+        let running = Receiver::start_with(command, PROGRAM.as_ref(), options).unwrap();
+        let [reports, dashboard] = running.addresses();
+        let options = options.iter().map(ToString::to_string).collect();
+        Self { running, directory, database, options, reports, dashboard }
     }
 
     /// Kills it, and starts it again with the same database.
@@ -118,8 +115,9 @@ impl Receiver {
         self.signal(Signal::KILL);
         self.wait();
         let command = command(self.directory.path(), &self.database, &[]);
-        let (child, [reports, dashboard]) = serve(command, self.directory.path(), &self.options);
-        (self.child, self.reports, self.dashboard) = (child, reports, dashboard);
+        let options: Vec<_> = self.options.iter().map(String::as_str).collect();
+        self.running = Receiver::start_with(command, PROGRAM.as_ref(), &options).unwrap();
+        [self.reports, self.dashboard] = self.running.addresses();
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -127,16 +125,16 @@ impl Receiver {
     }
 
     pub(crate) fn log(&self) -> String {
-        fs::read_to_string(self.path("log")).unwrap()
+        self.running.log().unwrap()
     }
 
     pub(crate) fn pid(&self) -> Pid {
-        Pid::from_child(&self.child)
+        Pid::from_child(&self.running.process.0)
     }
 
     /// Sends a report.
-    pub(crate) fn post(&self, headers: &[&str], body: &(impl ToString + ?Sized)) -> Reply {
-        ask(&self.reports, post(headers, &body.to_string()).as_bytes())
+    pub(crate) fn post(&self, headers: &[&str], body: &(impl ToString + ?Sized)) -> http::Response {
+        http::send(&self.reports, http::report_request(headers, &body.to_string()).as_bytes()).unwrap()
     }
 
     /// Sends a report with this key, and returns the status.
@@ -162,8 +160,39 @@ impl Receiver {
         assert!(verified.starts_with(&expected) && verified.contains("totals are correct"), "{expected} {verified}");
     }
 
-    pub(crate) fn get(&self, path: &str) -> Reply {
-        get(&self.dashboard, path)
+    pub(crate) fn get(&self, path: &str) -> http::Response {
+        http::get(&self.dashboard, path)
+    }
+
+    #[track_caller]
+    pub(crate) fn page(&self, url: &str) -> DashboardPage {
+        // On a busy machine, the overview needs several requests. Each one compares at least one more counter.
+        let mut response = self.get(url);
+        while response.body.contains("not compared yet") {
+            response = self.get(url);
+        }
+
+        let page = DashboardPage::parse(url, &response.body);
+        assert_eq!(response.status, 200, "{url}: {}", page.text());
+        page
+    }
+
+    /// Checks that each number with a link leads to that many installations, and that there are at least `least` of them.
+    #[track_caller]
+    pub(crate) fn check_links(&self, page: &DashboardPage, least: usize) {
+        let mut checked = 0;
+        for link in page.links() {
+            let (Some(count), Some(filter)) = (link.count(), link.url.strip_prefix("/?")) else { continue };
+
+            // Only the last day is compared, so download fewer days, unless the filter depends on the period.
+            let needs_period = filter.split('&').any(|name| name.starts_with('_') || name.starts_with("period="));
+            let period = if needs_period { "" } else { "&period=30d" };
+
+            let days = self.get(&format!("/api/v1/installations.json?{filter}{period}")).json();
+            assert_eq!(days.as_array().unwrap().last().unwrap()["active"], count, "{} leads to {filter}", page.url);
+            checked += 1;
+        }
+        assert!(checked >= least, "{} has only {checked} numbers with links", page.url);
     }
 
     /// The rows of a table, such as `installations` or `fields/version`, for all days.
@@ -209,9 +238,7 @@ impl Receiver {
     /// Runs another command, and returns what it prints.
     #[track_caller]
     pub(crate) fn succeed(&self, arguments: &[&str]) -> String {
-        let output = self.run(arguments);
-        assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
-        String::from_utf8(output.stdout).unwrap()
+        succeed(&mut self.command(arguments))
     }
 
     /// Runs another command, which has to fail. Returns its message.
@@ -239,27 +266,8 @@ impl Receiver {
 
     /// Waits for its end, and returns whether it succeeded.
     pub(crate) fn wait(&mut self) -> bool {
-        self.child.wait().unwrap().success()
+        self.running.process.0.wait().unwrap().success()
     }
-}
-
-impl Drop for Receiver {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-/// Starts a receiver, and returns its addresses.
-fn serve(mut command: Command, directory: &Path, options: &[String]) -> (Child, [String; 2]) {
-    let log = directory.join("log");
-    command.args(["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]).args(options);
-    let child = command.stderr(File::create(&log).unwrap()).spawn().unwrap();
-    let read = || fs::read_to_string(&log).unwrap();
-    wait_until(|| read().lines().any(|line| line.contains("Serving the dashboard at")));
-    let log = read();
-    let mut addresses = log.lines().filter_map(|line| line.split_once("://")?.1.split('/').next());
-    (child, [(); 2].map(|()| addresses.next().unwrap().to_owned()))
 }
 
 /// A directory with the files of an archive. They are a database and what belongs to it.
@@ -304,88 +312,6 @@ pub(crate) fn fail(command: &mut Command) -> String {
     let is_one_line = stdout.is_empty() && lines.count() == 1;
     assert!(status.code() == Some(2) && is_one_line, "{command:?}: {status} {message}");
     message
-}
-
-/// A request with a report.
-pub(crate) fn post(headers: &[&str], body: &str) -> String {
-    let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
-    format!("POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: {}\r\n{headers}\r\n{body}", body.len())
-}
-
-pub(crate) struct Reply {
-    pub(crate) status: u16,
-    pub(crate) head: String,
-    pub(crate) body: String,
-    pub(crate) bytes: Vec<u8>,
-}
-
-impl Reply {
-    /// Whether the report is stored: by this request, or by an earlier attempt.
-    ///
-    /// An attempt that the database takes too long for gets 503, although the report may still be stored. Then all
-    /// further attempts get 200, and a test that repeats a report must not wait for 202.
-    pub(crate) fn is_stored(&self) -> bool {
-        matches!(self.status, 200 | 202)
-    }
-
-    pub(crate) fn json(&self) -> Value {
-        serde_json::from_str(&self.body).unwrap()
-    }
-}
-
-#[track_caller]
-pub(crate) fn get(address: &str, path: &str) -> Reply {
-    ask(address, format!("GET {path} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes())
-}
-
-/// Sends these bytes, and reads one answer.
-#[track_caller]
-pub(crate) fn ask(address: &str, request: &[u8]) -> Reply {
-    try_ask(address, request).unwrap()
-}
-
-pub(crate) fn try_ask(address: &str, request: &[u8]) -> io::Result<Reply> {
-    let mut stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    // A server may answer, and close the connection, before it has read everything.
-    let _ = stream.write_all(request);
-    read(stream)
-}
-
-/// Reads one answer with its length.
-pub(crate) fn read(stream: impl Read) -> io::Result<Reply> {
-    let mut stream = BufReader::new(stream);
-    let mut head = String::new();
-    while !head.ends_with("\r\n\r\n") {
-        if stream.read_line(&mut head)? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-    }
-    let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap().parse().unwrap();
-    let mut body = vec![0; length];
-    stream.read_exact(&mut body)?;
-    let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-    Ok(Reply { status, head, body: String::from_utf8_lossy(&body).into_owned(), bytes: body })
-}
-
-#[track_caller]
-pub(crate) fn wait_until(mut done: impl FnMut() -> bool) {
-    let began = Instant::now();
-    while !done() {
-        assert!(began.elapsed() < TIMEOUT, "it did not happen");
-        std::thread::sleep(Duration::from_millis(5));
-    }
-}
-
-/// Whether a program that a test needs is missing. If so, it says that the test is skipped, and which of Debian's packages
-/// has the program.
-pub(crate) fn is_missing(program: &str, package: &str) -> bool {
-    let is_missing = Command::new(program).arg("--version").output().is_err();
-    if is_missing {
-        // The test harness would hide `eprintln!`.
-        let _ = writeln!(io::stderr(), "Skipped: install Debian's package `{package}`");
-    }
-    is_missing
 }
 
 pub(crate) fn query_file(file: &Path, query: &'static str) -> Vec<String> {

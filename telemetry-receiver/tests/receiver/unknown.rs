@@ -3,8 +3,9 @@
 use std::fs;
 
 use serde_json::json;
+use telemetry_testkit::wait_until;
 
-use crate::support::{Receiver, report, uuid, wait_until};
+use crate::support::{TestReceiver, report, uuid};
 
 const CATALOGUE: &str = r#"[
   {"path": "id", "type": "identifier", "installation": true},
@@ -13,7 +14,7 @@ const CATALOGUE: &str = r#"[
 "#;
 
 /// Sends a report with new fields, and returns how many of them were dropped.
-fn send(receiver: &Receiver, installation: u128) -> i64 {
+fn send(receiver: &TestReceiver, installation: u128) -> i64 {
     let report = json!({
         "id": uuid(installation), "version": "1.2.0",
         "wishlists": { "shared": installation, "theme": "dark" }, "steps": { "a/shell": 1 },
@@ -26,7 +27,7 @@ fn send(receiver: &Receiver, installation: u128) -> i64 {
 }
 
 /// The lines that the dashboard offers under "New fields".
-fn offered(receiver: &Receiver) -> Option<String> {
+fn offered(receiver: &TestReceiver) -> Option<String> {
     let page = receiver.get("/").body;
     let (lines, _) = page.split_once("<pre class=\"copy\">")?.1.split_once("</pre>")?;
     Some(lines.replace("&quot;", "\"").replace("&amp;", "&"))
@@ -34,7 +35,7 @@ fn offered(receiver: &Receiver) -> Option<String> {
 
 #[test]
 fn one_copy_is_enough_for_a_new_field() {
-    let receiver = Receiver::with_files(&[("--catalogue", CATALOGUE)], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &[]);
 
     // The name of a field is private until three installations have sent it.
     for installation in [1, 2, 2, 1] {
@@ -64,7 +65,7 @@ fn one_copy_is_enough_for_a_new_field() {
 
 #[test]
 fn without_a_catalogue_there_is_a_place_for_one() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     let send = |number| {
         let mut report = report(number, number, "26.1.0");
         report["environment"]["wishlists"] = json!(3);
@@ -83,7 +84,7 @@ fn without_a_catalogue_there_is_a_place_for_one() {
 
 #[test]
 fn public_pages_name_no_unknown_field() {
-    let receiver = Receiver::with_files(&[("--catalogue", CATALOGUE)], &["--public"]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &["--public"]);
     for installation in 1..=3 {
         send(&receiver, installation);
     }
@@ -94,7 +95,7 @@ fn public_pages_name_no_unknown_field() {
 
 #[test]
 fn without_identifiers_the_page_names_a_command() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     for _ in 0..3 {
         assert_eq!(receiver.post(&[], &json!({ "version": "1.2.0", "wishlists": 3 })).status, 202);
     }

@@ -6,21 +6,20 @@ use std::ops::RangeInclusive;
 use serde_json::{Value, json};
 
 use crate::dashboard::{check_has, shop_line, with_lines};
-use crate::page::Page;
-use crate::support::{Receiver, exported, report};
+use crate::support::{TestReceiver, exported, report};
 
 fn fields() -> Value {
     json!([{ "path": "shop.tls", "type": "flag" }, { "path": "shop.sales", "type": "count", "accumulates": true }])
 }
 
 /// 20 installations report on these days ago.
-fn shops(days: RangeInclusive<u64>, shop: impl Fn(u128, u64) -> Value) -> Receiver {
+fn shops(days: RangeInclusive<u64>, shop: impl Fn(u128, u64) -> Value) -> TestReceiver {
     let lines = days.flat_map(|day| (1..=20).map(move |number| (number, day)));
     with_lines(&fields(), &[], lines.map(|(number, day)| shop_line(number, day, "1.0.0", shop(number, day))))
 }
 
 /// Leaves only the counts of these days ago, as `--retention` does.
-fn expire(receiver: &Receiver, days: RangeInclusive<u64>) {
+fn expire(receiver: &TestReceiver, days: RangeInclusive<u64>) {
     for table in ["telemetry_report", "telemetry_day", "telemetry_set"] {
         receiver.query(format!("DELETE FROM {table} WHERE {}", is_among(&days)).leak());
     }
@@ -37,33 +36,30 @@ fn installations_are_followed_only_after_a_hole() {
     let receiver = shops(1..=50, |number, day| json!({ "tls": number <= 5 && (33..=35).contains(&day) }));
     expire(&receiver, 31..=38);
 
-    check_has(
-        &Page::open(&receiver, "/fields/shop.tls").text(),
-        "No installation has stopped using a value since 23 November",
-    );
-    let chips = Page::open(&receiver, "/?_new=false&_left=shop.tls:true").texts(".chip");
+    check_has(&receiver.page("/fields/shop.tls").text(), "No installation has stopped using a value since 23 November");
+    let chips = receiver.page("/?_new=false&_left=shop.tls:true").texts(".chip");
     assert_eq!(chips, ["Except those new since 23 November ✕", "Stopped using: Shop › TLS since 23 November ✕"]);
 
-    let page = Page::open(&receiver, "/");
+    let page = receiver.page("/");
     assert_eq!(page.number("Active on 9 November"), "20");
     check_has(&page.text(), "some reports since 9 November are no longer stored. Choose a shorter period to see them.");
-    assert_eq!(Page::open(&receiver, "/?period=30d").number("Gone"), "0");
+    assert_eq!(receiver.page("/?period=30d").number("Gone"), "0");
 }
 
 #[test]
 fn a_counter_is_not_compared_with_a_part_of_a_week() {
     let receiver = shops(1..=22, |_, day| json!({ "sales": if matches!(day % 7, 1 | 2) { 1 } else { 8 } }));
-    assert_eq!(Page::open(&receiver, "/").row("Counters", "Sales"), "20 100% | 120 | 0%");
+    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120 | 0%");
 
     expire(&receiver, 17..=22);
-    assert_eq!(Page::open(&receiver, "/").row("Counters", "Sales"), "20 100% | 120");
+    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120");
 }
 
 #[test]
 fn a_new_counter_has_the_average_of_the_days_on_which_it_was_stored() {
     let receiver = shops(1..=15, |_, day| if day <= 2 { json!({ "sales": 7 }) } else { json!({}) });
 
-    assert_eq!(Page::open(&receiver, "/").row("Counters", "Sales"), "20 100% | 140");
+    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 140");
 }
 
 /// Earlier releases had no `_oldest` and no `_nodes`, and closed days are not counted again.
@@ -92,17 +88,17 @@ fn a_history_counts_only_the_installations_that_can_be_followed() {
             lines.push(exported(&report, days_ago, lines.len() as u128 + 1));
         }
     }
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], lines);
 
-    let page = Page::open(&receiver, "/fields/version");
+    let page = receiver.page("/fields/version");
     assert_eq!(page.row("Distribution", "1.0"), "100 100% | 50 50% | 20 | 10 50% | 0");
     check_has(&page.text(), "only for the 20 of 100 installations that have a persistent identifier");
 }
 
 #[test]
 fn a_property_of_an_installation_has_no_nodes_in_a_download() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.import(&[], (1..=3).map(|node| exported(&report(1, node, "1.0.0"), 1, node)));
 
     let csv = receiver.get("/api/v1/fields/_nodes.csv").body;
@@ -110,7 +106,7 @@ fn a_property_of_an_installation_has_no_nodes_in_a_download() {
 }
 
 /// 40 installations report for ten weeks, and half of them only once a week. `shop` gets their number and the days ago.
-fn daily_and_weekly_shops(shop: impl Fn(u128, u64) -> Value) -> Receiver {
+fn daily_and_weekly_shops(shop: impl Fn(u128, u64) -> Value) -> TestReceiver {
     let mut lines = Vec::new();
     for days_ago in 1..=70 {
         for number in (0..40).filter(|number| *number < 20 || number % 7 == u128::from(days_ago % 7)) {
@@ -124,7 +120,7 @@ fn daily_and_weekly_shops(shop: impl Fn(u128, u64) -> Value) -> Receiver {
 fn a_new_field_is_not_compared_with_its_first_week() {
     let receiver = daily_and_weekly_shops(|_, day| if day <= 30 { json!({ "tls": true }) } else { json!({}) });
 
-    let page = Page::open(&receiver, "/?shop.tls=true");
+    let page = receiver.page("/?shop.tls=true");
     assert_eq!(page.number("Active on 30 November"), "40");
     assert_eq!(page.figure("Active installations on"), "40 | 0% | since 30 Nov | 100% of all 40");
     assert!(!page.text().contains("Switched in"));
@@ -133,7 +129,7 @@ fn a_new_field_is_not_compared_with_its_first_week() {
 #[test]
 fn the_first_week_of_a_field_is_no_baseline_without_a_filter_either() {
     let shop = |number, day| if day <= 29 { json!({ "tls": number < 20 }) } else { json!({}) };
-    let page = Page::open(&daily_and_weekly_shops(shop), "/?period=30d");
+    let page = daily_and_weekly_shops(shop).page("/?period=30d");
 
     assert_eq!(page.rows("Largest changes"), [""; 0]);
 }
@@ -146,7 +142,7 @@ fn installations_that_lacked_a_field_have_not_changed_to_its_value() {
         _ => json!({}),
     });
 
-    let page = Page::open(&receiver, "/?shop.tls=true");
+    let page = receiver.page("/?shop.tls=true");
     assert_eq!(page.number("Switched in"), "+2");
     assert_eq!(page.number("Started reporting this field"), "+5");
 }
@@ -155,7 +151,7 @@ fn installations_that_lacked_a_field_have_not_changed_to_its_value() {
 fn a_day_on_which_nobody_sent_a_counter_is_a_day_with_0() {
     let receiver = shops(1..=22, |_, day| if matches!(day % 7, 1 | 4) { json!({ "sales": 7 }) } else { json!({}) });
 
-    let page = Page::open(&receiver, "/fields/shop.sales");
+    let page = receiver.page("/fields/shop.sales");
     assert_eq!(page.figure("Daily total"), "40 | 0% since 7 Dec | average of the last 7 days");
     assert_eq!(page.texts(".plot title")[..2], ["7 Dec Daily total: 140", "8 Dec Daily total: 0"]);
 }
@@ -167,7 +163,7 @@ fn days_without_reports_do_not_shorten_the_period_of_a_filter() {
     let lines = days.map(|day| exported(&json!({ "shop": { "tls": true } }), day, day.into()));
     let receiver = with_lines(&fields(), &[], lines);
 
-    assert_eq!(Page::open(&receiver, "/?shop.tls=true").number("On 9 November"), "1");
+    assert_eq!(receiver.page("/?shop.tls=true").number("On 9 November"), "1");
 }
 
 #[test]
@@ -183,7 +179,7 @@ fn a_sender_without_an_identifier_does_not_cut_the_week_of_a_young_filter() {
         shop["sales"] = 0.into();
         lines.push(exported(&json!({ "shop": shop }), day, u128::from(day)));
     }
-    let page = Page::open(&with_lines(&fields(), &[], lines), "/fields/shop.sales?shop.tls=true");
+    let page = with_lines(&fields(), &[], lines).page("/fields/shop.sales?shop.tls=true");
 
     assert_eq!(page.number("Daily total"), "40");
     assert_eq!(page.number("Installations with any"), "20");
@@ -198,13 +194,13 @@ fn a_counter_is_left_out_if_its_week_is_partly_deleted() {
         lines.extend(installations.map(|number| shop_line(number, day, "1.0.0", shop.clone())));
     }
     let receiver = with_lines(&fields(), &[], lines);
-    assert_eq!(Page::open(&receiver, "/fields/shop.sales?_gone=true").number("Daily total"), "200");
+    assert_eq!(receiver.page("/fields/shop.sales?_gone=true").number("Daily total"), "200");
 
     expire(&receiver, 31..=36);
 
-    assert_eq!(Page::open(&receiver, "/?_gone=true").rows("Shop"), ["TLS | 20 100%"]);
-    assert_eq!(Page::open(&receiver, "/?_gone=true").rows("Counters"), [""; 0]);
-    let page = Page::open(&receiver, "/fields/shop.sales?_gone=true");
+    assert_eq!(receiver.page("/?_gone=true").rows("Shop"), ["TLS | 20 100%"]);
+    assert_eq!(receiver.page("/?_gone=true").rows("Counters"), [""; 0]);
+    let page = receiver.page("/fields/shop.sales?_gone=true");
     assert_eq!(page.texts(".figure"), [""; 0]);
     check_has(&page.text(), "some reports from the 7 days ending 23 November have been deleted");
 }
@@ -219,6 +215,6 @@ fn changes_that_were_stored_under_another_catalogue_are_not_used() {
     fs::write(receiver.path("other"), other.to_string()).unwrap();
     receiver.succeed(&["verify", "--catalogue", "other"]);
 
-    assert_eq!(Page::open(&receiver, "/?_left=shop.queues:1..").number("Active installations on"), "5");
-    assert_eq!(Page::open(&receiver, "/fields/shop.queues").row("Distribution", "Any"), "0 | 0 | 5 | 5 of 5");
+    assert_eq!(receiver.page("/?_left=shop.queues:1..").number("Active installations on"), "5");
+    assert_eq!(receiver.page("/fields/shop.queues").row("Distribution", "Any"), "0 | 0 | 5 | 5 of 5");
 }

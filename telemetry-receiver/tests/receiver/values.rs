@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{check_has, text};
+use crate::dashboard::check_has;
 use crate::details::sheets;
-use crate::support::{Receiver, exported, time, uuid};
+use crate::support::{TestReceiver, exported, time, uuid};
 
 /// A report of one node.
 struct Report {
@@ -20,10 +20,10 @@ fn yesterday(installation: u128, values: Value) -> Report {
 }
 
 /// A receiver that has imported these reports. Its catalogue has fields of these names and types in the section `x`.
-fn receiver_with(fields: &[(&str, &str)], reports: impl IntoIterator<Item = Report>) -> Receiver {
+fn receiver_with(fields: &[(&str, &str)], reports: impl IntoIterator<Item = Report>) -> TestReceiver {
     let fields: Vec<_> =
         fields.iter().map(|(name, kind)| json!({ "path": format!("x.{name}"), "type": kind })).collect();
-    let receiver = Receiver::with_files(&[("--catalogue", &json!(fields).to_string())], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &json!(fields).to_string())], &[]);
 
     let lines = reports.into_iter().zip(1..).map(|(report, node)| {
         let json = json!({
@@ -52,10 +52,10 @@ fn an_installation_with_several_values_counts_once() {
     let receiver = receiver_with(&fields, reports);
 
     check_has(
-        &text(&receiver.get("/").body),
+        &receiver.page("/").text(),
         " X Installations Sizes (1 or more) 20 100% Volume Installations ssd 20 100% hdd 10 50% ",
     );
-    check_has(&text(&receiver.get("/fields/x.sizes%5B%5D").body), " Any 20 100% ");
+    check_has(&receiver.page("/fields/x.sizes%5B%5D").text(), " Any 20 100% ");
 
     let erase = ["erase", "--day", &time(1)[..10], "--where", "x.os=Debian", "--dry-run", "--catalogue", "catalogue"];
     check_has(&receiver.succeed(&erase), "20 installations");
@@ -73,7 +73,7 @@ fn numbers_below_0_are_not_in_use() {
 
     let in_use = receiver.get("/api/v1/installations.json?x.credit=1..").json();
     assert_eq!(in_use[0]["installations"], 3);
-    check_has(&text(&receiver.get("/fields/x.credit").body), " -2 9 of 12 5 to 8 3 of 12 ");
+    check_has(&receiver.page("/fields/x.credit").text(), " -2 9 of 12 5 to 8 3 of 12 ");
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn fractions_add_up() {
 fn downloads_keep_the_fraction_of_a_sum() {
     let fields = json!([{ "path": "cost", "type": "number", "accumulates": true }]).to_string();
     let with_costs = |options| {
-        let receiver = Receiver::with_files(&[("--catalogue", &fields)], options);
+        let receiver = TestReceiver::with_files(&[("--catalogue", &fields)], options);
         let line = |number: u128| {
             let report = json!({ "database": { "firstEpochId": uuid(number % 30 + 1) }, "cost": 0.01 });
             exported(&report, 1 + (number / 30) as u64, number + 1)
@@ -117,7 +117,7 @@ fn a_list_can_have_a_default() {
         { "path": "regions", "type": "labels", "default": ["eu", "us"] },
         { "path": "disks[].size", "type": "count", "default": [] },
     ]);
-    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 
     assert_eq!(receiver.post(&[], &json!({ "version": "1.0.0", "plugins": null })).status, 202);
 
@@ -135,7 +135,7 @@ fn names_that_do_not_apply_are_named() {
         { "path": "nodes", "type": "count", "names": { "1": "Single", "3 to 4": "Cluster" } },
         { "path": "mode", "type": "label", "names": { "3": "Fast" } },
     ]);
-    let receiver = Receiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 
     let is_named = |path| receiver.log().contains(&format!("\"names\" has no effect on {path}: "));
     assert_eq!(["level", "size", "sso"].map(is_named), [true; 3]);
@@ -151,7 +151,7 @@ fn labels_without_a_list_stay_as_they_are() {
     };
     let receiver = receiver_with(&[("wait", "label"), ("system", "label")], (1..=12).map(report));
 
-    let page = text(&receiver.get("/").body);
+    let page = receiver.page("/").text();
     check_has(&page, " X Wait Installations 5 6 of 12 PT30S 6 of 12 ");
     check_has(&page, " System Installations Linux 6 of 12 linux 6 of 12 ");
 

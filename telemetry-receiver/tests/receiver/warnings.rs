@@ -5,9 +5,10 @@ use std::fs;
 use jiff::Timestamp;
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
 
-use crate::dashboard::{check_has, text};
-use crate::support::{Receiver, exported, report, time, wait_until};
+use crate::dashboard::check_has;
+use crate::support::{TestReceiver, exported, report, time};
 
 const CATALOGUE: &str = "telemetry.catalogue.json";
 
@@ -21,8 +22,8 @@ fn fields() -> Value {
 }
 
 /// A receiver that has counted the [`fields`] of its own product until yesterday.
-fn with_own_fields(options: &[&str]) -> Receiver {
-    let mut receiver = Receiver::with(options);
+fn with_own_fields(options: &[&str]) -> TestReceiver {
+    let mut receiver = TestReceiver::with(options);
     fs::write(receiver.path(CATALOGUE), fields().to_string()).unwrap();
 
     let line = |number| json!({ "at": time(1), "id": number, "version": "1.0.0", "backups": 2, "sso": true, "users": 5, "country": "DE" });
@@ -31,7 +32,7 @@ fn with_own_fields(options: &[&str]) -> Receiver {
     receiver
 }
 
-fn lose_catalogue(receiver: &mut Receiver) {
+fn lose_catalogue(receiver: &mut TestReceiver) {
     fs::remove_file(receiver.path(CATALOGUE)).unwrap();
     receiver.restart();
 }
@@ -80,7 +81,7 @@ fn the_log_warns_of_a_lost_catalogue() {
 
 /// The day in the metric of the last counted day.
 #[track_caller]
-fn last_counted_day(receiver: &Receiver) -> String {
+fn last_counted_day(receiver: &TestReceiver) -> String {
     let metrics = receiver.get("/metrics").body;
     let seconds =
         metrics.lines().find_map(|line| line.strip_prefix("telemetry_receiver_last_counted_day_timestamp_seconds "));
@@ -88,7 +89,7 @@ fn last_counted_day(receiver: &Receiver) -> String {
 }
 
 /// Puts a directory in the place of the lock file.
-fn break_lock(receiver: &Receiver) {
+fn break_lock(receiver: &TestReceiver) {
     // The receiver creates the file again if it looks for work just now.
     wait_until(|| {
         let _ = fs::remove_file(receiver.path("telemetry.sqlite.lock"));
@@ -97,8 +98,8 @@ fn break_lock(receiver: &Receiver) {
 }
 
 /// A receiver that has counted the days until 2026-12-21, and can't take its lock.
-fn stuck(options: &[&str]) -> Receiver {
-    let receiver = Receiver::with(options);
+fn stuck(options: &[&str]) -> TestReceiver {
+    let receiver = TestReceiver::with(options);
     receiver.import(&[], [1, 2].map(|days| exported(&report(1, 1, "26.1.0"), days, days.into())));
     break_lock(&receiver);
     receiver
@@ -121,7 +122,7 @@ fn a_metric_has_the_last_counted_day() {
 
 #[test]
 fn a_receiver_without_reports_is_not_behind() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
 
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 30, 1)]);
@@ -131,7 +132,7 @@ fn a_receiver_without_reports_is_not_behind() {
 /// A first day that was counted only while it lasted is not complete.
 #[test]
 fn a_day_that_was_counted_in_part_is_not_counted() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     receiver.verify(1);
     break_lock(&receiver);
@@ -144,12 +145,12 @@ fn a_day_that_was_counted_in_part_is_not_counted() {
 #[test]
 fn every_private_page_warns_of_a_lost_catalogue() {
     let mut receiver = with_own_fields(&[]);
-    assert!(!text(&receiver.get("/").body).contains("catalogue lacks 3"));
+    assert!(!receiver.page("/").text().contains("catalogue lacks 3"));
 
     lose_catalogue(&mut receiver);
 
     for page in ["/", "/fields/version"] {
-        let page = text(&receiver.get(page).body);
+        let page = receiver.page(page).text();
         check_has(&page, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
     }
 }
@@ -160,7 +161,7 @@ fn the_public_learns_no_names_of_lost_fields() {
 
     lose_catalogue(&mut receiver);
 
-    let page = text(&receiver.get("/").body);
+    let page = receiver.page("/").text();
     check_has(&page, "21 December 20 ");
     assert!(!page.contains("catalogue") && !page.contains("sso"), "{page}");
 }
@@ -175,7 +176,7 @@ fn fields_that_were_removed_on_purpose_cause_no_warning() {
         fs::write(receiver.path(CATALOGUE), fields.to_string()).unwrap();
         receiver.restart();
 
-        let page = text(&receiver.get("/").body);
+        let page = receiver.page("/").text();
         check_has(&page, "21 December 20 ");
         assert!(!page.contains("were counted on") && !page.contains("was counted on"), "{page}");
     }
@@ -187,11 +188,11 @@ fn the_dashboard_says_when_counting_is_more_than_a_day_behind() {
         let receiver = stuck(options);
 
         receiver.set_clock("2026-12-23T23:00:00Z");
-        let page = text(&receiver.get("/").body);
+        let page = receiver.page("/").text();
         assert!(!page.contains("behind"), "{page}");
 
         receiver.set_clock("2026-12-24T01:00:00Z");
-        let page = text(&receiver.get("/").body);
+        let page = receiver.page("/").text();
         check_has(&page, "Counting is 2 days behind: the last counted day is 21 December.");
         assert_eq!(page.contains("log for the cause"), names_the_log, "{page}");
     }
@@ -199,12 +200,12 @@ fn the_dashboard_says_when_counting_is_more_than_a_day_behind() {
 
 #[test]
 fn the_first_steps_say_when_reports_were_never_counted() {
-    let receiver = Receiver::start();
+    let receiver = TestReceiver::start();
     receiver.verify(0);
     break_lock(&receiver);
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
 
     receiver.set_clock("2026-12-26T12:00:00Z");
 
-    check_has(&text(&receiver.get("/").body), "Counting is 4 days behind");
+    check_has(&receiver.page("/").text(), "Counting is 4 days behind");
 }

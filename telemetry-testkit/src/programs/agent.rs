@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail, ensure};
 use tempfile::NamedTempFile;
+
+use crate::Running;
 
 /// The longest wait for an action of the agent. Busy machines need it.
 pub const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -50,7 +52,7 @@ impl Agent {
     pub fn start(&self) -> Result<RunningAgent> {
         let log = NamedTempFile::new()?;
         let child = self.command(&["run"]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.reopen()?).spawn()?;
-        Ok(RunningAgent { child, log })
+        Ok(RunningAgent { _process: Running(child), log })
     }
 
     /// The agent gets only those variables of the test that every program needs.
@@ -65,7 +67,7 @@ impl Agent {
 /// A running agent. Dropping it kills the process.
 #[derive(Debug)]
 pub struct RunningAgent {
-    child: Child,
+    _process: Running,
     log: NamedTempFile,
 }
 
@@ -86,14 +88,6 @@ impl RunningAgent {
                 None => sleep(Duration::from_millis(20)),
             }
         }
-    }
-}
-
-impl Drop for RunningAgent {
-    fn drop(&mut self) {
-        // The process may have ended already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -1,9 +1,10 @@
-//! Runs the agent, a browser and the manual's commands.
+//! Runs the agent, the receiver, PostgreSQL, a browser and the manual's commands.
 
 pub(crate) mod agent;
 pub(crate) mod browser;
 pub(crate) mod clock;
 pub(crate) mod manual;
 pub(crate) mod packaged;
+pub(crate) mod postgres;
 pub(crate) mod receiver;
 pub(crate) mod running;

@@ -5,16 +5,17 @@ use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 
+use crate::wait::{POLL_INTERVAL, TIMEOUT};
 use crate::{Fleet, Running, required_variables};
 
 /// The file in the receiver's directory that captures its standard error.
 const LOG_FILE: &str = "log";
 
-/// A running receiver with a new database, for the demo and for measurements.
+/// A receiver that listens on free loopback ports. Dropping it kills the process.
 #[derive(Debug)]
 pub struct Receiver {
     /// The `serve` process.
@@ -28,27 +29,39 @@ pub struct Receiver {
 impl Receiver {
     /// Starts the receiver in `directory`, ignoring the caller's environment variables.
     pub fn start(program: &Path, directory: &Path, options: &[&str]) -> Result<Self> {
-        let log = directory.join(LOG_FILE);
         let mut command = Command::new(program);
-        command.env_clear().envs(required_variables()).current_dir(directory).stderr(File::create(&log)?);
+        command.env_clear().envs(required_variables()).current_dir(directory);
+        Self::start_with(command, program, options)
+    }
+
+    /// Starts the receiver with a prepared command, which may run `program` through a wrapper such as `strace`.
+    /// If the receiver exits before it listens, this fails at once, with its log.
+    pub fn start_with(mut command: Command, program: &Path, options: &[&str]) -> Result<Self> {
+        let directory = command.get_current_dir().context("the command has no working directory")?.to_owned();
+        let log_file = directory.join(LOG_FILE);
         command.args(["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]).args(options);
-        let program = program.to_owned();
-        let directory = directory.to_owned();
-        let mut receiver = Self { process: Running(command.spawn()?), program, directory, urls: Default::default() };
+        let mut process = Running(command.stderr(File::create(&log_file)?).spawn()?);
 
-        while receiver.urls.iter().any(String::is_empty) {
-            ensure!(receiver.process.0.try_wait()?.is_none(), "the receiver exited:\n{}", fs::read_to_string(&log)?);
-            sleep(Duration::from_millis(20));
+        let start = Instant::now();
+        loop {
+            // Check for an exit first, so that the log contains its cause.
+            let exit_status = process.0.try_wait()?;
+            let log = fs::read_to_string(&log_file)?;
+            if let Some(status) = exit_status {
+                bail!("the receiver exited during startup ({status}):\n{log}");
+            }
+            if let Some(urls) = logged_urls(&log) {
+                return Ok(Self { process, program: program.to_owned(), directory, urls });
+            }
 
-            let text = fs::read_to_string(&log)?;
-            let url_after = |phrase: &str| text.lines().find_map(|line| Some(line.split_once(phrase)?.1.to_owned()));
-
-            // Benchmarks also start earlier releases, which word these lines differently.
-            let reports = url_after("Accepting reports at ").or_else(|| url_after("Taking reports at "));
-            let dashboard = url_after("Serving the dashboard at ").or_else(|| url_after("The dashboard is at "));
-            receiver.urls = [reports, dashboard].map(Option::unwrap_or_default);
+            ensure!(start.elapsed() < TIMEOUT, "the receiver isn't listening after {TIMEOUT:?}:\n{log}");
+            sleep(POLL_INTERVAL);
         }
-        Ok(receiver)
+    }
+
+    /// Returns the host and port of the report endpoint and of the dashboard, such as `127.0.0.1:8480`.
+    pub fn addresses(&self) -> [String; 2] {
+        self.urls.each_ref().map(|url| url.split('/').nth(2).unwrap_or_default().to_owned())
     }
 
     /// Returns everything that the receiver has logged so far.
@@ -71,4 +84,13 @@ impl Receiver {
         ensure!(output.status.success(), "the import failed");
         Ok(String::from_utf8(output.stdout)?)
     }
+}
+
+fn logged_urls(log: &str) -> Option<[String; 2]> {
+    let url_after = |phrase: &str| Some(log.split_once(phrase)?.1.split_once('\n')?.0.to_owned());
+
+    // Benchmarks also start earlier releases, which word these lines differently.
+    let reports = url_after("Accepting reports at ").or_else(|| url_after("Taking reports at "))?;
+    let dashboard = url_after("Serving the dashboard at ").or_else(|| url_after("The dashboard is at "))?;
+    Some([reports, dashboard])
 }

@@ -1,7 +1,7 @@
-//! A child process that can't outlive its owner.
+//! Child processes that can't outlive their owner.
 
 use std::path::{Path, PathBuf};
-use std::process::Child;
+use std::process::{Child, Command};
 
 use anyhow::Result;
 
@@ -42,4 +42,13 @@ impl Drop for Running {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
+}
+
+/// Runs a command, which must succeed, and returns its standard output.
+#[track_caller]
+#[expect(clippy::unwrap_used, reason = "a panic fails the calling test")]
+pub fn succeed(command: &mut Command) -> String {
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
 }

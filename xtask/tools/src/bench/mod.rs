@@ -9,7 +9,7 @@ mod cost;
 mod dashboard;
 mod features;
 mod library;
-mod postgres;
+mod pgbench;
 mod process;
 mod receiver;
 

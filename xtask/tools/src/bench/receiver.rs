@@ -10,10 +10,10 @@ use std::{fs, str};
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
-use telemetry_testkit::Fleet;
+use telemetry_testkit::{Fleet, Postgres};
 
 use super::connection::Connection;
-use super::postgres::Postgres;
+use super::pgbench::insert_rate;
 use super::{Budgets, build, median, process, show};
 use crate::terminal::{headline, line};
 use crate::workspace::{self, Receiver, Running};
@@ -62,9 +62,11 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     for senders in SENDERS {
         headline(format_args!("Receiver with PostgreSQL and {senders} senders on the same machine"));
         compare("pgbench", budgets, || {
-            let server = Postgres::start()?;
-            let stored = server.insert(&bodies, senders, TIME)?;
-            let options = ["--database", &server.url(), "--key-file", key.path().to_str().context("no UTF-8")?];
+            // As in production, a commit returns only after the report is on disk.
+            let server = Postgres::with(&["-c", "fsync=on"]);
+            let stored = insert_rate(&server, &bodies, senders, TIME)?;
+            let options =
+                ["--database", &server.url("postgres"), "--key-file", key.path().to_str().context("no UTF-8")?];
             Ok(Round { stored, receiver: measure_receiver(&program, &options, &reports, senders)? })
         })?;
     }

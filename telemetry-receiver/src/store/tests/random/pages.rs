@@ -65,12 +65,12 @@ impl Pages<'_> {
         let url = filter.map_or("/".to_owned(), |(field, value)| format!("/?{field}={value}"));
         let page = self.visitor.page(&url).await;
         let now = self.selected(self.last, filter);
-        assert_eq!(page.figure("").unwrap().number, now.len() as f64, "{url}");
+        assert_eq!(page.find_figure("").unwrap().number, now.len() as f64, "{url}");
 
-        if page.figure("New").is_none() {
+        if page.find_figure("New").is_none() {
             return;
         }
-        let start = self.parse_day(&page.figure("Active on ").unwrap().text);
+        let start = self.parse_day(&page.find_figure("Active on ").unwrap().text);
         assert!(self.has_all_sets(start..=self.last), "{url} follows installations since {start}");
         if let Some((field, _)) = filter {
             let lacking = self.days_lacking(field).await;
@@ -101,7 +101,7 @@ impl Pages<'_> {
             ("Started reporting this field", began_to_report.len()),
             ("Switched out", left.len() - gone.len()),
         ] {
-            assert_eq!(page.figure(name).map_or(0.0, |figure| figure.number), expected as f64, "{url}: {name}");
+            assert_eq!(page.find_figure(name).map_or(0.0, |figure| figure.number), expected as f64, "{url}: {name}");
         }
     }
 
@@ -134,7 +134,7 @@ impl Pages<'_> {
 
         // The page omits these columns if no installation stopped using any value.
         match self.visitor.page("/fields/os").await.history_of("a") {
-            Some(shown) => assert_eq!(shown, [had.len() as f64, no_longer.len() as f64], "since {start}"),
+            Some(shown) => assert_eq!(shown, [had.len(), no_longer.len()], "since {start}"),
             None => assert!(no_longer.is_empty() || !self.days_with("os").await.contains(&self.last)),
         }
     }
@@ -156,13 +156,13 @@ impl Pages<'_> {
     async fn assert_counter(&self, counter: &str, query: &str, filter: Filter) {
         let Some(&first) = self.days_with(counter).await.first() else { return };
         let page = self.visitor.page(&format!("/fields/{counter}?{query}")).await;
-        let Some(total) = page.figure("Daily total") else { return };
+        let Some(total) = page.find_figure("Daily total") else { return };
 
         let week = self.last - 6..=self.last;
         assert!(self.has_all_sets(week.clone()), "{total:?} is of a part of a week");
         if total.text.contains(" since ") {
-            let start =
-                self.parse_day(&self.visitor.page(&format!("/?{query}")).await.figure("Active on ").unwrap().text);
+            let overview = self.visitor.page(&format!("/?{query}")).await;
+            let start = self.parse_day(&overview.find_figure("Active on ").unwrap().text);
             assert!(first <= start - 6 && self.has_all_sets(start - 6..=start), "{total:?} compares a part of a week");
         }
         if !self.is_model_current(week.clone()) {
