@@ -1,4 +1,4 @@
-//! The real program on every system, with the real clock: what depends on how a system opens, locks and replaces files.
+//! Cross-platform tests of the binary, on the real clock. They cover how each OS opens, locks and replaces files.
 //!
 //! The tests in `receiver` cover much more, but they need Linux.
 #![allow(clippy::unwrap_used, reason = "tests")]
@@ -59,7 +59,7 @@ fn an_export_of_the_agent_is_imported_from_standard_input() {
     assert_eq!(stored_versions(directory.path()), ["26.1.0"]);
 }
 
-/// The main thread has 1 MiB on Windows. A debug build needs more of its stack than a release build.
+/// The main thread's stack is only 1 MiB on Windows. A debug build uses more stack than a release build.
 #[test]
 #[cfg(unix)]
 fn a_small_stack_is_enough() {
@@ -72,7 +72,7 @@ fn a_small_stack_is_enough() {
     succeed(with_small_stack().arg("verify"));
 }
 
-/// A shell on macOS has a soft limit of 256 files, which the receiver can raise. It has to live with a hard one.
+/// macOS shells have a soft limit of 256 open files. The receiver can raise a soft limit, but not a hard one.
 #[test]
 #[cfg(unix)]
 fn idle_connections_do_not_use_up_few_open_files() {
@@ -92,7 +92,7 @@ fn idle_connections_do_not_use_up_few_open_files() {
     }
 }
 
-/// Windows lets nobody else read a file that is locked.
+/// On Windows, locking a file stops other processes from reading it.
 #[test]
 fn the_key_can_be_read_during_a_restore() {
     let directory = tempfile::tempdir().unwrap();
@@ -100,7 +100,7 @@ fn the_key_can_be_read_during_a_restore() {
     succeed(command(directory.path()).args(["backup", "backup.sqlite"]));
     let backup = fs::read(directory.path().join("backup.sqlite")).unwrap();
 
-    // No pipe holds this much, so `restore` has taken its locks when the write ends. It then waits for more.
+    // This overfills the pipe buffer, so once the write returns, `restore` holds its locks and is waiting for input.
     let mut restore = command(directory.path()).args(["restore", "-"]).stdin(Stdio::piped()).spawn().unwrap();
     restore.stdin.as_mut().unwrap().write_all(&[backup, vec![0; 1024 * 1024]].concat()).unwrap();
 
@@ -132,7 +132,6 @@ fn post_report(receiver: &Receiver, version: &str) {
     assert_eq!(http::send(&reports, request.as_bytes()).unwrap().status, 202);
 }
 
-/// The version in each report of the database in this directory.
 fn stored_versions(directory: &Path) -> Vec<String> {
     let export = succeed(command(directory).arg("export"));
     let version_in = |line: &str| {
@@ -142,12 +141,12 @@ fn stored_versions(directory: &Path) -> Vec<String> {
     export.lines().map(version_in).collect()
 }
 
-/// The program, with the database in this directory and without the variables of the test.
+/// Builds a receiver command that uses the database in `directory` and doesn't inherit the test's environment.
 fn command(directory: &Path) -> Command {
     isolated(Command::new(PROGRAM), directory)
 }
 
-/// The same as [`command`], under a limit of `ulimit` such as `-s 256`.
+/// Like [`command`], but with a `ulimit` setting such as `-s 256`.
 #[cfg(unix)]
 fn limited(limit: &str, directory: &Path) -> Command {
     let mut shell = Command::new("/bin/sh");

@@ -5,7 +5,7 @@ tests:
   - name: no report for an hour
     interval: 5m
     input_series:
-      # Two receivers share a database. One was restarted, and knows no report yet.
+      # Two receivers share a database. One was restarted and hasn't received a report yet.
       - series: telemetry_receiver_last_report_timestamp_seconds{instance="a", job="receiver"}
         values: 0+300x12 3600x24
       - series: telemetry_receiver_last_report_timestamp_seconds{instance="b", job="receiver"}
@@ -50,7 +50,7 @@ tests:
   - name: counting stops after two days
     interval: 5m
     input_series:
-      # The series begins at midnight. A day is counted some minutes after its end, and the value is its start.
+      # The series begins at midnight. A day is rolled up minutes after it ends; the value is that day's start.
       - series: telemetry_receiver_last_counted_day_timestamp_seconds{instance="a", job="receiver"}
         values: -172800 -86400x287 0x863
     alert_rule_test:

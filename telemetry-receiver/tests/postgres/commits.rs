@@ -1,4 +1,4 @@
-//! What a commit waits for: the server's disk, and a synchronous standby.
+//! Commit durability: `synchronous_commit` and synchronous standbys.
 
 use telemetry_testkit::{Postgres, skip_unless, wait_until};
 
@@ -63,7 +63,7 @@ fn local_commits_restore_readiness_although_an_earlier_probe_still_waits() {
     assert_ne!(server.sql("postgres", WAITING_COMMITS), "");
 }
 
-/// Starts a receiver, and sends it reports until it notices that the synchronous standby is away.
+/// Starts a receiver and sends it reports until it notices that the synchronous standby is down.
 fn stalled_receiver(server: &Postgres) -> TestReceiver {
     let receiver = TestReceiver::with(&["--database", &server.url("postgres")]);
     let mut node = 0;

@@ -1,4 +1,4 @@
-//! A receiver moves from its file to PostgreSQL.
+//! Migrating from SQLite to PostgreSQL with the `copy` command.
 
 use serde_json::{Value, json};
 use telemetry_testkit::{skip_unless, wait_until};
@@ -7,28 +7,26 @@ use crate::support::{TestReceiver, exported, fleet, report, time, uuid};
 
 const FILE: [&str; 4] = ["--database", "telemetry.sqlite", "--key-file", "telemetry.key"];
 
-/// A field that accumulates.
 const CATALOGUE: &str =
     r#"[{ "path": "acme.requests", "type": "count", "meaning": "Requests.", "accumulates": true }]"#;
 const OPTION: [&str; 2] = ["--catalogue", "catalogue"];
 
-/// A receiver with a file, and the catalogue.
 fn old() -> TestReceiver {
     TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &FILE)
 }
 
-/// A receiver that shares PostgreSQL with the commands of another one, and its catalogue.
+/// Starts a receiver with `old`'s catalogue, on the PostgreSQL database that `old`'s commands use by default.
 fn beside(old: &TestReceiver) -> TestReceiver {
     TestReceiver::beside(old, &["--catalogue", old.path("catalogue").to_str().unwrap()])
 }
 
-/// Copies this file to PostgreSQL, and returns how many reports are new: the first number of `Copied 12 reports`.
+/// Copies a SQLite file to PostgreSQL and returns the number of new reports, parsed from `Copied 12 reports`.
 fn copy(receiver: &TestReceiver, file: &str) -> u64 {
     let text = receiver.succeed(&[&["copy", "--from", file], &OPTION[..]].concat());
     text.split(' ').nth(1).unwrap().parse().unwrap()
 }
 
-/// A report of ten requests. No two are equal.
+/// Builds a report that counts ten requests. `number` makes its content unique.
 fn requests(node: u128, number: u128) -> Value {
     let mut report = report(1, node, "26.1.0");
     report["uptime"] = format!("{number:02}:00:00").into();
@@ -36,7 +34,7 @@ fn requests(node: u128, number: u128) -> Value {
     report
 }
 
-/// Imports reports of the same node from this many days ago.
+/// Imports one report per key, all from the same node and dated `days` days ago.
 fn import(receiver: &TestReceiver, options: &[&str], days: u64, keys: &[u128]) {
     receiver.import(options, keys.iter().map(|key| exported(&requests(1, *key), days, *key)));
 }
@@ -61,14 +59,14 @@ fn everything_is_copied_and_counts_once() {
     let post = |receiver: &TestReceiver, number, node| receiver.post_as(number, &requests(node, number));
     assert_eq!(post(&old, 1, 1), 202);
 
-    // The new receiver has one of these reports, and another one.
+    // Report 2 reaches both receivers, and report 3 only the new one.
     let new = beside(&old);
     assert_eq!([post(&old, 2, 2), post(&new, 2, 2), post(&new, 3, 1)], [202; 3]);
     let first = copy(&old, "telemetry.sqlite");
     assert_eq!(copy(&old, "telemetry.sqlite"), 0);
     assert_eq!(post(&new, 1, 1), 200);
 
-    // The old receiver still takes reports.
+    // The old receiver still accepts reports.
     assert_eq!([post(&old, 4, 1), post(&old, 5, 3)], [202; 2]);
     assert_eq!(copy(&old, "telemetry.sqlite"), 2);
     check(&old, first + 4, 50);
@@ -92,14 +90,14 @@ fn a_report_in_both_databases_counts_once_beside_others() {
     assert_eq!(copy(&old, "telemetry.sqlite"), 1);
     check(&old, 4, 40);
 
-    // This one reached the other receiver after midnight.
+    // Report 6 reached the second receiver after midnight, so the two databases date it differently.
     import(&old, &file, 2, &[5, 6]);
     import(&old, &OPTION, 1, &[6, 7]);
     assert_eq!([(); 2].map(|()| copy(&old, "telemetry.sqlite")), [1, 0]);
     check(&old, 7, 70);
 }
 
-/// Behind a load balancer, each receiver has a part of a node's day.
+/// Behind a load balancer, each receiver gets only some of a node's reports.
 #[test]
 fn two_files_with_reports_of_the_same_node_add_up() {
     skip_unless!(Postgres);
@@ -108,7 +106,7 @@ fn two_files_with_reports_of_the_same_node_add_up() {
     let file = [&FILE[..], &OPTION].concat();
     let copy = |receiver: &TestReceiver| copy(&one, receiver.path("telemetry.sqlite").to_str().unwrap());
 
-    // The sender got no answer to the third report, and sent it to the other receiver, too.
+    // The sender got no response to the third report, so it retried on the other receiver.
     import(&one, &file, 1, &[1, 2, 3]);
     import(&two, &file, 1, &[3, 4]);
     assert_eq!([copy(&one), copy(&two), copy(&one), copy(&two)], [3, 1, 0, 0]);
@@ -131,7 +129,6 @@ fn totals_are_copied_once_when_the_new_receivers_keep_reports_for_less_time() {
     assert_eq!(new.days(), [(time(50)[..10].to_owned(), 1)]);
 }
 
-/// Counts of days whose reports are deleted, who is not new, and who was erased.
 #[test]
 fn the_new_receiver_knows_the_past() {
     skip_unless!(Postgres);
@@ -150,7 +147,7 @@ fn the_new_receiver_knows_the_past() {
     };
     assert_eq!(counts(), [[1, 0], [1, 1], [3, 1]]);
 
-    // An installation that only the new receiver erased does not come back either.
+    // An installation that was erased only in PostgreSQL isn't restored either.
     old.succeed(&["erase", "--installation", &uuid(2)]);
     assert_eq!(copy(&old, "telemetry.sqlite"), 0);
     old.import(&[], [(2, 3), (4, 3)].map(line));

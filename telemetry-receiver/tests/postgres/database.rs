@@ -1,4 +1,4 @@
-//! The database of these tests: one for each directory, on a server that all share.
+//! The PostgreSQL backend for the tests. Each test directory gets its own database on a shared server.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use telemetry_testkit::{Postgres, skip_unless};
 
 use crate::support::query_file;
 
-/// Without it, the tests of SQLite run once more.
+/// `None` if PostgreSQL isn't installed, in which case the shared tests fall back to SQLite.
 static SERVER: LazyLock<Option<Postgres>> = LazyLock::new(|| Postgres::is_installed().then(Postgres::start));
 
 pub(crate) fn create(directory: &Path) {
@@ -28,25 +28,25 @@ pub(crate) fn restore(directory: &Path) {
     server.run("psql", &["--quiet", "--file", file.to_str().unwrap(), name(directory)]);
 }
 
-/// How the receiver finds it.
+/// Returns the environment variables that point the receiver at this directory's database.
 pub(crate) fn variables(directory: &Path) -> Vec<(&'static str, String)> {
     let Some(_) = &*SERVER else { return Vec::new() };
     let key_file = directory.join("telemetry.key").to_str().unwrap().to_owned();
     vec![("TELEMETRY_RECEIVER_DATABASE", location(directory)), ("TELEMETRY_RECEIVER_KEY_FILE", key_file)]
 }
 
-/// As an option names it.
+/// Returns the value to pass to `--database`.
 pub(crate) fn location(directory: &Path) -> String {
     let file = || directory.join("telemetry.sqlite").to_str().unwrap().to_owned();
     SERVER.as_ref().map_or_else(file, |server| server.url(name(directory)))
 }
 
-/// Returns its URL for another role. All tests share the server's roles, so each test needs its own.
+/// Returns the database URL for `role`. Roles are server-wide, so each test needs a unique role name.
 pub(crate) fn location_as(directory: &Path, role: &str) -> String {
     location(directory).replace("user=test", &format!("user={role}"))
 }
 
-/// The first column of what a query finds.
+/// Runs a single-column query and returns its rows.
 pub(crate) fn query(directory: &Path, query: &'static str) -> Vec<String> {
     let Some(server) = &*SERVER else { return query_file(&directory.join("telemetry.sqlite"), query) };
     server.sql(name(directory), query).lines().map(str::to_owned).collect()

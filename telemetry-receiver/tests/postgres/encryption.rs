@@ -10,7 +10,7 @@ use crate::support::{TestReceiver, report};
 
 const PASSWORD: &str = "g3heim";
 
-/// What `verify` prints with these parameters of the URL and these variables.
+/// Runs `verify` with the given URL parameters and environment variables, and returns its output.
 fn verify(receiver: &TestReceiver, port: &str, parameters: &str, variables: &[(&str, &Path)]) -> String {
     let url = format!("postgres://test:{PASSWORD}@127.0.0.1:{port}/postgres?{parameters}");
     let mut command = receiver.command(&["verify"]);
@@ -39,11 +39,11 @@ fn the_certificate_of_the_server_is_checked() {
     for (parameters, variables, expected) in [
         (&*with("verify-full", right), &[][..], RIGHT),
         (&with("verify-full", none), &[], "can't read the sslrootcert file /none.pem"),
-        // As in psql, the system's authorities don't count besides the given one, and `require` checks if there is one.
+        // As in psql, `sslrootcert` replaces the system CAs, and makes even `require` verify the certificate.
         (&with("require", wrong), &[("SSL_CERT_FILE", right)], WRONG),
         (&with("verify-ca", wrong), &[("SSL_CERT_FILE", right)], WRONG),
         (&with("verify-full", wrong), &[("SSL_CERT_FILE", right)], WRONG),
-        // The variable names the system's authorities.
+        // `SSL_CERT_FILE` sets the system CAs.
         ("sslrootcert=system", &[("SSL_CERT_FILE", right)], RIGHT),
         ("sslrootcert=system", &[("SSL_CERT_FILE", wrong)], WRONG),
         ("", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", system)], RIGHT),
@@ -51,7 +51,7 @@ fn the_certificate_of_the_server_is_checked() {
         ("sslmode=verify-full", &[("SSL_CERT_FILE", wrong), ("PGSSLROOTCERT", right)], RIGHT),
         ("sslmode=verify-full", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], WRONG),
         ("sslmode=verify-full", &[("PGSSLROOTCERT", none)], "can't read the sslrootcert file /none.pem"),
-        // The URL decides.
+        // The URL takes precedence over `PGSSLROOTCERT`.
         ("sslrootcert=system", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], RIGHT),
     ] {
         let text = verify(&receiver, &port, parameters, variables);

@@ -1,5 +1,4 @@
-//! The tests of the receiver once more, with PostgreSQL, and what only several receivers can do. Like those, they need
-//! Linux.
+//! Reruns the shared receiver tests on PostgreSQL, and adds PostgreSQL-only ones. All of them need Linux.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 

@@ -1,7 +1,7 @@
-//! The commands of the manual, run as they are printed, and the output that it shows.
+//! Runs the manual's commands verbatim, and checks their output against the manual.
 //!
-//! They run in a separate network namespace: all ports are free, and the names in the manual lead to this machine. Commands that
-//! build or install packages run in `cargo xtask ci --packages`.
+//! They run in a separate network namespace, where all ports are free and the manual's host names resolve to loopback.
+//! Commands that build or install packages are covered by `cargo xtask ci --packages`.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,28 +11,28 @@ use telemetry_testkit::{Authority, CodeBlock, Flaw, Node, Page, Place, Postgres,
 
 use crate::support::PROGRAM;
 
-/// The file that replaces `/etc/hosts`. Only set inside the namespace.
+/// The environment variable with the path of the replacement `/etc/hosts`. Only set inside the namespace.
 const HOSTS: &str = "TELEMETRY_TEST_HOSTS";
 
-/// Prepares the namespace, with an empty `/var/lib`.
+/// A script that sets up the namespace, with an empty `/var/lib`, and re-executes the test inside it.
 const ENTER: &str = r#"ip link set lo up
 mount --bind "$TELEMETRY_TEST_HOSTS" /etc/hosts
 mount --types tmpfs none /var/lib
 exec "$0" manual::commands_of_the_manual_succeed --exact --nocapture"#;
 
-/// Runs one block.
+/// The script that runs one code block.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/postgres/manual.sh");
 
-/// Where the installed receiver has its data.
+/// The packaged receiver's data directory.
 const DIRECTORY: &str = "/var/lib/telemetry-receiver";
 
-/// A report of another product.
+/// A report from a product other than KurrentDB.
 const REPORT: &str = r#"{"version":"3.2.1","backup":{"target":"s3","made":4}}"#;
 
-/// The log in which the simulated node has its own report.
+/// A recorded node log that contains the node's built-in telemetry report.
 const NODE_LOG: &str = include_str!("../../../telemetry-testkit/recorded/23.10/single-loaded/own-telemetry.log.jsonl");
 
-/// The tests of `usage-telemetry` compare Rust and its output with examples that are compiled. The others are not run.
+/// Code block languages to skip. The `usage-telemetry` tests check Rust and its output against compiled examples.
 const OTHER_LANGUAGES: [&str; 7] = ["nginx", "output", "powershell", "rust", "sql", "text", "toml"];
 
 #[test]
@@ -46,7 +46,7 @@ fn commands_of_the_manual_succeed() {
     }
     let hosts = tempfile::NamedTempFile::new().unwrap();
     fs::write(&hosts, "127.0.0.1 localhost db.example.com\n").unwrap();
-    // Without a terminal, programs read passwords from their input.
+    // `setsid` detaches the terminal, so that programs read passwords from stdin.
     let mut enter = Command::new("setsid");
     enter.args(["--wait", "unshare", "--net", "--mount", "sh", "-euc", ENTER]).arg(env::current_exe().unwrap());
     let output = enter.env(HOSTS, hosts.path()).output().unwrap();
@@ -100,7 +100,7 @@ fn run(block: &CodeBlock, server: &Postgres, authority: &Authority) -> Result<()
     let output = script.output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
 
-    // `curl` also succeeds if the receiver refuses a report. That is right only where the manual shows the response.
+    // `curl` succeeds even if the report is rejected. Allow a rejection only where the manual shows the response.
     let is_refused = [r#""error":"#, r#""dropped":[{"#].iter().any(|response| printed.contains(response));
     if !output.status.success() || (is_refused && !block.shows_output()) {
         return Err(format!("{printed}{}", String::from_utf8_lossy(&output.stderr)));

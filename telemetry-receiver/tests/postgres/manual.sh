@@ -1,17 +1,17 @@
 #!/bin/bash
-# Runs a block of the manual: manual.sh LANGUAGE CODE. Standard output has only what the block prints.
+# Runs a code block from the manual: manual.sh LANGUAGE CODE. Only the block's own output goes to stdout.
 set -eu
 language=$1 code=$2
 export PATH=${PROGRAMS:?}:$PATH
 
 if [[ $language = json && $code = "["* ]]; then
-    # A catalogue for the blocks that follow.
+    # Save the catalogue for the blocks that follow.
     printf %s "$code" > catalogue.json
     exit
 fi
 [ ! -e catalogue.json ] || export TELEMETRY_RECEIVER_CATALOGUE=catalogue.json
 
-# start PROGRAM TEXT ARGUMENT…: runs a program until the block ends. Prints its log, as soon as that has the text.
+# start PROGRAM TEXT ARGUMENT…: runs PROGRAM in the background until the block ends. Prints its log once TEXT appears.
 start() {
     : > "$1.log"
     "$PROGRAMS/$1" "${@:3}" >> "$1.log" 2>&1 &
@@ -43,14 +43,14 @@ await() { until grep --quiet --no-messages "$@"; do sleep 0.05; done; }
 
 sudo() { "$@"; }
 
-# Unless the block starts or replaces a receiver, one runs already.
+# Start a receiver, unless the block starts its own or restores the database.
 if [[ $code = *https://localhost:8480* ]]; then
     telemetry-receiver serve --tls-cert cert.pem --tls-key key.pem --token-file tokens.txt >&2
 elif [[ ! $code =~ telemetry-receiver\ (serve|restore) ]]; then
     telemetry-receiver serve >&2
 fi
 
-# Most commands with `sudo` show what installed services have done. So an agent runs, too, and has sent its first report.
+# Most `sudo` commands inspect the installed services, so also start an agent and wait for its first report.
 if [[ $code = "sudo telemetry-"* && ! $code =~ receiver\ (backup|restore|copy) ]]; then
     export TELEMETRY_AGENT_NODE=http://127.0.0.1:2113
     export TELEMETRY_AGENT_ENDPOINT=http://127.0.0.1:8480/v1/reports
@@ -59,7 +59,7 @@ if [[ $code = "sudo telemetry-"* && ! $code =~ receiver\ (backup|restore|copy) ]
     await --recursive --include status.json '"sent' "$TELEMETRY_AGENT_STATE_DIR"
 fi
 
-# A block that changes a backup needs one.
+# Create a backup for blocks that modify one.
 [[ $code != *"--database backup.sqlite"* ]] || telemetry-receiver backup backup.sqlite >&2
 
 case $language in

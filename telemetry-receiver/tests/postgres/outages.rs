@@ -1,4 +1,4 @@
-//! The server is away, silent, or read-only.
+//! Behaviour when the database server is down, unresponsive or read-only.
 
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -37,7 +37,7 @@ fn reports_are_refused_until_the_server_answers() {
     server.control("start");
     wait_until(|| post(1).is_stored());
 
-    // It accepts connections, and is silent.
+    // A paused server accepts connections but never responds.
     server.control("pause");
     expect_outage(2);
     server.control("resume");
@@ -55,7 +55,7 @@ fn reports_are_refused_until_the_server_answers() {
     assert!(receiver.wait());
 }
 
-/// The tables are locked in this way while another receiver upgrades them.
+/// Simulates the table lock that another receiver holds during a migration.
 #[test]
 fn a_start_waits_for_locked_tables_and_obeys_signals() {
     skip_unless!(Postgres);
@@ -87,7 +87,7 @@ fn a_start_waits_for_locked_tables_and_obeys_signals() {
     stop(waiting);
 }
 
-/// Another server takes over under the same name, while the old one still answers.
+/// A new primary takes over the host name while the old one is still reachable.
 #[test]
 fn a_read_only_server_is_left() {
     skip_unless!(Postgres);
@@ -101,7 +101,7 @@ fn a_read_only_server_is_left() {
     let receiver = TestReceiver::with(&["--database", &url]);
     let post = |node| receiver.post(&[], &report(1, node, "26.1.0"));
     assert_eq!(post(1).status, 202);
-    // The new server has the tables, as a standby has.
+    // Create the tables on the new server, as replication would.
     receiver.succeed(&["verify", "--database", &new.url("postgres")]);
 
     old.set("default_transaction_read_only", "on");
@@ -115,7 +115,7 @@ fn a_read_only_server_is_left() {
     assert_eq!(new.sql("postgres", "SELECT COUNT(*) FROM usage"), "1\n");
 }
 
-/// As in psql, a URL can name several servers. Only one of them can be written.
+/// As in psql, a URL can list several servers, only one of which is writable.
 #[test]
 fn the_next_server_of_the_url_takes_over() {
     skip_unless!(Postgres);
@@ -131,7 +131,7 @@ fn the_next_server_of_the_url_takes_over() {
 
     second.control("kill");
     first.control("start");
-    // It has the tables, as a standby has.
+    // Create the tables on the first server, as replication would.
     receiver.succeed(&["verify", "--database", &first.url("postgres")]);
     wait_until(|| post(2).is_stored());
 
@@ -228,7 +228,7 @@ fn a_command_waits_for_a_silent_server_once() {
     let receiver = TestReceiver::start();
     receiver.import(&["--database", &url], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
 
-    // The system queues each connection, and nobody responds to it.
+    // The kernel queues connections to this listener, but nothing responds to them.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     silent.set_nonblocking(true).unwrap();
     let both = url.replace("host=", &format!("port={},5432&host=127.0.0.1,", silent.local_addr().unwrap().port()));

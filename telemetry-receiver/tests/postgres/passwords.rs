@@ -1,4 +1,4 @@
-//! Passwords of the database, which no message shows.
+//! Supplying the database password, and keeping it out of all output.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -9,10 +9,10 @@ use telemetry_testkit::{Postgres, skip_unless, wait_until};
 use crate::database;
 use crate::support::{TestReceiver, fail, report};
 
-/// The password `g3+heim!` in a URL. `psql` does not read the plus as a space.
+/// The password `g3+heim!`, URL-encoded. `psql` doesn't decode the plus as a space.
 const PASSWORD: &str = "g3+heim%21";
 
-/// Runs a command, and returns its exit code and all that it printed.
+/// Runs a command and returns its exit code and combined stdout and stderr.
 fn run(command: &mut Command) -> (Option<i32>, String) {
     let output = command.output().unwrap();
     let text = [output.stdout, output.stderr].concat();
@@ -65,7 +65,7 @@ fn no_message_shows_a_password() {
     for database in [
         format!("postgres://u:{PASSWORD}@local host/db"),
         format!("postgres//u:{PASSWORD}@localhost/db"),
-        // Without the directory, it would look for a host `u`.
+        // Without the `host` parameter, the receiver would try to resolve `u` as a host name.
         format!("postgres://u:1?{PASSWORD}@localhost/db&host={}", receiver.directory.path().display()),
     ] {
         let (code, text) = run(receiver.command(&["verify"]).env("TELEMETRY_RECEIVER_DATABASE", &database));
@@ -91,7 +91,7 @@ fn a_renewed_password_file_is_used_without_a_restart() {
     server.disconnect_clients();
 
     wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).is_stored());
-    // On the first day, the dashboard triggers a rollup, which needs the lock's connection.
+    // On the first day, the dashboard triggers a rollup, so the connection used for locking must reconnect too.
     wait_until(|| receiver.get("/").status == 200);
     wait_until(|| receiver.days().len() == 1);
 }

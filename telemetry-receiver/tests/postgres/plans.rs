@@ -1,4 +1,4 @@
-//! A statement that needs the reports of one day must not read those of other days.
+//! Query plans: a query for one day's reports must not scan other days.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use telemetry_testkit::{Postgres, skip_unless};
 
 use crate::support::TestReceiver;
 
-/// Adds 15,000 reports to each of the last four days. They are erased ones, which take the least time to roll up.
+/// Adds 15,000 reports to each of the last four days. They are marked as erased, which makes the rollup fastest.
 const FILL: &str = "INSERT INTO telemetry_report
         (key, content, day, received, installation, cluster, node, release, dropped, fields)
     SELECT n, '', DATE '2026-12-18' - DATE '1970-01-01' + n / 15000, 0, '', '', '', '', 0, '{}'

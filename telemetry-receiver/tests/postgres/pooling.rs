@@ -1,4 +1,4 @@
-//! `PgBouncer` lends a connection for each transaction. It belongs to other programs, too.
+//! Connecting through a `PgBouncer` in transaction mode, whose pool is shared with other programs.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -10,10 +10,10 @@ use telemetry_testkit::{Postgres, Running, skip_unless, wait_until};
 
 use crate::support::{TestReceiver, report};
 
-/// Where Debian has it. Users have no `/usr/sbin` in their `PATH`.
+/// Debian's install path. It is absolute because `/usr/sbin` isn't on a regular user's `PATH`.
 const PGBOUNCER: &str = "/usr/sbin/pgbouncer";
 
-/// A running `PgBouncer` with few connections to the server, and its socket in a directory of its own.
+/// A running `PgBouncer` with a small connection pool and its own socket directory.
 struct Pooler {
     _process: Running,
     directory: tempfile::TempDir,
@@ -53,7 +53,7 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
     let server = Postgres::start();
     let pooler = Pooler::start(&server);
     let directory = pooler.directory.path().display();
-    // The URL of the manual.
+    // The manual recommends `statement-cache-capacity=0` for PgBouncer.
     let url = format!("postgres:///postgres?host={directory}&user=test&statement-cache-capacity=0");
     let receivers = [(); 2].map(|()| TestReceiver::with(&["--database", &url]));
 
@@ -63,7 +63,7 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
     other.arg("--host").arg(pooler.directory.path()).arg("--file").arg(&script).arg("postgres");
     let mut other = other.stdout(Stdio::null()).spawn().unwrap();
 
-    // On a busy machine, a report can wait too long for one of the few connections. Then its sender tries again.
+    // On a busy machine, a report can time out waiting for a pooled connection, so each sender retries.
     let send = |sender: usize| {
         for number in sender * 30..(sender + 1) * 30 {
             let report = report(1, number as u128, "26.1.0");
@@ -88,7 +88,7 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
     let verified = receivers[0].succeed(&["verify", "--database", &url]);
     assert!(verified.starts_with("Recounted 240 reports"), "{verified}");
 
-    // The settings of the shared connections stay as they were.
+    // The receivers must not leak session settings into the pooled connections.
     let mut psql = server.command("psql", &["--no-psqlrc", "--quiet", "--tuples-only", "--no-align"]);
     psql.arg("--host").arg(pooler.directory.path()).args(["--command", "SHOW client_min_messages", "postgres"]);
     for _ in 0..6 {

@@ -1,4 +1,4 @@
-//! Roles with limited privileges or time, and standbys.
+//! Roles with limited privileges or short timeouts, and read-only standbys.
 
 use std::fs;
 
@@ -47,7 +47,7 @@ fn the_owner_migrates_tables_that_the_role_can_only_use() {
     let server = Postgres::start();
     let sql = |statement: &str| server.sql("postgres", statement);
     sql(include_str!("../data/postgres-bee869b.sql"));
-    // The owner's search path doesn't lead to the tables.
+    // Put the tables outside the owner's search path.
     sql(r#"ALTER SCHEMA public RENAME TO "Usage"; CREATE SCHEMA public;
         CREATE ROLE service LOGIN; ALTER ROLE service SET search_path = "Usage";
         GRANT ALL ON SCHEMA "Usage" TO service; GRANT ALL ON ALL TABLES IN SCHEMA "Usage" TO service"#);
@@ -80,7 +80,7 @@ fn a_read_only_role_can_export_hash_and_copy() {
     owner.query("CREATE ROLE analyst LOGIN; GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst");
     let url = location_as(owner.directory.path(), "analyst");
     owner.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
-    // These installations have no numbers until today is rolled up.
+    // These installations aren't assigned a number in `telemetry_installation` until today is rolled up.
     for (installation, node) in [(2, 2), (3, 3), (2, 4)] {
         let key = format!("Idempotency-Key: {node}");
         wait_until(|| owner.post(&[&key], &report(installation, node, "26.1.0")).is_stored());

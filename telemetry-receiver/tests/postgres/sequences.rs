@@ -1,4 +1,4 @@
-//! Logical replication copies all rows, but leaves each sequence at its start.
+//! Recovering from logical replication, which copies all rows but doesn't advance sequences.
 
 use telemetry_testkit::{skip_unless, wait_until};
 
@@ -26,7 +26,7 @@ fn sequences_are_advanced_at_the_start() {
 fn a_running_receiver_advances_them_too() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
-    // A failed insert uses up a number, which would be enough to get past a single report.
+    // Import several reports: a failed insert consumes a sequence value, so a retry alone would get past a single one.
     receiver.import(&[], (1..=5).map(|node| exported(&report(1, node, "26.1.0"), 1, node)));
 
     receiver.query(RESET);

@@ -1,4 +1,4 @@
-//! Several receivers with one database.
+//! Multiple receivers sharing one database.
 
 use std::{fs, thread};
 
@@ -40,7 +40,7 @@ fn kills_of_receivers_and_server_lose_and_repeat_nothing() {
     });
 }
 
-/// The database of commit bee869b with four reports.
+/// A database dump from commit bee869b, with four reports.
 const DATABASE: &str = include_str!("../data/postgres-bee869b.sql");
 
 #[test]
@@ -81,7 +81,7 @@ fn a_message_names_the_view_that_is_in_the_way_of_an_update() {
     assert!(message.contains("usage") && message.contains("rename it"), "{message}");
 }
 
-/// A sender uses the same key for another report by mistake. Only one of both is stored, whichever receiver they reach.
+/// A sender mistakenly uses one key for two different reports, which reach different receivers at the same time.
 #[test]
 fn a_key_belongs_to_one_report_at_any_moment() {
     skip_unless!(Postgres);
@@ -119,7 +119,7 @@ fn all_receivers_need_the_same_key() {
     assert!(message.contains("pg_dump"), "{message}");
 }
 
-/// Other encodings lack characters that reports can have.
+/// Other encodings can't represent every character that a report may contain.
 #[test]
 fn a_new_database_needs_utf_8() {
     skip_unless!(Postgres);

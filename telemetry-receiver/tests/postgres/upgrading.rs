@@ -1,4 +1,4 @@
-//! What can be in the way of an upgrade in PostgreSQL, and the way back from one.
+//! PostgreSQL schema migrations: what can block them, and how to roll them back.
 
 use std::net::TcpListener;
 use std::process::Stdio;
@@ -7,12 +7,12 @@ use telemetry_testkit::{Postgres, http, skip_unless, wait_until};
 
 use crate::support::{TestReceiver, report};
 
-/// The database of commit bee869b with four reports.
+/// A database dump from commit bee869b, with four reports.
 const EARLIER: &str = include_str!("../data/postgres-bee869b.sql");
 
 const VERIFIED: &str = "Recounted 4 reports from 1 day: totals are correct up to yesterday (today's aren't checked)\n";
 
-/// A server whose database `telemetry` is of an earlier release.
+/// A server whose `telemetry` database was created by an earlier release.
 struct Upgrade {
     server: Postgres,
     /// Runs the commands. Its own database is not used.
@@ -35,7 +35,7 @@ impl Upgrade {
         self.server.url("telemetry")
     }
 
-    /// Upgrades the database, counts it, and returns the log.
+    /// Runs `verify`, which migrates and recounts the database, and returns its log.
     #[track_caller]
     fn verify(&self) -> String {
         let output = self.receiver.run(&["verify", "--database", &self.url()]);
@@ -75,7 +75,7 @@ fn a_view_on_the_old_reports_does_not_keep_them_from_being_counted() {
         assert!(log.contains("view releases depends on table old_report"), "{log}");
     }
 
-    // A name that the upgrade has freed belongs to the analyst.
+    // A user's table must survive even if it reuses a name from the old schema.
     upgrade.sql("DROP VIEW releases; CREATE TABLE installation (customer TEXT)");
     assert_eq!(upgrade.verify(), "");
     let tables = upgrade.tables();
@@ -87,7 +87,7 @@ fn a_view_on_the_old_reports_does_not_keep_them_from_being_counted() {
 fn the_way_back_works_twice() {
     skip_unless!(Postgres);
 
-    // The first is the manual's command. The second leaves the tables that the dump does not know.
+    // The first variant is from the manual. The second keeps tables that aren't in the dump.
     for restore in [["--clean", "--create", "--dbname=postgres"], ["--clean", "--if-exists", "--dbname=telemetry"]] {
         let upgrade = Upgrade::new();
         let dump = upgrade.receiver.path("telemetry.dump").to_str().unwrap().to_owned();
@@ -96,7 +96,7 @@ fn the_way_back_works_twice() {
         for _ in 0..2 {
             upgrade.verify();
             if !restore.contains(&"--create") {
-                // The dump is older than this view. Later releases have it, and their dumps replace it.
+                // The dump predates this view. Dumps from later releases include it and replace it themselves.
                 upgrade.sql("DROP VIEW usage");
             }
             upgrade.server.run("pg_restore", &[&restore[..], &[&dump]].concat());
@@ -112,7 +112,7 @@ fn the_server_does_not_compile_the_statements_that_move_reports() {
     let upgrade = Upgrade::new();
     upgrade.sql("ALTER DATABASE telemetry SET jit = on");
 
-    // This command changes the tables, and moves no reports.
+    // `hash` migrates the schema, but doesn't move any reports to the new tables.
     upgrade.receiver.succeed(&["hash", "any", "--database", &upgrade.url()]);
     upgrade.sql("ALTER TABLE telemetry_report ADD jit TEXT DEFAULT current_setting('jit')");
 
@@ -124,7 +124,7 @@ fn the_server_does_not_compile_the_statements_that_move_reports() {
 fn probes_and_senders_get_answers_while_the_tables_change() {
     skip_unless!(Postgres);
     let upgrade = Upgrade::new();
-    // The upgrade waits for this lock, as it would for a large index.
+    // This lock stalls the migration, as building a large index would.
     let mut obstacle = upgrade.server.transaction("telemetry", "LOCK receipt");
 
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();

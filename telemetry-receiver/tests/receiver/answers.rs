@@ -1,4 +1,4 @@
-//! The responses that senders get.
+//! The ingest endpoint: which requests it accepts, and how it responds.
 
 use std::fs;
 use std::io::Write;
@@ -13,7 +13,7 @@ use crate::support::{TestReceiver, report};
 
 const VALID: &str = r#"{"version":"26.1.0"}"#;
 
-/// What senders of another collector expect as their response.
+/// The response that clients written for a vendor's previous collector expect.
 const NEWEST_RELEASE: &str = r#"{"versions":[{"name":"v1.9.0"}]}"#;
 
 /// Sends a request with a method and path such as `PUT /stats`.
@@ -29,7 +29,6 @@ fn assert_header(reply: &http::Response, header: &str) {
     assert!(reply.head.lines().any(|line| line == header), "{}", reply.head);
 }
 
-/// The text of a file in `tests/data`.
 fn data(name: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name)).unwrap()
 }
@@ -59,11 +58,11 @@ fn a_report_is_known_by_its_key() {
     assert_eq!(post(&["Idempotency-Key: a"], "26.1.0"), 200, "the same report again");
     assert_eq!(post(&["Idempotency-Key: a"], "25.1.0"), 422, "another report with this key");
 
-    // Without a key, both count, because equal servers send equal reports.
+    // Reports without a key aren't deduplicated, because identical servers send identical reports.
     assert_eq!(post(&[], "26.1.0"), 202);
     assert_eq!(post(&[], "26.1.0"), 202);
 
-    // An empty key is none.
+    // An empty key is treated as no key.
     assert_eq!(post(&["Idempotency-Key:"], "26.1.0"), 202);
     assert_eq!(post(&["Idempotency-Key: "], "25.1.0"), 202);
     receiver.verify(6);
@@ -78,9 +77,9 @@ fn headers_are_taken_as_senders_and_proxies_write_them() {
         "Content-Type: Application/JSON; charset=utf-8",
         "ce-source: urn:telemetry-product:Acme%20Server",
         "ce-source: urn:telemetry-product:Acme%2520Server",
-        // As `curl --data` and many older programs send it.
+        // The default of `curl --data` and many older programs.
         "Content-Type: application/x-www-form-urlencoded",
-        // A proxy unpacked the body.
+        // A proxy decompressed the body but kept the header.
         "Content-Encoding: gzip",
     ] {
         let reply = receiver.post(&[header], VALID);
@@ -143,7 +142,7 @@ fn of_a_list_all_reports_are_taken_or_none() {
     assert_eq!(taken.json()["dropped"], json!([{ "field": "new", "reason": "not in the catalogue" }]));
     assert_eq!(post("a", &["26.1.0", "25.1.0"]).status, 200);
 
-    // The second report has the key `a/2`. Another report with that key also costs the third, whose key is new.
+    // The batch's second report gets the key `a/2`. A conflict on that key also rejects the new third report.
     assert_eq!(receiver.post(&["Idempotency-Key: a/2"], &json!({ "version": "25.1.0", "new": 1 })).status, 200);
     assert_eq!(post("a", &["26.1.0", "25.0.0", "24.10.0"]).status, 422);
 
@@ -152,7 +151,7 @@ fn of_a_list_all_reports_are_taken_or_none() {
     assert!(refused.body.contains("report 2 in the array"), "{}", refused.body);
     receiver.verify(2);
 
-    // More than the database takes in one statement.
+    // This batch is too large for a single SQL statement.
     assert_eq!(post("c", &["26.1.0"; 1300]).status, 202);
     receiver.verify(1302);
 }
@@ -199,7 +198,7 @@ fn a_response_names_50_dropped_fields_and_counts_all() {
     assert_eq!(response["droppedCount"], 60);
 }
 
-/// Many senders send everything before they look for a response. Others announce more than they ever send.
+/// Many clients write the whole body before reading the response. Others send less than their `Content-Length`.
 #[test]
 fn a_report_that_is_too_large_is_refused_at_once() {
     let receiver = TestReceiver::start();
@@ -250,7 +249,7 @@ fn released_senders_keep_their_url_and_get_the_response_that_they_expect() {
         ("POST /", VALID),
         ("POST /v1/checkupgrade?source=a", VALID),
         ("PUT /report-usage-stats/push", VALID),
-        // These have nothing to store.
+        // These requests contain nothing to store.
         ("POST /v1/reports", r#"{"mine":1}"#),
         ("POST /v1/reports", "{}"),
         ("GET /v1/checkupgrade?version=26.1", ""),
@@ -319,7 +318,7 @@ fn without_the_option_the_country_is_an_unknown_field() {
 fn reports_of_kurrentdb_itself_are_taken() {
     let receiver = receiver_with_kurrentdb_plugins();
 
-    // The server posts in chunks, without a key.
+    // KurrentDB uses chunked encoding and sends no idempotency key.
     let reply = http::send(&receiver.reports, data("posted-26.1.http").as_bytes()).unwrap();
     assert_eq!(reply.status, 202);
     assert_eq!(reply.json()["dropped"], json!([]));

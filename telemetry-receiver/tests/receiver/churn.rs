@@ -1,4 +1,4 @@
-//! The figures beside the headline, which explain the difference between two days.
+//! The churn figures (new, returned and gone), which explain the change in active installations between two days.
 
 use std::ops::RangeInclusive;
 
@@ -7,25 +7,25 @@ use serde_json::{Value, json};
 use crate::dashboard::{shop_line, with_lines};
 use crate::support::{TestReceiver, exported};
 
-/// The installations with these numbers report on these days ago.
+/// Builds an export line for each installation in `numbers` on each of `days`, given as days ago.
 fn reporting(numbers: RangeInclusive<u128>, days: RangeInclusive<u64>, shop: &Value) -> Vec<Value> {
     numbers.flat_map(|number| days.clone().map(move |day| shop_line(number, day, "1.0.0", shop.clone()))).collect()
 }
 
-/// With `period=30d`, a page compares yesterday with the day 29 days ago, which is 23 November.
+/// Starts a receiver with churn between 23 November (29 days ago) and yesterday, the days that `period=30d` compares.
 fn shops(options: &[&str]) -> TestReceiver {
     let with_tls = json!({ "tls": true });
     let without = json!({ "tls": false });
     let lines = [
-        // They stay.
+        // Active throughout.
         reporting(1..=20, 1..=45, &without),
-        // They are gone.
+        // Gone.
         reporting(21..=32, 20..=45, &with_tls),
-        // They are new.
+        // New.
         reporting(41..=45, 1..=10, &without),
-        // They came and went in between.
+        // Active only between the two compared days.
         reporting(51..=53, 18..=22, &without),
-        // They reported once in the first week of all data, and are back.
+        // Returned, after a single report in the first week of data.
         reporting(61..=62, 44..=44, &without),
         reporting(61..=62, 1..=5, &without),
     ];

@@ -1,4 +1,4 @@
-//! Clocks that are wrong for a while, and days that never were.
+//! Incorrect system clocks and implausible dates.
 
 use std::fs;
 
@@ -21,7 +21,7 @@ fn reports_wait_until_the_clock_is_set() {
     assert_eq!(receiver.export(&[])[0]["day"], time(0)[..10]);
 }
 
-/// At the first start, nothing tells that the clock is wrong.
+/// On its first start, the receiver has no way to detect that the clock is ahead.
 #[test]
 fn reports_are_kept_after_a_start_in_the_future() {
     let mut receiver = TestReceiver::start_at("2037-12-01T00:00:00Z");
@@ -32,7 +32,7 @@ fn reports_are_kept_after_a_start_in_the_future() {
     let lines = || [1, 2, 60].map(|days| exported(&report(1, 1, "26.1.0"), days, days.into()));
     assert_eq!(receiver.import(&[], lines()), "Imported 3 reports\n");
     receiver.verify(4);
-    // Also in a database that takes them from this one.
+    // The reports also survive a copy to another database.
     fs::write(receiver.path("new.sqlite"), "").unwrap();
     let copied = receiver.succeed(&["copy", "--from", "telemetry.sqlite", "--to", "new.sqlite"]);
     assert!(copied.starts_with("Copied 4 reports"), "{copied}");

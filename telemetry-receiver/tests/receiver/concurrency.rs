@@ -1,4 +1,4 @@
-//! Several processes at once with one database: no report gets lost, and each number equals what the test knows.
+//! Concurrent processes sharing a database must not lose reports or corrupt totals.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
@@ -11,7 +11,7 @@ use telemetry_testkit::wait_until;
 use crate::database;
 use crate::support::{TestReceiver, exported, report, time, uuid};
 
-/// A file with a report of each installation on each of these days.
+/// Writes an export file with one report per installation and day.
 fn write_export(receiver: &TestReceiver, name: &str, days: Range<u64>, installations: Range<u128>) {
     let line = |days_ago, installation| {
         exported(&report(installation, installation, "26.1.0"), days_ago, installation << 16 | u128::from(days_ago))
@@ -22,12 +22,12 @@ fn write_export(receiver: &TestReceiver, name: &str, days: Range<u64>, installat
     fs::write(receiver.path(name), lines.collect::<String>()).unwrap();
 }
 
-/// Another receiver with the same database.
+/// Starts a second receiver on the same database.
 fn beside(receiver: &TestReceiver) -> TestReceiver {
     TestReceiver::beside(receiver, &["--database", &database::location(receiver.directory.path())])
 }
 
-/// Runs commands at the same time, which all have to succeed. Returns what they print.
+/// Runs the commands concurrently, asserts that they succeed, and returns their stdout.
 #[track_caller]
 fn run_together<const COUNT: usize>(receiver: &TestReceiver, commands: [&[&str]; COUNT]) -> [String; COUNT] {
     let start = |arguments| {
@@ -57,7 +57,7 @@ fn imports_at_once_beside_receivers_add_up() {
     assert_eq!(first.days(), [2, 1].map(|days| (time(days)[..10].to_owned(), 900)));
 }
 
-/// Whichever comes first.
+/// The result must be the same whichever command runs first.
 #[test]
 fn an_erased_installation_stays_away_from_an_import() {
     let receiver = TestReceiver::start();
@@ -67,7 +67,7 @@ fn an_erased_installation_stays_away_from_an_import() {
     receiver.verify(19 * 29);
 }
 
-/// The import finds an identifier that was described later. Somebody reads the output of the export slowly.
+/// While a slow reader stalls the export, a re-import with a new identifier field reassigns every report.
 #[test]
 fn an_export_has_each_report_once_while_reports_move() {
     let field = json!([{ "path": "acme.id", "type": "identifier", "installation": true }]).to_string();
@@ -90,7 +90,7 @@ fn an_export_has_each_report_once_while_reports_move() {
     assert_eq!(receiver.days(), [(time(1)[..10].to_owned(), 1500)]);
 }
 
-/// Each pair of commands that people run, with the receivers that they run beside.
+/// Runs `import`, `copy`, `verify`, `export` and `erase` at once, alongside two running receivers.
 #[test]
 fn any_commands_at_once_lose_nothing() {
     let first = TestReceiver::start();
@@ -99,7 +99,7 @@ fn any_commands_at_once_lose_nothing() {
     write_export(&first, "two", 1..4, 200..400);
     first.succeed(&["import", "one"]);
 
-    // Another database with other reports.
+    // Create a second database as the source for `copy`.
     write_export(&first, "three", 1..4, 400..600);
     let other = ["--database", "other.sqlite", "--key-file", "telemetry.key"];
     first.succeed(&[&["import", "three"], &other[..]].concat());
@@ -122,7 +122,7 @@ fn any_commands_at_once_lose_nothing() {
     assert_eq!(first.days(), [3, 2, 1].map(|days| (time(days)[..10].to_owned(), 600)));
 }
 
-/// The page shows the first day while it lasts. Its last reports arrive after the page was read.
+/// The dashboard rolls up the first day while it is in progress. Reports that arrive later must still be counted.
 #[test]
 fn the_first_day_is_complete_right_after_midnight() {
     let mut receiver = TestReceiver::start_at(&time(1));
@@ -135,11 +135,11 @@ fn the_first_day_is_complete_right_after_midnight() {
     post(10..25);
     receiver.set_clock(&time(0));
     receiver.restart();
-    // If counting takes long, the page shows the earlier numbers meanwhile.
+    // The badge may show the old number until the rollup finishes.
     wait_until(|| receiver.get("/badge.svg").body.contains("aria-label=\"25 installations\""));
 }
 
-/// The newest version of an installation counts, but each of its labels.
+/// A cluster is counted under every label that its nodes report, but only under their newest version.
 #[test]
 fn a_changed_type_changes_the_counts() {
     let field = |kind: &str| json!([{ "path": "acme.driver", "type": kind }]).to_string();
@@ -160,7 +160,7 @@ fn a_changed_type_changes_the_counts() {
     assert_eq!(drivers(), ["1.10"]);
 }
 
-/// Another process adds the reports of a node before the receiver has counted anything with the new field.
+/// A node's reports must be summed by `export` even if no rollup has seen the new counter yet.
 #[test]
 fn a_field_adds_up_from_its_first_report_on() {
     let receiver = TestReceiver::with_files(&[("--catalogue", "[]")], &[]);

@@ -1,4 +1,4 @@
-//! Days are counted by installation. Each figure here is known without the program.
+//! Rolling up reports into daily totals per installation. The expected values are derived independently.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use telemetry_testkit::wait_until;
 
 use crate::support::{TestReceiver, exported, report, time, uuid};
 
-/// The report of a node that does not know its database. Only the nodes of leader 1 run on Kubernetes.
+/// Builds a node's report without a persistent identifier. Only the nodes led by node 1 run on Kubernetes.
 fn node(number: u128, leader: u128, projections: u64) -> Value {
     json!({
         "version": "26.1.0",
@@ -23,12 +23,12 @@ fn of_database(database: u128, mut report: Value) -> Value {
     report
 }
 
-/// The lines of an export in which these reports were sent yesterday, one after the other.
+/// Converts reports to export lines dated yesterday, keeping their order.
 fn yesterday(reports: &[Value]) -> Vec<Value> {
     reports.iter().zip(0..).map(|(report, key)| exported(report, 1, key)).collect()
 }
 
-/// A line of an export, from an installation with one node.
+/// Builds an export line for a single-node installation.
 fn line(installation: u128, days_ago: u64) -> Value {
     line_with(installation, days_ago, &report(installation, installation, "26.1.0"))
 }
@@ -37,7 +37,7 @@ fn line_with(installation: u128, days_ago: u64, report: &Value) -> Value {
     exported(report, days_ago, installation << 8 | u128::from(days_ago))
 }
 
-/// The rows of a download, such as `installations.json?version=26.1`.
+/// Fetches the rows of a download, such as `installations.json?version=26.1`.
 fn rows(receiver: &TestReceiver, download: &str) -> Vec<Value> {
     receiver.get(&format!("/api/v1/{download}")).json().as_array().unwrap().clone()
 }
@@ -46,7 +46,7 @@ fn column(rows: &[Value], name: &str) -> Vec<u64> {
     rows.iter().map(|row| row[name].as_u64().unwrap()).collect()
 }
 
-/// The values of a field with how many installations reported each, such as `3 to 4: 1`.
+/// Returns each value of a field with its installation count, such as `3 to 4: 1`.
 fn values(receiver: &TestReceiver, field: &str, filters: &str) -> Vec<String> {
     let rows = rows(receiver, &format!("fields/{field}.json?{filters}"));
     rows.iter().map(|row| format!("{}: {}", row["value"].as_str().unwrap(), row["installations"])).collect()
@@ -62,7 +62,7 @@ fn a_cluster_is_one_installation() {
 
     assert_eq!(column(&rows(&receiver, "installations.json"), "installations"), [3]);
 
-    // Each counts with its largest number.
+    // A cluster takes the highest value among its nodes.
     let projections = |filters| values(&receiver, "projections.totalCount", filters);
     assert_eq!(projections(""), ["0: 1", "3 to 4: 1", "33 to 64: 1"]);
     assert_eq!(projections("environment.isKubernetes=true&version=26.1"), ["33 to 64: 1"]);
@@ -74,7 +74,7 @@ fn a_cluster_is_one_installation() {
     receiver.verify(3);
 }
 
-/// A node that was starting knows neither its leader nor its database. An hour later, it does.
+/// During startup, a node knows neither its leader nor its database ID. Its next report includes both.
 #[test]
 fn a_node_counts_once_whatever_it_knew_first() {
     let field = json!([{ "path": "acme.requests", "type": "count", "accumulates": true }]);
@@ -107,7 +107,7 @@ fn each_node_counts_on_a_day_without_identifiers() {
     assert_eq!(column(&days, "active"), [1, 3]);
 }
 
-/// In the first week, no report is a first one. Later, the import of an older day can show that one was not.
+/// Nothing in the first week of data is first-time. Importing an older report can revoke a later first-time count.
 #[test]
 fn first_reports_are_counted_apart() {
     let receiver = TestReceiver::start();
@@ -127,7 +127,7 @@ fn first_reports_are_counted_apart() {
     receiver.verify(7);
 }
 
-/// Nobody runs a command, and the dashboard counts only the first day of all.
+/// Only the background task can do this rollup: no command runs, and the dashboard rolls up only the first day of data.
 #[test]
 fn the_receiver_counts_new_reports_after_midnight() {
     let mut receiver = TestReceiver::start_at(&time(1));
@@ -140,7 +140,7 @@ fn the_receiver_counts_new_reports_after_midnight() {
     wait_until(|| receiver.days().len() == 2);
 }
 
-/// Installation 1 stopped reporting a week ago, so it still counts on days on which it sent nothing.
+/// Installation 1 stopped reporting a week ago, so it is still active on days when it sent nothing.
 #[test]
 fn an_erased_installation_leaves_all_days() {
     let receiver = TestReceiver::start();
@@ -148,7 +148,7 @@ fn an_erased_installation_leaves_all_days() {
     let running = (1..=12).map(|days_ago| line(2, days_ago));
     receiver.import(&["--retention", "8d"], stopped.chain(running));
 
-    // A filter reads sets, and not counts.
+    // The filter makes the query read the installation sets instead of the daily totals.
     let reported_and_active = || -> BTreeSet<_> {
         let days = rows(&receiver, "installations.json?environment.os=Debian");
         column(&days, "installations").into_iter().zip(column(&days, "active")).collect()
@@ -161,7 +161,7 @@ fn an_erased_installation_leaves_all_days() {
     assert!(receiver.get("/metrics").body.contains("telemetry_receiver_installations 1\n"));
 }
 
-/// On the last day, there are more versions than a field of labels could have.
+/// The last day has more distinct versions than the daily limit for a label field.
 #[test]
 fn many_versions_hide_no_installation() {
     let receiver = TestReceiver::start();
@@ -194,7 +194,7 @@ fn builds_count_as_an_unknown_release_but_are_stored_as_sent() {
     let exported: Vec<_> = receiver.export(&[]).into_iter().map(|mut line| line["version"].take()).collect();
     assert_eq!(exported, ["26.1.0", "26.1.0", "26.1.2", "1234", "20261201"]);
 
-    // `erase` chooses the same installations as the dashboard.
+    // `erase --where` selects the same installations as the dashboard filter.
     let erased = receiver.succeed(&["erase", "--day", &time(1)[..10], "--where", "version=unknown"]);
     assert_eq!(erased, "Erased 2 reports\n");
 }

@@ -1,4 +1,4 @@
-//! A damaged set is repaired if that is possible. Otherwise, `verify` names its day and a way out that works.
+//! Corrupt installation sets: `verify` repairs them if it can, and otherwise reports the day and a working fix.
 
 use serde_json::Value;
 use telemetry_testkit::wait_until;
@@ -8,7 +8,7 @@ use crate::support::{TestReceiver, exported, report, time};
 /// The day that the tests damage: 2026-12-12, which is 10 days ago.
 const DAY: &str = "2026-12-12";
 
-/// Cuts off the sets of one field on [`DAY`].
+/// Truncates one field's installation sets on [`DAY`].
 macro_rules! damage {
     ($receiver:expr, $field:literal) => {
         let damaged = $receiver.query(concat!(
@@ -20,19 +20,17 @@ macro_rules! damage {
     };
 }
 
-/// The reports of three installations on one day.
 fn lines_of(days_ago: u64) -> [Value; 3] {
     [1, 2, 3].map(|number| exported(&report(number, number, "26.1.0"), days_ago, u128::from(days_ago) * 10 + number))
 }
 
-/// A receiver with the reports of 20 days.
 fn with_reports() -> TestReceiver {
     let receiver = TestReceiver::start();
     receiver.import(&[], (1..=20).flat_map(lines_of));
     receiver
 }
 
-/// The same, but only the last 5 days still have their reports. [`DAY`] still has its sets.
+/// Like [`with_reports`], but reports older than 5 days have expired. [`DAY`] still has its installation sets.
 fn with_deleted_reports() -> TestReceiver {
     let mut receiver = with_reports();
     receiver.import(&["--retention", "5d"], lines_of(1));
@@ -125,7 +123,7 @@ fn a_damaged_day_without_reports_can_be_imported_again() {
     assert_eq!(receiver.days().len(), 20);
 }
 
-/// Such a day has the sets of those who reported in the week before.
+/// A day without reports still has sets, because installations stay active for a week after reporting.
 #[test]
 fn a_damaged_day_on_which_nobody_reported_can_be_erased() {
     let mut receiver = TestReceiver::start();

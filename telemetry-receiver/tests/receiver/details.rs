@@ -1,4 +1,4 @@
-//! The pages of fields, and their Excel files.
+//! Field pages and their Excel downloads.
 
 use std::collections::BTreeSet;
 use std::io::{self, Cursor};
@@ -12,7 +12,7 @@ use crate::dashboard::{shop_line, with_fleet, with_lines};
 use crate::recount::{Recount, Seen};
 use crate::support::{TestReceiver, exported, fleet, report};
 
-/// The cells of each sheet of an Excel file, by row.
+/// Parses an Excel file into cell values, indexed by sheet, row and column.
 pub(crate) fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
     let mut file = ZipArchive::new(Cursor::new(file)).unwrap();
     let mut part = |name: &str| Some(Html::parse_fragment(&io::read_to_string(file.by_name(name).ok()?).unwrap()));
@@ -75,7 +75,7 @@ fn a_filter_that_matches_nobody_gives_an_empty_workbook() {
     }
 }
 
-/// 21 installations sell 7 a day, and one sells 700. After an upgrade, ten of them sell 14. Nothing arrives on one day.
+/// 21 installations report 7 sales a day, and one 700. Ten upgrade and then report 14. One day has no reports.
 #[test]
 fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
     let mut lines = Vec::new();
@@ -112,7 +112,7 @@ fn a_system_is_shown_with_its_version() {
             .map(|(shop, number)| shop_line(number, 1, "1.0.0", shop))
             .collect();
 
-    // The nodes of this cluster have different systems.
+    // This cluster's nodes run different operating systems.
     for (node, shop) in [(10, shop("Debian", Some("11"))), (11, shop("Ubuntu", Some("24.04")))] {
         let mut report = report(9, node, "1.0.0");
         report["shop"] = shop;
@@ -128,7 +128,7 @@ fn a_system_is_shown_with_its_version() {
     receiver.check_links(&page, 3);
 }
 
-/// These names mean something else in a URL.
+/// These field names clash with URL syntax, routes or reserved query parameters.
 #[test]
 fn links_work_with_any_name() {
     let names = [
@@ -139,7 +139,7 @@ fn links_work_with_any_name() {
     let fields: Value =
         names.iter().enumerate().map(|(place, name)| json!({ "path": name, "type": kind(place) })).collect();
 
-    // The values change, so that there are links to those that gave one up.
+    // Vary the values over time, so that the pages include "stopped using" links.
     let mut lines = Vec::new();
     for days_ago in [15, 8, 1] {
         for number in 1..=6 {
@@ -160,7 +160,7 @@ fn links_work_with_any_name() {
     let urls = |page: &DashboardPage| page.links().into_iter().map(|link| link.url).collect::<BTreeSet<_>>();
     let mut all = urls(&receiver.page("/"));
     let field_urls: Vec<_> = all.iter().filter(|url| url.starts_with("/fields/")).cloned().collect();
-    // The others are the release, the system, the cores and the reports.
+    // The four extra fields are the version, the OS, the core count and the report count.
     assert_eq!(field_urls.len(), names.len() + 4, "{field_urls:#?}");
 
     for url in field_urls {

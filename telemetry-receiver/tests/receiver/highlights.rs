@@ -1,4 +1,4 @@
-//! The overview shows the highlight of each counter's "By version" table, and both stay current although they are cached.
+//! Version highlights on the overview, and cache invalidation for them and for the "By version" tables behind them.
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -18,8 +18,7 @@ fn fields() -> Value {
     ])
 }
 
-/// Every installation upgrades to 2.0.0 a week ago. The first 12 then crash three times as often, and all others five
-/// times as often.
+/// Builds reports with an upgrade to 2.0.0 a week ago. Crashes rise 3× for installations 1 to 12, and 5× for others.
 fn lines(installations: RangeInclusive<u128>) -> Vec<Value> {
     let mut lines = Vec::new();
     for days_ago in 1..=16 {
@@ -126,7 +125,7 @@ fn an_erasure_by_another_process_invalidates_the_cache() {
     assert_eq!(highlights(&receiver), [""; 0]);
 }
 
-/// The store knows no units, so this edit changes no set. In bytes, 2³² is a size and not an integer overflow.
+/// Units aren't stored, so this edit leaves the database unchanged. In bytes, 2³² is a valid size, not an overflow.
 #[test]
 fn editing_the_catalogue_invalidates_the_cache() {
     let large = (1..=3).map(|days_ago| shop_line(13, days_ago, "2.0.0", json!({ "crashes": 1_u64 << 32 })));

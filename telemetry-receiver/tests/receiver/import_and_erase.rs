@@ -1,4 +1,4 @@
-//! A vendor moves in with the reports of an earlier collector, and later takes forged ones out.
+//! Importing reports from a vendor's previous collector, and erasing reports.
 
 use std::fs;
 use std::io::Write;
@@ -10,7 +10,7 @@ use telemetry_testkit::wait_until;
 
 use crate::support::{TestReceiver, exported, report, time, uuid};
 
-/// A row of another collector's table, received this many days ago.
+/// Builds a row as another collector would have stored it.
 fn row(days_ago: u64, body: &Value) -> Value {
     json!({ "received_at": time(days_ago), "body": body })
 }
@@ -21,12 +21,10 @@ fn date(days_ago: u64) -> String {
 
 const TABLE: [&str; 4] = ["--time", "received_at", "--report", "body"];
 
-/// A report that keeps its installation on all days.
 fn of(installation: u128, version: &str) -> Value {
     report(installation, installation, version)
 }
 
-/// How many installations each day has.
 fn counts(receiver: &TestReceiver) -> Vec<u64> {
     receiver.days().into_iter().map(|(_, count)| count).collect()
 }
@@ -51,7 +49,7 @@ fn forged_reports_are_erased_by_the_filters_of_the_page() {
     receiver.verify(43);
     assert_eq!(counts(&receiver)[13..], [10; 3]);
 
-    // They were real after all.
+    // Reports that were erased by day can be imported again, in case they were genuine after all.
     assert_eq!(receiver.import(&TABLE, lines), "Imported 30 reports; skipped 43 already stored\n");
     assert_eq!(receiver.succeed(&["erase", "--day", &date(3)]), "Erased 10 reports\n");
 }
@@ -69,7 +67,7 @@ fn reports_are_erased_by_their_country() {
     receiver.verify(1);
 }
 
-/// Only the most common labels of a day keep their names in its totals.
+/// The daily totals group rare labels under `other`, but `erase` must match the reported value.
 #[test]
 fn rare_values_are_erased_by_their_own_names() {
     let receiver = TestReceiver::start();
@@ -132,7 +130,7 @@ fn erase_says_why_it_finds_nothing() {
     for (options, expected) in [
         (&["--installation", &uuid(2)][..], "marks as \"installation\""),
         (&["--day", &date(2)], &*format!("from {}", date(1))),
-        // Filters can be copied from the address of a page.
+        // Filters can be pasted from a dashboard URL.
         (&["--day", &date(1), "--where", "?environment.os=Rocky+Linux"], "match the other options"),
         (&["--day", &date(1), "--where", "environment.os=Rocky%20Linux"], "match the other options"),
     ] {
@@ -144,11 +142,11 @@ fn erase_says_why_it_finds_nothing() {
     assert!(message.contains("no field \"environment.so\""), "{message}");
 }
 
-/// Such as the dumps of two months that have a day in common.
+/// For example, two monthly dumps may overlap by a day.
 #[test]
 fn a_report_in_several_files_counts_once() {
     let receiver = TestReceiver::start();
-    // Without an identifier, equal servers send equal reports.
+    // Without an identifier, identical servers send identical reports.
     let lines = [1, 1, 2, 2].map(|days| row(days, &json!({ "version": "26.1.0" })));
     for name in ["one", "other"] {
         fs::write(receiver.path(name), Value::from(lines.to_vec()).to_string()).unwrap();
@@ -175,7 +173,7 @@ fn equal_reports_of_one_node_and_day_are_named_as_likely_retries() {
     );
     assert_eq!(receiver.import(&TABLE, rows.clone()), "Imported 0 reports; skipped 7 already stored\n");
 
-    // The option doesn't claim to leave out what an earlier import has stored.
+    // Retries that an earlier import stored are reported as already stored, not as skipped by the option.
     let skipping = [&TABLE[..], &["--skip-retries"]].concat();
     assert_eq!(receiver.import(&skipping, rows.clone()), "Imported 0 reports; skipped 7 already stored\n");
 
@@ -190,7 +188,7 @@ fn a_report_is_recognised_by_its_content() {
     let sent = [r#"{"version":"26.1.0","environment":{"os":"Debian","coreCount":4}}"#; 2];
     assert_eq!(sent.map(|body| receiver.post(&[], body).status), [202; 2]);
 
-    // The other collector stored them in another order, and has one more.
+    // The other collector reordered the JSON keys, and received one more copy.
     let rows =
         || [(); 3].map(|()| row(0, &json!({ "environment": { "coreCount": 4, "os": "Debian" }, "version": "26.1.0" })));
     assert_eq!(receiver.import(&TABLE, rows()), "Imported 1 report; skipped 2 already stored\n");
@@ -198,7 +196,7 @@ fn a_report_is_recognised_by_its_content() {
     receiver.verify(3);
 }
 
-/// The other collector added the time to each report, or it was there from the beginning.
+/// The timestamp may have been added by the other collector, or been part of the original report.
 #[test]
 fn the_line_can_be_the_report() {
     let receiver = TestReceiver::start();
@@ -213,7 +211,6 @@ fn the_line_can_be_the_report() {
     assert!(receiver.import(&["--time", "received_at"], [row]).contains("with --report"));
 }
 
-/// Several files at once, as people save them.
 #[test]
 fn files_may_have_any_order_and_encoding() {
     let receiver = TestReceiver::start();
@@ -230,7 +227,7 @@ fn files_may_have_any_order_and_encoding() {
         format!("\u{feff}{}\r\n{text_column}\r\n", line(3, 4)).encode_utf16().flat_map(u16::to_le_bytes).collect();
 
     for (name, bytes) in [
-        // Packed files can be joined.
+        // Concatenated gzip streams are valid too.
         ("lines", [pack(&format!("\u{feff}{}\r\n\r\n", line(1, 1))), pack(&line(20, 1))].concat()),
         ("array", serde_json::to_vec_pretty(&[row(2, &of(1, "26.1.0")), row(21, &of(1, "26.1.0"))]).unwrap()),
         ("powershell", utf16),
@@ -245,7 +242,7 @@ fn files_may_have_any_order_and_encoding() {
     assert_eq!(counts(&receiver), [1; 7]);
 }
 
-/// A table has the country beside the report, and the product's next release has more fields than the catalogue.
+/// The CSV has extra columns such as the country, and one report has a field that isn't in the catalogue yet.
 #[test]
 fn import_names_what_it_skips() {
     let receiver = TestReceiver::start();
@@ -296,7 +293,7 @@ fn mistakes_in_files_are_named_before_anything_is_stored() {
     }
 }
 
-/// A vendor describes their fields after the first import. One of them tells installations apart.
+/// A vendor adds fields to the catalogue after the first import, including the installation identifier.
 #[test]
 fn importing_again_adds_new_fields() {
     let receiver = TestReceiver::start();
@@ -318,7 +315,7 @@ fn importing_again_adds_new_fields() {
     let options = [&TABLE[..], &["--catalogue", "catalogue"]].concat();
     assert_eq!(receiver.import(&options, rows()), "Imported 0 reports; updated 3 to match the catalogue\n");
 
-    // Without the catalogue, the reports would tell less.
+    // Further imports change nothing. In particular, one without the catalogue must not remove the new fields.
     for options in [&options[..], &TABLE] {
         let imported = receiver.import(options, rows());
         assert_eq!(imported.lines().next(), Some("Imported 0 reports; skipped 3 already stored"));
@@ -327,7 +324,7 @@ fn importing_again_adds_new_fields() {
 
     let jobs = receiver.export(&[]).iter().map(|line| line["fields"]["jobs"].as_u64().unwrap()).sum::<u64>();
     assert_eq!(jobs, 13);
-    // Two reports came at the same time. The last one says the rest.
+    // Two reports have the same timestamp. The one imported last wins for fields that aren't counters.
     assert!(receiver.export(&[]).iter().any(|line| line["fields"]["uptime"] == "PT7200S"));
 
     fields[0]["release"] = json!(true);
@@ -380,7 +377,7 @@ fn import_names_a_retention_that_keeps_all_days() {
     let imported = receiver.import(&[&TABLE[..], &["--retention", "510d"]].concat(), rows(&[420]));
     assert_eq!(imported, "Imported 0 reports; skipped 1 already stored\n");
 
-    // On the first start, the receiver doubts its clock. On the second, it deletes what is too old.
+    // The first start after a clock jump skips expiry. The second one deletes expired reports.
     for day in ["2027-03-21T12:00:00Z", "2027-03-22T12:00:00Z"] {
         receiver.set_clock(day);
         receiver.restart();

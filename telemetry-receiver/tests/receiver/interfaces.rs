@@ -1,10 +1,10 @@
-//! Released interfaces: options, routes, metrics, and names in responses.
+//! Compatibility of released interfaces: options, routes, metrics and column names.
 //!
-//! Tables may grow. Change an existing line only if it describes a wrong result that is now right.
+//! Add to these lists freely, but change an existing entry only if it recorded a bug that has been fixed.
 
 use crate::support::{TestReceiver, exported, query_file, report, uuid, write_database};
 
-/// Each command with all its options. `--help` at the end keeps the command from running, but does not hide errors before it.
+/// The trailing `--help` stops each command from running, but invalid options before it still cause an error.
 #[test]
 fn every_option_is_known() {
     let receiver = TestReceiver::start();
@@ -45,7 +45,7 @@ fn every_route_is_there() {
     }
 }
 
-/// The first columns of each table, in their order. New ones may follow. In JSON, they are the keys of each row.
+/// New columns may be appended, but the existing ones keep their order. In JSON, they are the keys of each row.
 #[test]
 fn every_table_has_its_columns() {
     let receiver = TestReceiver::start();
@@ -86,7 +86,7 @@ fn every_metric_has_its_name() {
     }
 }
 
-/// Analysts read these.
+/// Analysts' scripts and queries depend on these names.
 #[test]
 fn exports_and_the_view_have_their_columns() {
     let receiver = TestReceiver::start();

@@ -1,4 +1,4 @@
-//! Everything that was answered is stored once, whenever receivers are killed.
+//! Every acknowledged report is stored exactly once, no matter when receivers are killed.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
@@ -17,7 +17,7 @@ fn kills_lose_and_repeat_nothing() {
     check(&mut [TestReceiver::start()], if is_long() { 50 } else { 10 }, |_| {});
 }
 
-/// `cargo xtask release` sets this variable.
+/// Returns `true` if the kill tests should run more rounds, as they do in `cargo xtask release`.
 pub(crate) fn is_long() -> bool {
     std::env::var_os("TELEMETRY_TEST_KILLS").is_some()
 }
@@ -30,7 +30,7 @@ pub(crate) fn check(receivers: &mut [TestReceiver], times: usize, disturb: impl 
     let answered = AtomicU64::new(0);
     let is_done = AtomicBool::new(false);
 
-    // Like an agent, it repeats a report with its key until it is taken, by whichever receiver it reaches.
+    // Like an agent, each sender retries with the same idempotency key until some receiver accepts the report.
     let send = || {
         while !is_done.load(SeqCst) {
             let number = sent.fetch_add(1, SeqCst);

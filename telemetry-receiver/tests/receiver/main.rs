@@ -1,7 +1,7 @@
-//! The real program, over real sockets, with a real database.
+//! End-to-end tests of the receiver binary, with real sockets and a real database.
 //!
-//! These tests need Linux, because they stop the program's clock with `LD_PRELOAD`. `../every_system.rs` runs the
-//! program on the other systems, too.
+//! These tests need Linux, because they freeze the receiver's clock with `LD_PRELOAD`. The cross-platform tests are in
+//! `../every_system.rs`.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 

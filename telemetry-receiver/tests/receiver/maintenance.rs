@@ -1,4 +1,4 @@
-//! Commands beside a running receiver.
+//! Maintenance commands that run alongside a live receiver.
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
@@ -103,7 +103,7 @@ fn alerts_are_right() {
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");
 }
 
-/// The log of the database keeps the text as long as another program reads an older state.
+/// Erased data stays in the write-ahead log for as long as another program is reading an older snapshot.
 #[test]
 fn erasing_waits_for_readers_or_fails() {
     let receiver = TestReceiver::start();
@@ -132,7 +132,7 @@ fn deleted_reports_give_their_space_back() {
     };
     let before = pages(&receiver);
 
-    // A receiver applies its retention when it starts.
+    // The receiver deletes expired reports at startup.
     receiver.restart();
     wait_until(|| pages(&receiver) < before / 2);
 }

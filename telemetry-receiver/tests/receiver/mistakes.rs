@@ -1,4 +1,4 @@
-//! Mistakes of operators: each is one line that says how to fix it.
+//! Command-line and configuration errors. Each is reported in one line that says how to fix it.
 
 use std::fs;
 use std::net::TcpListener;
@@ -9,7 +9,7 @@ use telemetry_testkit::Page;
 
 use crate::support::{self, TestReceiver, command, write_database};
 
-/// The only line that a command prints in this directory.
+/// Runs a command that must fail, and returns its one-line error message.
 #[track_caller]
 fn fail(directory: &Path, arguments: &str) -> String {
     support::fail(command(directory, directory, &[]).args(arguments.split(' ')))
@@ -86,7 +86,7 @@ fn mistakes_are_told_in_one_line() {
     assert!(!receiver.path("none.sqlite").exists());
 }
 
-/// systemd starts the service again after these, since they can pass. The port may belong to the receiver that is stopping.
+/// systemd restarts the service after exit code 1. The port may still be held by a receiver that is shutting down.
 #[test]
 fn transient_failures_have_another_exit_code() {
     let directory = tempfile::tempdir().unwrap();
@@ -100,7 +100,7 @@ fn transient_failures_have_another_exit_code() {
     assert!(unit.contains("\nRestart=on-failure\n") && unit.contains("\nRestartPreventExitStatus=2\n"));
 }
 
-/// As editors of other systems save them.
+/// Windows editors often save files this way.
 #[test]
 fn files_may_have_a_byte_order_mark_and_other_line_ends() {
     let catalogue = "\u{feff}[\r\n{\"path\":\"acme.users\",\"type\":\"count\",\"meaning\":\"Users.\"}\r\n]\r\n";

@@ -1,4 +1,4 @@
-//! Root runs commands on the database of a receiver that runs as another user. These tests need root.
+//! File ownership when root runs commands on a service user's database. These tests need root.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
@@ -16,8 +16,8 @@ const DATABASE: &str = "telemetry.sqlite";
 const KEY: &str = "telemetry.key";
 const LOCK: &str = "telemetry.sqlite.lock";
 
-/// A stopped receiver whose files belong to [`SERVICE`], in a directory of root that everybody can write.
-/// `None` if the test does not run as root.
+/// Returns a stopped receiver whose files belong to [`SERVICE`], in a world-writable directory owned by root. Returns
+/// `None` if the test isn't running as root.
 fn on_volume_of_root() -> Option<TestReceiver> {
     skip_unless!(Root);
 
@@ -42,7 +42,6 @@ fn owner(receiver: &TestReceiver, name: &str) -> u32 {
     fs::metadata(receiver.path(name)).unwrap().uid()
 }
 
-/// Removes the database with its log and its lock.
 fn remove_database(receiver: &TestReceiver) {
     for ending in ["", "-wal", "-shm", ".lock"] {
         let _ = fs::remove_file(receiver.path(&format!("{DATABASE}{ending}")));
@@ -89,7 +88,7 @@ fn a_missing_database_goes_to_the_owner_of_the_key_file() {
     }
 }
 
-/// On a new machine, root copies the key file into the directory of the service.
+/// This happens on a new machine, where root copies the key file into the service's directory.
 #[test]
 fn with_a_key_file_of_root_a_database_goes_to_the_owner_of_the_directory() {
     let Some(receiver) = on_volume_of_root() else { return };

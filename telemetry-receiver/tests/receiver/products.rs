@@ -1,4 +1,4 @@
-//! Reports of other products, as they are.
+//! Products other than KurrentDB: generating a catalogue from their reports, and accepting those reports unchanged.
 
 use std::fs;
 use std::process::Command;
@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use crate::support::{PROGRAM, TestReceiver, uuid};
 
-/// Reports of an invented product, in forms that real ones have: versions with a `v`, numbers as text, lists, months as
-/// keys, and identifiers without hyphens.
+/// Builds reports for a fictional product with real-world quirks: `v`-prefixed versions, numbers as strings, lists,
+/// months as keys, and identifiers without hyphens.
 fn library_reports() -> Vec<Value> {
     let report = |number: u64| {
         json!({
@@ -31,13 +31,13 @@ fn library_reports() -> Vec<Value> {
     (0..12).map(report).collect()
 }
 
-/// What the command `catalogue` prints.
+/// The output of the `catalogue` command.
 struct Proposal {
     catalogue: String,
     notes: String,
 }
 
-/// Runs `catalogue` in a directory with these files, each given by its name and text.
+/// Runs `catalogue` in a temporary directory that contains `files`, given as `(name, contents)`.
 fn propose_from(files: &[(&str, &str)], arguments: &[&str]) -> Proposal {
     let directory = tempfile::tempdir().unwrap();
     for (name, text) in files {
@@ -102,7 +102,7 @@ fn the_catalogue_of_a_product_takes_all_its_reports() {
     assert!(!receiver.log().contains("WARN"), "{}", receiver.log());
 }
 
-/// The builds have more reports and more different versions than the servers.
+/// Source builds outnumber the release builds here, both in reports and in distinct versions.
 #[test]
 fn builds_from_source_leave_the_release_a_version() {
     let servers = (1..=12).map(|server| json!({ "instance_id": uuid(server), "version": "0.9.4" }));
@@ -172,7 +172,7 @@ fn doubts_are_told_with_their_candidates() {
     "#]].assert_eq(&proposal.notes);
 }
 
-/// There are so many reports that only some are looked at. Each kind has to be among them.
+/// With this many reports, only a sample is analysed. It must include both heartbeats and full reports.
 #[test]
 fn a_flag_that_heartbeats_lack_gets_no_default() {
     let reports = (0..12_000).map(|number| match number % 2 {
@@ -275,7 +275,7 @@ fn samples_can_be_a_list_or_an_export() {
     let other_lines = [
         json!({ "consent": false, "idempotencyKey": "", "text": r#"{"secret":1}"#, "time": time }),
         json!({ "head": "0123" }),
-        // The report history of a server also has notices and outcomes.
+        // A server's report history also contains notices and outcomes.
         json!({ "kind": "notice", "seal": "5f", "text": r#"{"secret":1}"#, "time": time }),
     ];
     let export = json_lines(library_reports().into_iter().map(exported).chain(other_lines));
@@ -289,7 +289,7 @@ fn samples_can_be_a_list_or_an_export() {
 
 #[test]
 fn samples_can_be_in_a_column_or_a_field() {
-    // Other columns stand before the one with the reports.
+    // `headings` and `cells` add columns before the report column.
     let table = |headings: &str, cells: &str| {
         let row = |report: &Value| format!("{cells}\"{}\"\n", report.to_string().replace('"', "\"\""));
         format!("{headings}body\n{}", library_reports().iter().map(row).collect::<String>())
@@ -349,7 +349,7 @@ fn a_column_with_digit_groups_is_a_count_unless_all_of_it_could_be_decimals() {
     assert_eq!(["books", "loans", "load"].map(is_count), [true, true, false], "{catalogue}");
 }
 
-/// Returns a table in which each installation has one of these values in the column `name`.
+/// Builds a CSV of 60 installations whose `name` column cycles through `values`.
 fn table_of(name: &str, values: &[impl AsRef<str>]) -> String {
     let rows = (1..=60)
         .zip(values.iter().cycle())
@@ -465,7 +465,7 @@ fn a_placeholder_does_not_make_servers_one_installation() {
         assert_eq!(reply.status, 202, "{host}: {}", reply.body);
     }
 
-    // Each of the first four reports counts for itself.
+    // Each of the four placeholder reports is a separate installation.
     assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["5"]);
 
     assert_eq!(receiver.post(&[], &json!({ "host": "unknown" })).status, 202, "a placeholder is a valid field");

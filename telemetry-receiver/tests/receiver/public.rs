@@ -1,4 +1,4 @@
-//! A dashboard that anybody can read.
+//! Privacy protections of the `--public` dashboard.
 
 use serde_json::{Value, json};
 
@@ -11,7 +11,7 @@ fn small_counts_are_hidden_and_others_rounded() {
     let version = |number| if number < 9 { "25.0.1" } else { "26.1.0" };
     receiver.import(&[], (0..24).map(|number| exported(&report(number, number, version(number)), 1, number)));
 
-    // 15 of 24 are 63%.
+    // The exact share is 15 of 24, or 63%.
     let page = receiver.page("/");
     assert_eq!(page.number("Active installations on"), "20");
     assert_eq!(page.rows("Releases"), ["26.1 | 20 60% | 20 100%", "25.0 | fewer than 10 | fewer than 10"]);
@@ -21,7 +21,7 @@ fn small_counts_are_hidden_and_others_rounded() {
     assert_eq!(receiver.get("/metrics").status, 401);
     assert_eq!(receiver.get("/livez").status, 200);
 
-    // Two filters could tell who somebody is.
+    // Combining filters could identify an installation.
     for filter in ["environment.os=Debian", "_oldest=..25.0", "_back=26.1", "version=26.1.0"] {
         let reply = receiver.get(&format!("/api/v1/installations.csv?{filter}"));
         assert_eq!(reply.status, 400, "{filter}");
@@ -32,7 +32,7 @@ fn small_counts_are_hidden_and_others_rounded() {
         assert_eq!(receiver.get(&link.url).status, 200, "{}", link.url);
     }
 
-    // What the few installations of a release have is theirs.
+    // Field values are hidden for a release with too few installations.
     for (release, lines) in [("25.0", 1), ("26.1", 2)] {
         let table = receiver.get(&format!("/api/v1/numbers.csv?version={release}")).body;
         assert_eq!(table.lines().count(), lines, "{table}");
@@ -40,7 +40,7 @@ fn small_counts_are_hidden_and_others_rounded() {
     assert_eq!(receiver.page("/fields/environment.coreCount").rows("By release"), [""; 0]);
 }
 
-/// Three clusters of five nodes are 15 nodes, but only 3 installations. A version that only one sender has could tell who it is.
+/// The minimum applies to installations (3 clusters), not nodes (15). A unique version could identify its sender.
 #[test]
 fn values_of_few_installations_are_hidden() {
     let line = |node: u128, installation: u128, environment: Value| {
@@ -72,7 +72,7 @@ fn values_of_few_installations_are_hidden() {
 /// The fields of [`shops`].
 const PATHS: [&str; 7] = ["shop.db", "shop.theme", "shop.sso", "shop.beta", "shop.jobs", "shop.users", "shop.sales"];
 
-/// A public receiver with 44 installations on release 1.0, and one on 2.4 that has this version and these settings.
+/// Starts a public receiver with 44 installations on release 1.0, plus one with the given version and settings.
 fn shops(version: &str, settings: &Value) -> TestReceiver {
     let fields = json!([
         { "path": "shop.db", "type": "label", "labels": ["sqlite", "oracle", "mysql"] },
@@ -86,7 +86,7 @@ fn shops(version: &str, settings: &Value) -> TestReceiver {
 
     let mut lines = Vec::new();
     for days_ago in [36, 29, 22, 15, 8, 1] {
-        // With 14 and 24, one installation more changes a rounded number.
+        // 14 and 24 are just below a rounding boundary, so one more installation would be visible.
         for number in 1..=44 {
             let db = if number <= 14 { "oracle" } else { "sqlite" };
             let shop = json!({ "db": db, "theme": "dark", "sso": number <= 24, "jobs": 0, "users": 3, "sales": 7 });
@@ -123,7 +123,7 @@ fn no_response_tells_the_settings_of_one_installation() {
         }
     }
 
-    // Without a filter, a field that only this installation reports is its secret, too.
+    // Unfiltered pages must also hide a field that only this installation reports.
     for url in ["/fields/shop.beta", "/api/v1/fields/shop.beta.csv", "/api/v1/fields/shop.beta.xlsx"] {
         assert!(one.get(url).bytes == other.get(url).bytes, "{url} differs");
     }

@@ -1,4 +1,4 @@
-//! Random questions about random fleets. A count that shares no code with the receiver knows the answers.
+//! Runs random queries on random fleets, and checks the results against an independent model.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,13 +8,13 @@ use telemetry_testkit::Random;
 use crate::dashboard::with_lines;
 use crate::support::{TestReceiver, exported, time, uuid};
 
-/// A field with the values that its installations report, the smallest first.
+/// A field and its possible values, in ascending order.
 struct Field {
     path: &'static str,
     kind: &'static str,
-    /// Of several nodes, the largest value counts. Otherwise each does.
+    /// Whether a cluster takes only the highest of its nodes' values, rather than all of them.
     is_largest: bool,
-    /// Each as a report has it, as a download names it, and as a URL selects it.
+    /// Each value in three forms: report JSON, download label and URL filter.
     values: &'static [[&'static str; 3]],
 }
 
@@ -83,10 +83,10 @@ const fn field(
     Field { path, kind, is_largest, values }
 }
 
-/// The places of an installation's values, by field.
+/// Maps each field's path to a set of indexes into `Field::values`.
 type Said = BTreeMap<&'static str, BTreeSet<usize>>;
 
-/// The report of a node, in which some fields are missing.
+/// Builds a random node report that omits some fields, and records its values in `indexes_by_field`.
 fn node(random: &mut Random, installation: u128, node: u128, said: &mut Said) -> Value {
     let mut own = Map::new();
     let mut report = json!({ "cluster": { "nodeId": uuid(node) }, "database": { "firstEpochId": uuid(installation) } });
@@ -115,13 +115,13 @@ fn node(random: &mut Random, installation: u128, node: u128, said: &mut Said) ->
     report
 }
 
-/// An installation on a day.
+/// An installation's expected state on one day.
 struct Installation {
     said: Said,
     is_first_report: bool,
 }
 
-/// Two days, on each of which most installations report. Adds their reports to the lines of an export.
+/// Generates two days on which most installations report, and appends their reports to `lines`.
 fn fleet(random: &mut Random, lines: &mut Vec<Value>) -> [(String, Vec<Installation>); 2] {
     let mut known = BTreeSet::new();
     [10, 1].map(|days_ago| {
@@ -142,7 +142,7 @@ fn fleet(random: &mut Random, lines: &mut Vec<Value>) -> [(String, Vec<Installat
     })
 }
 
-/// Up to two conditions, each with one or two values: as the parameters of a URL, and as places by field.
+/// Generates up to two conditions with one or two values each. Returns them as URL parameters and as value indexes.
 fn question(random: &mut Random) -> (String, Said) {
     let mut wanted = Said::new();
     for _ in 0..random.index(3) {
@@ -190,7 +190,7 @@ fn random_questions_have_the_right_answers() {
     }
 }
 
-/// Asks how many installations match a random filter, and which values of a random field they have.
+/// Checks how many installations match a random filter, and how they are distributed over a random field.
 fn check_question(receiver: &TestReceiver, random: &mut Random, days: &[(String, Vec<Installation>)]) {
     let (parameters, wanted) = question(random);
     let field = &FIELDS[random.index(FIELDS.len())];

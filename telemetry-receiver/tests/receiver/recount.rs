@@ -1,4 +1,4 @@
-//! The figures of the pages, compared with a count of the raw reports that shares no code with the receiver.
+//! Checks the dashboard's figures against an independent recount of the raw reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,30 +10,30 @@ use telemetry_testkit::DashboardPage;
 use crate::dashboard::with_fleet;
 use crate::support::{TestReceiver, fleet};
 
-/// What the nodes of an installation reported on a day.
+/// The merged reports of an installation's nodes on one day.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Seen {
-    /// The first two numbers of each node's version.
+    /// The major and minor version of each node.
     releases: BTreeSet<(u32, u32)>,
     pub(crate) is_kubernetes: bool,
     has_atom_pub: bool,
     subscriptions: u64,
     cores: u64,
-    /// Such as `Debian 12`.
+    /// The OS name and version, such as `Debian 12`.
     pub(crate) system: String,
     nodes: u64,
 }
 
 pub(crate) struct Recount {
-    /// The installations that count on each day, with what they said last.
+    /// The active installations on each day, with their latest reported state.
     pub(crate) active: BTreeMap<Date, BTreeMap<String, Seen>>,
     /// The days on which each installation reported.
     reported: BTreeMap<String, Vec<Date>>,
-    /// How many of its nodes did so.
+    /// The number of nodes that reported, by installation and day.
     nodes: BTreeMap<String, BTreeMap<Date, u64>>,
     first: Date,
     last: Date,
-    /// Whole weeks before the last day, and not in the first week.
+    /// The start of the period: a whole number of weeks before `last`, and never in the first week of data.
     start: Date,
 }
 
@@ -42,7 +42,7 @@ const CHANGED_AWAY: &str = "Switched out";
 
 type Filter = fn(&Seen) -> bool;
 
-/// Filters as a URL has them, and as this count applies them.
+/// Each filter as a query string and as the equivalent predicate.
 const FILTERS: [(&str, Filter); 3] = [
     ("", |_| true),
     ("version=25.0..", |seen| seen.newest() >= (25, 0)),
@@ -57,7 +57,7 @@ fn each_figure_equals_a_recount() {
     let recount = Recount::new(&lines);
     check_figures(&receiver, &recount);
 
-    // The fleet has all that is compared.
+    // Make sure that the fleet exercises every figure, so that the comparisons aren't vacuous.
     let went_back = recount.went_back((25, 1));
     assert!(!went_back.is_empty());
     assert!(recount.today().values().any(|seen| seen.releases.len() > 1));
@@ -162,7 +162,7 @@ fn check_releases(home: &DashboardPage, recount: &Recount, filter: Filter) {
     }
 }
 
-/// Checks who had a value at the start, has it today, had it on any day, and no longer has it.
+/// Checks how many installations had a value at the start, have it now, ever had it, and stopped using it.
 fn check_history(page: &DashboardPage, recount: &Recount, filter: Filter, row: &str, has_it: Filter) {
     let with_value = |day| recount.active[&day].values().filter(|seen| filter(seen) && has_it(seen)).count();
     let had_it =
@@ -194,7 +194,6 @@ impl Seen {
 }
 
 impl Recount {
-    /// Counts the lines of an export.
     pub(crate) fn new(lines: &[Value]) -> Self {
         let mut by_day = BTreeMap::<Date, BTreeMap<String, Seen>>::new();
         for line in lines {
@@ -230,13 +229,14 @@ impl Recount {
         &self.active[&self.last]
     }
 
-    /// The day of the second report. Who reports in the first week was there before the receiver, and is never new.
+    /// Returns the day of an installation's second report. Those seen in the first week predate the data and are never
+    /// new.
     fn new_on(&self, id: &str) -> Option<Date> {
         let days = &self.reported[id];
         if days[0] < self.first + 7.days() { None } else { days.get(1).copied() }
     }
 
-    /// By the names of the figures.
+    /// Returns the churn figures, keyed by their captions on the dashboard.
     fn movement(&self, filter: Filter) -> BTreeMap<&'static str, usize> {
         let mut counts = BTreeMap::from(["New", "Returned", "Gone", CHANGED_TO, CHANGED_AWAY].map(|name| (name, 0)));
         for id in self.reported.keys() {
@@ -253,7 +253,7 @@ impl Recount {
         counts
     }
 
-    /// The rows of "Retention" on the first page.
+    /// Returns the expected rows of the overview's "Retention" table.
     fn stays_by_month(&self, filter: impl Fn(&Seen) -> bool) -> Vec<String> {
         let months: BTreeSet<_> = self.active.keys().map(|day| day.first_of_month()).collect();
         let rows = months.into_iter().rev().map(|month| {
@@ -262,7 +262,7 @@ impl Recount {
         });
         let mut rows: Vec<_> = rows.filter(|row| !row.contains(" | 0 | ")).collect();
 
-        // A column without any figure is omitted.
+        // The dashboard omits trailing columns that are empty.
         while !rows.is_empty() && rows.iter().all(|row| row.ends_with(" | –")) {
             for row in &mut rows {
                 row.truncate(row.len() - " | –".len());
@@ -271,7 +271,7 @@ impl Recount {
         rows
     }
 
-    /// The row of "Retention" for those that matched a filter on the day on which they were new.
+    /// Returns the "Retention" row for the installations that matched `filter` on the day they were new.
     fn stays(&self, filter: impl Fn(Date, &Seen) -> bool) -> String {
         let mut cohort: Vec<_> = self.reported.keys().filter_map(|id| Some((id, self.new_on(id)?))).collect();
         cohort.retain(|(id, day)| filter(*day, &self.active[day][*id]));
@@ -292,7 +292,7 @@ impl Recount {
         format!("{} | {}", cohort.len(), cells.join(" | "))
     }
 
-    /// Who had a release on one day, and an older one on the next.
+    /// Returns the installations that ran `release` on one day and an older release on the next.
     fn went_back(&self, release: (u32, u32)) -> BTreeSet<String> {
         let mut found = BTreeSet::new();
         for (&day, now) in self.active.range(self.start + 1.day()..) {

@@ -1,4 +1,4 @@
-//! Databases of earlier releases open whole.
+//! Databases written by earlier releases are migrated without losing data.
 
 use std::fs;
 use std::path::Path;
@@ -8,23 +8,23 @@ use telemetry_testkit::wait_until;
 
 use crate::support::{TestReceiver, command, exported, query_file, report, uuid, write_database};
 
-/// What commit 583a358 stored: three reports of two installations, one of them with the key 1.
+/// A dump from commit 583a358: three reports from two installations. One report has the idempotency key 1.
 const DATABASE: &str = include_str!("../data/database-583a358.sql");
 const KEY_FILE: &str = include_str!("../data/database-583a358.key");
 
-/// A database of commit 99a77951 with reports from 2026-10-23 to 2026-12-21. Of some days in August it has only counts. The archive has
-/// the same for PostgreSQL, and what that release answered. Its README lists what happened to the reports.
+/// SQLite and PostgreSQL databases from commit 99a77951, with that release's responses. They hold reports from
+/// 2026-10-23 to 2026-12-21, and only daily totals for some days in August. The archive's README has their history.
 const WITH_OLD_SETS: &str = "receiver-99a77951.tar.xz";
 const OPTIONS: [&str; 4] = ["--catalogue", "own-fields.json", "--country-header", "CF-IPCountry"];
 
-/// Keeps all reports, whenever the test runs.
+/// A retention period long enough that no report ever expires.
 const FOR_EVER: [&str; 2] = ["--retention", "36500d"];
 
 fn with_old_sets() -> TestReceiver {
     TestReceiver::released(WITH_OLD_SETS, &[&OPTIONS[..], &FOR_EVER].concat())
 }
 
-/// Compares a table with a file of the archive. Later releases may add columns at the end.
+/// Compares a CSV download with the expected file from the archive. Later releases may append columns.
 #[track_caller]
 fn check_table(receiver: &TestReceiver, file: &str, address: &str) {
     let expected = fs::read_to_string(receiver.path("expected").join(file)).unwrap();
@@ -39,7 +39,7 @@ fn check_table(receiver: &TestReceiver, file: &str, address: &str) {
     assert_eq!(found.count(), expected.lines().count(), "{address}");
 }
 
-/// A row with its sum as the releases of the archives wrote it: rounded to a whole number.
+/// Rounds a row's sum to a whole number, as the archived releases did.
 fn with_rounded_sum(row: &str, sum_column: Option<usize>) -> String {
     let mut cells: Vec<_> = row.split(',').map(str::to_owned).collect();
     if let Some(sum) = sum_column.and_then(|column| cells.get_mut(column))
@@ -50,25 +50,25 @@ fn with_rounded_sum(row: &str, sum_column: Option<usize>) -> String {
     cells.join(",")
 }
 
-/// Commit 2fd11504 wrote it, with reports until 2026-12-26. Those of the first 30 days are deleted.
+/// The archive is from commit 2fd11504, with reports up to 2026-12-26. The first 30 days' reports have been deleted.
 #[test]
 fn a_release_without_stored_changes_keeps_its_numbers() {
     check_archive("receiver-2fd11504.tar.gz", "2026-12-27T12:00:00Z", 1920);
 }
 
-/// Commit 8857a919 wrote it, with reports until 2026-12-25.
+/// The archive is from commit 8857a919, with reports up to 2026-12-25.
 #[test]
 fn a_release_without_built_in_fields_keeps_its_numbers() {
     check_archive("receiver-8857a919.tar.gz", "2026-12-26T12:00:00Z", 1920);
 }
 
-/// Commit 76f5fcfc wrote it, with reports until 2026-12-26.
+/// The archive is from commit 76f5fcfc, with reports up to 2026-12-26.
 #[test]
 fn a_release_with_stored_sums_keeps_its_numbers() {
     check_archive("receiver-76f5fcfc.tar.gz", "2026-12-27T12:00:00Z", 1920);
 }
 
-/// Opens an archive at the time at which its release answered, and compares all tables with these answers.
+/// Opens an archive with the clock set to when it was recorded, and compares all downloads with the recorded ones.
 #[track_caller]
 fn check_archive(archive: &str, time: &str, reports: u64) {
     let options = [&OPTIONS[..2], &FOR_EVER].concat();
@@ -89,7 +89,7 @@ fn check_archive(archive: &str, time: &str, reports: u64) {
     }
 }
 
-/// Commit e9ba781 was the first to keep new reports apart until their day had ended. It has 12 of these.
+/// Commit e9ba781 was the first to queue new reports until the end of their day. Its archive has 12 queued reports.
 #[test]
 fn a_release_with_waiting_reports_keeps_its_numbers() {
     let receiver = TestReceiver::released_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &FOR_EVER);
@@ -110,7 +110,7 @@ fn a_release_with_waiting_reports_keeps_its_numbers() {
     }
 }
 
-/// The rows of a table, with as many columns as `earlier` has. It leaves out values that nobody reported on the day,
+/// Returns the rows of `table`, truncated to the columns of `earlier`. Skips values that nobody reported that day,
 /// because early releases had no rows for them.
 fn reported_rows(table: &str, earlier: &str) -> Vec<String> {
     let columns = earlier.lines().next().unwrap().split(',').count();
@@ -119,7 +119,7 @@ fn reported_rows(table: &str, earlier: &str) -> Vec<String> {
     rows.filter(is_reported).map(|row| row.join(",")).collect()
 }
 
-/// Commit 21a5f55 counted each report at once. It had three installations on the day of this upgrade.
+/// Commit 21a5f55 counted each report on arrival, and had already counted three installations on the upgrade day.
 #[test]
 fn the_day_of_an_upgrade_counts_the_reports_that_follow_it() {
     let options = [&OPTIONS[..2], &FOR_EVER].concat();
@@ -173,7 +173,7 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
     let options = [&OPTIONS[..], &["--retention", "1d"]].concat();
     let receiver = TestReceiver::released(WITH_OLD_SETS, &options);
     wait_until(|| !receiver.query("SELECT day FROM usage WHERE day = '2026-12-21'").is_empty());
-    // This command waits for the receiver, which has the lock until it has moved, counted and deleted.
+    // `verify` waits for the lock, which the receiver holds until migration, rollup and expiry are done.
     receiver.succeed(&["verify"]);
     assert_eq!(receiver.query("SELECT day FROM usage WHERE day < '2026-12-21'"), [""; 0]);
 
@@ -187,13 +187,13 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
     }
     for file in fs::read_dir(receiver.path("expected/fields")).unwrap() {
         let name = file.unwrap().file_name().into_string().unwrap();
-        // This field accumulates, and a cluster counts with the sum of its nodes now.
+        // This counter differs by design: unlike the archived release, the receiver sums it across a cluster's nodes.
         if name != "backup.made.csv" {
             check_table(&receiver, &format!("fields/{name}"), &format!("fields/{name}?period=all"));
         }
     }
 
-    // How many came and left is stored for all installations only. For a release, it is known for the last week.
+    // Churn is stored only for the whole fleet. With a release filter, it is available only for the last week.
     let page = || receiver.page("/?period=all&version=25.0");
     wait_until(|| page().text().contains("Active on 14 December"));
     assert_eq!(
@@ -233,20 +233,20 @@ fn days_with_only_counts_change_on_request() {
     assert_eq!(receiver.succeed(&[&erase[..], &["--totals"]].concat()), "Erased 0 reports and the totals for 2 days\n");
     assert_eq!(days(), before[2..]);
 
-    // With the reports of a day, its totals go anyway.
+    // Erasing a day's reports always removes its totals, so only the day without reports is mentioned separately.
     let erased = receiver.succeed(&["erase", "--day", "2026-08-09..2026-10-23", "--totals"]);
     assert!(erased.ends_with(" reports and the totals for 1 day\n"), "{erased}");
     assert_eq!(days().len(), before.len() - 4);
     receiver.fail(&["erase", "--installation", &uuid(1), "--totals"]);
 }
 
-/// Commit 21a5f55 counted nodes. Days whose reports are deleted keep its counts, and others are counted again, by installation.
+/// Commit 21a5f55 counted nodes. Days with expired reports keep those totals; the rest are recounted by installation.
 #[test]
 fn tables_of_an_earlier_release_keep_their_rows() {
     let receiver = TestReceiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
 
     receiver.verify(383);
-    // The database has a gap after these days. Tables show it only when a later day is complete.
+    // Ignore the gap in the data from 2026-12-19, which downloads show only once a later day is complete.
     let before_gap = |rows: Vec<String>| -> Vec<String> {
         rows.into_iter().filter(|row| row.as_str() < "2026-12-19" || row.starts_with("day")).collect()
     };
@@ -283,7 +283,7 @@ fn kills_during_an_update_change_no_number() {
     let counted = tables.each_ref().map(|table| (table, receiver.get(table).body));
     for (table, answer) in answers.iter().filter(|(_, answer)| answer.status == 200) {
         let (_, counted) = counted.iter().find(|(other, _)| other == table).unwrap();
-        // Afterwards, the database has a gap.
+        // The data has a gap from 2026-12-19.
         let days = answer.body.lines().zip(counted.lines()).take_while(|(early, _)| !early.starts_with("2026-12-19"));
         for (early, counted) in days {
             let is_right = |(early, counted): (&str, &str)| early.is_empty() || early == counted;
@@ -292,7 +292,7 @@ fn kills_during_an_update_change_no_number() {
     }
 }
 
-/// Runs a command with the file in this directory.
+/// Runs a command on the SQLite database in `directory`, and returns its combined stdout and stderr.
 fn run(directory: &Path, arguments: &str) -> String {
     let mut command = command(directory, directory, &[]);
     command.args(arguments.split(' ')).args(["--database", "telemetry.sqlite", "--key-file", "telemetry.key"]);
@@ -333,7 +333,7 @@ fn the_way_back_is_always_the_copy_of_the_last_upgrade() {
     fs::write(file("telemetry.key"), KEY_FILE).unwrap();
     run(directory.path(), "verify");
 
-    // The operator goes back, the earlier release takes another report, and the next upgrade is killed while it copies.
+    // Simulate a rollback, one more report on the old release, and a second upgrade that was killed during its backup.
     fs::copy(file("telemetry.sqlite.before-update"), file("telemetry.sqlite")).unwrap();
     write_database(&file("telemetry.sqlite"), "INSERT INTO receipt (key, day) VALUES ('after the way back', 20000)");
     fs::write(file("telemetry.sqlite.before-update.x7Gq2a.part"), "unfinished").unwrap();
@@ -360,7 +360,7 @@ fn a_backup_of_an_earlier_release_is_restored_without_another_copy() {
     );
 }
 
-/// An analyst's own table or view can have a name that the upgrade needs, and a view can be broken.
+/// A user's table or view may clash with a name that the migration needs, or a view may be broken.
 #[test]
 fn a_message_names_what_is_in_the_way_of_an_upgrade() {
     for (obstacle, name, advice) in [

@@ -11,7 +11,7 @@ use telemetry_testkit::skip_unless;
 use crate::kills::is_long;
 use crate::support::{TestReceiver, exported, query_file, report, write_database};
 
-/// A receiver that was killed, so that its newest reports are only in the log of its database.
+/// Posts reports to a new receiver and kills it, so that they exist only in the write-ahead log (WAL).
 fn killed(reports: u128) -> TestReceiver {
     let mut receiver = TestReceiver::start();
     receiver.succeed(&["backup", "early.sqlite"]);
@@ -23,7 +23,6 @@ fn killed(reports: u128) -> TestReceiver {
     receiver
 }
 
-/// How many reports a database has.
 #[track_caller]
 fn reports(receiver: &TestReceiver, file: &str) -> u64 {
     let text = receiver.succeed(&["verify", "--database", file, "--key-file", "telemetry.key"]);
@@ -45,7 +44,7 @@ fn a_database_is_its_file_and_its_log() {
 
     receiver.succeed(&["restore", "early.sqlite"]);
 
-    // A link leads to the file, beside which the log is.
+    // The WAL must be found next to the symlink's target.
     symlink("copied.sqlite", receiver.path("link")).unwrap();
     receiver.succeed(&["restore", "link"]);
     receiver.verify(9);
@@ -71,7 +70,7 @@ fn other_files_are_named_and_refused() {
     let other = fs::read(receiver.path("other")).unwrap();
     let mut tar = vec![0; 1024];
     tar[257..262].copy_from_slice(b"ustar");
-    // One page is broken.
+    // Corrupt one database page.
     let mut damaged = backup.clone();
     let page = damaged.windows(8).position(|bytes| bytes == b"last day").unwrap() / 4096 * 4096;
     damaged[page..page + 4096].fill(0xff);
@@ -100,7 +99,7 @@ fn other_files_are_named_and_refused() {
     receiver.verify(2);
 }
 
-/// SQLite deletes a log without a database, and adds one to whatever file is beside it.
+/// SQLite itself would delete an orphaned WAL, or apply it to whichever database file is next to it.
 #[test]
 fn a_log_is_only_used_with_its_own_database() {
     let serve = ["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"];
@@ -124,7 +123,7 @@ fn a_log_is_only_used_with_its_own_database() {
         }
         assert!(fs::metadata(&log).unwrap().len() > 0);
 
-        // A backup can replace it. Both files are kept.
+        // `restore` still works, and keeps both the replaced file and its WAL.
         receiver.succeed(&["restore", "early.sqlite"]);
         receiver.verify(0);
         let kept = receiver.path("telemetry.sqlite.replaced");
@@ -160,7 +159,6 @@ fn a_hyphen_is_standard_input_or_output() {
     assert!(!receiver.path("-").exists());
 }
 
-/// Other programs see a backup under its name only when it is complete.
 #[test]
 fn an_interrupted_backup_is_no_backup() {
     let receiver = killed(3);
@@ -174,7 +172,7 @@ fn an_interrupted_backup_is_no_backup() {
     });
 }
 
-/// At each moment, all reports are in the database or in the one that was replaced, and the receiver can start.
+/// Wherever `restore` is killed, the database still opens, and either it or the `.replaced` file has all reports.
 #[test]
 fn an_interrupted_restore_loses_nothing() {
     let receiver = killed(3);
@@ -189,7 +187,7 @@ fn an_interrupted_restore_loses_nothing() {
         let found = reports(&receiver, "telemetry.sqlite");
         assert!(found == 3 || (found == 0 && reports(&receiver, "telemetry.sqlite.replaced") == 3), "{strace:?}");
 
-        // Files of the interrupted run do not matter.
+        // Files left by the interrupted run must not block a retry.
         receiver.succeed(&["restore", "early.sqlite"]);
         output.status.success()
     });
@@ -209,7 +207,7 @@ fn an_interrupted_import_can_be_repeated() {
     });
 }
 
-/// `hash` copies the file and changes its tables. The store's own tests interrupt the steps after that.
+/// `hash` triggers only the backup and the schema migration. The store's unit tests interrupt the later steps.
 #[test]
 fn an_interrupted_upgrade_loses_nothing_and_leaves_one_whole_copy() {
     let receiver = killed(0);
@@ -230,7 +228,6 @@ fn an_interrupted_upgrade_loses_nothing_and_leaves_one_whole_copy() {
     });
 }
 
-/// Removes all files whose names begin so.
 fn remove(receiver: &TestReceiver, start: &str) {
     let files = fs::read_dir(receiver.directory.path()).unwrap().map(|file| file.unwrap());
     for file in files.filter(|file| file.file_name().to_str().unwrap().starts_with(start)) {
@@ -238,7 +235,7 @@ fn remove(receiver: &TestReceiver, start: &str) {
     }
 }
 
-/// Runs a command by strace, which kills it at one of its calls that change names or sync files, until it has run whole.
+/// Calls `run` with strace arguments that kill the command at ever later file system calls, until `run` succeeds.
 #[track_caller]
 fn interrupt(mut run: impl FnMut(&[&str]) -> bool) {
     skip_unless!(Strace);
@@ -247,7 +244,7 @@ fn interrupt(mut run: impl FnMut(&[&str]) -> bool) {
     let mut interrupted = 0;
     for (calls, option, step) in [
         (names, "--quiet=all", 1),
-        // As on file systems without links, or which overwrite an existing name.
+        // Simulate file systems without hard links, or without `RENAME_NOREPLACE`.
         ("rename,renameat,renameat2", "--inject=link,linkat:error=EPERM", 1),
         ("rename,renameat,link,linkat", "--inject=renameat2:error=EINVAL", 1),
         ("unlink,unlinkat,fsync,fdatasync", "--quiet=all", if is_long() { 1 } else { 5 }),

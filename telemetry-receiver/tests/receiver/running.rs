@@ -1,4 +1,4 @@
-//! Starting, stopping, and trouble in between.
+//! The `serve` command: startup, shutdown, reloading and resource exhaustion.
 
 use std::fs;
 use std::io::Write;
@@ -16,7 +16,6 @@ use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, Stream
 
 use crate::support::{TestReceiver, exported, report};
 
-/// Clients that stall don't delay the end, and what was taken is stored.
 #[test]
 fn a_signal_ends_it_whatever_clients_do() {
     let mut receiver = TestReceiver::start();
@@ -33,7 +32,7 @@ fn a_signal_ends_it_whatever_clients_do() {
     drop(stalled);
 }
 
-/// Such as the service, and a command that follows its installation at once.
+/// This happens when a command runs right after installation, while the service is starting.
 #[test]
 fn programs_that_start_together_create_the_tables_once() {
     let receiver = TestReceiver::start();
@@ -50,14 +49,14 @@ fn programs_that_start_together_create_the_tables_once() {
     }
 }
 
-/// All 448 places are taken.
+/// The 460 stalled connections exceed the listener's limit of 448.
 #[test]
 fn idle_connections_make_room_for_reports() {
     telemetry_testkit::allow_many_open_files();
     let receiver = TestReceiver::start();
     let connect = || TcpStream::connect(&receiver.reports).unwrap();
     let idle = [(); 230].map(|()| connect());
-    // The head of a request may never end.
+    // These clients never finish their request headers.
     let slow = [(); 230].map(|()| {
         let mut stream = connect();
         let _ = stream.write_all(b"POST /v1/reports HTTP/1.1\r\nHost:");
@@ -88,7 +87,7 @@ fn a_service_finds_its_credentials_and_says_when_it_has_started() {
     assert_eq!([post("Accept: */*"), post("Authorization: Bearer t0ken"), receiver.get("/").status], [401, 202, 401]);
 }
 
-/// Kubernetes leads senders to a receiver for some time after it has sent SIGTERM.
+/// Kubernetes keeps routing traffic to a pod for a while after sending SIGTERM.
 #[test]
 fn in_kubernetes_it_takes_reports_after_the_signal() {
     let mut receiver = TestReceiver::traced(&["/usr/bin/env", "KUBERNETES_SERVICE_HOST=10.0.0.1"], &[]);
@@ -98,7 +97,7 @@ fn in_kubernetes_it_takes_reports_after_the_signal() {
     assert!(receiver.wait());
 }
 
-/// Without a signal, too. With a mistake in a file, the receiver goes on with what it has.
+/// No signal is needed. If a file becomes invalid, the receiver keeps its previous contents.
 #[test]
 fn changed_files_apply_while_it_runs() {
     let field = |path: &str| json!([{ "path": path, "type": "count", "meaning": "Users." }]).to_string();
@@ -120,7 +119,7 @@ fn changed_files_apply_while_it_runs() {
     assert_eq!([post("old", &guests), post("new", &json!({ "acme": { "guests": 2 } }))], [401, 202]);
 }
 
-/// A limit for files stands for a full disk.
+/// A file size limit of 0 simulates a full disk.
 #[test]
 fn a_disk_that_can_not_be_written_is_told_and_recovers() {
     let receiver = TestReceiver::start();
@@ -137,7 +136,7 @@ fn a_disk_that_can_not_be_written_is_told_and_recovers() {
     assert!(receiver.log().contains("Resumed storing reports"));
 }
 
-/// Each request can use another connection to the database.
+/// Sends several requests, because each may use a different database connection.
 #[test]
 fn the_dashboard_shows_what_it_has_while_the_disk_is_full() {
     let receiver = TestReceiver::start();
@@ -148,7 +147,7 @@ fn the_dashboard_shows_what_it_has_while_the_disk_is_full() {
     assert_eq!([(); 8].map(|()| receiver.get("/").status), [200; 8]);
 }
 
-/// Bodies share their memory, so the receiver refuses large ones while too many are under way.
+/// Request bodies share a memory budget, so large ones are rejected while too many are in flight.
 #[test]
 fn too_many_reports_at_once_are_refused() {
     let receiver = TestReceiver::start();
@@ -156,7 +155,7 @@ fn too_many_reports_at_once_are_refused() {
     let begun = [head.as_bytes(), &[b' '; 262_000]].concat();
     let stalled = [(); 70].map(|()| {
         let mut stream = TcpStream::connect(&receiver.reports).unwrap();
-        // The receiver closes some of them.
+        // The write may fail, because the receiver closes some of these connections.
         let _ = stream.write_all(&begun);
         stream
     });
@@ -165,7 +164,7 @@ fn too_many_reports_at_once_are_refused() {
     wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).is_stored());
 }
 
-/// How many responses with this status the metrics have counted.
+/// Reads the number of responses with `status` from the metrics.
 #[track_caller]
 fn responses_with_status(receiver: &TestReceiver, status: u16) -> u64 {
     let metrics = receiver.get("/metrics").body;
@@ -190,7 +189,7 @@ fn both_addresses_speak_tls_also_with_a_renewed_certificate() {
     wait_until(|| addresses.iter().all(|address| speaks_tls(address, second.cert.der())));
 }
 
-/// Whether a server answers with this certificate.
+/// Returns `true` if the server responds over TLS with the given certificate.
 fn speaks_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).unwrap();
@@ -204,7 +203,7 @@ fn speaks_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
     sent.is_ok() && http::Response::read(stream).is_ok_and(|reply| reply.status == 200)
 }
 
-/// So a power cut loses no report that was confirmed.
+/// This ensures that a power cut can't lose an acknowledged report.
 #[test]
 fn each_report_is_synced_before_its_answer() {
     skip_unless!(Strace);
@@ -220,7 +219,7 @@ fn each_report_is_synced_before_its_answer() {
     }
 }
 
-/// sqlx would print each slow statement with all its parameters.
+/// By default, sqlx would log each slow statement with all its parameters.
 #[test]
 fn a_slow_disk_is_told_in_one_line() {
     skip_unless!(Strace);
@@ -236,13 +235,13 @@ fn a_slow_disk_is_told_in_one_line() {
     assert!(text.contains("The database is slow"), "{text}");
 }
 
-/// They only print how they were called. Functions, because a file that was just written can't always be run.
+/// Stubs that echo their arguments. They are shell functions because executing a freshly written file can fail.
 const COMMANDS: &str = r#"
 install() { echo "install $*"; }
 systemctl() { echo "systemctl $*"; }
 "#;
 
-/// Runs the hook for certbot in the manual.
+/// Runs the certbot hook from the manual.
 fn run_hook(variable: Option<&str>) -> String {
     let blocks = Page::read("docs/receiver/operations.md").unwrap().code_blocks();
     let hook = blocks.iter().find(|block| block.text.contains("RENEWED_LINEAGE")).unwrap();
@@ -261,6 +260,6 @@ systemctl try-restart telemetry-receiver
 ";
     assert_eq!(run_hook(Some("telemetry.example.com")), installed);
     assert_eq!(run_hook(Some("shop.example.com")), "");
-    // By hand, for the first one.
+    // For the first certificate, the hook is run by hand, without `RENEWED_LINEAGE`.
     assert_eq!(run_hook(None), installed);
 }

@@ -1,11 +1,11 @@
-//! Links and files that leave the dashboard, through a chat, a newsletter or a download.
+//! Sharing dashboard links in chats and newsletters, and the file names of downloads.
 
 use serde_json::{Value, json};
 
 use crate::dashboard::with_lines;
 use crate::support::{TestReceiver, exported, report};
 
-/// Ten installations, whose reports have these further fields.
+/// Starts a receiver with ten installations, whose reports are extended with `values(installation)`.
 fn receiver(fields: &Value, values: impl Fn(u128) -> Value) -> TestReceiver {
     let lines = (1..=10).map(|number| {
         let mut report = report(number, number, "1.0.0");

@@ -9,12 +9,12 @@ use telemetry_testkit::http;
 
 use crate::support::{TestReceiver, exported, fleet, report, time, uuid};
 
-/// A line of an export, which a node of an installation sent yesterday.
+/// Builds an export line dated yesterday.
 fn line(installation: u128, node: u128, version: &str, key: u128) -> Value {
     exported(&report(installation, node, version), 1, key)
 }
 
-/// The releases that installations count under, such as `26.1: 3`.
+/// Returns each release with its installation count, such as `26.1: 3`.
 fn releases(receiver: &TestReceiver) -> Vec<String> {
     let rows = receiver.table("releases").into_iter().filter(|row| row["installations"] != 0);
     rows.map(|row| format!("{}: {}", row["release"].as_str().unwrap(), row["installations"])).collect()
@@ -66,7 +66,7 @@ fn installations_count_under_their_newest_release() {
     assert_eq!(releases(&receiver), ["25.1: 2"]);
 }
 
-/// Invented versions come first, and in larger numbers.
+/// The forged versions arrive first and outnumber the real one.
 #[test]
 fn the_most_common_versions_keep_their_names() {
     let receiver = TestReceiver::start();
@@ -83,7 +83,6 @@ fn the_most_common_versions_keep_their_names() {
     assert_eq!(versions.len(), 1001);
 }
 
-/// Their sum does not fit into 64 bits with a sign.
 #[test]
 fn absurd_numbers_break_no_total() {
     let catalogue = r#"[{ "path": "bytes", "type": "count", "meaning": "Bytes." }]"#;
@@ -101,7 +100,6 @@ fn absurd_numbers_break_no_total() {
     assert!(receiver.table("fields/bytes").is_empty());
 }
 
-/// Files, log and metrics contain no identifying text.
 #[test]
 fn identifiers_addresses_and_unknown_text_are_not_stored() {
     let receiver = TestReceiver::start();
@@ -121,7 +119,7 @@ fn identifiers_addresses_and_unknown_text_are_not_stored() {
     assert_eq!(http::Response::read(&client).unwrap().status, 202);
     assert_eq!(receiver.post(&[], &format!("{canary}{{")).status, 400);
 
-    // The search does find what is stored.
+    // Sanity check: the search does find stored text.
     assert!(receiver.knows("environment.coreCount"));
     let address = client.local_addr().unwrap().to_string();
     for text in [canary, &uuid(installation), &uuid(node), &uuid(peer), &address] {
@@ -176,7 +174,7 @@ fn reports_without_the_identifier_are_erased_with_their_nodes() {
     assert!(other.starts_with("Imported 1 report"), "{other}");
 }
 
-/// The fleet of the demo has a value of every field of the linked sections, except one that its releases lack.
+/// The demo fleet must report every linked field except `disableTls`, which its releases don't have.
 #[test]
 fn a_simulated_fleet_has_every_field() {
     let receiver = TestReceiver::start();

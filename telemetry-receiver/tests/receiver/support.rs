@@ -17,21 +17,21 @@ use crate::database;
 
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_telemetry-receiver");
 
-/// The time of all tests and receivers: 2026-12-22T12:00:00Z. It stands still, so that no minute or day ends during a test.
+/// The current time in all tests: 2026-12-22T12:00:00Z. It is frozen so that no minute or day rolls over mid-test.
 const NOW: Timestamp = Timestamp::constant(1_797_940_800, 0);
 
-/// The library that stops the clock of a receiver.
+/// The `LD_PRELOAD` library that freezes a receiver's clock.
 static CLOCK: LazyLock<PathBuf> = LazyLock::new(|| stopped_clock(Path::new(env!("CARGO_TARGET_TMPDIR"))).unwrap());
 
-/// A directory with a database, and the receiver that runs there.
+/// A receiver process with its working directory and database.
 pub(crate) struct TestReceiver {
     /// Declared first, so that the process is killed before its directory is deleted.
     running: Receiver,
     pub(crate) directory: TempDir,
-    /// The directory of the receiver that it shares a database with, or its own.
+    /// The directory that identifies the database. It is another receiver's directory if the two share a database.
     database: PathBuf,
     options: Vec<String>,
-    /// Such as `127.0.0.1:8480`.
+    /// The ingest address, such as `127.0.0.1:8480`.
     pub(crate) reports: String,
     pub(crate) dashboard: String,
 }
@@ -45,7 +45,7 @@ impl TestReceiver {
         Self::traced(&[], options)
     }
 
-    /// Writes these texts into files, which their options name.
+    /// Starts a receiver, passing each `(option, contents)` pair as a file named after the option.
     pub(crate) fn with_files(files: &[(&str, &str)], options: &[&str]) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let mut options = options.to_vec();
@@ -57,7 +57,7 @@ impl TestReceiver {
         Self::create(directory, &[], &options)
     }
 
-    /// Starts it by another program, such as strace with these arguments.
+    /// Starts a receiver under a wrapper command, such as `strace` or `env`.
     pub(crate) fn traced(tracer: &[&str], options: &[&str]) -> Self {
         Self::create(tempfile::tempdir().unwrap(), tracer, options)
     }
@@ -67,7 +67,7 @@ impl TestReceiver {
         Self::start_in(directory, tracer, options)
     }
 
-    /// Starts it at this time, such as `2019-05-01T00:00:00Z`.
+    /// Starts a receiver with its clock set to `time`, such as `2019-05-01T00:00:00Z`.
     pub(crate) fn start_at(time: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
         set_clock(directory.path(), time);
@@ -79,19 +79,19 @@ impl TestReceiver {
         set_clock(self.directory.path(), time);
     }
 
-    /// Starts it with a database of an earlier release, from an archive with the files that belong to it.
+    /// Starts a receiver on an earlier release's database, unpacked from an archive in `tests/data`.
     pub(crate) fn released(archive: &str, options: &[&str]) -> Self {
         Self::start_in(unpack(archive), &[], options)
     }
 
-    /// The same at this time, such as `2026-12-26T12:00:00Z`.
+    /// Like [`Self::from_archive`], but with the clock set to `time`, such as `2026-12-26T12:00:00Z`.
     pub(crate) fn released_at(time: &str, archive: &str, options: &[&str]) -> Self {
         let directory = unpack(archive);
         set_clock(directory.path(), time);
         Self::start_in(directory, &[], options)
     }
 
-    /// Another receiver on the same database, if that is PostgreSQL.
+    /// Starts a second receiver. With PostgreSQL, it shares the database of `other`.
     #[allow(dead_code, reason = "a file has one receiver")]
     pub(crate) fn beside(other: &Self, options: &[&str]) -> Self {
         Self::start_with(tempfile::tempdir().unwrap(), other.database.clone(), &[], options)
@@ -110,7 +110,7 @@ impl TestReceiver {
         Self { running, directory, database, options, reports, dashboard }
     }
 
-    /// Kills it, and starts it again with the same database.
+    /// Kills the receiver and restarts it on the same database.
     pub(crate) fn restart(&mut self) {
         self.signal(Signal::KILL);
         self.wait();
@@ -132,17 +132,16 @@ impl TestReceiver {
         Pid::from_child(&self.running.process.0)
     }
 
-    /// Sends a report.
     pub(crate) fn post(&self, headers: &[&str], body: &(impl ToString + ?Sized)) -> http::Response {
         http::send(&self.reports, http::report_request(headers, &body.to_string()).as_bytes()).unwrap()
     }
 
-    /// Sends a report with this key, and returns the status.
+    /// Posts a report with an idempotency key, and returns the status code.
     pub(crate) fn post_as(&self, key: u128, report: &Value) -> u16 {
         self.post(&[&format!("Idempotency-Key: {}", uuid(key))], report).status
     }
 
-    /// Imports these lines of an export, with options such as the database. Returns what the command prints.
+    /// Writes `lines` to a file named `export`, imports it, and returns the command's output.
     #[track_caller]
     pub(crate) fn import(&self, options: &[&str], lines: impl IntoIterator<Item = Value>) -> String {
         let lines: String = lines.into_iter().map(|line| format!("{line}\n")).collect();
@@ -150,7 +149,7 @@ impl TestReceiver {
         self.succeed(&[&["import", "export"], options].concat())
     }
 
-    /// Counts the totals again, and compares the number of reports.
+    /// Runs `verify`, and asserts that the totals are correct and cover the expected number of reports.
     #[track_caller]
     pub(crate) fn verify(&self, reports: u64) {
         let database = self.options.chunks(2).find(|option| option[0] == "--database").unwrap_or_default();
@@ -166,7 +165,7 @@ impl TestReceiver {
 
     #[track_caller]
     pub(crate) fn page(&self, url: &str) -> DashboardPage {
-        // On a busy machine, the overview needs several requests. Each one compares at least one more counter.
+        // On a busy machine, the overview's highlights take several requests. Each finishes at least one counter.
         let mut response = self.get(url);
         while response.body.contains("not compared yet") {
             response = self.get(url);
@@ -177,7 +176,7 @@ impl TestReceiver {
         page
     }
 
-    /// Checks that each number with a link leads to that many installations, and that there are at least `least` of them.
+    /// Asserts that there are at least `min_links` linked counts, and that each count matches what its link selects.
     #[track_caller]
     pub(crate) fn check_links(&self, page: &DashboardPage, least: usize) {
         let mut checked = 0;
@@ -195,15 +194,15 @@ impl TestReceiver {
         assert!(checked >= least, "{} has only {checked} numbers with links", page.url);
     }
 
-    /// The rows of a table, such as `installations` or `fields/version`, for all days.
+    /// Downloads all rows of a table, such as `installations` or `fields/version`.
     #[track_caller]
     pub(crate) fn table(&self, name: &str) -> Vec<Value> {
         let reply = self.get(&format!("/api/v1/{name}.json?period=all"));
-        // There are no reports yet.
+        // A 404 means that there are no reports yet.
         if reply.status == 404 { Vec::new() } else { reply.json().as_array().unwrap().clone() }
     }
 
-    /// How many installations reported on each day with reports, or how many reports it has if they tell no installation.
+    /// Returns each non-empty day with its installation count, or its report count if reports have no identifiers.
     pub(crate) fn days(&self) -> Vec<(String, u64)> {
         let row = |row: &Value| {
             let count = row.get("installations").unwrap_or(&row["reports"]).as_u64().unwrap();
@@ -212,14 +211,13 @@ impl TestReceiver {
         self.table("installations").iter().map(row).filter(|(_, count)| *count > 0).collect()
     }
 
-    /// The lines of an export.
     #[track_caller]
     pub(crate) fn export(&self, options: &[&str]) -> Vec<Value> {
         let lines = self.succeed(&[&["export"], options].concat());
         lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 
-    /// Runs another command in the same directory.
+    /// Runs a subcommand in the receiver's directory.
     pub(crate) fn run(&self, arguments: &[&str]) -> Output {
         self.command(arguments).output().unwrap()
     }
@@ -228,31 +226,31 @@ impl TestReceiver {
         self.command_by(&[], arguments)
     }
 
-    /// Runs a command by another program, such as strace with these arguments.
+    /// Builds a subcommand that runs under a wrapper command, such as `strace`.
     pub(crate) fn command_by(&self, tracer: &[&str], arguments: &[&str]) -> Command {
         let mut command = command(self.directory.path(), &self.database, tracer);
         command.args(arguments);
         command
     }
 
-    /// Runs another command, and returns what it prints.
+    /// Runs a subcommand that must succeed, and returns its output.
     #[track_caller]
     pub(crate) fn succeed(&self, arguments: &[&str]) -> String {
         succeed(&mut self.command(arguments))
     }
 
-    /// Runs another command, which has to fail. Returns its message.
+    /// Runs a subcommand that must fail, and returns its error message.
     #[track_caller]
     pub(crate) fn fail(&self, arguments: &[&str]) -> String {
         fail(&mut self.command(arguments))
     }
 
-    /// The first column of what a query finds. Only the view `usage` is for other programs.
+    /// Runs a single-column SQL query and returns its rows. Only the `usage` view is a public interface.
     pub(crate) fn query(&self, query: &'static str) -> Vec<String> {
         database::query(&self.database, query)
     }
 
-    /// Whether its files, its database or its metrics contain this text.
+    /// Returns `true` if `text` appears in the receiver's files, database or metrics.
     pub(crate) fn knows(&self, text: &str) -> bool {
         let files = fs::read_dir(self.directory.path()).unwrap();
         let files = files.map(|file| fs::read(file.unwrap().path()).unwrap());
@@ -264,13 +262,13 @@ impl TestReceiver {
         kill_process(self.pid(), signal).unwrap();
     }
 
-    /// Waits for its end, and returns whether it succeeded.
+    /// Waits for the receiver to exit, and returns `true` if it succeeded.
     pub(crate) fn wait(&mut self) -> bool {
         self.running.process.0.wait().unwrap().success()
     }
 }
 
-/// A directory with the files of an archive. They are a database and what belongs to it.
+/// Extracts an archive from `tests/data` into a temporary directory, and restores its database.
 fn unpack(archive: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(archive);
@@ -286,12 +284,12 @@ fn set_clock(directory: &Path, time: &str) {
     fs::write(directory.join("clock"), time.as_second().to_string()).unwrap();
 }
 
-/// A command in this directory, which has a clock.
+/// Builds a receiver command that runs in `directory` with a frozen clock.
 pub(crate) fn command(directory: &Path, database: &Path, tracer: &[&str]) -> Command {
     if !directory.join("clock").exists() {
         set_clock(directory, &time(0));
     }
-    // Where files have a limit, writing is to fail instead of ending the program.
+    // Ignore SIGXFSZ, so that exceeding a file size limit fails the write instead of killing the process.
     let shell = ["/bin/sh", "-c", r#"trap "" XFSZ; exec "$0" "$@""#, PROGRAM];
     let words = [tracer, &shell].concat();
     let mut command = Command::new(words[0]);
@@ -301,13 +299,13 @@ pub(crate) fn command(directory: &Path, database: &Path, tracer: &[&str]) -> Com
     command
 }
 
-/// Runs a command of an operator who made a mistake. Returns the only line that it prints.
+/// Asserts that a command exits with code 2 and a one-line error, and returns that error.
 #[track_caller]
 pub(crate) fn fail(command: &mut Command) -> String {
     let Output { status, stdout, stderr } = command.output().unwrap();
     let message = String::from_utf8(stderr).unwrap();
 
-    // On a busy machine, a receiver that has just started can have the lock for long enough to cause this line.
+    // On a busy machine, a receiver that has just started may hold the lock long enough to trigger this message.
     let lines = message.lines().filter(|line| !line.contains("Waiting for another receiver"));
     let is_one_line = stdout.is_empty() && lines.count() == 1;
     assert!(status.code() == Some(2) && is_one_line, "{command:?}: {status} {message}");
@@ -318,7 +316,7 @@ pub(crate) fn query_file(file: &Path, query: &'static str) -> Vec<String> {
     with_database(file, async |pool| sqlx::query_scalar(query).fetch_all(pool).await)
 }
 
-/// Creates a database with these statements.
+/// Executes SQL statements on a SQLite file, creating it if necessary.
 pub(crate) fn write_database(file: &Path, statements: &'static str) {
     with_database(file, async |pool| sqlx::raw_sql(statements).execute(pool).await);
 }
@@ -334,7 +332,6 @@ pub(crate) fn with_database<T>(file: &Path, run: impl AsyncFnOnce(&SqlitePool) -
     })
 }
 
-/// A small report of one node.
 pub(crate) fn report(installation: u128, node: u128, version: &str) -> Value {
     json!({
         "version": version,
@@ -349,17 +346,17 @@ pub(crate) fn uuid(number: u128) -> String {
     [&digits[..8], &digits[8..12], &digits[12..16], &digits[16..20], &digits[20..]].join("-")
 }
 
-/// A line of an export, recorded this many days ago.
+/// Wraps a report in a line of the agent's export format, dated `days_ago` days before [`NOW`].
 pub(crate) fn exported(report: &Value, days_ago: u64, key: u128) -> Value {
     json!({ "consent": true, "idempotencyKey": uuid(key), "text": report.to_string(), "time": time(days_ago) })
 }
 
-/// The time this many days ago, such as `2026-11-28T08:00:00Z`.
+/// Returns the timestamp `days_ago` days before [`NOW`], such as `2026-11-28T12:00:00Z`.
 pub(crate) fn time(days_ago: u64) -> String {
     (NOW - Duration::from_secs(86_400 * days_ago)).to_string()
 }
 
-/// A simulated fleet that reports until yesterday, because a receiver counts complete days.
+/// Creates a simulated fleet whose reports end yesterday, because the receiver rolls up only complete days.
 pub(crate) fn fleet(installations: u32, days: u32) -> Fleet {
     Fleet::new(installations, days, time(1).parse::<Timestamp>().unwrap().into())
 }

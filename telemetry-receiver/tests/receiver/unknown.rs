@@ -1,4 +1,4 @@
-//! Fields that the catalogue lacks.
+//! Reported fields that aren't in the catalogue.
 
 use std::fs;
 
@@ -26,7 +26,7 @@ fn send(receiver: &TestReceiver, installation: u128) -> i64 {
     reply.json()["droppedCount"].as_i64().unwrap()
 }
 
-/// The lines that the dashboard offers under "New fields".
+/// Returns the catalogue entries that the dashboard suggests under "New fields".
 fn offered(receiver: &TestReceiver) -> Option<String> {
     let page = receiver.get("/").body;
     let (lines, _) = page.split_once("<pre class=\"copy\">")?.1.split_once("</pre>")?;

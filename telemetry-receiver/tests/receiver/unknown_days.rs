@@ -1,4 +1,4 @@
-//! What old databases don't know about some of their days is never shown as 0.
+//! Data that is missing for some days, such as expired reports or newly added fields, must never be shown as 0.
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -12,25 +12,25 @@ fn fields() -> Value {
     json!([{ "path": "shop.tls", "type": "flag" }, { "path": "shop.sales", "type": "count", "accumulates": true }])
 }
 
-/// 20 installations report on these days ago.
+/// Starts a receiver where 20 installations report on each of `days`, given as days ago.
 fn shops(days: RangeInclusive<u64>, shop: impl Fn(u128, u64) -> Value) -> TestReceiver {
     let lines = days.flat_map(|day| (1..=20).map(move |number| (number, day)));
     with_lines(&fields(), &[], lines.map(|(number, day)| shop_line(number, day, "1.0.0", shop(number, day))))
 }
 
-/// Leaves only the counts of these days ago, as `--retention` does.
+/// Deletes everything but the daily totals for `days`, as `--retention` does.
 fn expire(receiver: &TestReceiver, days: RangeInclusive<u64>) {
     for table in ["telemetry_report", "telemetry_day", "telemetry_set"] {
         receiver.query(format!("DELETE FROM {table} WHERE {}", is_among(&days)).leak());
     }
 }
 
-/// The condition in SQL for these days ago.
+/// Returns a SQL condition that matches `days`, given as days ago.
 fn is_among(days: &RangeInclusive<u64>) -> String {
     format!("(SELECT MAX(day) + 1 FROM telemetry_count) - day BETWEEN {} AND {}", days.start(), days.end())
 }
 
-/// Imported days outlast newer ones, so the retention leaves a hole in the middle.
+/// Imported days can expire later than newer ones, which leaves a gap in the middle of the data.
 #[test]
 fn installations_are_followed_only_after_a_hole() {
     let receiver = shops(1..=50, |number, day| json!({ "tls": number <= 5 && (33..=35).contains(&day) }));
@@ -62,7 +62,7 @@ fn a_new_counter_has_the_average_of_the_days_on_which_it_was_stored() {
     assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 140");
 }
 
-/// Earlier releases had no `_oldest` and no `_nodes`, and closed days are not counted again.
+/// Earlier releases didn't store `_oldest` or `_nodes`, and closed days are never recounted.
 #[test]
 fn a_filter_is_unknown_on_days_that_lack_its_field() {
     let receiver = shops(1..=4, |_, _| json!({}));
@@ -105,7 +105,7 @@ fn a_property_of_an_installation_has_no_nodes_in_a_download() {
     assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), ["2026-12-21,\"3 to 4\",,,1,0,1"]);
 }
 
-/// 40 installations report for ten weeks, and half of them only once a week. `shop` gets their number and the days ago.
+/// Starts a receiver with ten weeks of 20 daily and 20 weekly reporters, which send `shop(installation, days_ago)`.
 fn daily_and_weekly_shops(shop: impl Fn(u128, u64) -> Value) -> TestReceiver {
     let mut lines = Vec::new();
     for days_ago in 1..=70 {
@@ -158,7 +158,7 @@ fn a_day_on_which_nobody_sent_a_counter_is_a_day_with_0() {
 
 #[test]
 fn days_without_reports_do_not_shorten_the_period_of_a_filter() {
-    // Without identifiers, nobody keeps a value over such a day.
+    // Without identifiers, no value carries over to a day without reports.
     let days = (1..=50).filter(|day| *day != 12);
     let lines = days.map(|day| exported(&json!({ "shop": { "tls": true } }), day, day.into()));
     let receiver = with_lines(&fields(), &[], lines);

@@ -1,4 +1,4 @@
-//! Values that are easily counted wrong.
+//! Edge cases in field values: lists, negative numbers, fractions and ambiguous labels.
 
 use serde_json::{Value, json};
 
@@ -6,12 +6,11 @@ use crate::dashboard::check_has;
 use crate::details::sheets;
 use crate::support::{TestReceiver, exported, time, uuid};
 
-/// A report of one node.
 struct Report {
     days_ago: u64,
     installation: u128,
     version: &'static str,
-    /// The values of the section `x`.
+    /// The contents of the report's `x` section.
     values: Value,
 }
 
@@ -19,7 +18,7 @@ fn yesterday(installation: u128, values: Value) -> Report {
     Report { days_ago: 1, installation, version: "1.0.0", values }
 }
 
-/// A receiver that has imported these reports. Its catalogue has fields of these names and types in the section `x`.
+/// Starts a receiver and imports `reports`. `fields` lists the name and type of each field in the `x` section.
 fn receiver_with(fields: &[(&str, &str)], reports: impl IntoIterator<Item = Report>) -> TestReceiver {
     let fields: Vec<_> =
         fields.iter().map(|(name, kind)| json!({ "path": format!("x.{name}"), "type": kind })).collect();
@@ -142,7 +141,7 @@ fn names_that_do_not_apply_are_named() {
     assert_eq!(["nodes", "mode"].map(is_named), [false; 2]);
 }
 
-/// These labels look like a time span or a number, or differ only in case. No list says that they are the same.
+/// These labels look like a duration or a number, or differ only in case. The catalogue has no list to match them to.
 #[test]
 fn labels_without_a_list_stay_as_they_are() {
     let report = |installation| match installation {
@@ -160,7 +159,7 @@ fn labels_without_a_list_stay_as_they_are() {
     check_has(&receiver.succeed(&["export"]), r#""x.wait":"PT30S""#);
 }
 
-/// Releases can be chosen on all days, and so can other values, because an import starts the retention of old reports.
+/// Release filters work on any day. Others work here too, because the retention period starts at import time.
 #[test]
 fn old_days_can_be_filtered() {
     let reports = [100, 1].into_iter().flat_map(|days_ago| {
@@ -179,7 +178,7 @@ fn old_days_can_be_filtered() {
     assert_eq!(days[1]["installations"], 0);
     assert_eq!(days[99]["installations"], 3);
 
-    // The first report counts during the first 7 days of all data, and the second one on the last day.
+    // The first report keeps an installation active for the first 7 days of data, and the second adds the last day.
     let expected = rows("fields/x.on.json?period=1y&version=1.0");
     assert_eq!(expected.len(), 8);
     for release in ["1", "..1.0", "1.0..1.9"] {

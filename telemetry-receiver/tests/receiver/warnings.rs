@@ -1,4 +1,4 @@
-//! A receiver says when it has lost its catalogue, and when it has stopped counting.
+//! Warnings about a lost catalogue and a stalled rollup.
 
 use std::fs;
 
@@ -21,7 +21,7 @@ fn fields() -> Value {
     ])
 }
 
-/// A receiver that has counted the [`fields`] of its own product until yesterday.
+/// Starts a receiver with a custom catalogue of [`fields`], and rolls up yesterday's reports.
 fn with_own_fields(options: &[&str]) -> TestReceiver {
     let mut receiver = TestReceiver::with(options);
     fs::write(receiver.path(CATALOGUE), fields().to_string()).unwrap();
@@ -65,7 +65,7 @@ fn restore_says_whether_the_catalogue_fits_the_backup() {
     check_has(&restored, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
     check_has(&restored, CATALOGUE);
 
-    // The database can come first, and the catalogue afterwards.
+    // The database can be restored before the catalogue file exists.
     let restored = receiver.succeed(&["restore", "backup.sqlite", "--catalogue", "own.json"]);
     check_has(&restored, "own.json");
 }
@@ -79,7 +79,6 @@ fn the_log_warns_of_a_lost_catalogue() {
     wait_until(|| receiver.log().contains("WARN The catalogue lacks 3 fields"));
 }
 
-/// The day in the metric of the last counted day.
 #[track_caller]
 fn last_counted_day(receiver: &TestReceiver) -> String {
     let metrics = receiver.get("/metrics").body;
@@ -88,16 +87,16 @@ fn last_counted_day(receiver: &TestReceiver) -> String {
     Timestamp::from_second(seconds.unwrap().parse().unwrap()).unwrap().to_string()
 }
 
-/// Puts a directory in the place of the lock file.
+/// Replaces the lock file with a directory, so that the receiver can't acquire the lock.
 fn break_lock(receiver: &TestReceiver) {
-    // The receiver creates the file again if it looks for work just now.
+    // Retry, because the receiver's background task may recreate the file between these two calls.
     wait_until(|| {
         let _ = fs::remove_file(receiver.path("telemetry.sqlite.lock"));
         fs::create_dir(receiver.path("telemetry.sqlite.lock")).is_ok()
     });
 }
 
-/// A receiver that has counted the days until 2026-12-21, and can't take its lock.
+/// Starts a receiver that has rolled up all days through 2026-12-21, but can no longer acquire its lock.
 fn stuck(options: &[&str]) -> TestReceiver {
     let receiver = TestReceiver::with(options);
     receiver.import(&[], [1, 2].map(|days| exported(&report(1, 1, "26.1.0"), days, days.into())));
@@ -114,7 +113,7 @@ fn a_metric_has_the_last_counted_day() {
     receiver.restart();
     assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
 
-    // Another process counts.
+    // The metric also reflects a rollup by another process.
     fs::remove_dir(receiver.path("telemetry.sqlite.lock")).unwrap();
     receiver.verify(2);
     assert_eq!(last_counted_day(&receiver), "2026-12-25T00:00:00Z");
@@ -129,7 +128,7 @@ fn a_receiver_without_reports_is_not_behind() {
     assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
 }
 
-/// A first day that was counted only while it lasted is not complete.
+/// The first day of data is rolled up while still in progress, which doesn't make it complete.
 #[test]
 fn a_day_that_was_counted_in_part_is_not_counted() {
     let receiver = TestReceiver::start();
