@@ -25,7 +25,7 @@ fn a_stored_report_survives_a_kill() {
 }
 
 #[test]
-fn a_backup_is_restored_but_not_under_a_running_receiver() {
+fn restore_succeeds_only_after_the_receiver_stops() {
     let directory = tempfile::tempdir().unwrap();
     let receiver = serve(command(directory.path()));
     post_report(&receiver, "26.1.0");
@@ -43,7 +43,7 @@ fn a_backup_is_restored_but_not_under_a_running_receiver() {
 }
 
 #[test]
-fn an_export_of_the_agent_is_imported_from_standard_input() {
+fn import_reads_an_agent_export_from_stdin() {
     let directory = tempfile::tempdir().unwrap();
     let line = serde_json::json!({
         "consent": true,
@@ -62,7 +62,7 @@ fn an_export_of_the_agent_is_imported_from_standard_input() {
 /// The main thread's stack is only 1 MiB on Windows. A debug build uses more stack than a release build.
 #[test]
 #[cfg(unix)]
-fn a_small_stack_is_enough() {
+fn receiver_runs_with_a_256_kib_stack() {
     let directory = tempfile::tempdir().unwrap();
     let with_small_stack = || limited("-s 256", directory.path());
 
@@ -75,7 +75,7 @@ fn a_small_stack_is_enough() {
 /// macOS shells have a soft limit of 256 open files. The receiver can raise a soft limit, but not a hard one.
 #[test]
 #[cfg(unix)]
-fn idle_connections_do_not_use_up_few_open_files() {
+fn idle_connections_do_not_exhaust_a_low_open_file_limit() {
     telemetry_testkit::allow_many_open_files();
 
     for (limit, has_warning) in [("-S -n 256", false), ("-n 256", true)] {
@@ -94,7 +94,7 @@ fn idle_connections_do_not_use_up_few_open_files() {
 
 /// On Windows, locking a file stops other processes from reading it.
 #[test]
-fn the_key_can_be_read_during_a_restore() {
+fn key_file_stays_readable_during_a_restore() {
     let directory = tempfile::tempdir().unwrap();
     post_report(&serve(command(directory.path())), "26.1.0");
     succeed(command(directory.path()).args(["backup", "backup.sqlite"]));

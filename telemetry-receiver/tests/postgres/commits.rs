@@ -23,7 +23,7 @@ fn synchronous_commit_is_raised_only_if_it_is_off() {
 }
 
 #[test]
-fn commits_do_not_pile_up_while_the_synchronous_standby_is_away() {
+fn commits_do_not_pile_up_while_the_synchronous_standby_is_down() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = stalled_receiver(&server);
@@ -35,7 +35,7 @@ fn commits_do_not_pile_up_while_the_synchronous_standby_is_away() {
 }
 
 #[test]
-fn local_commits_resume_intake_although_earlier_commits_still_wait() {
+fn switching_to_local_commits_resumes_ingest_despite_blocked_commits() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = stalled_receiver(&server);
@@ -48,7 +48,7 @@ fn local_commits_resume_intake_although_earlier_commits_still_wait() {
 
 /// Kubernetes sends no reports to a receiver that isn't ready, so the probe has to recover on its own.
 #[test]
-fn local_commits_restore_readiness_although_an_earlier_probe_still_waits() {
+fn switching_to_local_commits_restores_readiness_despite_a_blocked_probe() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = TestReceiver::with(&["--database", &server.url("postgres")]);

@@ -2,43 +2,43 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-#[path = "../receiver/answers.rs"]
-mod answers;
 mod commits;
 #[path = "../receiver/concurrency.rs"]
 mod concurrency;
-mod copying;
-#[path = "../receiver/damage.rs"]
-mod damage;
+mod copy;
+#[path = "../receiver/damaged_sets.rs"]
+mod damaged_sets;
 #[path = "../receiver/dashboard.rs"]
 mod dashboard;
 mod database;
-mod encryption;
 #[path = "../receiver/highlights.rs"]
 mod highlights;
 #[path = "../receiver/import_and_erase.rs"]
 mod import_and_erase;
+#[path = "../receiver/ingest.rs"]
+mod ingest;
 #[path = "../receiver/kills.rs"]
 mod kills;
 mod manual;
+mod migrations;
+mod multiple_receivers;
 mod outages;
 mod passwords;
-mod plans;
 mod pooling;
+mod query_plans;
 #[allow(dead_code, reason = "some of it is for the tests of single fields")]
 #[path = "../receiver/recount.rs"]
 mod recount;
-#[path = "../receiver/released.rs"]
-mod released;
 mod roles;
 mod schemas;
 mod sequences;
-mod several;
-#[path = "../receiver/storing.rs"]
-mod storing;
+#[path = "../receiver/storage.rs"]
+mod storage;
 #[allow(dead_code, reason = "some of it is for SQLite")]
 #[path = "../receiver/support.rs"]
 mod support;
-mod upgrading;
+mod tls;
+#[path = "../receiver/upgrades.rs"]
+mod upgrades;
 
 telemetry_core::link!(telemetry_providers);

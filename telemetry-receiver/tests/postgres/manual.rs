@@ -18,7 +18,7 @@ const HOSTS: &str = "TELEMETRY_TEST_HOSTS";
 const ENTER: &str = r#"ip link set lo up
 mount --bind "$TELEMETRY_TEST_HOSTS" /etc/hosts
 mount --types tmpfs none /var/lib
-exec "$0" manual::commands_of_the_manual_succeed --exact --nocapture"#;
+exec "$0" manual::documented_commands_succeed --exact --nocapture"#;
 
 /// The script that runs one code block.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/postgres/manual.sh");
@@ -36,7 +36,7 @@ const NODE_LOG: &str = include_str!("../../../telemetry-testkit/recorded/23.10/s
 const OTHER_LANGUAGES: [&str; 7] = ["nginx", "output", "powershell", "rust", "sql", "text", "toml"];
 
 #[test]
-fn commands_of_the_manual_succeed() {
+fn documented_commands_succeed() {
     if env::var_os(HOSTS).is_some() {
         return run_all();
     }

@@ -14,7 +14,7 @@ use crate::database;
 use crate::support::{TestReceiver, exported, report};
 
 #[test]
-fn reports_are_refused_until_the_server_answers() {
+fn reports_get_503_until_the_database_recovers() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let url = server.url("postgres");
@@ -57,7 +57,7 @@ fn reports_are_refused_until_the_server_answers() {
 
 /// Simulates the table lock that another receiver holds during a migration.
 #[test]
-fn a_start_waits_for_locked_tables_and_obeys_signals() {
+fn startup_waits_for_locked_tables_and_handles_sigterm() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = TestReceiver::start();
@@ -89,7 +89,7 @@ fn a_start_waits_for_locked_tables_and_obeys_signals() {
 
 /// A new primary takes over the host name while the old one is still reachable.
 #[test]
-fn a_read_only_server_is_left() {
+fn receiver_reconnects_when_the_server_becomes_read_only() {
     skip_unless!(Postgres);
     let old = Postgres::start();
     let new = Postgres::start();
@@ -117,7 +117,7 @@ fn a_read_only_server_is_left() {
 
 /// As in psql, a URL can list several servers, only one of which is writable.
 #[test]
-fn the_next_server_of_the_url_takes_over() {
+fn multi_host_url_fails_over_to_the_writable_server() {
     skip_unless!(Postgres);
     let first = Postgres::start();
     let second = Postgres::start();
@@ -179,7 +179,7 @@ fn a_connection_error_gives_the_cause_for_each_server() {
 }
 
 #[test]
-fn a_lasting_failure_is_logged_again_when_its_cause_changes() {
+fn persistent_failure_is_logged_again_when_its_cause_changes() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
     let post = || assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 503);
@@ -196,7 +196,7 @@ fn a_lasting_failure_is_logged_again_when_its_cause_changes() {
 }
 
 #[test]
-fn an_abandoned_page_does_not_stop_writes_at_the_connection_limit() {
+fn cancelled_dashboard_request_does_not_block_writes_at_the_connection_limit() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     server.sql("postgres", "CREATE ROLE service LOGIN; GRANT CREATE ON SCHEMA public TO service");
@@ -221,7 +221,7 @@ fn an_abandoned_page_does_not_stop_writes_at_the_connection_limit() {
 }
 
 #[test]
-fn a_command_waits_for_a_silent_server_once() {
+fn commands_try_an_unresponsive_server_only_once() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let url = server.url("postgres");

@@ -20,7 +20,7 @@ fn run(command: &mut Command) -> (Option<i32>, String) {
 }
 
 #[test]
-fn a_password_comes_from_a_variable_or_a_file() {
+fn password_is_read_from_the_environment_or_a_passfile() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
     let directory = receiver.directory.path();
@@ -49,7 +49,7 @@ fn a_password_comes_from_a_variable_or_a_file() {
 }
 
 #[test]
-fn no_message_shows_a_password() {
+fn errors_and_help_never_reveal_the_password() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
 

@@ -25,7 +25,7 @@ fn table_privileges_are_enough_if_no_migration_is_due() {
 }
 
 #[test]
-fn a_denied_migration_gives_the_grant() {
+fn migration_permission_error_suggests_the_missing_grant() {
     skip_unless!(Postgres);
     let owner = TestReceiver::start();
     owner.query(
@@ -42,7 +42,7 @@ fn a_denied_migration_gives_the_grant() {
 }
 
 #[test]
-fn the_owner_migrates_tables_that_the_role_can_only_use() {
+fn migration_by_a_non_owner_explains_how_to_run_it_as_the_owner() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let sql = |statement: &str| server.sql("postgres", statement);
@@ -97,7 +97,7 @@ fn a_read_only_role_can_export_hash_and_copy() {
 }
 
 #[test]
-fn a_standby_can_export() {
+fn export_works_on_a_standby() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let url = server.url("postgres");
@@ -114,7 +114,7 @@ fn a_standby_can_export() {
 }
 
 #[test]
-fn verify_outlasts_a_timeout_for_idle_transactions() {
+fn verify_survives_an_idle_in_transaction_timeout() {
     skip_unless!(Postgres);
     let owner = TestReceiver::start();
     owner.import(&[], [exported(&report(1, 1, "26.1.0"), 2, 1)]);

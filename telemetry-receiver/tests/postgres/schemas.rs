@@ -6,7 +6,7 @@ use crate::database;
 use crate::support::{TestReceiver, exported, report};
 
 #[test]
-fn the_tables_are_found_behind_a_new_schema() {
+fn tables_are_found_later_in_the_search_path() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
@@ -21,7 +21,7 @@ fn the_tables_are_found_behind_a_new_schema() {
 }
 
 #[test]
-fn inaccessible_tables_lead_to_a_grant_or_a_separate_schema() {
+fn inaccessible_tables_error_suggests_a_grant_or_a_separate_schema() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = TestReceiver::start();
@@ -49,7 +49,7 @@ fn inaccessible_tables_lead_to_a_grant_or_a_separate_schema() {
 }
 
 #[test]
-fn the_migrations_of_another_program_require_a_separate_schema() {
+fn foreign_sqlx_migrations_require_a_separate_schema() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
     receiver.query(

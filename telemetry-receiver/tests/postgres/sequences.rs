@@ -11,7 +11,7 @@ fn import(receiver: &TestReceiver, installation: u128) {
 }
 
 #[test]
-fn sequences_are_advanced_at_the_start() {
+fn stale_sequences_are_advanced_at_startup() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
     import(&receiver, 1);
@@ -23,7 +23,7 @@ fn sequences_are_advanced_at_the_start() {
 }
 
 #[test]
-fn a_running_receiver_advances_them_too() {
+fn stale_sequences_are_advanced_without_a_restart() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
     // Import several reports: a failed insert consumes a sequence value, so a retry alone would get past a single one.

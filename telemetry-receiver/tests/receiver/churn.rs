@@ -33,7 +33,7 @@ fn shops(options: &[&str]) -> TestReceiver {
 }
 
 #[test]
-fn the_figures_compare_two_days_and_add_up() {
+fn churn_figures_add_up_to_the_change_in_active_installations() {
     let page = shops(&[]).page("/?period=30d");
 
     let figures =
@@ -44,7 +44,7 @@ fn the_figures_compare_two_days_and_add_up() {
 }
 
 #[test]
-fn new_and_gone_lead_to_their_installations() {
+fn new_and_gone_figures_link_to_their_installations() {
     let receiver = shops(&[]);
     let links = receiver.page("/?period=30d").links();
     let follow = |number: &str| receiver.page(&links.iter().find(|link| link.text == number).unwrap().url);
@@ -59,7 +59,7 @@ fn new_and_gone_lead_to_their_installations() {
 }
 
 #[test]
-fn the_public_gets_rounded_figures_without_links() {
+fn public_churn_figures_are_rounded_and_have_no_links() {
     let receiver = shops(&["--public"]);
     let page = receiver.page("/?period=30d");
 
@@ -69,7 +69,7 @@ fn the_public_gets_rounded_figures_without_links() {
 }
 
 #[test]
-fn installations_without_an_identifier_have_their_own_figure() {
+fn installations_without_an_identifier_are_shown_separately() {
     let mut lines = reporting(1..=3, 1..=15, &json!({}));
     for (days_ago, count) in [(8, 2), (1, 6)] {
         for _ in 0..count {

@@ -8,7 +8,7 @@ use telemetry_testkit::http;
 use crate::support::{TestReceiver, exported, report, time};
 
 #[test]
-fn reports_wait_until_the_clock_is_set() {
+fn reports_get_503_until_the_clock_is_set() {
     let receiver = TestReceiver::start_at("2019-05-01T00:00:00Z");
     let refused = receiver.post(&[], &report(1, 1, "26.1.0"));
     assert!(refused.status == 503 && refused.head.contains("retry-after: "), "{} {}", refused.status, refused.head);
@@ -23,7 +23,7 @@ fn reports_wait_until_the_clock_is_set() {
 
 /// On its first start, the receiver has no way to detect that the clock is ahead.
 #[test]
-fn reports_are_kept_after_a_start_in_the_future() {
+fn starting_with_the_clock_in_the_future_loses_no_reports() {
     let mut receiver = TestReceiver::start_at("2037-12-01T00:00:00Z");
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     assert_eq!(receiver.days(), [("2037-12-01".to_owned(), 1)]);
@@ -39,7 +39,7 @@ fn reports_are_kept_after_a_start_in_the_future() {
 }
 
 #[test]
-fn an_import_skips_days_that_never_were() {
+fn import_skips_implausible_dates() {
     let receiver = TestReceiver::start();
     let row = |time: Value| json!({ "at": time, "body": report(1, 1, "26.1.0") });
     let good = (1..=20).map(|days| row(time(days).into()));

@@ -43,7 +43,7 @@ fn run_together<const COUNT: usize>(receiver: &TestReceiver, commands: [&[&str];
 }
 
 #[test]
-fn imports_at_once_beside_receivers_add_up() {
+fn concurrent_imports_produce_correct_totals() {
     let first = TestReceiver::start();
     let _second = beside(&first);
     for (name, installations) in [("one", 0..300), ("two", 300..600), ("three", 600..900)] {
@@ -59,7 +59,7 @@ fn imports_at_once_beside_receivers_add_up() {
 
 /// The result must be the same whichever command runs first.
 #[test]
-fn an_erased_installation_stays_away_from_an_import() {
+fn concurrent_import_does_not_restore_an_erased_installation() {
     let receiver = TestReceiver::start();
     write_export(&receiver, "export", 1..20, 0..30);
     let installation = uuid(7);
@@ -69,7 +69,7 @@ fn an_erased_installation_stays_away_from_an_import() {
 
 /// While a slow reader stalls the export, a re-import with a new identifier field reassigns every report.
 #[test]
-fn an_export_has_each_report_once_while_reports_move() {
+fn export_lists_each_report_once_during_a_concurrent_reimport() {
     let field = json!([{ "path": "acme.id", "type": "identifier", "installation": true }]).to_string();
     let receiver = TestReceiver::start();
     let line = |node| {
@@ -92,7 +92,7 @@ fn an_export_has_each_report_once_while_reports_move() {
 
 /// Runs `import`, `copy`, `verify`, `export` and `erase` at once, alongside two running receivers.
 #[test]
-fn any_commands_at_once_lose_nothing() {
+fn concurrent_commands_lose_no_reports() {
     let first = TestReceiver::start();
     let _second = beside(&first);
     write_export(&first, "one", 1..4, 0..200);
@@ -141,7 +141,7 @@ fn the_first_day_is_complete_right_after_midnight() {
 
 /// A cluster is counted under every label that its nodes report, but only under their newest version.
 #[test]
-fn a_changed_type_changes_the_counts() {
+fn changing_a_field_type_triggers_a_recount() {
     let field = |kind: &str| json!([{ "path": "acme.driver", "type": kind }]).to_string();
     let receiver = TestReceiver::with_files(&[("--catalogue", &field("label"))], &[]);
     let line = |node: u128, driver: &str| {
@@ -162,7 +162,7 @@ fn a_changed_type_changes_the_counts() {
 
 /// A node's reports must be summed by `export` even if no rollup has seen the new counter yet.
 #[test]
-fn a_field_adds_up_from_its_first_report_on() {
+fn newly_added_counter_accumulates_immediately() {
     let receiver = TestReceiver::with_files(&[("--catalogue", "[]")], &[]);
     let post = |installation, requests| {
         let mut report = report(installation, installation, "26.1.0");

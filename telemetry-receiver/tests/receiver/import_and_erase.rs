@@ -30,7 +30,7 @@ fn counts(receiver: &TestReceiver) -> Vec<u64> {
 }
 
 #[test]
-fn forged_reports_are_erased_by_the_filters_of_the_page() {
+fn erase_selects_forged_reports_with_dashboard_filters() {
     let receiver = TestReceiver::start();
     let real = (1..=3).flat_map(|days| (1..=10).map(move |installation| row(days, &of(installation, "9.9.0"))));
     let older = (8..=20).map(|days| row(days, &of(1, "9.9.0")));
@@ -55,7 +55,7 @@ fn forged_reports_are_erased_by_the_filters_of_the_page() {
 }
 
 #[test]
-fn reports_are_erased_by_their_country() {
+fn erase_can_filter_by_country() {
     let receiver = TestReceiver::with(&["--country-header", "CF-IPCountry"]);
     for (installation, country) in [(1, "DE"), (2, "FR"), (3, "FR")] {
         assert_eq!(receiver.post(&[&format!("CF-IPCountry: {country}")], &of(installation, "9.9.0")).status, 202);
@@ -69,7 +69,7 @@ fn reports_are_erased_by_their_country() {
 
 /// The daily totals group rare labels under `other`, but `erase` must match the reported value.
 #[test]
-fn rare_values_are_erased_by_their_own_names() {
+fn erase_matches_rare_labels_by_their_reported_value() {
     let receiver = TestReceiver::start();
     let fields = json!([{ "path": "id", "type": "identifier", "installation": true, "meaning": "Random." },
         { "path": "target", "type": "label", "meaning": "Target." }]);
@@ -89,7 +89,7 @@ fn rare_values_are_erased_by_their_own_names() {
 }
 
 #[test]
-fn an_erased_installation_does_not_come_back() {
+fn import_skips_erased_installations() {
     let receiver = TestReceiver::start();
     let lines = [1, 2, 3, 4].map(|days| [of(1, "26.1.0"), of(2, "26.1.0")].map(|report| row(days, &report)));
     let lines = || lines.concat();
@@ -103,7 +103,7 @@ fn an_erased_installation_does_not_come_back() {
 }
 
 #[test]
-fn a_user_learns_what_is_stored() {
+fn export_and_erase_dry_run_show_the_data_stored_for_an_installation() {
     let receiver = TestReceiver::start();
     receiver.import(&TABLE, [(1, 1), (1, 2), (2, 1)].map(|(days, number)| row(days, &of(number, "26.1.0"))));
 
@@ -144,7 +144,7 @@ fn erase_says_why_it_finds_nothing() {
 
 /// For example, two monthly dumps may overlap by a day.
 #[test]
-fn a_report_in_several_files_counts_once() {
+fn import_deduplicates_reports_across_files() {
     let receiver = TestReceiver::start();
     // Without an identifier, identical servers send identical reports.
     let lines = [1, 1, 2, 2].map(|days| row(days, &json!({ "version": "26.1.0" })));
@@ -158,7 +158,7 @@ fn a_report_in_several_files_counts_once() {
 }
 
 #[test]
-fn equal_reports_of_one_node_and_day_are_named_as_likely_retries() {
+fn import_flags_identical_same_day_reports_as_likely_retries() {
     let receiver = TestReceiver::start();
     let retried = [row(1, &of(1, "26.1.0")), row(1, &of(1, "26.1.0")), row(1, &of(1, "26.1.0"))];
     let other_day_or_content = [row(2, &of(1, "26.1.0")), row(1, &of(1, "26.1.1"))];
@@ -183,7 +183,7 @@ fn equal_reports_of_one_node_and_day_are_named_as_likely_retries() {
 }
 
 #[test]
-fn a_report_is_recognised_by_its_content() {
+fn import_deduplicates_reports_by_content() {
     let receiver = TestReceiver::start();
     let sent = [r#"{"version":"26.1.0","environment":{"os":"Debian","coreCount":4}}"#; 2];
     assert_eq!(sent.map(|body| receiver.post(&[], body).status), [202; 2]);
@@ -198,7 +198,7 @@ fn a_report_is_recognised_by_its_content() {
 
 /// The timestamp may have been added by the other collector, or been part of the original report.
 #[test]
-fn the_line_can_be_the_report() {
+fn import_treats_the_whole_line_as_the_report_by_default() {
     let receiver = TestReceiver::start();
     let sent = json!({ "version": "26.1.0" });
     let dated = json!({ "version": "26.1.0", "at": time(0) });
@@ -212,7 +212,7 @@ fn the_line_can_be_the_report() {
 }
 
 #[test]
-fn files_may_have_any_order_and_encoding() {
+fn import_accepts_mixed_formats_and_encodings_in_any_order() {
     let receiver = TestReceiver::start();
     let line = |days, installation| row(days, &of(installation, "26.1.0")).to_string();
     let pack = |text: &str| {
@@ -244,7 +244,7 @@ fn files_may_have_any_order_and_encoding() {
 
 /// The CSV has extra columns such as the country, and one report has a field that isn't in the catalogue yet.
 #[test]
-fn import_names_what_it_skips() {
+fn import_lists_the_values_it_drops() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &of(1, "26.1.0")).status, 202);
     let mut new = of(2, "26.1.0");
@@ -276,7 +276,7 @@ To include new fields and labels, add them to the catalogue and import the files
 }
 
 #[test]
-fn mistakes_in_files_are_named_before_anything_is_stored() {
+fn import_rejects_malformed_files_with_a_descriptive_error() {
     let receiver = TestReceiver::start();
     let without_mark = json!({ "text": "{}", "time": time(1) }).to_string();
     for (text, options, expected) in [
@@ -335,7 +335,7 @@ fn importing_again_adds_new_fields() {
 }
 
 #[test]
-fn importing_again_completes_equal_reports_in_a_file_that_begins_with_the_newest() {
+fn reimport_adds_fields_to_identical_reports_sorted_newest_first() {
     let receiver = TestReceiver::start();
     let heartbeat = json!({ "version": "3.1.0", "database": { "firstEpochId": uuid(1) }, "jobs": 5 });
     let rows =
@@ -351,7 +351,7 @@ fn importing_again_completes_equal_reports_in_a_file_that_begins_with_the_newest
 }
 
 #[test]
-fn analysts_get_a_row_per_node_and_day() {
+fn export_and_usage_view_have_one_row_per_node_and_day() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&of(1, "26.1.0"), 3, 1), exported(&of(1, "26.1.0"), 1, 2)]);
     let [line] = receiver.export(&["--since", &date(2)]).try_into().unwrap();
@@ -366,7 +366,7 @@ fn analysts_get_a_row_per_node_and_day() {
 }
 
 #[test]
-fn import_names_a_retention_that_keeps_all_days() {
+fn import_suggests_a_retention_period_that_keeps_all_reports() {
     let mut receiver = TestReceiver::start();
     let rows = |ages: &[u64]| ages.iter().map(|days| row(*days, &of(1, "26.1.0"))).collect::<Vec<_>>();
     assert_eq!(receiver.import(&TABLE, rows(&[90, 1])), "Imported 2 reports\n");
@@ -387,7 +387,7 @@ fn import_names_a_retention_that_keeps_all_days() {
 }
 
 #[test]
-fn a_separator_of_thousands_never_makes_a_count_smaller() {
+fn thousands_separator_is_never_parsed_as_a_decimal_point() {
     let receiver = TestReceiver::start();
     let cells = ["15.000", "15,000", "15.500", "15", "15,0", "0,000", "1500.000"];
     let rows = (1..).zip(cells).map(|(number, cell)| format!("{};{};{cell}\n", time(1), uuid(number)));

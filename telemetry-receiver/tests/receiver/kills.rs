@@ -13,7 +13,7 @@ const REPORTS_BETWEEN_KILLS: u64 = 40;
 const SENDERS: usize = 8;
 
 #[test]
-fn kills_lose_and_repeat_nothing() {
+fn killing_the_receiver_neither_loses_nor_duplicates_reports() {
     check(&mut [TestReceiver::start()], if is_long() { 50 } else { 10 }, |_| {});
 }
 

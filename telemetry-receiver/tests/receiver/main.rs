@@ -5,38 +5,38 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-mod answers;
+mod backup_and_restore;
 mod browser;
 mod churn;
+mod cli_errors;
 mod clocks;
+mod compatibility;
 mod concurrency;
 mod counters;
-mod counting;
-mod damage;
+mod damaged_sets;
 mod dashboard;
 mod database;
-mod details;
+mod field_pages;
+mod field_values;
+mod file_ownership;
 mod highlights;
 mod import_and_erase;
-mod interfaces;
+mod ingest;
 mod kills;
 mod maintenance;
-mod mistakes;
+mod missing_data;
+mod other_products;
 mod overview;
-mod owners;
-mod products;
-mod public;
-mod questions;
+mod public_dashboard;
+mod random_queries;
 mod recount;
-mod released;
-mod restoring;
-mod running;
-mod sharing;
-mod storing;
+mod rollup;
+mod serve;
+mod shared_links;
+mod storage;
 mod support;
-mod unknown;
-mod unknown_days;
-mod values;
+mod unknown_fields;
+mod upgrades;
 mod versions;
 mod warnings;
 

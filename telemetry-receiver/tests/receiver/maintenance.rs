@@ -10,7 +10,7 @@ use telemetry_testkit::{skip_unless, wait_until};
 use crate::support::{TestReceiver, exported, query_file, report, uuid, with_database};
 
 #[test]
-fn an_export_is_imported_once() {
+fn import_skips_duplicates_and_reports_without_consent() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post_as(1, &report(1, 1, "26.1.0")), 202);
 
@@ -31,7 +31,7 @@ fn an_export_is_imported_once() {
 }
 
 #[test]
-fn a_command_says_what_it_waits_for() {
+fn command_logs_that_it_is_waiting_for_the_lock() {
     let receiver = TestReceiver::start();
     let lock = File::options().append(true).create(true).open(receiver.path("telemetry.sqlite.lock")).unwrap();
     lock.lock().unwrap();
@@ -45,7 +45,7 @@ fn a_command_says_what_it_waits_for() {
 }
 
 #[test]
-fn a_backup_is_a_whole_database() {
+fn backup_creates_a_complete_database_with_private_permissions() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
 
@@ -68,7 +68,7 @@ fn a_backup_is_a_whole_database() {
 }
 
 #[test]
-fn a_copy_brings_no_erased_installation_back() {
+fn copy_does_not_restore_erased_installations() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [1, 2].map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
     receiver.succeed(&["backup", "copy.sqlite"]);
@@ -80,7 +80,7 @@ fn a_copy_brings_no_erased_installation_back() {
 }
 
 #[test]
-fn wrong_totals_are_found() {
+fn verify_detects_incorrect_totals() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
     receiver.query("UPDATE telemetry_count SET nodes = 2 WHERE field = 'version' RETURNING field");
@@ -93,7 +93,7 @@ fn wrong_totals_are_found() {
 }
 
 #[test]
-fn alerts_are_right() {
+fn alert_rules_pass_their_promtool_tests() {
     skip_unless!(Promtool);
 
     let tests = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rules.test.yaml");
@@ -105,7 +105,7 @@ fn alerts_are_right() {
 
 /// Erased data stays in the write-ahead log for as long as another program is reading an older snapshot.
 #[test]
-fn erasing_waits_for_readers_or_fails() {
+fn erase_fails_while_a_reader_blocks_the_wal_checkpoint() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.77")).status, 202);
 
@@ -121,7 +121,7 @@ fn erasing_waits_for_readers_or_fails() {
 }
 
 #[test]
-fn deleted_reports_give_their_space_back() {
+fn report_expiry_reclaims_disk_space() {
     let mut receiver = TestReceiver::with(&["--retention", "1d"]);
     let lines = (1..=1000).map(|number| exported(&report(number, 1, "26.1.0"), 9, number));
     receiver.import(&["--retention", "99d"], lines);

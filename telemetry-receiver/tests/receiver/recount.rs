@@ -52,7 +52,7 @@ const FILTERS: [(&str, Filter); 3] = [
 ];
 
 #[test]
-fn each_figure_equals_a_recount() {
+fn dashboard_figures_match_an_independent_recount() {
     let (receiver, mut lines) = with_fleet(&fleet(70, 80), &["--product", "KurrentDB"]);
     let recount = Recount::new(&lines);
     check_figures(&receiver, &recount);

@@ -38,7 +38,7 @@ fn lose_catalogue(receiver: &mut TestReceiver) {
 }
 
 #[test]
-fn backup_names_the_catalogue() {
+fn backup_output_mentions_the_catalogue() {
     let receiver = with_own_fields(&[]);
 
     check_has(&receiver.succeed(&["backup", "one.sqlite"]), "the catalogue telemetry.catalogue.json");
@@ -50,7 +50,7 @@ fn backup_names_the_catalogue() {
 }
 
 #[test]
-fn restore_says_whether_the_catalogue_fits_the_backup() {
+fn restore_warns_if_the_catalogue_lacks_fields_from_the_backup() {
     let mut receiver = with_own_fields(&[]);
     receiver.succeed(&["backup", "backup.sqlite"]);
     receiver.signal(Signal::TERM);
@@ -105,7 +105,7 @@ fn stuck(options: &[&str]) -> TestReceiver {
 }
 
 #[test]
-fn a_metric_has_the_last_counted_day() {
+fn last_counted_day_metric_tracks_the_rollup() {
     let mut receiver = stuck(&[]);
     assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
 
@@ -120,7 +120,7 @@ fn a_metric_has_the_last_counted_day() {
 }
 
 #[test]
-fn a_receiver_without_reports_is_not_behind() {
+fn rollup_is_not_reported_as_behind_when_no_reports_arrive() {
     let receiver = TestReceiver::start();
     assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
 
@@ -130,7 +130,7 @@ fn a_receiver_without_reports_is_not_behind() {
 
 /// The first day of data is rolled up while still in progress, which doesn't make it complete.
 #[test]
-fn a_day_that_was_counted_in_part_is_not_counted() {
+fn partial_rollup_does_not_advance_the_last_counted_day() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     receiver.verify(1);
@@ -155,7 +155,7 @@ fn every_private_page_warns_of_a_lost_catalogue() {
 }
 
 #[test]
-fn the_public_learns_no_names_of_lost_fields() {
+fn public_dashboard_hides_the_lost_catalogue_warning() {
     let mut receiver = with_own_fields(&["--public"]);
 
     lose_catalogue(&mut receiver);
@@ -182,7 +182,7 @@ fn fields_that_were_removed_on_purpose_cause_no_warning() {
 }
 
 #[test]
-fn the_dashboard_says_when_counting_is_more_than_a_day_behind() {
+fn dashboard_warns_when_the_rollup_is_more_than_a_day_behind() {
     for (options, names_the_log) in [(&[][..], true), (&["--public"], false)] {
         let receiver = stuck(options);
 
@@ -198,7 +198,7 @@ fn the_dashboard_says_when_counting_is_more_than_a_day_behind() {
 }
 
 #[test]
-fn the_first_steps_say_when_reports_were_never_counted() {
+fn setup_page_warns_when_reports_were_never_rolled_up() {
     let receiver = TestReceiver::start();
     receiver.verify(0);
     break_lock(&receiver);

@@ -8,7 +8,7 @@ use crate::kills::{self, is_long};
 use crate::support::{TestReceiver, fail, report};
 
 #[test]
-fn a_repeated_report_is_known_to_each_receiver() {
+fn duplicate_reports_are_detected_across_receivers() {
     skip_unless!(Postgres);
     let first = TestReceiver::start();
     let second = TestReceiver::beside(&first, &[]);
@@ -25,7 +25,7 @@ fn a_repeated_report_is_known_to_each_receiver() {
 }
 
 #[test]
-fn kills_of_receivers_and_server_lose_and_repeat_nothing() {
+fn killing_receivers_and_postgres_neither_loses_nor_duplicates_reports() {
     skip_unless!(Postgres);
     let (receivers, servers) = if is_long() { (20, 5) } else { (2, 1) };
     let server = Postgres::start();
@@ -44,7 +44,7 @@ fn kills_of_receivers_and_server_lose_and_repeat_nothing() {
 const DATABASE: &str = include_str!("../data/postgres-bee869b.sql");
 
 #[test]
-fn a_database_of_the_first_release_is_used_whole() {
+fn upgrade_from_the_first_release_keeps_all_reports() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = TestReceiver::start();
@@ -71,7 +71,7 @@ fn receivers_that_start_together_create_the_tables_once() {
 }
 
 #[test]
-fn a_message_names_the_view_that_is_in_the_way_of_an_update() {
+fn migration_error_identifies_a_conflicting_view() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = TestReceiver::start();
@@ -83,7 +83,7 @@ fn a_message_names_the_view_that_is_in_the_way_of_an_update() {
 
 /// A sender mistakenly uses one key for two different reports, which reach different receivers at the same time.
 #[test]
-fn a_key_belongs_to_one_report_at_any_moment() {
+fn concurrent_reuse_of_an_idempotency_key_stores_only_one_report() {
     skip_unless!(Postgres);
     let first = TestReceiver::start();
     let second = TestReceiver::beside(&first, &[]);
@@ -103,7 +103,7 @@ fn a_key_belongs_to_one_report_at_any_moment() {
 }
 
 #[test]
-fn all_receivers_need_the_same_key() {
+fn all_receivers_need_the_same_key_file() {
     skip_unless!(Postgres);
     let receiver = TestReceiver::start();
     receiver.succeed(&["key", "other.key"]);

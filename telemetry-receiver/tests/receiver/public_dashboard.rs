@@ -42,7 +42,7 @@ fn small_counts_are_hidden_and_others_rounded() {
 
 /// The minimum applies to installations (3 clusters), not nodes (15). A unique version could identify its sender.
 #[test]
-fn values_of_few_installations_are_hidden() {
+fn values_reported_by_too_few_installations_are_hidden() {
     let line = |node: u128, installation: u128, environment: Value| {
         let mut report = report(installation, node, "26.1.0");
         report["environment"] = environment;
@@ -98,7 +98,7 @@ fn shops(version: &str, settings: &Value) -> TestReceiver {
 }
 
 #[test]
-fn no_response_tells_the_settings_of_one_installation() {
+fn no_response_leaks_the_settings_of_a_single_installation() {
     let one = shops(
         "2.4.0",
         &json!({ "db": "oracle", "theme": "acme", "sso": true, "beta": true, "jobs": 5, "users": 9000 }),
@@ -132,7 +132,7 @@ fn no_response_tells_the_settings_of_one_installation() {
 }
 
 #[test]
-fn pages_have_no_totals_and_no_outlier_count() {
+fn public_pages_omit_totals_and_outliers() {
     let receiver = shops("2.4.0", &json!({ "users": 9000, "sales": 70_000 }));
 
     // The 90th percentile of 45 installations would describe four of them.

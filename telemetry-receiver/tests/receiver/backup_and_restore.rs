@@ -30,7 +30,7 @@ fn reports(receiver: &TestReceiver, file: &str) -> u64 {
 }
 
 #[test]
-fn a_database_is_its_file_and_its_log() {
+fn restore_includes_reports_in_the_wal() {
     let receiver = killed(9);
     for ending in ["", "-wal"] {
         let copy = |to| fs::copy(receiver.path(&format!("telemetry.sqlite{ending}")), receiver.path(to)).unwrap();
@@ -51,7 +51,7 @@ fn a_database_is_its_file_and_its_log() {
 }
 
 #[test]
-fn each_replaced_database_is_kept() {
+fn restore_keeps_every_database_it_replaces() {
     let receiver = killed(3);
     for expected in ["telemetry.sqlite.replaced ", "telemetry.sqlite.replaced.1", "telemetry.sqlite.replaced.2"] {
         let message = receiver.succeed(&["restore", "early.sqlite"]);
@@ -63,7 +63,7 @@ fn each_replaced_database_is_kept() {
 }
 
 #[test]
-fn other_files_are_named_and_refused() {
+fn restore_rejects_invalid_backups_and_says_why() {
     let receiver = killed(2);
     let [backup, key] = ["early.sqlite", "telemetry.key"].map(|name| fs::read(receiver.path(name)).unwrap());
     write_database(&receiver.path("other"), "CREATE TABLE song (title TEXT)");
@@ -101,7 +101,7 @@ fn other_files_are_named_and_refused() {
 
 /// SQLite itself would delete an orphaned WAL, or apply it to whichever database file is next to it.
 #[test]
-fn a_log_is_only_used_with_its_own_database() {
+fn orphaned_or_mismatched_wal_is_rejected_and_preserved() {
     let serve = ["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"];
     type Change = fn(&Path);
     let changes: [(Change, &str); 3] = [
@@ -133,7 +133,7 @@ fn a_log_is_only_used_with_its_own_database() {
 }
 
 #[test]
-fn a_hyphen_is_standard_input_or_output() {
+fn hyphen_means_stdin_or_stdout() {
     let receiver = killed(3);
     let Output { status, stdout, stderr } = receiver.run(&["backup", "-"]);
     assert!(status.success() && stdout.starts_with(b"SQLite format 3\0"), "{}", String::from_utf8_lossy(&stderr));
@@ -160,7 +160,7 @@ fn a_hyphen_is_standard_input_or_output() {
 }
 
 #[test]
-fn an_interrupted_backup_is_no_backup() {
+fn interrupted_backup_leaves_no_partial_file_at_the_destination() {
     let receiver = killed(3);
     interrupt(|strace| {
         remove(&receiver, "new.sqlite");
@@ -209,7 +209,7 @@ fn an_interrupted_import_can_be_repeated() {
 
 /// `hash` triggers only the backup and the schema migration. The store's unit tests interrupt the later steps.
 #[test]
-fn an_interrupted_upgrade_loses_nothing_and_leaves_one_whole_copy() {
+fn interrupted_upgrade_loses_nothing_and_leaves_one_complete_backup() {
     let receiver = killed(0);
     fs::write(receiver.path("telemetry.key"), include_str!("../data/database-583a358.key")).unwrap();
 

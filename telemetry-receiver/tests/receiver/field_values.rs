@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::dashboard::check_has;
-use crate::details::sheets;
+use crate::field_pages::sheets;
 use crate::support::{TestReceiver, exported, time, uuid};
 
 struct Report {
@@ -61,7 +61,7 @@ fn an_installation_with_several_values_counts_once() {
 }
 
 #[test]
-fn numbers_below_0_are_not_in_use() {
+fn negative_values_are_bucketed_but_not_counted_as_usage() {
     let report = |installation| {
         yesterday(installation, json!({ "balance": -5, "credit": if installation <= 3 { 7 } else { -2 } }))
     };
@@ -76,7 +76,7 @@ fn numbers_below_0_are_not_in_use() {
 }
 
 #[test]
-fn fractions_add_up() {
+fn fractional_values_are_summed() {
     let reports = (1..=5).map(|installation| yesterday(installation, json!({ "load": 0.4 })));
     let receiver = receiver_with(&[("load", "number")], reports);
 
@@ -85,7 +85,7 @@ fn fractions_add_up() {
 }
 
 #[test]
-fn downloads_keep_the_fraction_of_a_sum() {
+fn downloads_preserve_fractional_sums() {
     let fields = json!([{ "path": "cost", "type": "number", "accumulates": true }]).to_string();
     let with_costs = |options| {
         let receiver = TestReceiver::with_files(&[("--catalogue", &fields)], options);
@@ -126,7 +126,7 @@ fn a_list_can_have_a_default() {
 }
 
 #[test]
-fn names_that_do_not_apply_are_named() {
+fn ineffective_display_names_log_a_warning() {
     let fields = json!([
         { "path": "level", "type": "integer", "names": { "1": "Low", "2": "High" } },
         { "path": "size", "type": "count", "names": { "3": "Three", "5 to 8": "Many" } },
@@ -143,7 +143,7 @@ fn names_that_do_not_apply_are_named() {
 
 /// These labels look like a duration or a number, or differ only in case. The catalogue has no list to match them to.
 #[test]
-fn labels_without_a_list_stay_as_they_are() {
+fn free_form_labels_are_not_normalized() {
     let report = |installation| match installation {
         ..=6 => yesterday(installation, json!({ "wait": "PT30S", "system": "Linux" })),
         _ => yesterday(installation, json!({ "wait": "5", "system": "linux" })),
@@ -161,7 +161,7 @@ fn labels_without_a_list_stay_as_they_are() {
 
 /// Release filters work on any day. Others work here too, because the retention period starts at import time.
 #[test]
-fn old_days_can_be_filtered() {
+fn imported_days_older_than_the_retention_period_can_be_filtered() {
     let reports = [100, 1].into_iter().flat_map(|days_ago| {
         [(1, "1.0.0"), (2, "1.0.3"), (3, "2.0.3")].map(|(installation, version)| Report {
             days_ago,

@@ -34,7 +34,7 @@ fn offered(receiver: &TestReceiver) -> Option<String> {
 }
 
 #[test]
-fn one_copy_is_enough_for_a_new_field() {
+fn pasting_the_suggested_catalogue_entries_enables_new_fields() {
     let receiver = TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &[]);
 
     // The name of a field is private until three installations have sent it.
@@ -64,7 +64,7 @@ fn one_copy_is_enough_for_a_new_field() {
 }
 
 #[test]
-fn without_a_catalogue_there_is_a_place_for_one() {
+fn dashboard_suggests_the_default_catalogue_path_if_none_is_configured() {
     let receiver = TestReceiver::start();
     let send = |number| {
         let mut report = report(number, number, "26.1.0");
@@ -83,7 +83,7 @@ fn without_a_catalogue_there_is_a_place_for_one() {
 }
 
 #[test]
-fn public_pages_name_no_unknown_field() {
+fn public_pages_hide_unknown_field_names() {
     let receiver = TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &["--public"]);
     for installation in 1..=3 {
         send(&receiver, installation);
@@ -94,7 +94,7 @@ fn public_pages_name_no_unknown_field() {
 }
 
 #[test]
-fn without_identifiers_the_page_names_a_command() {
+fn dashboard_suggests_the_catalogue_command_if_reports_lack_identifiers() {
     let receiver = TestReceiver::start();
     for _ in 0..3 {
         assert_eq!(receiver.post(&[], &json!({ "version": "1.2.0", "wishlists": 3 })).status, 202);

@@ -21,7 +21,7 @@ fn releases(receiver: &TestReceiver) -> Vec<String> {
 }
 
 #[test]
-fn a_later_report_replaces_state_and_adds_counts() {
+fn later_report_overwrites_gauges_and_adds_to_counters() {
     let fields = json!([
         { "path": "acme.requests", "type": "count", "meaning": "Requests.", "accumulates": true },
         { "path": "acme.imports", "type": "counts", "meaning": "Imports.", "accumulates": true },
@@ -51,7 +51,7 @@ fn a_later_report_replaces_state_and_adds_counts() {
 }
 
 #[test]
-fn installations_count_under_their_newest_release() {
+fn cluster_is_counted_under_its_newest_release() {
     let receiver = TestReceiver::start();
     let cluster = [line(1, 1, "9.0.1", 1), line(1, 2, "26.1.0", 2), line(1, 3, "25.1.0", 3)];
     let single = line(2, 1, "25.1.0", 4);
@@ -68,7 +68,7 @@ fn installations_count_under_their_newest_release() {
 
 /// The forged versions arrive first and outnumber the real one.
 #[test]
-fn the_most_common_versions_keep_their_names() {
+fn rarest_versions_are_grouped_as_other_beyond_the_limit() {
     let receiver = TestReceiver::start();
     let forged = (1..=1100).map(|number| line(number, number, &format!("0.0.{number}"), number));
     let real = (2000..2009).map(|number| line(number, number, "26.1.0", number));
@@ -84,7 +84,7 @@ fn the_most_common_versions_keep_their_names() {
 }
 
 #[test]
-fn absurd_numbers_break_no_total() {
+fn sums_beyond_i64_max_do_not_break_totals() {
     let catalogue = r#"[{ "path": "bytes", "type": "count", "meaning": "Bytes." }]"#;
     let receiver = TestReceiver::with_files(&[("--catalogue", catalogue)], &[]);
     let lines = (0..1100).map(|node| {
@@ -128,7 +128,7 @@ fn identifiers_addresses_and_unknown_text_are_not_stored() {
 }
 
 #[test]
-fn erased_reports_are_gone_and_stay_away() {
+fn erased_reports_leave_no_trace_and_are_not_restored_by_retries() {
     let receiver = TestReceiver::start();
     let post = |installation| receiver.post_as(installation, &report(installation, 1, "26.1.77"));
     assert_eq!(post(1), 202);
@@ -145,7 +145,7 @@ fn erased_reports_are_gone_and_stay_away() {
 }
 
 #[test]
-fn reports_without_the_identifier_are_erased_with_their_nodes() {
+fn erase_includes_reports_from_the_same_cluster_that_lack_the_identifier() {
     let receiver = TestReceiver::start();
     let led_by = |leader, node| {
         let mut report = report(100, node, "26.1.0");
@@ -176,7 +176,7 @@ fn reports_without_the_identifier_are_erased_with_their_nodes() {
 
 /// The demo fleet must report every linked field except `disableTls`, which its releases don't have.
 #[test]
-fn a_simulated_fleet_has_every_field() {
+fn simulated_fleet_reports_every_field() {
     let receiver = TestReceiver::start();
     fleet(60, 1).export(&mut File::create(receiver.path("export")).unwrap()).unwrap();
 

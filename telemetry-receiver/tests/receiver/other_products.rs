@@ -59,7 +59,7 @@ fn json_lines(reports: impl IntoIterator<Item = Value>) -> String {
 }
 
 #[test]
-fn the_catalogue_of_a_product_takes_all_its_reports() {
+fn generated_catalogue_accepts_all_sample_reports() {
     let proposal = propose(library_reports());
 
     expect![[r#"
@@ -104,7 +104,7 @@ fn the_catalogue_of_a_product_takes_all_its_reports() {
 
 /// Source builds outnumber the release builds here, both in reports and in distinct versions.
 #[test]
-fn builds_from_source_leave_the_release_a_version() {
+fn version_field_is_detected_despite_source_builds() {
     let servers = (1..=12).map(|server| json!({ "instance_id": uuid(server), "version": "0.9.4" }));
     let builds = (0..40).map(|report| {
         let developer = report % 4;
@@ -124,7 +124,7 @@ fn builds_from_source_leave_the_release_a_version() {
 }
 
 #[test]
-fn a_key_that_all_reports_have_is_not_the_installation() {
+fn constant_key_is_not_chosen_as_the_installation_identifier() {
     let report = |number: u32| json!({ "write_key": uuid(7), "workers": number % 4 });
 
     let proposal = propose((0..20).map(report));
@@ -148,7 +148,7 @@ fn a_key_that_all_reports_have_is_not_the_installation() {
 }
 
 #[test]
-fn doubts_are_told_with_their_candidates() {
+fn candidates_are_listed_when_the_identifier_or_version_is_ambiguous() {
     let report = |number: u128| json!({ "id": uuid(number), "licenseKey": uuid(number % 5 + 1), "coreVersion": "2.1.0", "uiVersion": "7.0.3" });
 
     let proposal = propose((1..=20).map(report));
@@ -174,7 +174,7 @@ fn doubts_are_told_with_their_candidates() {
 
 /// With this many reports, only a sample is analysed. It must include both heartbeats and full reports.
 #[test]
-fn a_flag_that_heartbeats_lack_gets_no_default() {
+fn flag_missing_from_heartbeats_gets_no_default() {
     let reports = (0..12_000).map(|number| match number % 2 {
         0 => json!({ "serverId": format!("s{}", number / 2 % 40) }),
         _ => json!({ "serverId": format!("s{}", number / 2 % 40), "tls": true }),
@@ -203,7 +203,7 @@ fn a_flag_that_heartbeats_lack_gets_no_default() {
 }
 
 #[test]
-fn a_flag_that_is_left_out_when_it_is_off_gets_a_default() {
+fn flag_omitted_when_off_defaults_to_false() {
     let reports = (0..36).map(|number| match number % 12 + 1 {
         server @ ..=4 => json!({ "serverId": uuid(server), "queues": 3, "tls": true }),
         server => json!({ "serverId": uuid(server), "queues": 1 }),
@@ -220,7 +220,7 @@ fn a_flag_that_is_left_out_when_it_is_off_gets_a_default() {
 }
 
 #[test]
-fn likely_counters_are_named_unless_they_are_marked() {
+fn notes_list_likely_counters_that_are_not_already_marked() {
     let report = |number: u128| {
         let (server, day) = (number % 12 + 1, number / 12);
         json!({ "serverId": uuid(server), "users": 20 + day, "mails": day * 7 % 5, "sinceLastReport": { "jobs": day } })
@@ -234,7 +234,7 @@ fn likely_counters_are_named_unless_they_are_marked() {
 }
 
 #[test]
-fn an_old_catalogue_stays_as_people_wrote_it() {
+fn extending_a_catalogue_preserves_its_entries_and_formatting() {
     let old = r#"[
   {"path": "id", "type": "identifier", "installation": true},
 
@@ -268,7 +268,7 @@ fn an_old_catalogue_stays_as_people_wrote_it() {
 }
 
 #[test]
-fn samples_can_be_a_list_or_an_export() {
+fn samples_are_read_from_a_json_array_or_an_export() {
     let time = "2026-12-20T00:00:00Z";
     let exported =
         |report: Value| json!({ "consent": true, "idempotencyKey": "", "text": report.to_string(), "time": time });
@@ -288,7 +288,7 @@ fn samples_can_be_a_list_or_an_export() {
 }
 
 #[test]
-fn samples_can_be_in_a_column_or_a_field() {
+fn samples_are_read_from_a_csv_column_or_a_nested_field() {
     // `headings` and `cells` add columns before the report column.
     let table = |headings: &str, cells: &str| {
         let row = |report: &Value| format!("{cells}\"{}\"\n", report.to_string().replace('"', "\"\""));
@@ -311,7 +311,7 @@ fn samples_can_be_in_a_column_or_a_field() {
 }
 
 #[test]
-fn a_report_beside_its_time_leads_to_the_option_that_selects_it() {
+fn notes_suggest_the_report_option_for_timestamped_envelopes() {
     let suggests =
         |line: fn(Value) -> Value| propose(library_reports().into_iter().map(line)).notes.contains("--report body");
 
@@ -324,7 +324,7 @@ fn a_report_beside_its_time_leads_to_the_option_that_selects_it() {
 }
 
 #[test]
-fn likely_retries_lead_to_the_option_that_skips_them() {
+fn notes_suggest_skip_retries_for_same_day_duplicates() {
     let suggests = |repeated: &Value, repeated_at: &str| {
         let reports = library_reports().into_iter().chain([json!({ "appVersion": "v3.1.0" })]);
         let mut lines: Vec<_> = reports.map(|report| json!({ "at": "2025-01-10 08:00", "body": report })).collect();
@@ -341,7 +341,7 @@ fn likely_retries_lead_to_the_option_that_skips_them() {
 }
 
 #[test]
-fn a_column_with_digit_groups_is_a_count_unless_all_of_it_could_be_decimals() {
+fn column_with_thousands_separators_is_a_count_unless_all_values_could_be_decimals() {
     let table = "books,loans,load\n12,7,\"1,250\"\n\"1,206\",1 206,\"2,125\"\n";
     let catalogue = propose_from(&[("reports", table)], &["reports"]).catalogue;
 
@@ -366,7 +366,7 @@ impl Proposal {
 }
 
 #[test]
-fn digit_groups_in_json_are_text() {
+fn comma_separated_digits_in_json_strings_are_labels() {
     let reports = [json!({ "ports": "443", "retryOn": "502,503,504" }), json!({ "ports": "80,443" })];
     let rows = json_lines(reports.clone());
     let column = format!("at\tbody\n{}", reports.map(|report| format!("2026-12-21\t{report}\n")).concat());
@@ -383,7 +383,7 @@ fn digit_groups_in_json_are_text() {
 }
 
 #[test]
-fn digit_groups_do_not_make_an_identifying_column_a_count() {
+fn identifiers_with_grouped_digits_are_not_mistaken_for_counts() {
     let same_length: Vec<_> = (0..30).map(|number| format!("923 609 {number:03}")).collect();
     let short: Vec<_> = (0..30).map(|number| format!("3 2{number:02}")).collect();
     let any_length: Vec<_> = (0..60).map(|number| format!("{} 206", number + 1)).collect();
@@ -419,7 +419,7 @@ fn one_ambiguous_value_does_not_turn_a_column_of_decimals_into_text() {
 }
 
 #[test]
-fn the_proposed_type_reads_every_grouped_value_of_a_column() {
+fn proposed_type_imports_all_values_with_thousands_separators() {
     for (name, values, expected) in [
         ("uptimeSeconds", ["410", "86,410"], "count"),
         ("uptimeSeconds", ["410", "86 410"], "time span"),
@@ -437,7 +437,7 @@ fn the_proposed_type_reads_every_grouped_value_of_a_column() {
 }
 
 #[test]
-fn an_installation_is_erased_by_its_own_text() {
+fn erase_accepts_urls_and_unhyphenated_uuids_as_identifiers() {
     let fields = json!([
         { "path": "url", "type": "identifier", "installation": true },
         { "path": "id", "type": "identifier", "installation": true },
@@ -456,7 +456,7 @@ fn an_installation_is_erased_by_its_own_text() {
 }
 
 #[test]
-fn a_placeholder_does_not_make_servers_one_installation() {
+fn placeholder_identifiers_do_not_merge_installations() {
     let fields = json!([{ "path": "host", "type": "identifier", "installation": true }]);
     let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 

@@ -50,7 +50,7 @@ impl Upgrade {
 }
 
 #[test]
-fn a_view_on_a_table_that_the_migration_drops_is_named_before_anything_changes() {
+fn dependent_view_aborts_the_migration_before_any_change() {
     skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     upgrade.sql("CREATE VIEW growth AS SELECT day, installations FROM daily");
@@ -65,7 +65,7 @@ fn a_view_on_a_table_that_the_migration_drops_is_named_before_anything_changes()
 }
 
 #[test]
-fn a_view_on_the_old_reports_does_not_keep_them_from_being_counted() {
+fn view_on_the_old_report_table_does_not_block_the_migration() {
     skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     upgrade.sql("CREATE VIEW releases AS SELECT day, release FROM report");
@@ -84,7 +84,7 @@ fn a_view_on_the_old_reports_does_not_keep_them_from_being_counted() {
 }
 
 #[test]
-fn the_way_back_works_twice() {
+fn upgrade_can_be_rolled_back_repeatedly_with_pg_restore() {
     skip_unless!(Postgres);
 
     // The first variant is from the manual. The second keeps tables that aren't in the dump.
@@ -107,7 +107,7 @@ fn the_way_back_works_twice() {
 }
 
 #[test]
-fn the_server_does_not_compile_the_statements_that_move_reports() {
+fn jit_is_disabled_while_migrating_reports() {
     skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     upgrade.sql("ALTER DATABASE telemetry SET jit = on");
@@ -121,7 +121,7 @@ fn the_server_does_not_compile_the_statements_that_move_reports() {
 }
 
 #[test]
-fn probes_and_senders_get_answers_while_the_tables_change() {
+fn receiver_is_live_but_not_ready_during_a_migration() {
     skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     // This lock stalls the migration, as building a large index would.

@@ -32,7 +32,7 @@ fn is_among(days: &RangeInclusive<u64>) -> String {
 
 /// Imported days can expire later than newer ones, which leaves a gap in the middle of the data.
 #[test]
-fn installations_are_followed_only_after_a_hole() {
+fn installation_history_starts_after_a_gap_of_expired_days() {
     let receiver = shops(1..=50, |number, day| json!({ "tls": number <= 5 && (33..=35).contains(&day) }));
     expire(&receiver, 31..=38);
 
@@ -47,7 +47,7 @@ fn installations_are_followed_only_after_a_hole() {
 }
 
 #[test]
-fn a_counter_is_not_compared_with_a_part_of_a_week() {
+fn counter_is_not_compared_with_a_partial_week() {
     let receiver = shops(1..=22, |_, day| json!({ "sales": if matches!(day % 7, 1 | 2) { 1 } else { 8 } }));
     assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120 | 0%");
 
@@ -56,7 +56,7 @@ fn a_counter_is_not_compared_with_a_part_of_a_week() {
 }
 
 #[test]
-fn a_new_counter_has_the_average_of_the_days_on_which_it_was_stored() {
+fn new_counter_is_averaged_only_over_days_since_it_appeared() {
     let receiver = shops(1..=15, |_, day| if day <= 2 { json!({ "sales": 7 }) } else { json!({}) });
 
     assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 140");
@@ -64,7 +64,7 @@ fn a_new_counter_has_the_average_of_the_days_on_which_it_was_stored() {
 
 /// Earlier releases didn't store `_oldest` or `_nodes`, and closed days are never recounted.
 #[test]
-fn a_filter_is_unknown_on_days_that_lack_its_field() {
+fn filtered_counts_are_null_on_days_that_lack_the_field() {
     let receiver = shops(1..=4, |_, _| json!({}));
     let delete = format!("DELETE FROM telemetry_set WHERE field IN ('_oldest', '_nodes') AND {}", is_among(&(3..=4)));
     receiver.query(delete.leak());
@@ -77,7 +77,7 @@ fn a_filter_is_unknown_on_days_that_lack_its_field() {
 }
 
 #[test]
-fn a_history_counts_only_the_installations_that_can_be_followed() {
+fn value_history_covers_only_installations_with_a_persistent_identifier() {
     let mut lines = Vec::new();
     for days_ago in [15, 8, 1] {
         for number in 1..=100 {
@@ -97,7 +97,7 @@ fn a_history_counts_only_the_installations_that_can_be_followed() {
 }
 
 #[test]
-fn a_property_of_an_installation_has_no_nodes_in_a_download() {
+fn installation_level_field_leaves_the_nodes_column_empty() {
     let receiver = TestReceiver::start();
     receiver.import(&[], (1..=3).map(|node| exported(&report(1, node, "1.0.0"), 1, node)));
 
@@ -127,7 +127,7 @@ fn a_new_field_is_not_compared_with_its_first_week() {
 }
 
 #[test]
-fn the_first_week_of_a_field_is_no_baseline_without_a_filter_either() {
+fn largest_changes_do_not_use_the_first_week_of_a_field_as_baseline() {
     let shop = |number, day| if day <= 29 { json!({ "tls": number < 20 }) } else { json!({}) };
     let page = daily_and_weekly_shops(shop).page("/?period=30d");
 
@@ -135,7 +135,7 @@ fn the_first_week_of_a_field_is_no_baseline_without_a_filter_either() {
 }
 
 #[test]
-fn installations_that_lacked_a_field_have_not_changed_to_its_value() {
+fn starting_to_report_a_field_is_not_counted_as_switching_in() {
     let receiver = shops(1..=22, |number, day| match (number, day) {
         (1..=5, _) | (6..=10, ..=3) => json!({ "tls": true }),
         (11..=12, _) => json!({ "tls": day <= 3 }),
@@ -148,7 +148,7 @@ fn installations_that_lacked_a_field_have_not_changed_to_its_value() {
 }
 
 #[test]
-fn a_day_on_which_nobody_sent_a_counter_is_a_day_with_0() {
+fn daily_total_is_zero_when_all_reports_omit_the_counter() {
     let receiver = shops(1..=22, |_, day| if matches!(day % 7, 1 | 4) { json!({ "sales": 7 }) } else { json!({}) });
 
     let page = receiver.page("/fields/shop.sales");
@@ -167,7 +167,7 @@ fn days_without_reports_do_not_shorten_the_period_of_a_filter() {
 }
 
 #[test]
-fn a_sender_without_an_identifier_does_not_cut_the_week_of_a_young_filter() {
+fn filtering_on_a_new_field_keeps_the_full_counter_week_despite_unidentified_senders() {
     let mut lines = Vec::new();
     for day in 1..=15 {
         let mut shop = json!({ "sales": if day % 7 == 5 { 14 } else { 0 } });
@@ -186,7 +186,7 @@ fn a_sender_without_an_identifier_does_not_cut_the_week_of_a_young_filter() {
 }
 
 #[test]
-fn a_counter_is_left_out_if_its_week_is_partly_deleted() {
+fn counter_is_hidden_if_part_of_its_week_has_expired() {
     let mut lines = Vec::new();
     for day in 1..=36 {
         let installations = if day > 15 { 1..=40 } else { 1..=20 };
@@ -206,7 +206,7 @@ fn a_counter_is_left_out_if_its_week_is_partly_deleted() {
 }
 
 #[test]
-fn changes_that_were_stored_under_another_catalogue_are_not_used() {
+fn deltas_stored_under_a_different_catalogue_are_ignored() {
     let shop = |number, day| json!({ "queues": if number <= 5 && (4..=9).contains(&day) { 3 } else { 0 } });
     let lines = (1..=22).flat_map(|day| (1..=20).map(move |id| shop_line(id, day, "1.0.0", shop(id, day))));
     let receiver = with_lines(&json!([{ "path": "shop.queues", "type": "count", "feature": true }]), &[], lines);

@@ -37,7 +37,7 @@ pub(crate) fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
 }
 
 #[test]
-fn page_excel_file_and_recount_have_the_same_numbers() {
+fn field_page_and_excel_download_match_an_independent_recount() {
     let (receiver, lines) = with_fleet(&fleet(50, 15), &[]);
     let recount = Recount::new(&lines);
     let days = [7, 14].map(|day| recount.active.values().nth(day).unwrap());
@@ -60,7 +60,7 @@ fn page_excel_file_and_recount_have_the_same_numbers() {
 }
 
 #[test]
-fn a_filter_that_matches_nobody_gives_an_empty_workbook() {
+fn filter_without_matches_produces_an_empty_workbook() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
 
@@ -77,7 +77,7 @@ fn a_filter_that_matches_nobody_gives_an_empty_workbook() {
 
 /// 21 installations report 7 sales a day, and one 700. Ten upgrade and then report 14. One day has no reports.
 #[test]
-fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
+fn counter_page_shows_daily_totals_and_per_version_averages() {
     let mut lines = Vec::new();
     for days_ago in (1..=15).filter(|days_ago| *days_ago != 8) {
         for number in 1..=22 {
@@ -102,7 +102,7 @@ fn a_counter_has_a_total_a_day_and_an_average_for_each_version() {
 }
 
 #[test]
-fn a_system_is_shown_with_its_version() {
+fn operating_system_is_shown_with_its_version() {
     let fields = json!([{ "path": "shop.os", "type": "label" }, { "path": "shop.osVersion", "type": "version" }]);
     let shop = |os: &str, version: Option<&str>| json!({ "os": os, "osVersion": version });
     let mut lines: Vec<_> =
@@ -130,7 +130,7 @@ fn a_system_is_shown_with_its_version() {
 
 /// These field names clash with URL syntax, routes or reserved query parameters.
 #[test]
-fn links_work_with_any_name() {
+fn links_work_for_reserved_and_special_character_field_names() {
     let names = [
         "languages.C#", "period", "flags", "installations", "utm_source", "a/b", "100%", "field.x", "vs", "_", "_new",
         "_left", "a:b",
@@ -174,7 +174,7 @@ fn links_work_with_any_name() {
 }
 
 #[test]
-fn only_reports_with_dropped_fields_count_as_such() {
+fn dropped_fields_notice_counts_only_affected_reports() {
     let receiver = TestReceiver::start();
     for extra in [json!({}), json!({ "unknown": 1, "other": 2 }), json!({})] {
         let mut report = report(1, 1, "26.1.0");

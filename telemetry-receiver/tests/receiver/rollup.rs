@@ -76,7 +76,7 @@ fn a_cluster_is_one_installation() {
 
 /// During startup, a node knows neither its leader nor its database ID. Its next report includes both.
 #[test]
-fn a_node_counts_once_whatever_it_knew_first() {
+fn node_is_counted_once_when_its_identifier_arrives_later() {
     let field = json!([{ "path": "acme.requests", "type": "count", "accumulates": true }]);
     let receiver = TestReceiver::with_files(&[("--catalogue", &field.to_string())], &[]);
     let mut starting = node(1, 0, 7);
@@ -92,7 +92,7 @@ fn a_node_counts_once_whatever_it_knew_first() {
 }
 
 #[test]
-fn each_node_counts_on_a_day_without_identifiers() {
+fn nodes_without_identifiers_are_counted_as_separate_installations() {
     let receiver = TestReceiver::start();
     let without_identifier = |number| {
         let mut report = report(number, number, "26.1.0");
@@ -109,7 +109,7 @@ fn each_node_counts_on_a_day_without_identifiers() {
 
 /// Nothing in the first week of data is first-time. Importing an older report can revoke a later first-time count.
 #[test]
-fn first_reports_are_counted_apart() {
+fn first_time_installations_are_counted_separately() {
     let receiver = TestReceiver::start();
     let days_with_reports = || {
         let mut days = rows(&receiver, "installations.json");
@@ -129,7 +129,7 @@ fn first_reports_are_counted_apart() {
 
 /// Only the background task can do this rollup: no command runs, and the dashboard rolls up only the first day of data.
 #[test]
-fn the_receiver_counts_new_reports_after_midnight() {
+fn background_task_rolls_up_reports_after_midnight() {
     let mut receiver = TestReceiver::start_at(&time(1));
     receiver.import(&[], [line(1, 3)]);
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
@@ -142,7 +142,7 @@ fn the_receiver_counts_new_reports_after_midnight() {
 
 /// Installation 1 stopped reporting a week ago, so it is still active on days when it sent nothing.
 #[test]
-fn an_erased_installation_leaves_all_days() {
+fn erased_installation_is_removed_from_every_day() {
     let receiver = TestReceiver::start();
     let stopped = (7..=12).map(|days_ago| line(1, days_ago));
     let running = (1..=12).map(|days_ago| line(2, days_ago));
@@ -163,7 +163,7 @@ fn an_erased_installation_leaves_all_days() {
 
 /// The last day has more distinct versions than the daily limit for a label field.
 #[test]
-fn many_versions_hide_no_installation() {
+fn version_fields_are_exempt_from_the_label_limit() {
     let receiver = TestReceiver::start();
     let with_own_version = |number, days_ago| {
         let mut report = report(number, number, "26.1.0");
@@ -180,7 +180,7 @@ fn many_versions_hide_no_installation() {
 }
 
 #[test]
-fn builds_count_as_an_unknown_release_but_are_stored_as_sent() {
+fn build_ids_are_grouped_as_an_unknown_release_but_exported_individually() {
     let receiver = TestReceiver::start();
     let versions = ["26.1.0", "26.1.0", "26.1.2", "abc1234", "nightly-20261201"];
     let reports: Vec<_> = (1..).zip(versions).map(|(number, version)| report(number, number, version)).collect();
@@ -200,7 +200,7 @@ fn builds_count_as_an_unknown_release_but_are_stored_as_sent() {
 }
 
 #[test]
-fn built_in_fields_stay_out_of_exports_and_of_downloads_with_several_fields() {
+fn derived_fields_are_omitted_from_exports_and_multi_field_downloads() {
     let receiver = TestReceiver::start();
     receiver.import(&[], yesterday(&[of_database(100, node(1, 1, 7)), of_database(100, node(1, 1, 8))]));
 

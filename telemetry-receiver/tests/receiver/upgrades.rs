@@ -52,19 +52,19 @@ fn with_rounded_sum(row: &str, sum_column: Option<usize>) -> String {
 
 /// The archive is from commit 2fd11504, with reports up to 2026-12-26. The first 30 days' reports have been deleted.
 #[test]
-fn a_release_without_stored_changes_keeps_its_numbers() {
+fn upgrade_from_a_release_without_stored_deltas_preserves_totals() {
     check_archive("receiver-2fd11504.tar.gz", "2026-12-27T12:00:00Z", 1920);
 }
 
 /// The archive is from commit 8857a919, with reports up to 2026-12-25.
 #[test]
-fn a_release_without_built_in_fields_keeps_its_numbers() {
+fn upgrade_from_a_release_without_built_in_fields_preserves_totals() {
     check_archive("receiver-8857a919.tar.gz", "2026-12-26T12:00:00Z", 1920);
 }
 
 /// The archive is from commit 76f5fcfc, with reports up to 2026-12-26.
 #[test]
-fn a_release_with_stored_sums_keeps_its_numbers() {
+fn upgrade_from_a_release_with_stored_sums_preserves_totals() {
     check_archive("receiver-76f5fcfc.tar.gz", "2026-12-27T12:00:00Z", 1920);
 }
 
@@ -91,7 +91,7 @@ fn check_archive(archive: &str, time: &str, reports: u64) {
 
 /// Commit e9ba781 was the first to queue new reports until the end of their day. Its archive has 12 queued reports.
 #[test]
-fn a_release_with_waiting_reports_keeps_its_numbers() {
+fn upgrade_with_queued_reports_preserves_totals() {
     let receiver = TestReceiver::released_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &FOR_EVER);
     receiver.verify(3277);
 
@@ -121,7 +121,7 @@ fn reported_rows(table: &str, earlier: &str) -> Vec<String> {
 
 /// Commit 21a5f55 counted each report on arrival, and had already counted three installations on the upgrade day.
 #[test]
-fn the_day_of_an_upgrade_counts_the_reports_that_follow_it() {
+fn upgrade_day_includes_reports_from_before_and_after_the_upgrade() {
     let options = [&OPTIONS[..2], &FOR_EVER].concat();
     let receiver = TestReceiver::released_at("2026-12-20T12:00:00Z", "receiver-21a5f55.tar.gz", &options);
 
@@ -136,7 +136,7 @@ fn the_day_of_an_upgrade_counts_the_reports_that_follow_it() {
 }
 
 #[test]
-fn reports_and_keys_survive_an_update() {
+fn reports_and_idempotency_keys_survive_an_upgrade() {
     let receiver = with_old_sets();
     receiver.verify(2258);
     check_table(&receiver, "releases-kubernetes.csv", "releases.csv?period=all&environment.isKubernetes=true");
@@ -169,7 +169,7 @@ fn reports_and_keys_survive_an_update() {
 }
 
 #[test]
-fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
+fn daily_totals_survive_an_upgrade_and_report_expiry() {
     let options = [&OPTIONS[..], &["--retention", "1d"]].concat();
     let receiver = TestReceiver::released(WITH_OLD_SETS, &options);
     wait_until(|| !receiver.query("SELECT day FROM usage WHERE day = '2026-12-21'").is_empty());
@@ -203,7 +203,7 @@ fn counts_survive_an_update_and_stay_when_reports_are_deleted() {
 }
 
 #[test]
-fn days_with_only_counts_change_on_request() {
+fn totals_of_expired_days_are_replaced_or_erased_only_with_an_explicit_flag() {
     let receiver = with_old_sets();
     let lines = |count| {
         (1..=count).map(|installation| {
@@ -242,7 +242,7 @@ fn days_with_only_counts_change_on_request() {
 
 /// Commit 21a5f55 counted nodes. Days with expired reports keep those totals; the rest are recounted by installation.
 #[test]
-fn tables_of_an_earlier_release_keep_their_rows() {
+fn upgrade_from_per_node_counting_preserves_download_rows() {
     let receiver = TestReceiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
 
     receiver.verify(383);
@@ -269,7 +269,7 @@ fn tables_of_an_earlier_release_keep_their_rows() {
 
 /// Until a day is counted again, its numbers are missing, not 0.
 #[test]
-fn kills_during_an_update_change_no_number() {
+fn kills_during_an_upgrade_never_produce_wrong_totals() {
     let mut receiver = TestReceiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
     let tables = ["", "&environment.os=Debian"].map(|filter| format!("/api/v1/installations.csv?period=all{filter}"));
 
@@ -301,7 +301,7 @@ fn run(directory: &Path, arguments: &str) -> String {
 }
 
 #[test]
-fn a_database_of_the_first_release_is_used_whole() {
+fn upgrade_from_the_first_release_keeps_all_reports() {
     let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| directory.path().join(name);
     write_database(&file("telemetry.sqlite"), DATABASE);
@@ -326,7 +326,7 @@ fn a_database_of_the_first_release_is_used_whole() {
 }
 
 #[test]
-fn the_way_back_is_always_the_copy_of_the_last_upgrade() {
+fn each_upgrade_replaces_the_rollback_backup() {
     let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| directory.path().join(name);
     write_database(&file("telemetry.sqlite"), DATABASE);
@@ -347,7 +347,7 @@ fn the_way_back_is_always_the_copy_of_the_last_upgrade() {
 }
 
 #[test]
-fn a_backup_of_an_earlier_release_is_restored_without_another_copy() {
+fn restoring_an_old_backup_skips_the_pre_migration_backup() {
     let directory = tempfile::tempdir().unwrap();
     write_database(&directory.path().join("backup"), DATABASE);
     fs::write(directory.path().join("telemetry.key"), KEY_FILE).unwrap();
@@ -362,7 +362,7 @@ fn a_backup_of_an_earlier_release_is_restored_without_another_copy() {
 
 /// A user's table or view may clash with a name that the migration needs, or a view may be broken.
 #[test]
-fn a_message_names_what_is_in_the_way_of_an_upgrade() {
+fn migration_error_identifies_the_conflicting_table_or_view() {
     for (obstacle, name, advice) in [
         ("CREATE VIEW usage AS SELECT 1 AS one", "usage", "rename it"),
         ("CREATE TABLE old_report (one)", "old_report", "rename it"),

@@ -174,7 +174,7 @@ fn rows(receiver: &TestReceiver, address: &str) -> Vec<Value> {
 }
 
 #[test]
-fn random_questions_have_the_right_answers() {
+fn random_queries_match_the_model() {
     let catalogue: Value = FIELDS.iter().map(|field| json!({ "path": field.path, "type": field.kind })).collect();
     for seed in 1..=2 {
         let mut random = Random(seed);

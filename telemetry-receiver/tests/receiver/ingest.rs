@@ -49,7 +49,7 @@ fn the_receipt_is_the_hash_of_the_body() {
 }
 
 #[test]
-fn a_report_is_known_by_its_key() {
+fn reports_are_deduplicated_by_idempotency_key() {
     let receiver = TestReceiver::start();
     let post = |headers: &[&str], version: &str| receiver.post(headers, &report(1, 2, version)).status;
 
@@ -69,7 +69,7 @@ fn a_report_is_known_by_its_key() {
 }
 
 #[test]
-fn headers_are_taken_as_senders_and_proxies_write_them() {
+fn common_header_variants_are_accepted() {
     let receiver = TestReceiver::with(&["--product", "Acme Server"]);
 
     for header in [
@@ -88,7 +88,7 @@ fn headers_are_taken_as_senders_and_proxies_write_them() {
 }
 
 #[test]
-fn invalid_requests_are_told_what_is_wrong() {
+fn invalid_requests_get_descriptive_errors() {
     let receiver = TestReceiver::with(&["--product", "Acme Server"]);
     let check = |headers: &[&str], body: &str, status: u16, message: &str| {
         let reply = receiver.post(headers, body);
@@ -114,7 +114,7 @@ fn invalid_requests_are_told_what_is_wrong() {
 }
 
 #[test]
-fn a_report_can_be_compressed() {
+fn gzipped_reports_are_accepted() {
     let receiver = TestReceiver::start();
     let pack = |text: &str| {
         let mut packed = GzEncoder::new(Vec::new(), Compression::default());
@@ -130,7 +130,7 @@ fn a_report_can_be_compressed() {
 }
 
 #[test]
-fn of_a_list_all_reports_are_taken_or_none() {
+fn batches_are_accepted_or_rejected_atomically() {
     let receiver = TestReceiver::start();
     let post = |key: &str, versions: &[&str]| {
         let reports: Vec<_> = versions.iter().map(|version| json!({ "version": version, "new": 1 })).collect();
@@ -157,7 +157,7 @@ fn of_a_list_all_reports_are_taken_or_none() {
 }
 
 #[test]
-fn an_invalid_field_costs_only_itself() {
+fn invalid_fields_are_dropped_and_the_rest_is_stored() {
     let receiver = TestReceiver::start();
     let body = r#"{
         "version": "26.1.0", "tag": null, "edition": "secret", "uptime": "1.02:03:04.5",
@@ -186,7 +186,7 @@ fn an_invalid_field_costs_only_itself() {
 }
 
 #[test]
-fn a_response_names_50_dropped_fields_and_counts_all() {
+fn response_lists_at_most_50_dropped_fields_but_counts_all() {
     let mut report = json!({ "version": "26.1.0" });
     for number in 0..60 {
         report[format!("a{number}")] = json!(0);
@@ -200,7 +200,7 @@ fn a_response_names_50_dropped_fields_and_counts_all() {
 
 /// Many clients write the whole body before reading the response. Others send less than their `Content-Length`.
 #[test]
-fn a_report_that_is_too_large_is_refused_at_once() {
+fn oversized_reports_are_rejected_immediately() {
     let receiver = TestReceiver::start();
 
     for (announced, sent) in [(1_000_000_000, 0), (1_000_000_000, 300_000), (3_000_000, 3_000_000)] {
@@ -211,7 +211,7 @@ fn a_report_that_is_too_large_is_refused_at_once() {
 }
 
 #[test]
-fn senders_can_ask_whether_their_reports_would_be_taken() {
+fn get_request_validates_the_token_and_product() {
     let receiver = TestReceiver::with_files(&[("--token-file", "t0ken")], &["--product", "Acme Server"]);
     let check = |headers: &[&str]| {
         let reply = send(&receiver, "GET /v1/reports", headers, "");
@@ -229,7 +229,7 @@ fn senders_can_ask_whether_their_reports_would_be_taken() {
 }
 
 #[test]
-fn the_first_report_decides_the_product_and_a_question_does_not() {
+fn product_is_pinned_by_the_first_post_but_not_by_a_get() {
     let receiver = TestReceiver::start();
     let status = |method: &str, product: &str| {
         let source = format!("ce-source: urn:telemetry-product:{product}");
@@ -242,7 +242,7 @@ fn the_first_report_decides_the_product_and_a_question_does_not() {
 }
 
 #[test]
-fn released_senders_keep_their_url_and_get_the_response_that_they_expect() {
+fn legacy_clients_get_the_custom_response_on_any_path() {
     let receiver = TestReceiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
 
     for (request, body) in [
@@ -268,7 +268,7 @@ fn released_senders_keep_their_url_and_get_the_response_that_they_expect() {
 }
 
 #[test]
-fn senders_with_a_key_and_invalid_requests_get_the_usual_response() {
+fn custom_response_is_not_used_for_keyed_or_invalid_requests() {
     let receiver = TestReceiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
 
     let with_key = send(&receiver, "POST /", &["Idempotency-Key: a"], VALID);
@@ -281,7 +281,7 @@ fn senders_with_a_key_and_invalid_requests_get_the_usual_response() {
 }
 
 #[test]
-fn only_the_proxy_says_the_country() {
+fn country_is_read_only_from_the_proxy_header() {
     let receiver = TestReceiver::with(&["--country-header", "CF-IPCountry"]);
     let post = |headers: &[&str], version: &str| {
         assert_eq!(receiver.post(headers, &json!({ "version": version, "country": "Atlantis" })).status, 202);
@@ -307,7 +307,7 @@ fn only_the_proxy_says_the_country() {
 }
 
 #[test]
-fn without_the_option_the_country_is_an_unknown_field() {
+fn country_is_dropped_without_the_country_header_option() {
     let reply =
         TestReceiver::start().post(&["CF-IPCountry: DE"], &json!({ "version": "26.1.0", "country": "Atlantis" }));
 
@@ -315,7 +315,7 @@ fn without_the_option_the_country_is_an_unknown_field() {
 }
 
 #[test]
-fn reports_of_kurrentdb_itself_are_taken() {
+fn native_kurrentdb_reports_are_accepted() {
     let receiver = receiver_with_kurrentdb_plugins();
 
     // KurrentDB uses chunked encoding and sends no idempotency key.
@@ -338,7 +338,7 @@ fn reports_of_kurrentdb_itself_are_taken() {
 }
 
 #[test]
-fn the_counts_of_secondary_indexes_are_taken() {
+fn secondary_index_counts_are_stored() {
     let receiver = receiver_with_kurrentdb_plugins();
     let indexes = json!({
         "streams": 120, "events": 48_000, "explicitTransactions": 2, "explicitTransactionLastSeen": "2026-03-01T08:00:00Z",

@@ -17,7 +17,7 @@ use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, Stream
 use crate::support::{TestReceiver, exported, report};
 
 #[test]
-fn a_signal_ends_it_whatever_clients_do() {
+fn sigterm_shuts_down_cleanly_despite_stalled_clients() {
     let mut receiver = TestReceiver::start();
     let stalled =
         ["", "POST /v1/rep", "POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n{"].map(|text| {
@@ -51,7 +51,7 @@ fn programs_that_start_together_create_the_tables_once() {
 
 /// The 460 stalled connections exceed the listener's limit of 448.
 #[test]
-fn idle_connections_make_room_for_reports() {
+fn idle_connections_are_evicted_at_the_connection_limit() {
     telemetry_testkit::allow_many_open_files();
     let receiver = TestReceiver::start();
     let connect = || TcpStream::connect(&receiver.reports).unwrap();
@@ -69,7 +69,7 @@ fn idle_connections_make_room_for_reports() {
 }
 
 #[test]
-fn a_service_finds_its_credentials_and_says_when_it_has_started() {
+fn systemd_service_loads_credentials_and_notifies_readiness() {
     let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| directory.path().join(name);
     fs::write(file("tokens"), "t0ken").unwrap();
@@ -89,7 +89,7 @@ fn a_service_finds_its_credentials_and_says_when_it_has_started() {
 
 /// Kubernetes keeps routing traffic to a pod for a while after sending SIGTERM.
 #[test]
-fn in_kubernetes_it_takes_reports_after_the_signal() {
+fn reports_are_still_accepted_after_sigterm_on_kubernetes() {
     let mut receiver = TestReceiver::traced(&["/usr/bin/env", "KUBERNETES_SERVICE_HOST=10.0.0.1"], &[]);
     receiver.signal(Signal::TERM);
     wait_until(|| receiver.log().contains("Shutting down in 5 seconds"));
@@ -99,7 +99,7 @@ fn in_kubernetes_it_takes_reports_after_the_signal() {
 
 /// No signal is needed. If a file becomes invalid, the receiver keeps its previous contents.
 #[test]
-fn changed_files_apply_while_it_runs() {
+fn changed_files_are_reloaded_without_a_restart() {
     let field = |path: &str| json!([{ "path": path, "type": "count", "meaning": "Users." }]).to_string();
     let receiver = TestReceiver::with_files(&[("--token-file", "old"), ("--catalogue", &field("acme.users"))], &[]);
     let post = |token: &str, body: &Value| receiver.post(&[&format!("Authorization: Bearer {token}")], body).status;
@@ -121,7 +121,7 @@ fn changed_files_apply_while_it_runs() {
 
 /// A file size limit of 0 simulates a full disk.
 #[test]
-fn a_disk_that_can_not_be_written_is_told_and_recovers() {
+fn full_disk_causes_503_until_space_is_available() {
     let receiver = TestReceiver::start();
     let limit = |size| prlimit(Some(receiver.pid()), Resource::Fsize, Rlimit { current: size, maximum: None }).unwrap();
     let post = |node| receiver.post(&[], &report(1, node, "26.1.0"));
@@ -138,7 +138,7 @@ fn a_disk_that_can_not_be_written_is_told_and_recovers() {
 
 /// Sends several requests, because each may use a different database connection.
 #[test]
-fn the_dashboard_shows_what_it_has_while_the_disk_is_full() {
+fn dashboard_stays_available_while_the_disk_is_full() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     assert_eq!(receiver.get("/").status, 200);
@@ -149,7 +149,7 @@ fn the_dashboard_shows_what_it_has_while_the_disk_is_full() {
 
 /// Request bodies share a memory budget, so large ones are rejected while too many are in flight.
 #[test]
-fn too_many_reports_at_once_are_refused() {
+fn too_many_concurrent_large_requests_get_429() {
     let receiver = TestReceiver::start();
     let head = "POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: 262144\r\n\r\n";
     let begun = [head.as_bytes(), &[b' '; 262_000]].concat();
@@ -175,7 +175,7 @@ fn responses_with_status(receiver: &TestReceiver, status: u16) -> u64 {
 }
 
 #[test]
-fn both_addresses_speak_tls_also_with_a_renewed_certificate() {
+fn both_listeners_serve_tls_and_reload_a_renewed_certificate() {
     let create = || rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let first = create();
     let second = create();
@@ -205,7 +205,7 @@ fn speaks_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
 
 /// This ensures that a power cut can't lose an acknowledged report.
 #[test]
-fn each_report_is_synced_before_its_answer() {
+fn each_report_is_fsynced_before_the_response() {
     skip_unless!(Strace);
     let trace = tempfile::NamedTempFile::new().unwrap();
     let output = trace.path().to_str().unwrap();
@@ -221,7 +221,7 @@ fn each_report_is_synced_before_its_answer() {
 
 /// By default, sqlx would log each slow statement with all its parameters.
 #[test]
-fn a_slow_disk_is_told_in_one_line() {
+fn slow_disk_logs_a_single_short_warning() {
     skip_unless!(Strace);
     let receiver = TestReceiver::start();
     let lines = (0..3).map(|number| format!("{}\n", exported(&report(1, number, "26.1.0"), 1, number)));
@@ -252,7 +252,7 @@ fn run_hook(variable: Option<&str>) -> String {
 }
 
 #[test]
-fn only_the_certificate_of_the_receiver_is_installed() {
+fn certbot_hook_installs_only_the_receiver_certificate() {
     let installed = "\
 install --mode=600 /etc/letsencrypt/live/telemetry.example.com/fullchain.pem /etc/telemetry-receiver/cert.pem
 install --mode=600 /etc/letsencrypt/live/telemetry.example.com/privkey.pem /etc/telemetry-receiver/key.pem

@@ -19,7 +19,7 @@ const LOG_PLANS: &str = "ALTER ROLE test SET session_preload_libraries = auto_ex
     ALTER ROLE test SET auto_explain.log_timing = off";
 
 #[test]
-fn no_statement_of_the_rollup_or_of_verify_scans_other_days() {
+fn rollup_and_verify_queries_do_not_scan_other_days() {
     skip_unless!(Postgres);
     let server = Postgres::start();
     let receiver = TestReceiver::start();

@@ -49,7 +49,7 @@ fn remove_database(receiver: &TestReceiver) {
 }
 
 #[test]
-fn the_lock_belongs_to_the_owner_of_the_database() {
+fn lock_file_inherits_the_database_owner() {
     let Some(receiver) = on_volume_of_root() else { return };
     give(&receiver, KEY, ROOT);
     receiver.verify(1);
@@ -64,7 +64,7 @@ fn the_lock_belongs_to_the_owner_of_the_database() {
 }
 
 #[test]
-fn a_restored_database_keeps_its_owner_and_a_backup_is_the_callers() {
+fn restore_keeps_the_database_owner_and_backups_belong_to_the_caller() {
     let Some(receiver) = on_volume_of_root() else { return };
     give(&receiver, KEY, ROOT);
 
@@ -76,7 +76,7 @@ fn a_restored_database_keeps_its_owner_and_a_backup_is_the_callers() {
 }
 
 #[test]
-fn a_missing_database_goes_to_the_owner_of_the_key_file() {
+fn new_database_inherits_the_key_file_owner() {
     let Some(receiver) = on_volume_of_root() else { return };
 
     for command in [["restore", "backup.sqlite"], ["import", "export"]] {
@@ -90,7 +90,7 @@ fn a_missing_database_goes_to_the_owner_of_the_key_file() {
 
 /// This happens on a new machine, where root copies the key file into the service's directory.
 #[test]
-fn with_a_key_file_of_root_a_database_goes_to_the_owner_of_the_directory() {
+fn new_database_inherits_the_directory_owner_if_root_owns_the_key_file() {
     let Some(receiver) = on_volume_of_root() else { return };
     remove_database(&receiver);
     give(&receiver, KEY, ROOT);
@@ -103,7 +103,7 @@ fn with_a_key_file_of_root_a_database_goes_to_the_owner_of_the_directory() {
 }
 
 #[test]
-fn no_other_file_is_given_away_as_the_lock() {
+fn unrelated_files_at_the_lock_path_are_never_chowned() {
     let Some(receiver) = on_volume_of_root() else { return };
     let lock = receiver.path(LOCK);
     give(&receiver, ".", SERVICE);

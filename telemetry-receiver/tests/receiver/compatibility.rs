@@ -6,7 +6,7 @@ use crate::support::{TestReceiver, exported, query_file, report, uuid, write_dat
 
 /// The trailing `--help` stops each command from running, but invalid options before it still cause an error.
 #[test]
-fn every_option_is_known() {
+fn released_options_are_still_accepted() {
     let receiver = TestReceiver::start();
     let place = "--database telemetry.sqlite --key-file telemetry.key";
     let check = |options: &str| {
@@ -34,7 +34,7 @@ fn every_option_is_known() {
 }
 
 #[test]
-fn every_route_is_there() {
+fn released_routes_are_still_served() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
     for route in [
@@ -47,7 +47,7 @@ fn every_route_is_there() {
 
 /// New columns may be appended, but the existing ones keep their order. In JSON, they are the keys of each row.
 #[test]
-fn every_table_has_its_columns() {
+fn download_columns_are_stable() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [40, 1].map(|days| exported(&report(1, 1, "26.1.0"), days, days.into())));
     for (table, columns) in [
@@ -69,7 +69,7 @@ fn every_table_has_its_columns() {
 }
 
 #[test]
-fn every_metric_has_its_name() {
+fn metric_names_are_stable() {
     let receiver = TestReceiver::start();
     let metrics = receiver.get("/metrics").body;
     for expected in [
@@ -88,7 +88,7 @@ fn every_metric_has_its_name() {
 
 /// Analysts' scripts and queries depend on these names.
 #[test]
-fn exports_and_the_view_have_their_columns() {
+fn export_keys_and_usage_view_columns_are_stable() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     let keys = |options: &[&str]| {
@@ -103,7 +103,7 @@ fn exports_and_the_view_have_their_columns() {
 }
 
 #[test]
-fn the_schema_for_readers_has_the_tables_of_all_migrations() {
+fn documented_schema_matches_the_migrations() {
     let columns = "SELECT tables.name || ' ' || columns.name || ' ' || columns.type || ' ' || \"notnull\" || ' ' || pk
         FROM sqlite_master AS tables, pragma_table_info(tables.name) AS columns
         WHERE tables.name NOT LIKE 'sqlite%' AND tables.name <> '_sqlx_migrations' ORDER BY tables.name, columns.cid";

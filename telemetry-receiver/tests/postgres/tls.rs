@@ -25,7 +25,7 @@ const RIGHT: &str = "Recounted 0 reports from 0 days: totals are correct up to y
 const WRONG: &str = "unknown certificate authority). Fix: check sslmode, sslrootcert";
 
 #[test]
-fn the_certificate_of_the_server_is_checked() {
+fn server_certificate_is_verified() {
     skip_unless!(Postgres);
     let authority = Authority::new().unwrap();
     let other = Authority::new().unwrap();
@@ -64,7 +64,7 @@ fn the_certificate_of_the_server_is_checked() {
 }
 
 #[test]
-fn a_certificate_for_another_name_is_refused() {
+fn only_verify_full_rejects_a_hostname_mismatch() {
     skip_unless!(Postgres);
     let authority = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
@@ -80,7 +80,7 @@ fn a_certificate_for_another_name_is_refused() {
 }
 
 #[test]
-fn a_renewed_authority_is_used_without_a_restart() {
+fn renewed_ca_is_used_without_a_restart() {
     skip_unless!(Postgres);
     let old = Authority::new().unwrap();
     let new = Authority::new().unwrap();
@@ -100,7 +100,7 @@ fn a_renewed_authority_is_used_without_a_restart() {
 }
 
 #[test]
-fn unusable_certificates_are_explained() {
+fn certificate_errors_explain_the_cause() {
     skip_unless!(Postgres, OpenSsl);
     let authority = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();

@@ -16,7 +16,7 @@ fn receiver(fields: &Value, values: impl Fn(u128) -> Value) -> TestReceiver {
 }
 
 #[test]
-fn no_link_ends_with_a_character_that_chat_programs_drop() {
+fn links_never_end_with_a_dot_that_chat_apps_would_strip() {
     let fields = json!([{ "path": "workers", "type": "count" }, { "path": "vendor", "type": "label" }]);
     let receiver = receiver(&fields, |number| json!({ "workers": number % 5, "vendor": "Inc." }));
 
@@ -39,7 +39,7 @@ fn tracking_parameters_are_ignored_unless_a_field_has_their_name() {
 }
 
 #[test]
-fn a_download_has_its_filter_in_its_name() {
+fn download_file_name_includes_the_filter() {
     let receiver = receiver(&json!([{ "path": "site", "type": "label" }]), |_| json!({ "site": "a" }));
     let name = |url: &str| {
         let head = receiver.get(&format!("/api/v1/{url}")).head;

@@ -50,7 +50,7 @@ fn check(receiver: &TestReceiver, reports: u64, requests: u64) {
 }
 
 #[test]
-fn everything_is_copied_and_counts_once() {
+fn repeated_copies_transfer_every_report_exactly_once() {
     skip_unless!(Postgres);
     let old = old();
     let mut export = Vec::new();
@@ -81,7 +81,7 @@ fn everything_is_copied_and_counts_once() {
 }
 
 #[test]
-fn a_report_in_both_databases_counts_once_beside_others() {
+fn copy_skips_reports_already_in_the_target() {
     skip_unless!(Postgres);
     let old = old();
     let file = [&FILE[..], &OPTION].concat();
@@ -99,7 +99,7 @@ fn a_report_in_both_databases_counts_once_beside_others() {
 
 /// Behind a load balancer, each receiver gets only some of a node's reports.
 #[test]
-fn two_files_with_reports_of_the_same_node_add_up() {
+fn copy_merges_reports_of_one_node_from_two_databases() {
     skip_unless!(Postgres);
     let one = old();
     let two = old();
@@ -118,7 +118,7 @@ fn two_files_with_reports_of_the_same_node_add_up() {
 }
 
 #[test]
-fn totals_are_copied_once_when_the_new_receivers_keep_reports_for_less_time() {
+fn copy_does_not_duplicate_totals_when_the_target_has_shorter_retention() {
     skip_unless!(Postgres);
     let old = old();
     old.import(&FILE, [exported(&report(1, 1, "26.1.0"), 50, 1), exported(&report(1, 1, "26.1.0"), 0, 2)]);
@@ -130,7 +130,7 @@ fn totals_are_copied_once_when_the_new_receivers_keep_reports_for_less_time() {
 }
 
 #[test]
-fn the_new_receiver_knows_the_past() {
+fn copy_preserves_old_totals_first_time_counts_and_erasures() {
     skip_unless!(Postgres);
     let old = old();
     let line = |(installation, days)| {

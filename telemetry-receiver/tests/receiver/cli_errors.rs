@@ -24,7 +24,7 @@ fn without_a_command_the_receiver_lists_its_commands() {
 }
 
 #[test]
-fn mistakes_are_told_in_one_line() {
+fn configuration_errors_are_reported_in_one_line() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     let certified = rcgen::generate_simple_self_signed(["a.example".to_owned()]).unwrap();
@@ -88,7 +88,7 @@ fn mistakes_are_told_in_one_line() {
 
 /// systemd restarts the service after exit code 1. The port may still be held by a receiver that is shutting down.
 #[test]
-fn transient_failures_have_another_exit_code() {
+fn transient_failures_exit_with_code_1_so_systemd_restarts() {
     let directory = tempfile::tempdir().unwrap();
     let occupied = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = occupied.local_addr().unwrap().to_string();
@@ -102,7 +102,7 @@ fn transient_failures_have_another_exit_code() {
 
 /// Windows editors often save files this way.
 #[test]
-fn files_may_have_a_byte_order_mark_and_other_line_ends() {
+fn configuration_files_may_use_a_bom_and_crlf() {
     let catalogue = "\u{feff}[\r\n{\"path\":\"acme.users\",\"type\":\"count\",\"meaning\":\"Users.\"}\r\n]\r\n";
     let tokens = "\u{feff}first\r\nsecond\r\n";
     let receiver = TestReceiver::with_files(&[("--catalogue", catalogue), ("--token-file", tokens)], &[]);

@@ -50,7 +50,7 @@ fn check_repair(receiver: &TestReceiver) {
 }
 
 #[test]
-fn a_day_with_a_damaged_set_is_counted_again() {
+fn verify_rebuilds_damaged_sets() {
     let receiver = with_reports();
     let filtered = || receiver.get("/api/v1/installations.csv?environment.os=Debian").body;
     let before = filtered();
@@ -71,7 +71,7 @@ fn a_day_with_a_damaged_set_is_counted_again() {
 }
 
 #[test]
-fn the_log_says_what_to_do_about_a_damaged_set() {
+fn log_suggests_verify_when_a_set_is_damaged() {
     let receiver = with_reports();
     damage!(receiver, ".all");
 
@@ -80,7 +80,7 @@ fn the_log_says_what_to_do_about_a_damaged_set() {
 }
 
 #[test]
-fn sets_that_follow_from_others_are_repaired_without_reports() {
+fn derived_sets_are_repaired_after_reports_expire() {
     let receiver = with_deleted_reports();
     let before = receiver.table("installations");
 
@@ -94,7 +94,7 @@ fn sets_that_follow_from_others_are_repaired_without_reports() {
 }
 
 #[test]
-fn a_damaged_day_without_reports_can_be_erased() {
+fn damaged_day_with_expired_reports_can_be_erased() {
     let receiver = with_deleted_reports();
     damage!(receiver, ".all");
 
@@ -112,7 +112,7 @@ fn a_damaged_day_without_reports_can_be_erased() {
 }
 
 #[test]
-fn a_damaged_day_without_reports_can_be_imported_again() {
+fn damaged_day_with_expired_reports_can_be_reimported() {
     let receiver = with_deleted_reports();
     damage!(receiver, "environment.os");
     assert!(receiver.fail(&["verify"]).contains(DAY));
