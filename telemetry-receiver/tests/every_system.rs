@@ -32,8 +32,8 @@ fn restore_succeeds_only_after_the_receiver_stops() {
     succeed(command(directory.path()).args(["backup", "backup.sqlite"]));
     post_report(&receiver, "26.2.0");
 
-    let refused = command(directory.path()).args(["restore", "backup.sqlite"]).output().unwrap();
-    let message = String::from_utf8(refused.stderr).unwrap();
+    let rejected = command(directory.path()).args(["restore", "backup.sqlite"]).output().unwrap();
+    let message = String::from_utf8(rejected.stderr).unwrap();
     assert!(message.contains("the receiver is running. Fix: stop it first"), "{message}");
     assert_eq!(message.contains("systemctl"), cfg!(target_os = "linux"), "{message}");
 
@@ -64,7 +64,7 @@ fn import_reads_an_agent_export_from_stdin() {
 #[cfg(unix)]
 fn receiver_runs_with_a_256_kib_stack() {
     let directory = tempfile::tempdir().unwrap();
-    let with_small_stack = || limited("-s 256", directory.path());
+    let with_small_stack = || command_with_ulimit("-s 256", directory.path());
 
     post_report(&serve(with_small_stack()), "26.1.0");
 
@@ -80,7 +80,7 @@ fn idle_connections_do_not_exhaust_a_low_open_file_limit() {
 
     for (limit, has_warning) in [("-S -n 256", false), ("-n 256", true)] {
         let directory = tempfile::tempdir().unwrap();
-        let receiver = serve(limited(limit, directory.path()));
+        let receiver = serve(command_with_ulimit(limit, directory.path()));
         let [reports, _] = receiver.addresses();
         let log = receiver.log().unwrap();
 
@@ -148,7 +148,7 @@ fn command(directory: &Path) -> Command {
 
 /// Like [`command`], but with a `ulimit` setting such as `-s 256`.
 #[cfg(unix)]
-fn limited(limit: &str, directory: &Path) -> Command {
+fn command_with_ulimit(limit: &str, directory: &Path) -> Command {
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", &format!(r#"ulimit {limit} && exec "$0" "$@""#), PROGRAM]);
     isolated(shell, directory)

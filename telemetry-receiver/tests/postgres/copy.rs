@@ -5,24 +5,24 @@ use telemetry_testkit::{skip_unless, wait_until};
 
 use crate::support::{TestReceiver, exported, fleet, report, time, uuid};
 
-const FILE: [&str; 4] = ["--database", "telemetry.sqlite", "--key-file", "telemetry.key"];
+const SQLITE: [&str; 4] = ["--database", "telemetry.sqlite", "--key-file", "telemetry.key"];
 
 const CATALOGUE: &str =
     r#"[{ "path": "acme.requests", "type": "count", "meaning": "Requests.", "accumulates": true }]"#;
-const OPTION: [&str; 2] = ["--catalogue", "catalogue"];
+const CATALOGUE_OPTION: [&str; 2] = ["--catalogue", "catalogue"];
 
-fn old() -> TestReceiver {
-    TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &FILE)
+fn sqlite_receiver() -> TestReceiver {
+    TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &SQLITE)
 }
 
 /// Starts a receiver with `old`'s catalogue, on the PostgreSQL database that `old`'s commands use by default.
-fn beside(old: &TestReceiver) -> TestReceiver {
+fn postgres_receiver(old: &TestReceiver) -> TestReceiver {
     TestReceiver::beside(old, &["--catalogue", old.path("catalogue").to_str().unwrap()])
 }
 
 /// Copies a SQLite file to PostgreSQL and returns the number of new reports, parsed from `Copied 12 reports`.
 fn copy(receiver: &TestReceiver, file: &str) -> u64 {
-    let text = receiver.succeed(&[&["copy", "--from", file], &OPTION[..]].concat());
+    let text = receiver.succeed(&[&["copy", "--from", file], &CATALOGUE_OPTION[..]].concat());
     text.split(' ').nth(1).unwrap().parse().unwrap()
 }
 
@@ -41,7 +41,7 @@ fn import(receiver: &TestReceiver, options: &[&str], days: u64, keys: &[u128]) {
 
 /// Checks the totals in PostgreSQL.
 #[track_caller]
-fn check(receiver: &TestReceiver, reports: u64, requests: u64) {
+fn check_totals(receiver: &TestReceiver, reports: u64, requests: u64) {
     let verified = receiver.succeed(&["verify"]);
     let expected = format!("Recounted {reports} report");
     assert!(verified.starts_with(&expected) && verified.contains("totals are correct"), "{expected} {verified}");
@@ -52,15 +52,15 @@ fn check(receiver: &TestReceiver, reports: u64, requests: u64) {
 #[test]
 fn repeated_copies_transfer_every_report_exactly_once() {
     skip_unless!(Postgres);
-    let old = old();
+    let old = sqlite_receiver();
     let mut export = Vec::new();
     fleet(20, 10).export(&mut export).unwrap();
-    old.import(&FILE, serde_json::Deserializer::from_slice(&export).into_iter().map(Result::unwrap));
-    let post = |receiver: &TestReceiver, number, node| receiver.post_as(number, &requests(node, number));
+    old.import(&SQLITE, serde_json::Deserializer::from_slice(&export).into_iter().map(Result::unwrap));
+    let post = |receiver: &TestReceiver, number, node| receiver.post_with_key(number, &requests(node, number));
     assert_eq!(post(&old, 1, 1), 202);
 
     // Report 2 reaches both receivers, and report 3 only the new one.
-    let new = beside(&old);
+    let new = postgres_receiver(&old);
     assert_eq!([post(&old, 2, 2), post(&new, 2, 2), post(&new, 3, 1)], [202; 3]);
     let first = copy(&old, "telemetry.sqlite");
     assert_eq!(copy(&old, "telemetry.sqlite"), 0);
@@ -69,7 +69,7 @@ fn repeated_copies_transfer_every_report_exactly_once() {
     // The old receiver still accepts reports.
     assert_eq!([post(&old, 4, 1), post(&old, 5, 3)], [202; 2]);
     assert_eq!(copy(&old, "telemetry.sqlite"), 2);
-    check(&old, first + 4, 50);
+    check_totals(&old, first + 4, 50);
 
     // Now both have the same reports.
     assert_eq!(post(&old, 3, 1), 202);
@@ -83,27 +83,27 @@ fn repeated_copies_transfer_every_report_exactly_once() {
 #[test]
 fn copy_skips_reports_already_in_the_target() {
     skip_unless!(Postgres);
-    let old = old();
-    let file = [&FILE[..], &OPTION].concat();
+    let old = sqlite_receiver();
+    let file = [&SQLITE[..], &CATALOGUE_OPTION].concat();
     import(&old, &file, 1, &[1, 2, 3]);
-    import(&old, &OPTION, 1, &[2, 3, 4]);
+    import(&old, &CATALOGUE_OPTION, 1, &[2, 3, 4]);
     assert_eq!(copy(&old, "telemetry.sqlite"), 1);
-    check(&old, 4, 40);
+    check_totals(&old, 4, 40);
 
     // Report 6 reached the second receiver after midnight, so the two databases date it differently.
     import(&old, &file, 2, &[5, 6]);
-    import(&old, &OPTION, 1, &[6, 7]);
+    import(&old, &CATALOGUE_OPTION, 1, &[6, 7]);
     assert_eq!([(); 2].map(|()| copy(&old, "telemetry.sqlite")), [1, 0]);
-    check(&old, 7, 70);
+    check_totals(&old, 7, 70);
 }
 
 /// Behind a load balancer, each receiver gets only some of a node's reports.
 #[test]
 fn copy_merges_reports_of_one_node_from_two_databases() {
     skip_unless!(Postgres);
-    let one = old();
-    let two = old();
-    let file = [&FILE[..], &OPTION].concat();
+    let one = sqlite_receiver();
+    let two = sqlite_receiver();
+    let file = [&SQLITE[..], &CATALOGUE_OPTION].concat();
     let copy = |receiver: &TestReceiver| copy(&one, receiver.path("telemetry.sqlite").to_str().unwrap());
 
     // The sender got no response to the third report, so it retried on the other receiver.
@@ -114,14 +114,14 @@ fn copy_merges_reports_of_one_node_from_two_databases() {
     import(&one, &file, 1, &[5]);
     import(&two, &file, 1, &[6]);
     assert_eq!([copy(&two), copy(&one)], [1, 1]);
-    check(&one, 6, 60);
+    check_totals(&one, 6, 60);
 }
 
 #[test]
 fn copy_does_not_duplicate_totals_when_the_target_has_shorter_retention() {
     skip_unless!(Postgres);
-    let old = old();
-    old.import(&FILE, [exported(&report(1, 1, "26.1.0"), 50, 1), exported(&report(1, 1, "26.1.0"), 0, 2)]);
+    let old = sqlite_receiver();
+    old.import(&SQLITE, [exported(&report(1, 1, "26.1.0"), 50, 1), exported(&report(1, 1, "26.1.0"), 0, 2)]);
     copy(&old, "telemetry.sqlite");
     let new = TestReceiver::beside(&old, &["--retention", "30d"]);
     wait_until(|| old.export(&[]).len() == 1);
@@ -132,14 +132,14 @@ fn copy_does_not_duplicate_totals_when_the_target_has_shorter_retention() {
 #[test]
 fn copy_preserves_old_totals_first_time_counts_and_erasures() {
     skip_unless!(Postgres);
-    let old = old();
+    let old = sqlite_receiver();
     let line = |(installation, days)| {
         exported(&report(installation, installation, "26.1.0"), days, installation << 8 | u128::from(days))
     };
-    old.import(&FILE, [(1, 120), (2, 100), (1, 3), (2, 3), (3, 3), (4, 3)].map(line));
-    old.succeed(&[&["erase", "--installation", &uuid(4)], &FILE[..]].concat());
+    old.import(&SQLITE, [(1, 120), (2, 100), (1, 3), (2, 3), (3, 3), (4, 3)].map(line));
+    old.succeed(&[&["erase", "--installation", &uuid(4)], &SQLITE[..]].concat());
     copy(&old, "telemetry.sqlite");
-    let new = beside(&old);
+    let new = postgres_receiver(&old);
 
     let counts = || -> Vec<_> {
         let rows = new.table("installations").into_iter().filter(|row| row["installations"] != 0);

@@ -33,7 +33,7 @@ const REPORT: &str = r#"{"version":"3.2.1","backup":{"target":"s3","made":4}}"#;
 const NODE_LOG: &str = include_str!("../../../telemetry-testkit/recorded/23.10/single-loaded/own-telemetry.log.jsonl");
 
 /// Code block languages to skip. The `usage-telemetry` tests check Rust and its output against compiled examples.
-const OTHER_LANGUAGES: [&str; 7] = ["nginx", "output", "powershell", "rust", "sql", "text", "toml"];
+const SKIPPED_LANGUAGES: [&str; 7] = ["nginx", "output", "powershell", "rust", "sql", "text", "toml"];
 
 #[test]
 fn documented_commands_succeed() {
@@ -54,8 +54,8 @@ fn documented_commands_succeed() {
 }
 
 fn run_all() {
-    let authority = Authority::new().unwrap();
-    let certificate = authority.certificate(Flaw::None).unwrap();
+    let ca = Authority::new().unwrap();
+    let certificate = ca.certificate(Flaw::None).unwrap();
     let server = Postgres::encrypted("5432", &certificate);
     let node = Node::recorded("23.10/single-loaded").option("TelemetryOptout", "False");
     let _node = node.at_usual_port().start().unwrap();
@@ -69,7 +69,7 @@ fn run_all() {
         ("node.log", NODE_LOG),
     ];
 
-    let mut mistakes = Vec::new();
+    let mut failures = Vec::new();
     for page in Page::manual().unwrap() {
         // Each page begins in a new directory, and its blocks build on each other.
         let _ = fs::remove_dir_all(DIRECTORY);
@@ -79,31 +79,31 @@ fn run_all() {
         }
 
         for block in page.code_blocks().iter().filter(|block| runs_here(block)) {
-            if let Err(mistake) = run(block, &server, &authority) {
-                mistakes.push(format!("{}:\n{}\n{mistake}", page.path, block.text));
+            if let Err(error) = run(block, &server, &ca) {
+                failures.push(format!("{}:\n{}\n{error}", page.path, block.text));
             }
         }
     }
-    assert!(mistakes.is_empty(), "{}", mistakes.join("\n\n"));
+    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }
 
 fn runs_here(block: &CodeBlock) -> bool {
-    let is_other_language = OTHER_LANGUAGES.iter().any(|language| block.language.starts_with(language));
+    let is_other_language = SKIPPED_LANGUAGES.iter().any(|language| block.language.starts_with(language));
     block.place() == Place::Anywhere && !is_other_language
 }
 
-fn run(block: &CodeBlock, server: &Postgres, authority: &Authority) -> Result<(), String> {
+fn run(block: &CodeBlock, server: &Postgres, ca: &Authority) -> Result<(), String> {
     let mut script = Command::new("timeout");
     script.args(["60", "bash", SCRIPT, &block.language, &block.text]).current_dir(DIRECTORY);
     script.env("PROGRAMS", Path::new(PROGRAM).parent().unwrap());
-    script.env("PGHOST", &server.directory).env("PGUSER", "test").env("SSL_CERT_FILE", authority.file());
+    script.env("PGHOST", &server.directory).env("PGUSER", "test").env("SSL_CERT_FILE", ca.file());
     let output = script.output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
 
     // `curl` succeeds even if the report is rejected. Allow a rejection only where the manual shows the response.
-    let is_refused = [r#""error":"#, r#""dropped":[{"#].iter().any(|response| printed.contains(response));
-    if !output.status.success() || (is_refused && !block.shows_output()) {
+    let is_rejected = [r#""error":"#, r#""dropped":[{"#].iter().any(|response| printed.contains(response));
+    if !output.status.success() || (is_rejected && !block.shows_output()) {
         return Err(format!("{printed}{}", String::from_utf8_lossy(&output.stderr)));
     }
-    block.check_output(&printed).map_err(|mistake| mistake.to_string())
+    block.check_output(&printed).map_err(|error| error.to_string())
 }

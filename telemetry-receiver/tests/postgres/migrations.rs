@@ -8,7 +8,7 @@ use telemetry_testkit::{Postgres, http, skip_unless, wait_until};
 use crate::support::{TestReceiver, report};
 
 /// A database dump from commit bee869b, with four reports.
-const EARLIER: &str = include_str!("../data/postgres-bee869b.sql");
+const OLD_DUMP: &str = include_str!("../data/postgres-bee869b.sql");
 
 const VERIFIED: &str = "Recounted 4 reports from 1 day: totals are correct up to yesterday (today's aren't checked)\n";
 
@@ -23,7 +23,7 @@ impl Upgrade {
     fn new() -> Self {
         let server = Postgres::start();
         server.sql("postgres", "CREATE DATABASE telemetry");
-        server.sql("telemetry", EARLIER);
+        server.sql("telemetry", OLD_DUMP);
         Self { server, receiver: TestReceiver::start() }
     }
 
@@ -125,29 +125,29 @@ fn receiver_is_live_but_not_ready_during_a_migration() {
     skip_unless!(Postgres);
     let upgrade = Upgrade::new();
     // This lock stalls the migration, as building a large index would.
-    let mut obstacle = upgrade.server.transaction("telemetry", "LOCK receipt");
+    let mut lock = upgrade.server.transaction("telemetry", "LOCK receipt");
 
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let serve = ["serve", "--listen", &address, "--dashboard", "127.0.0.1:0", "--database", &upgrade.url()];
     let mut receiver = upgrade.receiver.command(&serve).stderr(Stdio::null()).spawn().unwrap();
     let request = http::report_request(&[], &report(1, 1, "26.1.0").to_string());
-    let mut refusal = None;
+    let mut response = None;
     wait_until(|| {
-        refusal = http::send(&address, request.as_bytes()).ok();
-        refusal.is_some()
+        response = http::send(&address, request.as_bytes()).ok();
+        response.is_some()
     });
-    let refusal = refusal.unwrap();
+    let response = response.unwrap();
     let alive = http::get(&address, "/livez").status;
     let ready = http::get(&address, "/readyz").status;
 
-    obstacle.kill().unwrap();
-    obstacle.wait().unwrap();
-    wait_until(|| http::send(&address, request.as_bytes()).is_ok_and(|reply| reply.is_stored()));
+    lock.kill().unwrap();
+    lock.wait().unwrap();
+    wait_until(|| http::send(&address, request.as_bytes()).is_ok_and(|response| response.is_stored()));
     receiver.kill().unwrap();
     receiver.wait().unwrap();
 
     assert_eq!(alive, 200);
     assert_eq!(ready, 503);
-    assert_eq!(refusal.status, 503);
-    assert!(refusal.head.contains("retry-after: "), "{}", refusal.head);
+    assert_eq!(response.status, 503);
+    assert!(response.head.contains("retry-after: "), "{}", response.head);
 }

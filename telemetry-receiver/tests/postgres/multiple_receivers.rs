@@ -4,7 +4,7 @@ use std::{fs, thread};
 
 use telemetry_testkit::{Postgres, skip_unless};
 
-use crate::kills::{self, is_long};
+use crate::kills::{self, is_long_run};
 use crate::support::{TestReceiver, fail, report};
 
 #[test]
@@ -27,7 +27,7 @@ fn duplicate_reports_are_detected_across_receivers() {
 #[test]
 fn killing_receivers_and_postgres_neither_loses_nor_duplicates_reports() {
     skip_unless!(Postgres);
-    let (receivers, servers) = if is_long() { (20, 5) } else { (2, 1) };
+    let (receivers, servers) = if is_long_run() { (20, 5) } else { (2, 1) };
     let server = Postgres::start();
     let url = server.url("postgres");
     let mut running = [(); 2].map(|()| TestReceiver::with(&["--database", &url]));
@@ -90,7 +90,7 @@ fn concurrent_reuse_of_an_idempotency_key_stores_only_one_report() {
 
     let mut stored = 0;
     for key in 0..150 {
-        let post = |receiver: &TestReceiver, version| receiver.post_as(key, &report(key, key, version));
+        let post = |receiver: &TestReceiver, version| receiver.post_with_key(key, &report(key, key, version));
         let statuses = thread::scope(|scope| {
             let other = scope.spawn(|| post(&second, "26.1.0"));
             [post(&first, "25.1.0"), other.join().unwrap()]
@@ -131,9 +131,9 @@ fn a_new_database_needs_utf_8() {
         receiver.run(&["verify", "--database", &server.url(name)])
     };
 
-    let refused = create("latin", "LATIN1");
+    let rejected = create("latin", "LATIN1");
     assert!(
-        String::from_utf8_lossy(&refused.stderr).contains("LATIN1. Fix: recreate the database with ENCODING 'UTF8'")
+        String::from_utf8_lossy(&rejected.stderr).contains("LATIN1. Fix: recreate the database with ENCODING 'UTF8'")
     );
     assert!(create("unicode", "UTF8").status.success());
 }

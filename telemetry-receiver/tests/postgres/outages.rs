@@ -23,10 +23,10 @@ fn reports_get_503_until_the_database_recovers() {
 
     let post = |node| receiver.post(&[&format!("Idempotency-Key: {node}")], &report(1, node, "26.1.0"));
     let expect_outage = |node| {
-        let refused = post(node);
-        assert_eq!(refused.status, 503);
-        assert!(refused.body.contains("is unavailable"), "{}", refused.body);
-        assert!(refused.head.contains("retry-after: "), "{}", refused.head);
+        let rejected = post(node);
+        assert_eq!(rejected.status, 503);
+        assert!(rejected.body.contains("is unavailable"), "{}", rejected.body);
+        assert!(rejected.head.contains("retry-after: "), "{}", rejected.head);
         let ready = http::get(&receiver.reports, "/readyz");
         assert_eq!(ready.status, 503);
         assert_eq!(ready.body, "the database is unavailable; see the receiver's log for details\n");
@@ -105,9 +105,9 @@ fn receiver_reconnects_when_the_server_becomes_read_only() {
     receiver.succeed(&["verify", "--database", &new.url("postgres")]);
 
     old.set("default_transaction_read_only", "on");
-    let refused = post(2);
-    assert_eq!(refused.status, 503);
-    assert!(refused.body.contains("is unavailable"), "{}", refused.body);
+    let rejected = post(2);
+    assert_eq!(rejected.status, 503);
+    assert!(rejected.body.contains("is unavailable"), "{}", rejected.body);
 
     fs::remove_file(&name).unwrap();
     symlink(&new.directory, &name).unwrap();

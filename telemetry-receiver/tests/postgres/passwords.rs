@@ -84,7 +84,7 @@ fn a_renewed_password_file_is_used_without_a_restart() {
     fs::write(&file, "*:*:*:guarded:old\n").unwrap();
     let url = server.url("postgres").replace("user=test", "user=guarded");
     let variable = format!("PGPASSFILE={}", file.path().display());
-    let receiver = TestReceiver::traced(&["/usr/bin/env", &variable], &["--database", &url]);
+    let receiver = TestReceiver::wrapped(&["/usr/bin/env", &variable], &["--database", &url]);
 
     fs::write(&file, "*:*:*:guarded:new\n").unwrap();
     server.sql("postgres", "ALTER ROLE guarded PASSWORD 'new'");

@@ -25,10 +25,10 @@ impl Pooler {
         // PgBouncer refuses to run as root.
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o777)).unwrap();
 
-        let own = directory.path().display();
+        let socket_dir = directory.path().display();
         let options = format!(
             "[databases]\n* = host={} port=5432 user=test\n[pgbouncer]\npool_mode = transaction\ndefault_pool_size = 3\n\
-            auth_type = any\nunix_socket_dir = {own}\nlisten_port = 5432\n",
+            auth_type = any\nunix_socket_dir = {socket_dir}\nlisten_port = 5432\n",
             server.directory.display()
         );
         let file = directory.path().join("pgbouncer.ini");
@@ -59,9 +59,9 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
 
     let script = pooler.directory.path().join("script");
     fs::write(&script, "SELECT 1 WHERE 1 = :client_id;\n").unwrap();
-    let mut other = server.command("pgbench", &["--no-vacuum", "--protocol=extended", "--client=4", "--time=600"]);
-    other.arg("--host").arg(pooler.directory.path()).arg("--file").arg(&script).arg("postgres");
-    let mut other = other.stdout(Stdio::null()).spawn().unwrap();
+    let mut pgbench = server.command("pgbench", &["--no-vacuum", "--protocol=extended", "--client=4", "--time=600"]);
+    pgbench.arg("--host").arg(pooler.directory.path()).arg("--file").arg(&script).arg("postgres");
+    let mut pgbench = pgbench.stdout(Stdio::null()).spawn().unwrap();
 
     // On a busy machine, a report can time out waiting for a pooled connection, so each sender retries.
     let send = |sender: usize| {
@@ -77,9 +77,9 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
         }
     });
 
-    assert!(other.try_wait().unwrap().is_none(), "the other program has ended");
-    kill_process(Pid::from_child(&other), Signal::KILL).unwrap();
-    other.wait().unwrap();
+    assert!(pgbench.try_wait().unwrap().is_none(), "the other program has ended");
+    kill_process(Pid::from_child(&pgbench), Signal::KILL).unwrap();
+    pgbench.wait().unwrap();
 
     let log = receivers.each_ref().map(TestReceiver::log).concat();
     let is_other_failure = |line: &&str| line.contains("Can't store reports") && !line.contains("timed out");

@@ -21,38 +21,38 @@ fn verify(receiver: &TestReceiver, port: &str, parameters: &str, variables: &[(&
     text
 }
 
-const RIGHT: &str = "Recounted 0 reports from 0 days: totals are correct up to yesterday (today's aren't checked)\n";
-const WRONG: &str = "unknown certificate authority). Fix: check sslmode, sslrootcert";
+const VERIFIED: &str = "Recounted 0 reports from 0 days: totals are correct up to yesterday (today's aren't checked)\n";
+const UNKNOWN_CA: &str = "unknown certificate authority). Fix: check sslmode, sslrootcert";
 
 #[test]
 fn server_certificate_is_verified() {
     skip_unless!(Postgres);
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let other = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
-    let server = Postgres::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
+    let server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
     let receiver = TestReceiver::start();
 
-    let [right, wrong, none, system] = [authority.file(), other.file(), Path::new("/none.pem"), Path::new("system")];
+    let [right, wrong, none, system] = [ca.file(), other.file(), Path::new("/none.pem"), Path::new("system")];
     let with = |mode: &str, file: &Path| format!("sslmode={mode}&sslrootcert={}", file.display());
     for (parameters, variables, expected) in [
-        (&*with("verify-full", right), &[][..], RIGHT),
+        (&*with("verify-full", right), &[][..], VERIFIED),
         (&with("verify-full", none), &[], "can't read the sslrootcert file /none.pem"),
         // As in psql, `sslrootcert` replaces the system CAs, and makes even `require` verify the certificate.
-        (&with("require", wrong), &[("SSL_CERT_FILE", right)], WRONG),
-        (&with("verify-ca", wrong), &[("SSL_CERT_FILE", right)], WRONG),
-        (&with("verify-full", wrong), &[("SSL_CERT_FILE", right)], WRONG),
+        (&with("require", wrong), &[("SSL_CERT_FILE", right)], UNKNOWN_CA),
+        (&with("verify-ca", wrong), &[("SSL_CERT_FILE", right)], UNKNOWN_CA),
+        (&with("verify-full", wrong), &[("SSL_CERT_FILE", right)], UNKNOWN_CA),
         // `SSL_CERT_FILE` sets the system CAs.
-        ("sslrootcert=system", &[("SSL_CERT_FILE", right)], RIGHT),
-        ("sslrootcert=system", &[("SSL_CERT_FILE", wrong)], WRONG),
-        ("", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", system)], RIGHT),
-        ("", &[("SSL_CERT_FILE", wrong), ("PGSSLROOTCERT", system)], WRONG),
-        ("sslmode=verify-full", &[("SSL_CERT_FILE", wrong), ("PGSSLROOTCERT", right)], RIGHT),
-        ("sslmode=verify-full", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], WRONG),
+        ("sslrootcert=system", &[("SSL_CERT_FILE", right)], VERIFIED),
+        ("sslrootcert=system", &[("SSL_CERT_FILE", wrong)], UNKNOWN_CA),
+        ("", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", system)], VERIFIED),
+        ("", &[("SSL_CERT_FILE", wrong), ("PGSSLROOTCERT", system)], UNKNOWN_CA),
+        ("sslmode=verify-full", &[("SSL_CERT_FILE", wrong), ("PGSSLROOTCERT", right)], VERIFIED),
+        ("sslmode=verify-full", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], UNKNOWN_CA),
         ("sslmode=verify-full", &[("PGSSLROOTCERT", none)], "can't read the sslrootcert file /none.pem"),
         // The URL takes precedence over `PGSSLROOTCERT`.
-        ("sslrootcert=system", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], RIGHT),
+        ("sslrootcert=system", &[("SSL_CERT_FILE", right), ("PGSSLROOTCERT", wrong)], VERIFIED),
     ] {
         let text = verify(&receiver, &port, parameters, variables);
         assert!(text.contains(expected), "{parameters} {variables:?}: {text}");
@@ -66,14 +66,14 @@ fn server_certificate_is_verified() {
 #[test]
 fn only_verify_full_rejects_a_hostname_mismatch() {
     skip_unless!(Postgres);
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
-    let _server = Postgres::encrypted(&port, &authority.certificate(Flaw::WrongName).unwrap());
+    let _server = Postgres::encrypted(&port, &ca.certificate(Flaw::WrongName).unwrap());
     let receiver = TestReceiver::start();
 
-    for (mode, expected) in [("verify-full", "not valid for name"), ("require", RIGHT), ("verify-ca", RIGHT)] {
-        let parameters = format!("sslmode={mode}&sslrootcert={}", authority.file().display());
+    for (mode, expected) in [("verify-full", "not valid for name"), ("require", VERIFIED), ("verify-ca", VERIFIED)] {
+        let parameters = format!("sslmode={mode}&sslrootcert={}", ca.file().display());
         let text = verify(&receiver, &port, &parameters, &[]);
         assert!(text.contains(expected), "{mode}: {text}");
     }
@@ -102,10 +102,10 @@ fn renewed_ca_is_used_without_a_restart() {
 #[test]
 fn certificate_errors_explain_the_cause() {
     skip_unless!(Postgres, OpenSsl);
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
     let port = reserved.url().rsplit(':').next().unwrap().to_owned();
-    let server = Postgres::encrypted(&port, &authority.certificate(Flaw::None).unwrap());
+    let server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
     let receiver = TestReceiver::start();
 
     // Before OpenSSL 3.2, which added `-x509v1`, any certificate without extensions had version 1.
@@ -113,11 +113,11 @@ fn certificate_errors_explain_the_cause() {
         "openssl req -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=db -config /dev/null -keyout -";
     let version_1 = Command::new("sh").args(["-c", &format!("{request} -x509v1 || {request} -x509")]).output().unwrap();
 
-    let parameters = format!("sslmode=verify-ca&sslrootcert={}", authority.file().display());
+    let parameters = format!("sslmode=verify-ca&sslrootcert={}", ca.file().display());
     for (pem, expected) in [
         (str::from_utf8(&version_1.stdout).unwrap(), "X.509 v1"),
-        (authority.certificate(Flaw::OfAuthority).unwrap().pem(), "CA:FALSE"),
-        (authority.certificate(Flaw::Expired).unwrap().pem(), "has expired). Fix: renew it"),
+        (ca.certificate(Flaw::OfAuthority).unwrap().pem(), "CA:FALSE"),
+        (ca.certificate(Flaw::Expired).unwrap().pem(), "has expired). Fix: renew it"),
     ] {
         replace_certificate(&server, pem);
         let text = verify(&receiver, &port, &parameters, &[]);

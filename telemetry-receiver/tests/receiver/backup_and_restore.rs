@@ -8,15 +8,15 @@ use std::process::Output;
 use rustix::process::Signal;
 use telemetry_testkit::skip_unless;
 
-use crate::kills::is_long;
+use crate::kills::is_long_run;
 use crate::support::{TestReceiver, exported, query_file, report, write_database};
 
 /// Posts reports to a new receiver and kills it, so that they exist only in the write-ahead log (WAL).
-fn killed(reports: u128) -> TestReceiver {
+fn killed_receiver(reports: u128) -> TestReceiver {
     let mut receiver = TestReceiver::start();
     receiver.succeed(&["backup", "early.sqlite"]);
     for number in 1..=reports {
-        assert_eq!(receiver.post_as(number, &report(number, number, "26.1.0")), 202);
+        assert_eq!(receiver.post_with_key(number, &report(number, number, "26.1.0")), 202);
     }
     receiver.signal(Signal::KILL);
     receiver.wait();
@@ -24,17 +24,17 @@ fn killed(reports: u128) -> TestReceiver {
 }
 
 #[track_caller]
-fn reports(receiver: &TestReceiver, file: &str) -> u64 {
+fn report_count(receiver: &TestReceiver, file: &str) -> u64 {
     let text = receiver.succeed(&["verify", "--database", file, "--key-file", "telemetry.key"]);
     text.split(' ').nth(1).unwrap().parse().unwrap()
 }
 
 #[test]
 fn restore_includes_reports_in_the_wal() {
-    let receiver = killed(9);
-    for ending in ["", "-wal"] {
-        let copy = |to| fs::copy(receiver.path(&format!("telemetry.sqlite{ending}")), receiver.path(to)).unwrap();
-        copy(&format!("copied.sqlite{ending}"));
+    let receiver = killed_receiver(9);
+    for suffix in ["", "-wal"] {
+        let copy = |to| fs::copy(receiver.path(&format!("telemetry.sqlite{suffix}")), receiver.path(to)).unwrap();
+        copy(&format!("copied.sqlite{suffix}"));
     }
 
     receiver.succeed(&["restore", "early.sqlite"]);
@@ -52,19 +52,19 @@ fn restore_includes_reports_in_the_wal() {
 
 #[test]
 fn restore_keeps_every_database_it_replaces() {
-    let receiver = killed(3);
+    let receiver = killed_receiver(3);
     for expected in ["telemetry.sqlite.replaced ", "telemetry.sqlite.replaced.1", "telemetry.sqlite.replaced.2"] {
         let message = receiver.succeed(&["restore", "early.sqlite"]);
         assert!(message.contains(expected), "{message}");
     }
 
     let replaced = ["telemetry.sqlite.replaced", "telemetry.sqlite.replaced.2", "telemetry.sqlite.replaced.1"];
-    assert_eq!(replaced.map(|file| reports(&receiver, file)), [0, 0, 3]);
+    assert_eq!(replaced.map(|file| report_count(&receiver, file)), [0, 0, 3]);
 }
 
 #[test]
 fn restore_rejects_invalid_backups_and_says_why() {
-    let receiver = killed(2);
+    let receiver = killed_receiver(2);
     let [backup, key] = ["early.sqlite", "telemetry.key"].map(|name| fs::read(receiver.path(name)).unwrap());
     write_database(&receiver.path("other"), "CREATE TABLE song (title TEXT)");
     let other = fs::read(receiver.path("other")).unwrap();
@@ -95,7 +95,7 @@ fn restore_rejects_invalid_backups_and_says_why() {
         assert!(message.contains(&format!(" {name}: ")) && message.contains(expected), "{name}: {message}");
     }
 
-    assert!(["new", "replaced"].iter().all(|ending| !receiver.path(&format!("telemetry.sqlite.{ending}")).exists()));
+    assert!(["new", "replaced"].iter().all(|suffix| !receiver.path(&format!("telemetry.sqlite.{suffix}")).exists()));
     receiver.verify(2);
 }
 
@@ -111,7 +111,7 @@ fn orphaned_or_mismatched_wal_is_rejected_and_preserved() {
     ];
 
     for (change, expected) in changes {
-        let receiver = killed(9);
+        let receiver = killed_receiver(9);
         let file = receiver.path("telemetry.sqlite");
         let log = receiver.path("telemetry.sqlite-wal");
         let before = fs::read(&file).unwrap();
@@ -128,13 +128,13 @@ fn orphaned_or_mismatched_wal_is_rejected_and_preserved() {
         receiver.verify(0);
         let kept = receiver.path("telemetry.sqlite.replaced");
         fs::write(&kept, before).unwrap();
-        assert_eq!(reports(&receiver, "telemetry.sqlite.replaced"), 9, "{expected}");
+        assert_eq!(report_count(&receiver, "telemetry.sqlite.replaced"), 9, "{expected}");
     }
 }
 
 #[test]
 fn hyphen_means_stdin_or_stdout() {
-    let receiver = killed(3);
+    let receiver = killed_receiver(3);
     let Output { status, stdout, stderr } = receiver.run(&["backup", "-"]);
     assert!(status.success() && stdout.starts_with(b"SQLite format 3\0"), "{}", String::from_utf8_lossy(&stderr));
     fs::write(receiver.path("backup.sqlite"), stdout).unwrap();
@@ -161,12 +161,12 @@ fn hyphen_means_stdin_or_stdout() {
 
 #[test]
 fn interrupted_backup_leaves_no_partial_file_at_the_destination() {
-    let receiver = killed(3);
+    let receiver = killed_receiver(3);
     interrupt(|strace| {
-        remove(&receiver, "new.sqlite");
-        let output = receiver.command_by(strace, &["backup", "new.sqlite"]).output().unwrap();
+        remove_files(&receiver, "new.sqlite");
+        let output = receiver.wrapped_command(strace, &["backup", "new.sqlite"]).output().unwrap();
         if fs::metadata(receiver.path("new.sqlite")).is_ok_and(|file| file.len() > 0) {
-            assert_eq!(reports(&receiver, "new.sqlite"), 3);
+            assert_eq!(report_count(&receiver, "new.sqlite"), 3);
         }
         output.status.success()
     });
@@ -175,17 +175,17 @@ fn interrupted_backup_leaves_no_partial_file_at_the_destination() {
 /// Wherever `restore` is killed, the database still opens, and either it or the `.replaced` file has all reports.
 #[test]
 fn an_interrupted_restore_loses_nothing() {
-    let receiver = killed(3);
+    let receiver = killed_receiver(3);
     let files = ["telemetry.sqlite", "telemetry.sqlite-wal"].map(|name| (name, fs::read(receiver.path(name)).unwrap()));
     interrupt(|strace| {
-        remove(&receiver, "telemetry.sqlite");
+        remove_files(&receiver, "telemetry.sqlite");
         for (name, bytes) in &files {
             fs::write(receiver.path(name), bytes).unwrap();
         }
-        let output = receiver.command_by(strace, &["restore", "early.sqlite"]).output().unwrap();
+        let output = receiver.wrapped_command(strace, &["restore", "early.sqlite"]).output().unwrap();
 
-        let found = reports(&receiver, "telemetry.sqlite");
-        assert!(found == 3 || (found == 0 && reports(&receiver, "telemetry.sqlite.replaced") == 3), "{strace:?}");
+        let found = report_count(&receiver, "telemetry.sqlite");
+        assert!(found == 3 || (found == 0 && report_count(&receiver, "telemetry.sqlite.replaced") == 3), "{strace:?}");
 
         // Files left by the interrupted run must not block a retry.
         receiver.succeed(&["restore", "early.sqlite"]);
@@ -195,28 +195,28 @@ fn an_interrupted_restore_loses_nothing() {
 
 #[test]
 fn an_interrupted_import_can_be_repeated() {
-    let receiver = killed(0);
+    let receiver = killed_receiver(0);
     let lines = [1, 2, 3, 4, 5].map(|days| format!("{}\n", exported(&report(1, 1, "26.1.0"), days, days.into())));
     fs::write(receiver.path("export"), lines.concat()).unwrap();
     interrupt(|strace| {
-        remove(&receiver, "telemetry.sqlite");
-        let is_whole = receiver.command_by(strace, &["import", "export"]).output().unwrap().status.success();
+        remove_files(&receiver, "telemetry.sqlite");
+        let completed = receiver.wrapped_command(strace, &["import", "export"]).output().unwrap().status.success();
         receiver.succeed(&["import", "export"]);
         receiver.verify(5);
-        is_whole
+        completed
     });
 }
 
 /// `hash` triggers only the backup and the schema migration. The store's unit tests interrupt the later steps.
 #[test]
 fn interrupted_upgrade_loses_nothing_and_leaves_one_complete_backup() {
-    let receiver = killed(0);
+    let receiver = killed_receiver(0);
     fs::write(receiver.path("telemetry.key"), include_str!("../data/database-583a358.key")).unwrap();
 
     interrupt(|strace| {
-        remove(&receiver, "telemetry.sqlite");
+        remove_files(&receiver, "telemetry.sqlite");
         write_database(&receiver.path("telemetry.sqlite"), include_str!("../data/database-583a358.sql"));
-        let is_whole = receiver.command_by(strace, &["hash", "any"]).output().unwrap().status.success();
+        let completed = receiver.wrapped_command(strace, &["hash", "any"]).output().unwrap().status.success();
 
         receiver.verify(3);
         let copy = receiver.path("telemetry.sqlite.before-update");
@@ -224,13 +224,13 @@ fn interrupted_upgrade_loses_nothing_and_leaves_one_complete_backup() {
         let names = fs::read_dir(receiver.directory.path()).unwrap().map(|file| file.unwrap().file_name());
         let unfinished: Vec<_> = names.filter(|name| name.to_str().unwrap().contains(".part")).collect();
         assert_eq!(unfinished, [""; 0], "{strace:?}");
-        is_whole
+        completed
     });
 }
 
-fn remove(receiver: &TestReceiver, start: &str) {
+fn remove_files(receiver: &TestReceiver, prefix: &str) {
     let files = fs::read_dir(receiver.directory.path()).unwrap().map(|file| file.unwrap());
-    for file in files.filter(|file| file.file_name().to_str().unwrap().starts_with(start)) {
+    for file in files.filter(|file| file.file_name().to_str().unwrap().starts_with(prefix)) {
         fs::remove_file(file.path()).unwrap();
     }
 }
@@ -247,7 +247,7 @@ fn interrupt(mut run: impl FnMut(&[&str]) -> bool) {
         // Simulate file systems without hard links, or without `RENAME_NOREPLACE`.
         ("rename,renameat,renameat2", "--inject=link,linkat:error=EPERM", 1),
         ("rename,renameat,link,linkat", "--inject=renameat2:error=EINVAL", 1),
-        ("unlink,unlinkat,fsync,fdatasync", "--quiet=all", if is_long() { 1 } else { 5 }),
+        ("unlink,unlinkat,fsync,fdatasync", "--quiet=all", if is_long_run() { 1 } else { 5 }),
     ] {
         let is_interrupted = |number: &usize| {
             let kill = format!("--inject={calls}:signal=KILL:when={number}");

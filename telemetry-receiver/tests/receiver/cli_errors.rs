@@ -107,7 +107,7 @@ fn configuration_files_may_use_a_bom_and_crlf() {
     let tokens = "\u{feff}first\r\nsecond\r\n";
     let receiver = TestReceiver::with_files(&[("--catalogue", catalogue), ("--token-file", tokens)], &[]);
     for (header, status) in [("Bearer first", 202), ("bearer second", 202), ("Bearer other", 401)] {
-        let reply = receiver.post(&[&format!("Authorization: {header}")], &json!({ "acme": { "users": 5 } }));
-        assert_eq!(reply.status, status, "{header}: {}", reply.body);
+        let response = receiver.post(&[&format!("Authorization: {header}")], &json!({ "acme": { "users": 5 } }));
+        assert_eq!(response.status, status, "{header}: {}", response.body);
     }
 }

@@ -10,9 +10,9 @@ use crate::support::{TestReceiver, exported, report, time};
 #[test]
 fn reports_get_503_until_the_clock_is_set() {
     let receiver = TestReceiver::start_at("2019-05-01T00:00:00Z");
-    let refused = receiver.post(&[], &report(1, 1, "26.1.0"));
-    assert!(refused.status == 503 && refused.head.contains("retry-after: "), "{} {}", refused.status, refused.head);
-    assert!(refused.body.contains("clock"), "{}", refused.body);
+    let rejected = receiver.post(&[], &report(1, 1, "26.1.0"));
+    assert!(rejected.status == 503 && rejected.head.contains("retry-after: "), "{} {}", rejected.status, rejected.head);
+    assert!(rejected.body.contains("clock"), "{}", rejected.body);
     let statuses = ["/readyz", "/v1/reports", "/livez"].map(|path| http::get(&receiver.reports, path).status);
     assert_eq!(statuses, [503, 503, 200]);
     assert!(receiver.log().contains("2019-05-01"), "{}", receiver.log());

@@ -8,9 +8,9 @@ use crate::support::{TestReceiver, exported, query_file, report, uuid, write_dat
 #[test]
 fn released_options_are_still_accepted() {
     let receiver = TestReceiver::start();
-    let place = "--database telemetry.sqlite --key-file telemetry.key";
+    let database_options = "--database telemetry.sqlite --key-file telemetry.key";
     let check = |options: &str| {
-        let options: Vec<_> = options.split(' ').chain(place.split(' ')).chain(["--help"]).collect();
+        let options: Vec<_> = options.split(' ').chain(database_options.split(' ')).chain(["--help"]).collect();
         let output = receiver.run(&options);
         assert!(output.status.success(), "{options:?}: {}", String::from_utf8_lossy(&output.stderr));
     };

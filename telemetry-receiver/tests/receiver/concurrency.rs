@@ -167,9 +167,9 @@ fn newly_added_counter_accumulates_immediately() {
     let post = |installation, requests| {
         let mut report = report(installation, installation, "26.1.0");
         report["acme"] = json!({ "requests": requests });
-        let reply = receiver.post(&[], &report);
-        assert_eq!(reply.status, 202);
-        !reply.body.contains("acme")
+        let response = receiver.post(&[], &report);
+        assert_eq!(response.status, 202);
+        !response.body.contains("acme")
     };
     let field = json!([{ "path": "acme.requests", "type": "count", "accumulates": true }]);
     fs::write(receiver.path("catalogue"), field.to_string()).unwrap();

@@ -20,20 +20,20 @@ macro_rules! damage {
     };
 }
 
-fn lines_of(days_ago: u64) -> [Value; 3] {
+fn day_lines(days_ago: u64) -> [Value; 3] {
     [1, 2, 3].map(|number| exported(&report(number, number, "26.1.0"), days_ago, u128::from(days_ago) * 10 + number))
 }
 
 fn with_reports() -> TestReceiver {
     let receiver = TestReceiver::start();
-    receiver.import(&[], (1..=20).flat_map(lines_of));
+    receiver.import(&[], (1..=20).flat_map(day_lines));
     receiver
 }
 
 /// Like [`with_reports`], but reports older than 5 days have expired. [`DAY`] still has its installation sets.
 fn with_deleted_reports() -> TestReceiver {
     let mut receiver = with_reports();
-    receiver.import(&["--retention", "5d"], lines_of(1));
+    receiver.import(&["--retention", "5d"], day_lines(1));
     receiver.restart();
     wait_until(|| receiver.export(&[]).len() == 15);
     receiver
@@ -117,7 +117,7 @@ fn damaged_day_with_expired_reports_can_be_reimported() {
     damage!(receiver, "environment.os");
     assert!(receiver.fail(&["verify"]).contains(DAY));
 
-    receiver.import(&["--replace"], lines_of(10));
+    receiver.import(&["--replace"], day_lines(10));
 
     receiver.verify(18);
     assert_eq!(receiver.days().len(), 20);
@@ -127,8 +127,8 @@ fn damaged_day_with_expired_reports_can_be_reimported() {
 #[test]
 fn a_damaged_day_on_which_nobody_reported_can_be_erased() {
     let mut receiver = TestReceiver::start();
-    receiver.import(&[], (1..=20).filter(|days_ago| *days_ago != 10).flat_map(lines_of));
-    receiver.import(&["--retention", "5d"], lines_of(1));
+    receiver.import(&[], (1..=20).filter(|days_ago| *days_ago != 10).flat_map(day_lines));
+    receiver.import(&["--retention", "5d"], day_lines(1));
     receiver.restart();
     wait_until(|| receiver.export(&[]).len() == 15);
     damage!(receiver, "environment.os");

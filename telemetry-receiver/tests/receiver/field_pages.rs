@@ -9,7 +9,7 @@ use telemetry_testkit::{DashboardPage, wait_until};
 use zip::ZipArchive;
 
 use crate::dashboard::{shop_line, with_fleet, with_lines};
-use crate::recount::{Recount, Seen};
+use crate::recount::{Recount, Snapshot};
 use crate::support::{TestReceiver, exported, fleet, report};
 
 /// Parses an Excel file into cell values, indexed by sheet, row and column.
@@ -43,14 +43,14 @@ fn field_page_and_excel_download_match_an_independent_recount() {
     let days = [7, 14].map(|day| recount.active.values().nth(day).unwrap());
 
     for (filter, accepts) in [
-        ("", (|_| true) as fn(&&Seen) -> bool),
-        ("environment.isKubernetes=false&vs=start", |seen| !seen.is_kubernetes),
+        ("", (|_| true) as fn(&&Snapshot) -> bool),
+        ("environment.isKubernetes=false&vs=start", |state| !state.is_kubernetes),
     ] {
         let page = receiver.page(&format!("/fields/environment.os?{filter}"));
         let sheets = sheets(&receiver.get(&format!("/api/v1/fields/environment.os.xlsx?{filter}")).bytes);
 
         for system in ["Debian 12", "Ubuntu 22.04", "Ubuntu 24.04"] {
-            let counts = days.map(|day| day.values().filter(accepts).filter(|seen| seen.system == system).count());
+            let counts = days.map(|day| day.values().filter(accepts).filter(|state| state.system == system).count());
             assert_eq!(page.counts("Distribution", system)[..2], counts, "{filter} {system}");
 
             let row = sheets[1].iter().find(|row| row[0] == system).unwrap();
@@ -66,10 +66,10 @@ fn filter_without_matches_produces_an_empty_workbook() {
 
     for table in ["releases", "fields/version", "fields/environment.os", "fields/environment.coreCount", "flags"] {
         for filter in ["version=9.9", "environment.os=Windows"] {
-            let reply = receiver.get(&format!("/api/v1/{table}.xlsx?{filter}"));
-            assert_eq!(reply.status, 200, "{table} {filter}: {}", reply.body);
+            let response = receiver.get(&format!("/api/v1/{table}.xlsx?{filter}"));
+            assert_eq!(response.status, 200, "{table} {filter}: {}", response.body);
 
-            let rows: Vec<_> = sheets(&reply.bytes).iter().map(Vec::len).collect();
+            let rows: Vec<_> = sheets(&response.bytes).iter().map(Vec::len).collect();
             assert_eq!(rows, [1], "{table} {filter} has more than the names of the columns");
         }
     }
@@ -135,9 +135,9 @@ fn links_work_for_reserved_and_special_character_field_names() {
         "languages.C#", "period", "flags", "installations", "utm_source", "a/b", "100%", "field.x", "vs", "_", "_new",
         "_left", "a:b",
     ];
-    let kind = |place: usize| ["label", "flag", "count"][place % 3];
+    let kind = |index: usize| ["label", "flag", "count"][index % 3];
     let fields: Value =
-        names.iter().enumerate().map(|(place, name)| json!({ "path": name, "type": kind(place) })).collect();
+        names.iter().enumerate().map(|(index, name)| json!({ "path": name, "type": kind(index) })).collect();
 
     // Vary the values over time, so that the pages include "stopped using" links.
     let mut lines = Vec::new();
@@ -145,8 +145,8 @@ fn links_work_for_reserved_and_special_character_field_names() {
         for number in 1..=6 {
             let variant = number + u128::from(days_ago);
             let mut report = report(number, number, "1.0.0");
-            for (place, name) in names.iter().enumerate() {
-                report[name] = match kind(place) {
+            for (index, name) in names.iter().enumerate() {
+                report[name] = match kind(index) {
                     "label" => json!(if variant % 2 == 0 { "a&b" } else { "#:" }),
                     "flag" => json!(variant % 2 == 0),
                     _ => json!(variant % 2),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::check_has;
+use crate::dashboard::assert_contains;
 use crate::field_pages::sheets;
 use crate::support::{TestReceiver, exported, time, uuid};
 
@@ -50,14 +50,14 @@ fn an_installation_with_several_values_counts_once() {
     let fields = [("sizes[]", "count"), ("volume", "label"), ("os", "label"), ("osVersion", "version")];
     let receiver = receiver_with(&fields, reports);
 
-    check_has(
+    assert_contains(
         &receiver.page("/").text(),
         " X Installations Sizes (1 or more) 20 100% Volume Installations ssd 20 100% hdd 10 50% ",
     );
-    check_has(&receiver.page("/fields/x.sizes%5B%5D").text(), " Any 20 100% ");
+    assert_contains(&receiver.page("/fields/x.sizes%5B%5D").text(), " Any 20 100% ");
 
     let erase = ["erase", "--day", &time(1)[..10], "--where", "x.os=Debian", "--dry-run", "--catalogue", "catalogue"];
-    check_has(&receiver.succeed(&erase), "20 installations");
+    assert_contains(&receiver.succeed(&erase), "20 installations");
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn negative_values_are_bucketed_but_not_counted_as_usage() {
 
     let in_use = receiver.get("/api/v1/installations.json?x.credit=1..").json();
     assert_eq!(in_use[0]["installations"], 3);
-    check_has(&receiver.page("/fields/x.credit").text(), " -2 9 of 12 5 to 8 3 of 12 ");
+    assert_contains(&receiver.page("/fields/x.credit").text(), " -2 9 of 12 5 to 8 3 of 12 ");
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn downloads_preserve_fractional_sums() {
 
     let receiver = with_costs(&[]);
     assert_eq!(receiver.table("fields/cost")[0]["sum"], 0.3);
-    check_has(&receiver.get("/api/v1/fields/cost.csv").body, ",30,0.3,30,");
+    assert_contains(&receiver.get("/api/v1/fields/cost.csv").body, ",30,0.3,30,");
 
     let sheets = sheets(&receiver.get("/api/v1/fields/cost.xlsx").bytes);
     assert_eq!(sheets[0][1][3], "0.3");
@@ -136,9 +136,9 @@ fn ineffective_display_names_log_a_warning() {
     ]);
     let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 
-    let is_named = |path| receiver.log().contains(&format!("\"names\" has no effect on {path}: "));
-    assert_eq!(["level", "size", "sso"].map(is_named), [true; 3]);
-    assert_eq!(["nodes", "mode"].map(is_named), [false; 2]);
+    let has_warning = |path| receiver.log().contains(&format!("\"names\" has no effect on {path}: "));
+    assert_eq!(["level", "size", "sso"].map(has_warning), [true; 3]);
+    assert_eq!(["nodes", "mode"].map(has_warning), [false; 2]);
 }
 
 /// These labels look like a duration or a number, or differ only in case. The catalogue has no list to match them to.
@@ -151,12 +151,12 @@ fn free_form_labels_are_not_normalized() {
     let receiver = receiver_with(&[("wait", "label"), ("system", "label")], (1..=12).map(report));
 
     let page = receiver.page("/").text();
-    check_has(&page, " X Wait Installations 5 6 of 12 PT30S 6 of 12 ");
-    check_has(&page, " System Installations Linux 6 of 12 linux 6 of 12 ");
+    assert_contains(&page, " X Wait Installations 5 6 of 12 PT30S 6 of 12 ");
+    assert_contains(&page, " System Installations Linux 6 of 12 linux 6 of 12 ");
 
-    check_has(&receiver.get("/api/v1/fields/x.wait.csv").body, "\"PT30S\",6,6,0,6\r\n");
+    assert_contains(&receiver.get("/api/v1/fields/x.wait.csv").body, "\"PT30S\",6,6,0,6\r\n");
     assert_eq!(receiver.get("/api/v1/installations.json?x.wait=PT30S").json()[0]["installations"], 6);
-    check_has(&receiver.succeed(&["export"]), r#""x.wait":"PT30S""#);
+    assert_contains(&receiver.succeed(&["export"]), r#""x.wait":"PT30S""#);
 }
 
 /// Release filters work on any day. Others work here too, because the retention period starts at import time.

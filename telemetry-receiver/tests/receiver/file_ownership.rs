@@ -10,7 +10,7 @@ use crate::support::{TestReceiver, exported, report};
 
 const ROOT: u32 = 0;
 const SERVICE: u32 = 65_532;
-const STRANGER: u32 = 4711;
+const OTHER_USER: u32 = 4711;
 
 const DATABASE: &str = "telemetry.sqlite";
 const KEY: &str = "telemetry.key";
@@ -18,7 +18,7 @@ const LOCK: &str = "telemetry.sqlite.lock";
 
 /// Returns a stopped receiver whose files belong to [`SERVICE`], in a world-writable directory owned by root. Returns
 /// `None` if the test isn't running as root.
-fn on_volume_of_root() -> Option<TestReceiver> {
+fn on_root_owned_volume() -> Option<TestReceiver> {
     skip_unless!(Root);
 
     let mut receiver = TestReceiver::start();
@@ -29,12 +29,12 @@ fn on_volume_of_root() -> Option<TestReceiver> {
 
     fs::set_permissions(receiver.directory.path(), Permissions::from_mode(0o777)).unwrap();
     for name in [DATABASE, KEY, LOCK] {
-        give(&receiver, name, SERVICE);
+        set_owner(&receiver, name, SERVICE);
     }
     Some(receiver)
 }
 
-fn give(receiver: &TestReceiver, name: &str, user: u32) {
+fn set_owner(receiver: &TestReceiver, name: &str, user: u32) {
     chown(receiver.path(name), Some(user), Some(user)).unwrap();
 }
 
@@ -43,30 +43,30 @@ fn owner(receiver: &TestReceiver, name: &str) -> u32 {
 }
 
 fn remove_database(receiver: &TestReceiver) {
-    for ending in ["", "-wal", "-shm", ".lock"] {
-        let _ = fs::remove_file(receiver.path(&format!("{DATABASE}{ending}")));
+    for suffix in ["", "-wal", "-shm", ".lock"] {
+        let _ = fs::remove_file(receiver.path(&format!("{DATABASE}{suffix}")));
     }
 }
 
 #[test]
 fn lock_file_inherits_the_database_owner() {
-    let Some(receiver) = on_volume_of_root() else { return };
-    give(&receiver, KEY, ROOT);
+    let Some(receiver) = on_root_owned_volume() else { return };
+    set_owner(&receiver, KEY, ROOT);
     receiver.verify(1);
 
     fs::remove_file(receiver.path(LOCK)).unwrap();
     receiver.verify(1);
     assert_eq!(owner(&receiver, LOCK), SERVICE);
 
-    give(&receiver, LOCK, ROOT);
+    set_owner(&receiver, LOCK, ROOT);
     receiver.verify(1);
     assert_eq!(owner(&receiver, LOCK), SERVICE);
 }
 
 #[test]
 fn restore_keeps_the_database_owner_and_backups_belong_to_the_caller() {
-    let Some(receiver) = on_volume_of_root() else { return };
-    give(&receiver, KEY, ROOT);
+    let Some(receiver) = on_root_owned_volume() else { return };
+    set_owner(&receiver, KEY, ROOT);
 
     receiver.succeed(&["backup", "new.sqlite"]);
     receiver.succeed(&["restore", "new.sqlite"]);
@@ -77,7 +77,7 @@ fn restore_keeps_the_database_owner_and_backups_belong_to_the_caller() {
 
 #[test]
 fn new_database_inherits_the_key_file_owner() {
-    let Some(receiver) = on_volume_of_root() else { return };
+    let Some(receiver) = on_root_owned_volume() else { return };
 
     for command in [["restore", "backup.sqlite"], ["import", "export"]] {
         remove_database(&receiver);
@@ -91,10 +91,10 @@ fn new_database_inherits_the_key_file_owner() {
 /// This happens on a new machine, where root copies the key file into the service's directory.
 #[test]
 fn new_database_inherits_the_directory_owner_if_root_owns_the_key_file() {
-    let Some(receiver) = on_volume_of_root() else { return };
+    let Some(receiver) = on_root_owned_volume() else { return };
     remove_database(&receiver);
-    give(&receiver, KEY, ROOT);
-    give(&receiver, ".", SERVICE);
+    set_owner(&receiver, KEY, ROOT);
+    set_owner(&receiver, ".", SERVICE);
 
     receiver.succeed(&["restore", "backup.sqlite"]);
 
@@ -104,14 +104,14 @@ fn new_database_inherits_the_directory_owner_if_root_owns_the_key_file() {
 
 #[test]
 fn unrelated_files_at_the_lock_path_are_never_chowned() {
-    let Some(receiver) = on_volume_of_root() else { return };
+    let Some(receiver) = on_root_owned_volume() else { return };
     let lock = receiver.path(LOCK);
-    give(&receiver, ".", SERVICE);
+    set_owner(&receiver, ".", SERVICE);
     fs::write(receiver.path("other"), "").unwrap();
 
-    give(&receiver, LOCK, STRANGER);
+    set_owner(&receiver, LOCK, OTHER_USER);
     assert!(receiver.fail(&["verify"]).contains("the file is owned by another user"));
-    assert_eq!(owner(&receiver, LOCK), STRANGER);
+    assert_eq!(owner(&receiver, LOCK), OTHER_USER);
 
     fs::remove_file(&lock).unwrap();
     symlink("other", &lock).unwrap();

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::dashboard::{check_has, shop_line, with_lines};
+use crate::dashboard::{assert_contains, shop_line, with_lines};
 use crate::support::{TestReceiver, time, uuid};
 
 const HIGHLIGHT: &str = ".remark .high";
@@ -47,7 +47,7 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
     let receiver = with_lines(&fields(), &[], lines(1..=12));
     let page = receiver.page("/?period=30d");
 
-    check_has(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0");
+    assert_contains(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0");
     assert_eq!(page.texts(HIGHLIGHT).len(), 1);
     assert_eq!(page.attributes(".remark a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
     assert_eq!(receiver.page("/fields/shop.crashes").texts("#by-version h2"), ["By version"]);
@@ -137,5 +137,5 @@ fn editing_the_catalogue_invalidates_the_cache() {
     fs::write(receiver.path("catalogue"), in_bytes.to_string()).unwrap();
     wait_until(|| receiver.log().contains("Reloaded"));
 
-    check_has(&new_version(&receiver), "100% | 13");
+    assert_contains(&new_version(&receiver), "100% | 13");
 }

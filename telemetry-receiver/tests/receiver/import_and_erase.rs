@@ -21,25 +21,25 @@ fn date(days_ago: u64) -> String {
 
 const TABLE: [&str; 4] = ["--time", "received_at", "--report", "body"];
 
-fn of(installation: u128, version: &str) -> Value {
+fn single(installation: u128, version: &str) -> Value {
     report(installation, installation, version)
 }
 
-fn counts(receiver: &TestReceiver) -> Vec<u64> {
+fn daily_installations(receiver: &TestReceiver) -> Vec<u64> {
     receiver.days().into_iter().map(|(_, count)| count).collect()
 }
 
 #[test]
 fn erase_selects_forged_reports_with_dashboard_filters() {
     let receiver = TestReceiver::start();
-    let real = (1..=3).flat_map(|days| (1..=10).map(move |installation| row(days, &of(installation, "9.9.0"))));
-    let older = (8..=20).map(|days| row(days, &of(1, "9.9.0")));
-    let forged = (100..130).map(|installation| row(1 + (installation % 2) as u64, &of(installation, "9.9.1")));
+    let real = (1..=3).flat_map(|days| (1..=10).map(move |installation| row(days, &single(installation, "9.9.0"))));
+    let older = (8..=20).map(|days| row(days, &single(1, "9.9.0")));
+    let forged = (100..130).map(|installation| row(1 + (installation % 2) as u64, &single(installation, "9.9.1")));
     let lines: Vec<_> = real.chain(older).chain(forged).collect();
     receiver.import(&TABLE, lines.clone());
 
-    let nights = format!("{}..{}", date(2), date(1));
-    let options = ["erase", "--day", &nights, "--where", "version=9.9&environment.os=Debian", "--first-time"];
+    let day_range = format!("{}..{}", date(2), date(1));
+    let options = ["erase", "--day", &day_range, "--where", "version=9.9&environment.os=Debian", "--first-time"];
     let table = [2, 1].map(|days| format!("{}: 15 reports from 15 installations; 10 not affected\n", date(days)));
     let dry_run = receiver.succeed(&[&options[..], &["--dry-run"]].concat());
     assert_eq!(dry_run, format!("{}Would erase 30 reports\n", table.concat()));
@@ -47,7 +47,7 @@ fn erase_selects_forged_reports_with_dashboard_filters() {
 
     assert_eq!(receiver.succeed(&options), "Erased 30 reports\n");
     receiver.verify(43);
-    assert_eq!(counts(&receiver)[13..], [10; 3]);
+    assert_eq!(daily_installations(&receiver)[13..], [10; 3]);
 
     // Reports that were erased by day can be imported again, in case they were genuine after all.
     assert_eq!(receiver.import(&TABLE, lines), "Imported 30 reports; skipped 43 already stored\n");
@@ -58,7 +58,7 @@ fn erase_selects_forged_reports_with_dashboard_filters() {
 fn erase_can_filter_by_country() {
     let receiver = TestReceiver::with(&["--country-header", "CF-IPCountry"]);
     for (installation, country) in [(1, "DE"), (2, "FR"), (3, "FR")] {
-        assert_eq!(receiver.post(&[&format!("CF-IPCountry: {country}")], &of(installation, "9.9.0")).status, 202);
+        assert_eq!(receiver.post(&[&format!("CF-IPCountry: {country}")], &single(installation, "9.9.0")).status, 202);
     }
 
     let days = format!("{}..{}", date(1), date(0));
@@ -91,21 +91,21 @@ fn erase_matches_rare_labels_by_their_reported_value() {
 #[test]
 fn import_skips_erased_installations() {
     let receiver = TestReceiver::start();
-    let lines = [1, 2, 3, 4].map(|days| [of(1, "26.1.0"), of(2, "26.1.0")].map(|report| row(days, &report)));
+    let lines = [1, 2, 3, 4].map(|days| [single(1, "26.1.0"), single(2, "26.1.0")].map(|report| row(days, &report)));
     let lines = || lines.concat();
     receiver.import(&TABLE, lines().into_iter().filter(|line| line["received_at"] != time(2)));
     assert_eq!(receiver.succeed(&["erase", "--installation", &uuid(1)]), "Erased 3 reports\n");
 
     let imported = receiver.import(&TABLE, lines());
     assert!(imported.contains("skipped 4 from erased installations"), "{imported}");
-    assert_eq!(counts(&receiver), [1; 4]);
+    assert_eq!(daily_installations(&receiver), [1; 4]);
     receiver.verify(4);
 }
 
 #[test]
 fn export_and_erase_dry_run_show_the_data_stored_for_an_installation() {
     let receiver = TestReceiver::start();
-    receiver.import(&TABLE, [(1, 1), (1, 2), (2, 1)].map(|(days, number)| row(days, &of(number, "26.1.0"))));
+    receiver.import(&TABLE, [(1, 1), (1, 2), (2, 1)].map(|(days, number)| row(days, &single(number, "26.1.0"))));
 
     let exported = receiver.succeed(&["export", "--installation", &uuid(1)]);
     let lines: Vec<Value> = exported.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
@@ -126,7 +126,7 @@ fn erase_says_why_it_finds_nothing() {
 
     let erase = |options: &[&str]| receiver.succeed(&[&["erase"], options].concat());
     assert!(erase(&["--day", &date(1)]).contains("Fix: check --database"));
-    receiver.import(&TABLE, [row(1, &of(1, "26.1.0"))]);
+    receiver.import(&TABLE, [row(1, &single(1, "26.1.0"))]);
     for (options, expected) in [
         (&["--installation", &uuid(2)][..], "marks as \"installation\""),
         (&["--day", &date(2)], &*format!("from {}", date(1))),
@@ -154,14 +154,14 @@ fn import_deduplicates_reports_across_files() {
 
     let imported = receiver.succeed(&[&["import", "one", "other"], &TABLE[..]].concat());
     assert_eq!(imported, "Imported 4 reports; skipped 4 already stored\n");
-    assert_eq!(counts(&receiver), [2; 2]);
+    assert_eq!(daily_installations(&receiver), [2; 2]);
 }
 
 #[test]
 fn import_flags_identical_same_day_reports_as_likely_retries() {
     let receiver = TestReceiver::start();
-    let retried = [row(1, &of(1, "26.1.0")), row(1, &of(1, "26.1.0")), row(1, &of(1, "26.1.0"))];
-    let other_day_or_content = [row(2, &of(1, "26.1.0")), row(1, &of(1, "26.1.1"))];
+    let retried = [row(1, &single(1, "26.1.0")), row(1, &single(1, "26.1.0")), row(1, &single(1, "26.1.0"))];
+    let other_day_or_content = [row(2, &single(1, "26.1.0")), row(1, &single(1, "26.1.1"))];
     let without_identifier = [(); 2].map(|()| row(1, &json!({ "version": "26.1.0" })));
     let rows = [&retried[..], &other_day_or_content, &without_identifier].concat();
 
@@ -214,22 +214,22 @@ fn import_treats_the_whole_line_as_the_report_by_default() {
 #[test]
 fn import_accepts_mixed_formats_and_encodings_in_any_order() {
     let receiver = TestReceiver::start();
-    let line = |days, installation| row(days, &of(installation, "26.1.0")).to_string();
-    let pack = |text: &str| {
+    let line = |days, installation| row(days, &single(installation, "26.1.0")).to_string();
+    let gzip = |text: &str| {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
         encoder.write_all(text.as_bytes()).unwrap();
         encoder.finish().unwrap()
     };
 
     let text_column =
-        json!({ "received_at": format!("{} 08:00:00+00", date(22)), "body": of(3, "26.1.0").to_string() });
+        json!({ "received_at": format!("{} 08:00:00+00", date(22)), "body": single(3, "26.1.0").to_string() });
     let utf16: Vec<u8> =
         format!("\u{feff}{}\r\n{text_column}\r\n", line(3, 4)).encode_utf16().flat_map(u16::to_le_bytes).collect();
 
     for (name, bytes) in [
         // Concatenated gzip streams are valid too.
-        ("lines", [pack(&format!("\u{feff}{}\r\n\r\n", line(1, 1))), pack(&line(20, 1))].concat()),
-        ("array", serde_json::to_vec_pretty(&[row(2, &of(1, "26.1.0")), row(21, &of(1, "26.1.0"))]).unwrap()),
+        ("lines", [gzip(&format!("\u{feff}{}\r\n\r\n", line(1, 1))), gzip(&line(20, 1))].concat()),
+        ("array", serde_json::to_vec_pretty(&[row(2, &single(1, "26.1.0")), row(21, &single(1, "26.1.0"))]).unwrap()),
         ("powershell", utf16),
         ("broken", format!("{}\n{{\"received_at\":\"20", line(4, 1)).into_bytes()),
     ] {
@@ -239,20 +239,22 @@ fn import_accepts_mixed_formats_and_encodings_in_any_order() {
     let imported = receiver.succeed(&[&["import", "broken", "array", "powershell", "lines"], &TABLE[..]].concat());
     assert!(imported.starts_with("Imported 7 reports\n"), "{imported}");
     assert!(imported.contains("Skipped 1 unreadable line:\n  line 2 of broken: not valid JSON"), "{imported}");
-    assert_eq!(counts(&receiver), [1; 7]);
+    assert_eq!(daily_installations(&receiver), [1; 7]);
 }
 
 /// The CSV has extra columns such as the country, and one report has a field that isn't in the catalogue yet.
 #[test]
 fn import_lists_the_values_it_drops() {
     let receiver = TestReceiver::start();
-    assert_eq!(receiver.post(&[], &of(1, "26.1.0")).status, 202);
-    let mut new = of(2, "26.1.0");
+    assert_eq!(receiver.post(&[], &single(1, "26.1.0")).status, 202);
+    let mut new = single(2, "26.1.0");
     new["environment"] = json!({ "os": "BeOS", "coreCount": "many", "gpus": 2 });
     new["version"] = json!(null);
-    let rows = [(0, of(1, "26.1.0"), "de"), (1, new, "at"), (1, of(3, "26.1.0"), "")].map(|(days, report, country)| {
-        format!("{};{country};7;\"{}\";25.1.0\r\n", time(days), report.to_string().replace('"', "\"\""))
-    });
+    let rows = [(0, single(1, "26.1.0"), "de"), (1, new, "at"), (1, single(3, "26.1.0"), "")].map(
+        |(days, report, country)| {
+            format!("{};{country};7;\"{}\";25.1.0\r\n", time(days), report.to_string().replace('"', "\"\""))
+        },
+    );
     fs::write(receiver.path("table.csv"), format!("received_at;country;id;body;version\r\n{}", rows.concat())).unwrap();
 
     let imported = receiver.succeed(&[&["import", "table.csv"], &TABLE[..]].concat());
@@ -278,14 +280,14 @@ To include new fields and labels, add them to the catalogue and import the files
 #[test]
 fn import_rejects_malformed_files_with_a_descriptive_error() {
     let receiver = TestReceiver::start();
-    let without_mark = json!({ "text": "{}", "time": time(1) }).to_string();
+    let without_consent = json!({ "text": "{}", "time": time(1) }).to_string();
     for (text, options, expected) in [
         ("time,body\n", &TABLE[..], "expected columns named received_at and body (found time, body)"),
         (r#"{"at":"2026-11-28","report":{}}"#, &TABLE, "no field named received_at (found at, report)"),
         (r#"{"received_at":"28/11/2026","body":{}}"#, &TABLE, "expected a timestamp such as 2026-11-28T08:00:00Z"),
         (r#"{"version":"26.1.0"}"#, &[], "--time received_at"),
         ("a,b\n", &[], "expected a line from `telemetry-agent export`"),
-        (&without_mark, &[], "which reports had consent"),
+        (&without_consent, &[], "which reports had consent"),
     ] {
         fs::write(receiver.path("table"), text).unwrap();
         let message = receiver.fail(&[&["import", "table"], options].concat());
@@ -304,7 +306,7 @@ fn importing_again_adds_new_fields() {
         [report("a", 2, "01:00:00", 5), report("a", 2, "02:00:00", 7), report("b", 2, "03:00:00", 1)]
     };
     receiver.import(&TABLE, rows());
-    assert_eq!(counts(&receiver), [3]);
+    assert_eq!(daily_installations(&receiver), [3]);
 
     let mut fields = json!([
         { "path": "build", "type": "version" },
@@ -320,7 +322,7 @@ fn importing_again_adds_new_fields() {
         let imported = receiver.import(options, rows());
         assert_eq!(imported.lines().next(), Some("Imported 0 reports; skipped 3 already stored"));
     }
-    assert_eq!(counts(&receiver), [2]);
+    assert_eq!(daily_installations(&receiver), [2]);
 
     let jobs = receiver.export(&[]).iter().map(|line| line["fields"]["jobs"].as_u64().unwrap()).sum::<u64>();
     assert_eq!(jobs, 13);
@@ -353,7 +355,7 @@ fn reimport_adds_fields_to_identical_reports_sorted_newest_first() {
 #[test]
 fn export_and_usage_view_have_one_row_per_node_and_day() {
     let receiver = TestReceiver::start();
-    receiver.import(&[], [exported(&of(1, "26.1.0"), 3, 1), exported(&of(1, "26.1.0"), 1, 2)]);
+    receiver.import(&[], [exported(&single(1, "26.1.0"), 3, 1), exported(&single(1, "26.1.0"), 1, 2)]);
     let [line] = receiver.export(&["--since", &date(2)]).try_into().unwrap();
     let fields = json!({ "environment.coreCount": 4, "environment.os": "Debian", "version": "26.1.0" });
     assert_eq!((&line["day"], &line["version"], &line["fields"]), (&date(1).into(), &"26.1.0".into(), &fields));
@@ -368,7 +370,7 @@ fn export_and_usage_view_have_one_row_per_node_and_day() {
 #[test]
 fn import_suggests_a_retention_period_that_keeps_all_reports() {
     let mut receiver = TestReceiver::start();
-    let rows = |ages: &[u64]| ages.iter().map(|days| row(*days, &of(1, "26.1.0"))).collect::<Vec<_>>();
+    let rows = |ages: &[u64]| ages.iter().map(|days| row(*days, &single(1, "26.1.0"))).collect::<Vec<_>>();
     assert_eq!(receiver.import(&TABLE, rows(&[90, 1])), "Imported 2 reports\n");
 
     let imported = receiver.import(&TABLE, rows(&[420, 91]));

@@ -25,11 +25,11 @@ fn send(receiver: &TestReceiver, method_and_path: &str, headers: &[&str], body: 
 }
 
 #[track_caller]
-fn assert_header(reply: &http::Response, header: &str) {
-    assert!(reply.head.lines().any(|line| line == header), "{}", reply.head);
+fn assert_header(response: &http::Response, header: &str) {
+    assert!(response.head.lines().any(|line| line == header), "{}", response.head);
 }
 
-fn data(name: &str) -> String {
+fn read_fixture(name: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name)).unwrap()
 }
 
@@ -40,12 +40,15 @@ fn receiver_with_kurrentdb_plugins() -> TestReceiver {
 
 #[test]
 fn the_receipt_is_the_hash_of_the_body() {
-    let reply = TestReceiver::start().post(&[], VALID);
+    let response = TestReceiver::start().post(&[], VALID);
 
-    assert_eq!(reply.status, 202);
-    assert_eq!(reply.json(), json!({ "dropped": [], "droppedCount": 0 }));
-    assert_header(&reply, "telemetry-receipt: sha256=d5c431090ae0981ca0904ec7056568cb48c69d9907144bb696c5ad4997e5891b");
-    assert!(!reply.head.contains("allow:"), "only a refused method names others: {}", reply.head);
+    assert_eq!(response.status, 202);
+    assert_eq!(response.json(), json!({ "dropped": [], "droppedCount": 0 }));
+    assert_header(
+        &response,
+        "telemetry-receipt: sha256=d5c431090ae0981ca0904ec7056568cb48c69d9907144bb696c5ad4997e5891b",
+    );
+    assert!(!response.head.contains("allow:"), "only a refused method names others: {}", response.head);
 }
 
 #[test]
@@ -82,8 +85,8 @@ fn common_header_variants_are_accepted() {
         // A proxy decompressed the body but kept the header.
         "Content-Encoding: gzip",
     ] {
-        let reply = receiver.post(&[header], VALID);
-        assert_eq!(reply.status, 202, "{header}: {}", reply.body);
+        let response = receiver.post(&[header], VALID);
+        assert_eq!(response.status, 202, "{header}: {}", response.body);
     }
 }
 
@@ -91,9 +94,9 @@ fn common_header_variants_are_accepted() {
 fn invalid_requests_get_descriptive_errors() {
     let receiver = TestReceiver::with(&["--product", "Acme Server"]);
     let check = |headers: &[&str], body: &str, status: u16, message: &str| {
-        let reply = receiver.post(headers, body);
-        assert_eq!(reply.status, status, "{headers:?} {body:.40}: {}", reply.body);
-        assert!(reply.body.contains(message), "{headers:?} {body:.40}: {}", reply.body);
+        let response = receiver.post(headers, body);
+        assert_eq!(response.status, status, "{headers:?} {body:.40}: {}", response.body);
+        assert!(response.body.contains(message), "{headers:?} {body:.40}: {}", response.body);
     };
 
     check(&["Content-Encoding: br"], VALID, 415, "expected gzip or none");
@@ -116,16 +119,16 @@ fn invalid_requests_get_descriptive_errors() {
 #[test]
 fn gzipped_reports_are_accepted() {
     let receiver = TestReceiver::start();
-    let pack = |text: &str| {
-        let mut packed = GzEncoder::new(Vec::new(), Compression::default());
-        packed.write_all(text.as_bytes()).unwrap();
-        packed.finish().unwrap()
+    let gzip = |text: &str| {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+        encoder.write_all(text.as_bytes()).unwrap();
+        encoder.finish().unwrap()
     };
     let post = |body: &[u8]| send(&receiver, "POST /v1/reports", &["Content-Encoding: gzip"], body).status;
 
-    assert_eq!(post(&pack(VALID)), 202);
-    assert_eq!(post(&pack(&format!("{}5", " ".repeat(300_000)))), 413, "too large when it is unpacked");
-    assert_eq!(post(&pack(VALID)[..20]), 400, "cut off");
+    assert_eq!(post(&gzip(VALID)), 202);
+    assert_eq!(post(&gzip(&format!("{}5", " ".repeat(300_000)))), 413, "too large when it is unpacked");
+    assert_eq!(post(&gzip(VALID)[..20]), 400, "cut off");
     receiver.verify(1);
 }
 
@@ -137,18 +140,18 @@ fn batches_are_accepted_or_rejected_atomically() {
         receiver.post(&[&format!("Idempotency-Key: {key}")], &json!(reports))
     };
 
-    let taken = post("a", &["26.1.0", "25.1.0"]);
-    assert_eq!(taken.status, 202);
-    assert_eq!(taken.json()["dropped"], json!([{ "field": "new", "reason": "not in the catalogue" }]));
+    let accepted = post("a", &["26.1.0", "25.1.0"]);
+    assert_eq!(accepted.status, 202);
+    assert_eq!(accepted.json()["dropped"], json!([{ "field": "new", "reason": "not in the catalogue" }]));
     assert_eq!(post("a", &["26.1.0", "25.1.0"]).status, 200);
 
     // The batch's second report gets the key `a/2`. A conflict on that key also rejects the new third report.
     assert_eq!(receiver.post(&["Idempotency-Key: a/2"], &json!({ "version": "25.1.0", "new": 1 })).status, 200);
     assert_eq!(post("a", &["26.1.0", "25.0.0", "24.10.0"]).status, 422);
 
-    let refused = post("b", &["26.1.0", "none"]);
-    assert_eq!(refused.status, 422);
-    assert!(refused.body.contains("report 2 in the array"), "{}", refused.body);
+    let rejected = post("b", &["26.1.0", "none"]);
+    assert_eq!(rejected.status, 422);
+    assert!(rejected.body.contains("report 2 in the array"), "{}", rejected.body);
     receiver.verify(2);
 
     // This batch is too large for a single SQL statement.
@@ -166,7 +169,7 @@ fn invalid_fields_are_dropped_and_the_rest_is_stored() {
         "projections": 7, "unknown": { "a": 1, "b": 2 }, "empty": {}
     }"#;
 
-    let reply = receiver.post(&[], body);
+    let response = receiver.post(&[], body);
 
     let reasons = [
         ("configuration.clusterSize", "not a whole number up to 2^53"),
@@ -178,8 +181,8 @@ fn invalid_fields_are_dropped_and_the_rest_is_stored() {
         ("unknown", "not in the catalogue"),
     ];
     let dropped = reasons.map(|(field, reason)| json!({ "field": field, "reason": reason }));
-    assert_eq!(reply.status, 202);
-    assert_eq!(reply.json(), json!({ "dropped": dropped, "droppedCount": 7 }));
+    assert_eq!(response.status, 202);
+    assert_eq!(response.json(), json!({ "dropped": dropped, "droppedCount": 7 }));
 
     let stored = r#"{"configuration.insecure":false,"edition":"other","environment.coreCount":4,"uptime":"PT93784S","version":"26.1.0"}"#;
     assert_eq!(receiver.query("SELECT fields FROM usage"), [stored]);
@@ -205,8 +208,8 @@ fn oversized_reports_are_rejected_immediately() {
 
     for (announced, sent) in [(1_000_000_000, 0), (1_000_000_000, 300_000), (3_000_000, 3_000_000)] {
         let head = format!("POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: {announced}\r\n\r\n");
-        let reply = http::send(&receiver.reports, &[head.as_bytes(), &vec![b' '; sent]].concat()).unwrap();
-        assert_eq!(reply.status, 413, "{sent} of {announced} bytes");
+        let response = http::send(&receiver.reports, &[head.as_bytes(), &vec![b' '; sent]].concat()).unwrap();
+        assert_eq!(response.status, 413, "{sent} of {announced} bytes");
     }
 }
 
@@ -214,9 +217,9 @@ fn oversized_reports_are_rejected_immediately() {
 fn get_request_validates_the_token_and_product() {
     let receiver = TestReceiver::with_files(&[("--token-file", "t0ken")], &["--product", "Acme Server"]);
     let check = |headers: &[&str]| {
-        let reply = send(&receiver, "GET /v1/reports", headers, "");
-        assert_header(&reply, concat!("telemetry-receiver: ", env!("CARGO_PKG_VERSION")));
-        reply
+        let response = send(&receiver, "GET /v1/reports", headers, "");
+        assert_header(&response, concat!("telemetry-receiver: ", env!("CARGO_PKG_VERSION")));
+        response
     };
     let token = "Authorization: Bearer t0ken";
 
@@ -254,10 +257,10 @@ fn legacy_clients_get_the_custom_response_on_any_path() {
         ("POST /v1/reports", "{}"),
         ("GET /v1/checkupgrade?version=26.1", ""),
     ] {
-        let reply = send(&receiver, request, &[], body);
-        assert_eq!(reply.status, 200, "{request}");
-        assert_eq!(reply.body, NEWEST_RELEASE, "{request}");
-        assert_header(&reply, "content-type: application/json");
+        let response = send(&receiver, request, &[], body);
+        assert_eq!(response.status, 200, "{request}");
+        assert_eq!(response.body, NEWEST_RELEASE, "{request}");
+        assert_header(&response, "content-type: application/json");
     }
 
     assert!(receiver.get("/metrics").body.contains("\ntelemetry_receiver_unknown_reports_total 2\n"));
@@ -308,10 +311,10 @@ fn country_is_read_only_from_the_proxy_header() {
 
 #[test]
 fn country_is_dropped_without_the_country_header_option() {
-    let reply =
+    let response =
         TestReceiver::start().post(&["CF-IPCountry: DE"], &json!({ "version": "26.1.0", "country": "Atlantis" }));
 
-    assert_eq!(reply.json()["droppedCount"], 1);
+    assert_eq!(response.json()["droppedCount"], 1);
 }
 
 #[test]
@@ -319,14 +322,14 @@ fn native_kurrentdb_reports_are_accepted() {
     let receiver = receiver_with_kurrentdb_plugins();
 
     // KurrentDB uses chunked encoding and sends no idempotency key.
-    let reply = http::send(&receiver.reports, data("posted-26.1.http").as_bytes()).unwrap();
-    assert_eq!(reply.status, 202);
-    assert_eq!(reply.json()["dropped"], json!([]));
+    let response = http::send(&receiver.reports, read_fixture("posted-26.1.http").as_bytes()).unwrap();
+    assert_eq!(response.status, 202);
+    assert_eq!(response.json()["dropped"], json!([]));
     assert!(receiver.query("SELECT fields FROM usage")[0].contains(r#""environment.os":"Debian""#));
 
     for release in ["23.10", "24.10", "25.0", "26.1"] {
-        let reply = receiver.post(&[], &data(&format!("own-telemetry-{release}.json")));
-        assert_eq!(reply.status, 202, "{release}: {}", reply.body);
+        let response = receiver.post(&[], &read_fixture(&format!("own-telemetry-{release}.json")));
+        assert_eq!(response.status, 202, "{release}: {}", response.body);
     }
 
     let releases: Vec<Value> = receiver.table("releases").into_iter().map(|row| row["release"].clone()).collect();
@@ -344,9 +347,9 @@ fn secondary_index_counts_are_stored() {
         "streams": 120, "events": 48_000, "explicitTransactions": 2, "explicitTransactionLastSeen": "2026-03-01T08:00:00Z",
     });
 
-    let reply = receiver.post(&[], &json!({ "secondaryIndexes": indexes }));
+    let response = receiver.post(&[], &json!({ "secondaryIndexes": indexes }));
 
-    assert_eq!(reply.json()["dropped"], json!([]));
+    assert_eq!(response.json()["dropped"], json!([]));
     let stored =
         r#"{"secondaryIndexes.events":48000,"secondaryIndexes.explicitTransactions":2,"secondaryIndexes.streams":120}"#;
     assert_eq!(receiver.query("SELECT fields FROM usage"), [stored]);

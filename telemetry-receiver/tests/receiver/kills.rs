@@ -14,11 +14,11 @@ const SENDERS: usize = 8;
 
 #[test]
 fn killing_the_receiver_neither_loses_nor_duplicates_reports() {
-    check(&mut [TestReceiver::start()], if is_long() { 50 } else { 10 }, |_| {});
+    check(&mut [TestReceiver::start()], if is_long_run() { 50 } else { 10 }, |_| {});
 }
 
 /// Returns `true` if the kill tests should run more rounds, as they do in `cargo xtask release`.
-pub(crate) fn is_long() -> bool {
+pub(crate) fn is_long_run() -> bool {
     std::env::var_os("TELEMETRY_TEST_KILLS").is_some()
 }
 
@@ -27,7 +27,7 @@ pub(crate) fn is_long() -> bool {
 pub(crate) fn check(receivers: &mut [TestReceiver], times: usize, disturb: impl Fn(usize)) {
     let addresses: Vec<_> = receivers.iter().map(|receiver| Mutex::new(receiver.reports.clone())).collect();
     let sent = AtomicU64::new(0);
-    let answered = AtomicU64::new(0);
+    let accepted = AtomicU64::new(0);
     let is_done = AtomicBool::new(false);
 
     // Like an agent, each sender retries with the same idempotency key until some receiver accepts the report.
@@ -37,18 +37,18 @@ pub(crate) fn check(receivers: &mut [TestReceiver], times: usize, disturb: impl 
             let report = report(u128::from(number / 3), u128::from(number), "26.1.0").to_string();
             let request = http::report_request(&[&format!("Idempotency-Key: {number}")], &report);
 
-            let is_taken = |address: &Mutex<String>| {
+            let is_accepted = |address: &Mutex<String>| {
                 let address = address.lock().unwrap().clone();
-                http::send(&address, request.as_bytes()).is_ok_and(|reply| [200, 202].contains(&reply.status))
+                http::send(&address, request.as_bytes()).is_ok_and(|response| [200, 202].contains(&response.status))
             };
-            wait_until(|| addresses.iter().any(is_taken));
-            answered.fetch_add(1, SeqCst);
+            wait_until(|| addresses.iter().any(is_accepted));
+            accepted.fetch_add(1, SeqCst);
         }
     };
 
     let wait_for_reports = || {
-        let next = answered.load(SeqCst) + REPORTS_BETWEEN_KILLS;
-        wait_until(|| answered.load(SeqCst) >= next);
+        let next = accepted.load(SeqCst) + REPORTS_BETWEEN_KILLS;
+        wait_until(|| accepted.load(SeqCst) >= next);
     };
 
     thread::scope(|scope| {
@@ -68,7 +68,7 @@ pub(crate) fn check(receivers: &mut [TestReceiver], times: usize, disturb: impl 
         wait_for_reports();
     });
 
-    receivers[0].verify(answered.load(SeqCst));
+    receivers[0].verify(accepted.load(SeqCst));
 }
 
 struct SetOnDrop<'a>(&'a AtomicBool);

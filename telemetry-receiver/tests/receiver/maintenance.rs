@@ -12,7 +12,7 @@ use crate::support::{TestReceiver, exported, query_file, report, uuid, with_data
 #[test]
 fn import_skips_duplicates_and_reports_without_consent() {
     let receiver = TestReceiver::start();
-    assert_eq!(receiver.post_as(1, &report(1, 1, "26.1.0")), 202);
+    assert_eq!(receiver.post_with_key(1, &report(1, 1, "26.1.0")), 202);
 
     let posted = exported(&report(1, 1, "26.1.0"), 0, 1);
     let mut without_consent = exported(&report(1, 2, "26.1.0"), 1, 2);
@@ -117,7 +117,7 @@ fn erase_fails_while_a_reader_blocks_the_wal_checkpoint() {
     assert!(message.contains("still in the write-ahead log"), "{message}");
 
     receiver.run(&["erase", "--installation", &uuid(1)]);
-    assert!(!receiver.knows("26.1.77"));
+    assert!(!receiver.has_stored("26.1.77"));
 }
 
 #[test]

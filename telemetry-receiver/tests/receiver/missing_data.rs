@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{check_has, shop_line, with_lines};
+use crate::dashboard::{assert_contains, shop_line, with_lines};
 use crate::support::{TestReceiver, exported, report};
 
 fn fields() -> Value {
@@ -21,12 +21,12 @@ fn shops(days: RangeInclusive<u64>, shop: impl Fn(u128, u64) -> Value) -> TestRe
 /// Deletes everything but the daily totals for `days`, as `--retention` does.
 fn expire(receiver: &TestReceiver, days: RangeInclusive<u64>) {
     for table in ["telemetry_report", "telemetry_day", "telemetry_set"] {
-        receiver.query(format!("DELETE FROM {table} WHERE {}", is_among(&days)).leak());
+        receiver.query(format!("DELETE FROM {table} WHERE {}", day_condition(&days)).leak());
     }
 }
 
 /// Returns a SQL condition that matches `days`, given as days ago.
-fn is_among(days: &RangeInclusive<u64>) -> String {
+fn day_condition(days: &RangeInclusive<u64>) -> String {
     format!("(SELECT MAX(day) + 1 FROM telemetry_count) - day BETWEEN {} AND {}", days.start(), days.end())
 }
 
@@ -36,13 +36,19 @@ fn installation_history_starts_after_a_gap_of_expired_days() {
     let receiver = shops(1..=50, |number, day| json!({ "tls": number <= 5 && (33..=35).contains(&day) }));
     expire(&receiver, 31..=38);
 
-    check_has(&receiver.page("/fields/shop.tls").text(), "No installation has stopped using a value since 23 November");
+    assert_contains(
+        &receiver.page("/fields/shop.tls").text(),
+        "No installation has stopped using a value since 23 November",
+    );
     let chips = receiver.page("/?_new=false&_left=shop.tls:true").texts(".chip");
     assert_eq!(chips, ["Except those new since 23 November ✕", "Stopped using: Shop › TLS since 23 November ✕"]);
 
     let page = receiver.page("/");
     assert_eq!(page.number("Active on 9 November"), "20");
-    check_has(&page.text(), "some reports since 9 November are no longer stored. Choose a shorter period to see them.");
+    assert_contains(
+        &page.text(),
+        "some reports since 9 November are no longer stored. Choose a shorter period to see them.",
+    );
     assert_eq!(receiver.page("/?period=30d").number("Gone"), "0");
 }
 
@@ -66,7 +72,8 @@ fn new_counter_is_averaged_only_over_days_since_it_appeared() {
 #[test]
 fn filtered_counts_are_null_on_days_that_lack_the_field() {
     let receiver = shops(1..=4, |_, _| json!({}));
-    let delete = format!("DELETE FROM telemetry_set WHERE field IN ('_oldest', '_nodes') AND {}", is_among(&(3..=4)));
+    let delete =
+        format!("DELETE FROM telemetry_set WHERE field IN ('_oldest', '_nodes') AND {}", day_condition(&(3..=4)));
     receiver.query(delete.leak());
 
     for filter in ["_oldest=..1.0", "_nodes=1", "_mixed=false"] {
@@ -93,7 +100,7 @@ fn value_history_covers_only_installations_with_a_persistent_identifier() {
 
     let page = receiver.page("/fields/version");
     assert_eq!(page.row("Distribution", "1.0"), "100 100% | 50 50% | 20 | 10 50% | 0");
-    check_has(&page.text(), "only for the 20 of 100 installations that have a persistent identifier");
+    assert_contains(&page.text(), "only for the 20 of 100 installations that have a persistent identifier");
 }
 
 #[test]
@@ -202,7 +209,7 @@ fn counter_is_hidden_if_part_of_its_week_has_expired() {
     assert_eq!(receiver.page("/?_gone=true").rows("Counters"), [""; 0]);
     let page = receiver.page("/fields/shop.sales?_gone=true");
     assert_eq!(page.texts(".figure"), [""; 0]);
-    check_has(&page.text(), "some reports from the 7 days ending 23 November have been deleted");
+    assert_contains(&page.text(), "some reports from the 7 days ending 23 November have been deleted");
 }
 
 #[test]

@@ -93,9 +93,9 @@ fn generated_catalogue_accepts_all_sample_reports() {
 
     let receiver = TestReceiver::with_files(&[("--catalogue", &proposal.catalogue)], &[]);
     for report in library_reports() {
-        let reply = receiver.post(&[], &report);
-        assert_eq!(reply.status, 202);
-        assert_eq!(reply.json()["droppedCount"], 0);
+        let response = receiver.post(&[], &report);
+        assert_eq!(response.status, 202);
+        assert_eq!(response.json()["droppedCount"], 0);
     }
     assert_eq!(receiver.query("SELECT DISTINCT version FROM usage ORDER BY version"), ["3.1", "3.2"]);
     assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["12"]);
@@ -449,7 +449,7 @@ fn erase_accepts_urls_and_unhyphenated_uuids_as_identifiers() {
         assert_eq!(receiver.post(&[], &report).status, 202);
     }
 
-    assert!(!receiver.knows("shop.example.com"));
+    assert!(!receiver.has_stored("shop.example.com"));
     for text in ["https://shop.example.com", "81E9CA2A8ACC41EDB9D065A652B36801"] {
         assert_eq!(receiver.succeed(&["erase", "--installation", text]), "Erased 1 report\n", "{text}");
     }
@@ -461,8 +461,8 @@ fn placeholder_identifiers_do_not_merge_installations() {
     let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
 
     for host in ["Unknown", "Unknown", "(none)", "localhost.localdomain", "unknown-7", "unknown-7"] {
-        let reply = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));
-        assert_eq!(reply.status, 202, "{host}: {}", reply.body);
+        let response = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));
+        assert_eq!(response.status, 202, "{host}: {}", response.body);
     }
 
     // Each of the four placeholder reports is a separate installation.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{check_has, shop_line, with_lines};
+use crate::dashboard::{assert_contains, shop_line, with_lines};
 use crate::support::{TestReceiver, exported, report};
 
 #[test]
@@ -17,17 +17,17 @@ fn small_counts_are_hidden_and_others_rounded() {
     assert_eq!(page.rows("Releases"), ["26.1 | 20 60% | 20 100%", "25.0 | fewer than 10 | fewer than 10"]);
     let counts: Vec<_> = receiver.table("releases").iter().map(|row| row["installations"].clone()).collect();
     assert_eq!(counts, [json!(20), json!("fewer than 10")]);
-    check_has(&receiver.get("/badge.svg").body, "aria-label=\"20 installations\"");
+    assert_contains(&receiver.get("/badge.svg").body, "aria-label=\"20 installations\"");
     assert_eq!(receiver.get("/metrics").status, 401);
     assert_eq!(receiver.get("/livez").status, 200);
 
     // Combining filters could identify an installation.
     for filter in ["environment.os=Debian", "_oldest=..25.0", "_back=26.1", "version=26.1.0"] {
-        let reply = receiver.get(&format!("/api/v1/installations.csv?{filter}"));
-        assert_eq!(reply.status, 400, "{filter}");
-        check_has(&reply.body, "only be filtered by release");
+        let response = receiver.get(&format!("/api/v1/installations.csv?{filter}"));
+        assert_eq!(response.status, 400, "{filter}");
+        assert_contains(&response.body, "only be filtered by release");
     }
-    check_has(&receiver.get("/?version=25.0.1..26.1").body, "such as ?version=25.0..26.1<");
+    assert_contains(&receiver.get("/?version=25.0.1..26.1").body, "such as ?version=25.0..26.1<");
     for link in page.links() {
         assert_eq!(receiver.get(&link.url).status, 200, "{}", link.url);
     }

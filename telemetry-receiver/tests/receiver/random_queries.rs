@@ -13,7 +13,7 @@ struct Field {
     path: &'static str,
     kind: &'static str,
     /// Whether a cluster takes only the highest of its nodes' values, rather than all of them.
-    is_largest: bool,
+    takes_max: bool,
     /// Each value in three forms: report JSON, download label and URL filter.
     values: &'static [[&'static str; 3]],
 }
@@ -74,21 +74,16 @@ const FIELDS: [Field; 12] = [
     field("x.jobs", "counts", false, &[[r#"{"scan": 3}"#, "scan", "scan"], [r#"{"copy": 1}"#, "copy", "copy"]]),
 ];
 
-const fn field(
-    path: &'static str,
-    kind: &'static str,
-    is_largest: bool,
-    values: &'static [[&'static str; 3]],
-) -> Field {
-    Field { path, kind, is_largest, values }
+const fn field(path: &'static str, kind: &'static str, takes_max: bool, values: &'static [[&'static str; 3]]) -> Field {
+    Field { path, kind, takes_max, values }
 }
 
 /// Maps each field's path to a set of indexes into `Field::values`.
-type Said = BTreeMap<&'static str, BTreeSet<usize>>;
+type ValueIndexes = BTreeMap<&'static str, BTreeSet<usize>>;
 
-/// Builds a random node report that omits some fields, and records its values in `indexes_by_field`.
-fn node(random: &mut Random, installation: u128, node: u128, said: &mut Said) -> Value {
-    let mut own = Map::new();
+/// Builds a random node report that omits some fields, and records its values in `values`.
+fn node(random: &mut Random, installation: u128, node: u128, values: &mut ValueIndexes) -> Value {
+    let mut section = Map::new();
     let mut report = json!({ "cluster": { "nodeId": uuid(node) }, "database": { "firstEpochId": uuid(installation) } });
 
     for field in &FIELDS {
@@ -96,28 +91,28 @@ fn node(random: &mut Random, installation: u128, node: u128, said: &mut Said) ->
             continue;
         }
 
-        let place = random.index(field.values.len());
-        let places = said.entry(field.path).or_default();
-        places.insert(place);
-        if field.is_largest {
-            *places = places.last().copied().into_iter().collect();
+        let index = random.index(field.values.len());
+        let indexes = values.entry(field.path).or_default();
+        indexes.insert(index);
+        if field.takes_max {
+            *indexes = indexes.last().copied().into_iter().collect();
         }
 
-        let [reported, ..] = field.values[place];
+        let [reported, ..] = field.values[index];
         let value: Value = serde_json::from_str(reported).unwrap();
         match field.path.trim_end_matches("[]").strip_prefix("x.") {
-            Some(name) => _ = own.insert(name.to_owned(), value),
+            Some(name) => _ = section.insert(name.to_owned(), value),
             None => report[field.path] = value,
         }
     }
 
-    report["x"] = own.into();
+    report["x"] = section.into();
     report
 }
 
 /// An installation's expected state on one day.
 struct Installation {
-    said: Said,
+    values: ValueIndexes,
     is_first_report: bool,
 }
 
@@ -131,30 +126,30 @@ fn fleet(random: &mut Random, lines: &mut Vec<Value>) -> [(String, Vec<Installat
                 continue;
             }
 
-            let mut said = Said::new();
+            let mut values = ValueIndexes::new();
             for number in 0..[1, 1, 1, 3][random.index(4)] {
-                let report = node(random, installation, installation << 8 | number, &mut said);
+                let report = node(random, installation, installation << 8 | number, &mut values);
                 lines.push(exported(&report, days_ago, lines.len() as u128 + 1));
             }
-            installations.push(Installation { said, is_first_report: known.insert(installation) && days_ago == 1 });
+            installations.push(Installation { values, is_first_report: known.insert(installation) && days_ago == 1 });
         }
         (time(days_ago)[..10].to_owned(), installations)
     })
 }
 
 /// Generates up to two conditions with one or two values each. Returns them as URL parameters and as value indexes.
-fn question(random: &mut Random) -> (String, Said) {
-    let mut wanted = Said::new();
+fn random_filter(random: &mut Random) -> (String, ValueIndexes) {
+    let mut wanted = ValueIndexes::new();
     for _ in 0..random.index(3) {
         let field = &FIELDS[random.index(FIELDS.len())];
-        let places = (0..=random.index(2)).map(|_| random.index(field.values.len())).collect();
-        wanted.insert(field.path, places);
+        let indexes = (0..=random.index(2)).map(|_| random.index(field.values.len())).collect();
+        wanted.insert(field.path, indexes);
     }
 
     let mut parameters = String::new();
     for field in &FIELDS {
-        for place in wanted.get(field.path).into_iter().flatten() {
-            let [.., selector] = field.values[*place];
+        for index in wanted.get(field.path).into_iter().flatten() {
+            let [.., selector] = field.values[*index];
             parameters += &format!("&{}={}", encode(field.path), encode(selector));
         }
     }
@@ -167,10 +162,10 @@ fn encode(text: &str) -> String {
         .fold(text.to_owned(), |text, (from, to)| text.replace(from, to))
 }
 
-fn rows(receiver: &TestReceiver, address: &str) -> Vec<Value> {
-    let reply = receiver.get(address);
-    assert_eq!(reply.status, 200, "{address}: {}", reply.body);
-    reply.json().as_array().unwrap().clone()
+fn rows(receiver: &TestReceiver, url: &str) -> Vec<Value> {
+    let response = receiver.get(url);
+    assert_eq!(response.status, 200, "{url}: {}", response.body);
+    response.json().as_array().unwrap().clone()
 }
 
 #[test]
@@ -183,7 +178,7 @@ fn random_queries_match_the_model() {
         let receiver = with_lines(&catalogue, &[], lines);
 
         for _ in 0..30 {
-            check_question(&receiver, &mut random, &days);
+            check_random_query(&receiver, &mut random, &days);
         }
         receiver.check_links(&receiver.page("/"), 20);
         receiver.check_links(&receiver.page("/?x.on=true"), 15);
@@ -191,14 +186,16 @@ fn random_queries_match_the_model() {
 }
 
 /// Checks how many installations match a random filter, and how they are distributed over a random field.
-fn check_question(receiver: &TestReceiver, random: &mut Random, days: &[(String, Vec<Installation>)]) {
-    let (parameters, wanted) = question(random);
+fn check_random_query(receiver: &TestReceiver, random: &mut Random, days: &[(String, Vec<Installation>)]) {
+    let (parameters, wanted) = random_filter(random);
     let field = &FIELDS[random.index(FIELDS.len())];
     let counted = rows(receiver, &format!("/api/v1/installations.json?period=30d{parameters}"));
     let values = rows(receiver, &format!("/api/v1/fields/{}.json?period=30d{parameters}", encode(field.path)));
 
     let matches = |installation: &&Installation| {
-        wanted.iter().all(|(path, places)| installation.said.get(path).is_some_and(|said| !said.is_disjoint(places)))
+        wanted
+            .iter()
+            .all(|(path, indexes)| installation.values.get(path).is_some_and(|sent| !sent.is_disjoint(indexes)))
     };
     for (day, installations) in days {
         let selected: Vec<_> = installations.iter().filter(matches).collect();
@@ -208,9 +205,9 @@ fn check_question(receiver: &TestReceiver, random: &mut Random, days: &[(String,
         assert_eq!(row["installations"], selected.len(), "{day} {parameters}");
         assert_eq!(row["first_time"], first_time, "{day} {parameters}");
 
-        for (place, [_, name, _]) in field.values.iter().enumerate() {
-            let said = selected.iter().filter_map(|installation| installation.said.get(field.path));
-            let expected = said.filter(|places| places.contains(&place)).count();
+        for (index, [_, name, _]) in field.values.iter().enumerate() {
+            let reported = selected.iter().filter_map(|installation| installation.values.get(field.path));
+            let expected = reported.filter(|indexes| indexes.contains(&index)).count();
 
             let row = values.iter().find(|row| row["day"] == **day && row["value"] == *name);
             let found = row.map_or(0, |row| row["installations"].as_u64().unwrap());

@@ -12,7 +12,7 @@ use crate::support::{TestReceiver, fleet};
 
 /// The merged reports of an installation's nodes on one day.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct Snapshot {
     /// The major and minor version of each node.
     releases: BTreeSet<(u32, u32)>,
     pub(crate) is_kubernetes: bool,
@@ -26,7 +26,7 @@ pub(crate) struct Seen {
 
 pub(crate) struct Recount {
     /// The active installations on each day, with their latest reported state.
-    pub(crate) active: BTreeMap<Date, BTreeMap<String, Seen>>,
+    pub(crate) active: BTreeMap<Date, BTreeMap<String, Snapshot>>,
     /// The days on which each installation reported.
     reported: BTreeMap<String, Vec<Date>>,
     /// The number of nodes that reported, by installation and day.
@@ -37,17 +37,17 @@ pub(crate) struct Recount {
     start: Date,
 }
 
-const CHANGED_TO: &str = "Switched in";
-const CHANGED_AWAY: &str = "Switched out";
+const SWITCHED_IN: &str = "Switched in";
+const SWITCHED_OUT: &str = "Switched out";
 
-type Filter = fn(&Seen) -> bool;
+type Filter = fn(&Snapshot) -> bool;
 
 /// Each filter as a query string and as the equivalent predicate.
 const FILTERS: [(&str, Filter); 3] = [
     ("", |_| true),
-    ("version=25.0..", |seen| seen.newest() >= (25, 0)),
-    ("environment.isKubernetes=false&persistentSubscriptions.count=1..", |seen| {
-        !seen.is_kubernetes && seen.subscriptions > 0
+    ("version=25.0..", |state| state.newest() >= (25, 0)),
+    ("environment.isKubernetes=false&persistentSubscriptions.count=1..", |state| {
+        !state.is_kubernetes && state.subscriptions > 0
     }),
 ];
 
@@ -58,11 +58,11 @@ fn dashboard_figures_match_an_independent_recount() {
     check_figures(&receiver, &recount);
 
     // Make sure that the fleet exercises every figure, so that the comparisons aren't vacuous.
-    let went_back = recount.went_back((25, 1));
-    assert!(!went_back.is_empty());
-    assert!(recount.today().values().any(|seen| seen.releases.len() > 1));
-    assert!(["New", "Gone"].iter().all(|name| recount.movement(|_| true)[name] > 0));
-    assert!(recount.movement(FILTERS[1].1)[CHANGED_TO] > 0);
+    let downgraded = recount.downgraded((25, 1));
+    assert!(!downgraded.is_empty());
+    assert!(recount.today().values().any(|state| state.releases.len() > 1));
+    assert!(["New", "Gone"].iter().all(|name| recount.churn(|_| true)[name] > 0));
+    assert!(recount.churn(FILTERS[1].1)[SWITCHED_IN] > 0);
 
     let by_day = receiver.table("installations");
     let counted: Vec<_> = by_day.iter().map(|row| row["active"].as_u64().unwrap() as usize).collect();
@@ -71,7 +71,7 @@ fn dashboard_figures_match_an_independent_recount() {
     assert!(receiver.get("/badge.svg").body.contains(&format!("aria-label=\"{today} installations\"")));
     assert!(receiver.get("/metrics").body.contains(&format!("telemetry_receiver_installations {today}\n")));
 
-    for (url, least) in [
+    for (url, min_links) in [
         ("/", 25),
         ("/?version=25.1..&vs=start", 15),
         ("/?_back=25.1&vs=start", 5),
@@ -79,10 +79,10 @@ fn dashboard_figures_match_an_independent_recount() {
         ("/fields/environment.os?environment.isKubernetes=false", 5),
         ("/fields/uptime?period=30d", 4),
     ] {
-        receiver.check_links(&receiver.page(url), least);
+        receiver.check_links(&receiver.page(url), min_links);
     }
 
-    let erased = went_back.first().unwrap();
+    let erased = downgraded.first().unwrap();
     receiver.succeed(&["erase", "--installation", erased]);
     lines.retain(|line| !line["text"].as_str().unwrap().contains(erased));
     check_figures(&receiver, &Recount::new(&lines));
@@ -93,51 +93,52 @@ fn check_figures(receiver: &TestReceiver, recount: &Recount) {
         let home = receiver.page(&format!("/?{parameters}"));
         check_headline(&home, recount, filter, parameters);
         check_releases(&home, recount, filter);
-        assert_eq!(home.rows("Retention"), recount.stays_by_month(filter), "{parameters}");
+        assert_eq!(home.rows("Retention"), recount.retention_by_month(filter), "{parameters}");
 
         let releases = receiver.page(&format!("/fields/version?{parameters}&vs=start"));
-        check_history(&releases, recount, filter, "25.1", |seen| seen.newest() == (25, 1));
-        let went_back = recount.went_back((25, 1)).into_iter().filter(|id| recount.today().get(id).is_some_and(filter));
-        assert_eq!(releases.counts("Distribution", "25.1")[4], went_back.count(), "{parameters}");
+        check_history(&releases, recount, filter, "25.1", |state| state.newest() == (25, 1));
+        let downgraded =
+            recount.downgraded((25, 1)).into_iter().filter(|id| recount.today().get(id).is_some_and(filter));
+        assert_eq!(releases.counts("Distribution", "25.1")[4], downgraded.count(), "{parameters}");
 
         let flag = receiver.page(&format!("/fields/configuration.enableAtomPubOverHttp?{parameters}&vs=start"));
-        check_history(&flag, recount, filter, "Yes", |seen| seen.has_atom_pub);
+        check_history(&flag, recount, filter, "Yes", |state| state.has_atom_pub);
         assert_eq!(
             flag.row("Retention", "No"),
-            recount.stays(|_, seen| filter(seen) && !seen.has_atom_pub),
+            recount.retention_row(|_, state| filter(state) && !state.has_atom_pub),
             "{parameters}"
         );
     }
 }
 
 fn check_headline(home: &DashboardPage, recount: &Recount, filter: Filter, parameters: &str) {
-    let selected: Vec<_> = recount.today().values().filter(|seen| filter(seen)).collect();
-    let at_start = recount.active[&recount.start].values().filter(|seen| filter(seen)).count();
+    let selected: Vec<_> = recount.today().values().filter(|state| filter(state)).collect();
+    let at_start = recount.active[&recount.start].values().filter(|state| filter(state)).count();
     assert_eq!(home.number("Active installations on"), selected.len().to_string(), "{parameters}");
     assert_eq!(home.number("Active on "), at_start.to_string(), "{parameters}");
 
-    let movement = recount.movement(filter);
-    let has_changes = movement[CHANGED_TO] + movement[CHANGED_AWAY] > 0;
-    assert_eq!(home.text().contains(CHANGED_TO), has_changes, "{parameters}");
-    for name in movement.keys().filter(|name| has_changes || !name.starts_with("Switched")) {
+    let churn = recount.churn(filter);
+    let has_changes = churn[SWITCHED_IN] + churn[SWITCHED_OUT] > 0;
+    assert_eq!(home.text().contains(SWITCHED_IN), has_changes, "{parameters}");
+    for name in churn.keys().filter(|name| has_changes || !name.starts_with("Switched")) {
         let shown = home.number(name);
-        assert_eq!(shown.trim_start_matches(['+', '−']), movement[name].to_string(), "{name} {parameters}");
+        assert_eq!(shown.trim_start_matches(['+', '−']), churn[name].to_string(), "{name} {parameters}");
     }
 
-    let nodes: u64 = selected.iter().map(|seen| seen.nodes).sum();
-    let clusters = selected.iter().filter(|seen| seen.nodes > 1).count();
+    let nodes: u64 = selected.iter().map(|state| state.nodes).sum();
+    let clusters = selected.iter().filter(|state| state.nodes > 1).count();
     assert_eq!(home.figure("Nodes"), format!("{nodes} | {clusters} installations are clusters"), "{parameters}");
 
     // Each node sends one report a day.
     let mut reports = 0;
-    for (id, _) in recount.today().iter().filter(|(_, seen)| filter(seen)) {
+    for (id, _) in recount.today().iter().filter(|(_, state)| filter(state)) {
         reports += recount.nodes[id].range(recount.last - 6.days()..).map(|(_, nodes)| nodes).sum::<u64>();
     }
     let shown: f64 = home.number("Reports per day").parse().unwrap();
     assert!((shown - reports as f64 / 7.0).abs() <= 0.5, "{shown} for {reports} in a week with {parameters}");
 
     // Numbers up to 128 are stored exactly.
-    let mut cores: Vec<_> = selected.iter().map(|seen| seen.cores).collect();
+    let mut cores: Vec<_> = selected.iter().map(|state| state.cores).collect();
     cores.sort_unstable();
     let percentile = |percent: usize| cores[(cores.len() * percent).div_ceil(100) - 1];
     let row = home.row("Environment", "CPU cores");
@@ -147,14 +148,14 @@ fn check_headline(home: &DashboardPage, recount: &Recount, filter: Filter, param
 }
 
 fn check_releases(home: &DashboardPage, recount: &Recount, filter: Filter) {
-    let selected: Vec<_> = recount.today().values().filter(|seen| filter(seen)).collect();
-    for release in selected.iter().map(|seen| seen.newest()).collect::<BTreeSet<_>>() {
-        let with_it = selected.iter().filter(|seen| seen.newest() == release).count();
-        let affected = selected.iter().filter(|seen| seen.releases.iter().any(|node| *node <= release)).count();
-        assert_eq!(home.counts("Releases", &format!("{}.{}", release.0, release.1)), [with_it, affected]);
+    let selected: Vec<_> = recount.today().values().filter(|state| filter(state)).collect();
+    for release in selected.iter().map(|state| state.newest()).collect::<BTreeSet<_>>() {
+        let on_release = selected.iter().filter(|state| state.newest() == release).count();
+        let affected = selected.iter().filter(|state| state.releases.iter().any(|node| *node <= release)).count();
+        assert_eq!(home.counts("Releases", &format!("{}.{}", release.0, release.1)), [on_release, affected]);
     }
 
-    let mixed = selected.iter().filter(|seen| seen.releases.len() > 1).count();
+    let mixed = selected.iter().filter(|state| state.releases.len() > 1).count();
     if mixed > 0 {
         assert_eq!(home.counts("Releases", "Partly upgraded clusters"), [mixed]);
     } else {
@@ -163,17 +164,17 @@ fn check_releases(home: &DashboardPage, recount: &Recount, filter: Filter) {
 }
 
 /// Checks how many installations had a value at the start, have it now, ever had it, and stopped using it.
-fn check_history(page: &DashboardPage, recount: &Recount, filter: Filter, row: &str, has_it: Filter) {
-    let with_value = |day| recount.active[&day].values().filter(|seen| filter(seen) && has_it(seen)).count();
-    let had_it =
-        |id: &String| recount.active.range(recount.start..).any(|(_, active)| active.get(id).is_some_and(has_it));
-    let had = recount.today().iter().filter(|(id, seen)| filter(seen) && had_it(id)).count();
+fn check_history(page: &DashboardPage, recount: &Recount, filter: Filter, row: &str, has_value: Filter) {
+    let with_value = |day| recount.active[&day].values().filter(|state| filter(state) && has_value(state)).count();
+    let had_value =
+        |id: &String| recount.active.range(recount.start..).any(|(_, active)| active.get(id).is_some_and(has_value));
+    let had = recount.today().iter().filter(|(id, state)| filter(state) && had_value(id)).count();
 
     let now = with_value(recount.last);
     assert_eq!(page.counts("Distribution", row)[..4], [with_value(recount.start), now, had, had - now], "{row}");
 }
 
-impl Seen {
+impl Snapshot {
     fn newest(&self) -> (u32, u32) {
         *self.releases.last().unwrap()
     }
@@ -195,7 +196,7 @@ impl Seen {
 
 impl Recount {
     pub(crate) fn new(lines: &[Value]) -> Self {
-        let mut by_day = BTreeMap::<Date, BTreeMap<String, Seen>>::new();
+        let mut by_day = BTreeMap::<Date, BTreeMap<String, Snapshot>>::new();
         for line in lines {
             let day = line["time"].as_str().unwrap()[..10].parse().unwrap();
             let report: Value = serde_json::from_str(line["text"].as_str().unwrap()).unwrap();
@@ -208,24 +209,24 @@ impl Recount {
 
         let mut recount =
             Self { active: BTreeMap::new(), reported: BTreeMap::new(), nodes: BTreeMap::new(), first, last, start };
-        let mut said_last = BTreeMap::new();
+        let mut latest = BTreeMap::new();
         for day in first.series(1.day()).take_while(|day| *day <= last) {
-            for (id, seen) in by_day.remove(&day).unwrap_or_default() {
+            for (id, state) in by_day.remove(&day).unwrap_or_default() {
                 recount.reported.entry(id.clone()).or_default().push(day);
-                recount.nodes.entry(id.clone()).or_default().insert(day, seen.nodes);
-                said_last.insert(id, seen);
+                recount.nodes.entry(id.clone()).or_default().insert(day, state.nodes);
+                latest.insert(id, state);
             }
 
-            let counts =
+            let is_active =
                 |days: &[Date]| days[days.len() - 1] + 7.days() >= day && (days.len() > 1 || day < first + 7.days());
-            let mut active = said_last.clone();
-            active.retain(|id, _| counts(&recount.reported[id]));
+            let mut active = latest.clone();
+            active.retain(|id, _| is_active(&recount.reported[id]));
             recount.active.insert(day, active);
         }
         recount
     }
 
-    fn today(&self) -> &BTreeMap<String, Seen> {
+    fn today(&self) -> &BTreeMap<String, Snapshot> {
         &self.active[&self.last]
     }
 
@@ -237,15 +238,15 @@ impl Recount {
     }
 
     /// Returns the churn figures, keyed by their captions on the dashboard.
-    fn movement(&self, filter: Filter) -> BTreeMap<&'static str, usize> {
-        let mut counts = BTreeMap::from(["New", "Returned", "Gone", CHANGED_TO, CHANGED_AWAY].map(|name| (name, 0)));
+    fn churn(&self, filter: Filter) -> BTreeMap<&'static str, usize> {
+        let mut counts = BTreeMap::from(["New", "Returned", "Gone", SWITCHED_IN, SWITCHED_OUT].map(|name| (name, 0)));
         for id in self.reported.keys() {
             let name = match (self.active[&self.start].get(id).map(filter), self.today().get(id).map(filter)) {
                 (None, Some(true)) if self.new_on(id) > Some(self.start) => "New",
                 (None, Some(true)) => "Returned",
                 (Some(true), None) => "Gone",
-                (Some(false), Some(true)) => CHANGED_TO,
-                (Some(true), Some(false)) => CHANGED_AWAY,
+                (Some(false), Some(true)) => SWITCHED_IN,
+                (Some(true), Some(false)) => SWITCHED_OUT,
                 _ => continue,
             };
             *counts.get_mut(name).unwrap() += 1;
@@ -254,10 +255,10 @@ impl Recount {
     }
 
     /// Returns the expected rows of the overview's "Retention" table.
-    fn stays_by_month(&self, filter: impl Fn(&Seen) -> bool) -> Vec<String> {
+    fn retention_by_month(&self, filter: impl Fn(&Snapshot) -> bool) -> Vec<String> {
         let months: BTreeSet<_> = self.active.keys().map(|day| day.first_of_month()).collect();
         let rows = months.into_iter().rev().map(|month| {
-            let cells = self.stays(|new_on, seen| new_on.first_of_month() == month && filter(seen));
+            let cells = self.retention_row(|new_on, state| new_on.first_of_month() == month && filter(state));
             format!("{} | {cells}", month.strftime("%B"))
         });
         let mut rows: Vec<_> = rows.filter(|row| !row.contains(" | 0 | ")).collect();
@@ -272,7 +273,7 @@ impl Recount {
     }
 
     /// Returns the "Retention" row for the installations that matched `filter` on the day they were new.
-    fn stays(&self, filter: impl Fn(Date, &Seen) -> bool) -> String {
+    fn retention_row(&self, filter: impl Fn(Date, &Snapshot) -> bool) -> String {
         let mut cohort: Vec<_> = self.reported.keys().filter_map(|id| Some((id, self.new_on(id)?))).collect();
         cohort.retain(|(id, day)| filter(*day, &self.active[day][*id]));
 
@@ -293,11 +294,11 @@ impl Recount {
     }
 
     /// Returns the installations that ran `release` on one day and an older release on the next.
-    fn went_back(&self, release: (u32, u32)) -> BTreeSet<String> {
+    fn downgraded(&self, release: (u32, u32)) -> BTreeSet<String> {
         let mut found = BTreeSet::new();
         for (&day, now) in self.active.range(self.start + 1.day()..) {
-            for (id, seen) in &self.active[&(day - 1.day())] {
-                if seen.newest() == release && now.get(id).is_some_and(|seen| seen.newest() < release) {
+            for (id, state) in &self.active[&(day - 1.day())] {
+                if state.newest() == release && now.get(id).is_some_and(|state| state.newest() < release) {
                     found.insert(id.clone());
                 }
             }

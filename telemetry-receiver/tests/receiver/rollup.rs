@@ -18,7 +18,7 @@ fn node(number: u128, leader: u128, projections: u64) -> Value {
 }
 
 /// Adds the persistent identifier to a report.
-fn of_database(database: u128, mut report: Value) -> Value {
+fn with_database_id(database: u128, mut report: Value) -> Value {
     report["database"] = json!({ "firstEpochId": uuid(database) });
     report
 }
@@ -55,9 +55,9 @@ fn values(receiver: &TestReceiver, field: &str, filters: &str) -> Vec<String> {
 #[test]
 fn a_cluster_is_one_installation() {
     let receiver = TestReceiver::start();
-    let with_one_identified_node = [of_database(100, node(1, 1, 40)), node(2, 1, 0), node(3, 1, 0)];
+    let with_one_identified_node = [with_database_id(100, node(1, 1, 40)), node(2, 1, 0), node(3, 1, 0)];
     let without_identifier = [node(4, 4, 0), node(5, 4, 3)];
-    let single = [of_database(101, node(6, 6, 0))];
+    let single = [with_database_id(101, node(6, 6, 0))];
     receiver.import(&[], yesterday(&[&with_one_identified_node[..], &without_identifier, &single].concat()));
 
     assert_eq!(column(&rows(&receiver, "installations.json"), "installations"), [3]);
@@ -81,7 +81,7 @@ fn node_is_counted_once_when_its_identifier_arrives_later() {
     let receiver = TestReceiver::with_files(&[("--catalogue", &field.to_string())], &[]);
     let mut starting = node(1, 0, 7);
     starting["acme"] = json!({ "requests": 5 });
-    let mut running = of_database(100, node(1, 1, 1));
+    let mut running = with_database_id(100, node(1, 1, 1));
     running["acme"] = json!({ "requests": 2 });
 
     receiver.import(&["--catalogue", "catalogue"], yesterday(&[starting, running]));
@@ -202,7 +202,7 @@ fn build_ids_are_grouped_as_an_unknown_release_but_exported_individually() {
 #[test]
 fn derived_fields_are_omitted_from_exports_and_multi_field_downloads() {
     let receiver = TestReceiver::start();
-    receiver.import(&[], yesterday(&[of_database(100, node(1, 1, 7)), of_database(100, node(1, 1, 8))]));
+    receiver.import(&[], yesterday(&[with_database_id(100, node(1, 1, 7)), with_database_id(100, node(1, 1, 8))]));
 
     let outputs = [
         receiver.succeed(&["export"]),

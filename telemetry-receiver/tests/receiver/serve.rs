@@ -79,7 +79,7 @@ fn systemd_service_loads_credentials_and_notifies_readiness() {
         format!("CREDENTIALS_DIRECTORY={}", directory.path().display()),
         format!("NOTIFY_SOCKET={}", file("notify").display()),
     ];
-    let receiver = TestReceiver::traced(&["/usr/bin/env", &variables[0], &variables[1]], &[]);
+    let receiver = TestReceiver::wrapped(&["/usr/bin/env", &variables[0], &variables[1]], &[]);
     let mut message = [0; 16];
     let length = socket.recv(&mut message).unwrap();
     assert_eq!(&message[..length], b"READY=1");
@@ -90,7 +90,7 @@ fn systemd_service_loads_credentials_and_notifies_readiness() {
 /// Kubernetes keeps routing traffic to a pod for a while after sending SIGTERM.
 #[test]
 fn reports_are_still_accepted_after_sigterm_on_kubernetes() {
-    let mut receiver = TestReceiver::traced(&["/usr/bin/env", "KUBERNETES_SERVICE_HOST=10.0.0.1"], &[]);
+    let mut receiver = TestReceiver::wrapped(&["/usr/bin/env", "KUBERNETES_SERVICE_HOST=10.0.0.1"], &[]);
     receiver.signal(Signal::TERM);
     wait_until(|| receiver.log().contains("Shutting down in 5 seconds"));
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
@@ -126,9 +126,9 @@ fn full_disk_causes_503_until_space_is_available() {
     let limit = |size| prlimit(Some(receiver.pid()), Resource::Fsize, Rlimit { current: size, maximum: None }).unwrap();
     let post = |node| receiver.post(&[], &report(1, node, "26.1.0"));
     limit(Some(0));
-    let refused = post(1);
-    assert_eq!(refused.status, 503, "{}", refused.body);
-    assert!(refused.head.contains("retry-after: "), "{}", refused.head);
+    let rejected = post(1);
+    assert_eq!(rejected.status, 503, "{}", rejected.body);
+    assert!(rejected.head.contains("retry-after: "), "{}", rejected.head);
     let get = |path| http::get(&receiver.reports, path).status;
     assert_eq!([get("/readyz"), get("/livez")], [503, 200]);
     limit(None);
@@ -152,11 +152,11 @@ fn dashboard_stays_available_while_the_disk_is_full() {
 fn too_many_concurrent_large_requests_get_429() {
     let receiver = TestReceiver::start();
     let head = "POST /v1/reports HTTP/1.1\r\nHost: x\r\nContent-Length: 262144\r\n\r\n";
-    let begun = [head.as_bytes(), &[b' '; 262_000]].concat();
+    let partial_request = [head.as_bytes(), &[b' '; 262_000]].concat();
     let stalled = [(); 70].map(|()| {
         let mut stream = TcpStream::connect(&receiver.reports).unwrap();
         // The write may fail, because the receiver closes some of these connections.
-        let _ = stream.write_all(&begun);
+        let _ = stream.write_all(&partial_request);
         stream
     });
     wait_until(|| responses_with_status(&receiver, 429) > 0);
@@ -182,15 +182,15 @@ fn both_listeners_serve_tls_and_reload_a_renewed_certificate() {
     let files = [("--tls-cert", &*first.cert.pem()), ("--tls-key", &*first.signing_key.serialize_pem())];
     let receiver = TestReceiver::with_files(&files, &[]);
     let addresses = [&receiver.reports, &receiver.dashboard];
-    assert!(addresses.iter().all(|address| speaks_tls(address, first.cert.der())));
+    assert!(addresses.iter().all(|address| serves_tls(address, first.cert.der())));
     fs::write(receiver.path("tls-cert"), second.cert.pem()).unwrap();
     fs::write(receiver.path("tls-key"), second.signing_key.serialize_pem()).unwrap();
     receiver.signal(Signal::HUP);
-    wait_until(|| addresses.iter().all(|address| speaks_tls(address, second.cert.der())));
+    wait_until(|| addresses.iter().all(|address| serves_tls(address, second.cert.der())));
 }
 
 /// Returns `true` if the server responds over TLS with the given certificate.
-fn speaks_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
+fn serves_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).unwrap();
     let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
@@ -200,7 +200,7 @@ fn speaks_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
     let session = ClientConnection::new(config, address.ip().into()).unwrap();
     let mut stream = StreamOwned::new(session, TcpStream::connect(address).unwrap());
     let sent = stream.write_all(b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n");
-    sent.is_ok() && http::Response::read(stream).is_ok_and(|reply| reply.status == 200)
+    sent.is_ok() && http::Response::read(stream).is_ok_and(|response| response.status == 200)
 }
 
 /// This ensures that a power cut can't lose an acknowledged report.
@@ -210,7 +210,7 @@ fn each_report_is_fsynced_before_the_response() {
     let trace = tempfile::NamedTempFile::new().unwrap();
     let output = trace.path().to_str().unwrap();
     let strace = ["/usr/bin/strace", "-D", "-f", "-o", output, "--trace=fsync,fdatasync"];
-    let receiver = TestReceiver::traced(&strace, &[]);
+    let receiver = TestReceiver::wrapped(&strace, &[]);
     let syncs = || fs::read_to_string(&trace).unwrap().matches("sync(").count();
     for node in 0..40 {
         let before = syncs();
@@ -229,14 +229,14 @@ fn slow_disk_logs_a_single_short_warning() {
     let delay = "--inject=fdatasync,fsync:delay_exit=1100000:when=11..12";
     let strace = ["/usr/bin/strace", "-f", "-o", "/dev/null", "--trace=fdatasync,fsync", delay];
     let import = ["import", "export", "--database", "new.sqlite"];
-    let output = receiver.command_by(&strace, &import).output().unwrap();
+    let output = receiver.wrapped_command(&strace, &import).output().unwrap();
     let text = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success() && text.lines().count() == 1 && text.len() < 200, "{text}");
     assert!(text.contains("The database is slow"), "{text}");
 }
 
 /// Stubs that echo their arguments. They are shell functions because executing a freshly written file can fail.
-const COMMANDS: &str = r#"
+const STUBS: &str = r#"
 install() { echo "install $*"; }
 systemctl() { echo "systemctl $*"; }
 "#;
@@ -247,7 +247,7 @@ fn run_hook(variable: Option<&str>) -> String {
     let hook = blocks.iter().find(|block| block.text.contains("RENEWED_LINEAGE")).unwrap();
     let variable = variable.map(|domain| ("RENEWED_LINEAGE", format!("/etc/letsencrypt/live/{domain}")));
     let mut shell = Command::new("/bin/sh");
-    let output = shell.args(["-ec", &format!("{COMMANDS}{}", hook.text)]).env_clear().envs(variable).output();
+    let output = shell.args(["-ec", &format!("{STUBS}{}", hook.text)]).env_clear().envs(variable).output();
     String::from_utf8(output.unwrap().stdout).unwrap()
 }
 

@@ -120,17 +120,17 @@ fn identifiers_addresses_and_unknown_text_are_not_stored() {
     assert_eq!(receiver.post(&[], &format!("{canary}{{")).status, 400);
 
     // Sanity check: the search does find stored text.
-    assert!(receiver.knows("environment.coreCount"));
+    assert!(receiver.has_stored("environment.coreCount"));
     let address = client.local_addr().unwrap().to_string();
     for text in [canary, &uuid(installation), &uuid(node), &uuid(peer), &address] {
-        assert!(!receiver.knows(text), "{text}");
+        assert!(!receiver.has_stored(text), "{text}");
     }
 }
 
 #[test]
 fn erased_reports_leave_no_trace_and_are_not_restored_by_retries() {
     let receiver = TestReceiver::start();
-    let post = |installation| receiver.post_as(installation, &report(installation, 1, "26.1.77"));
+    let post = |installation| receiver.post_with_key(installation, &report(installation, 1, "26.1.77"));
     assert_eq!(post(1), 202);
     assert_eq!(post(2), 202);
 
@@ -141,7 +141,7 @@ fn erased_reports_leave_no_trace_and_are_not_restored_by_retries() {
     let today = &time(0)[..10];
     assert_eq!(receiver.succeed(&["erase", "--day", today]), "Erased 1 report\n");
     receiver.verify(0);
-    assert!(!receiver.knows("26.1.77"));
+    assert!(!receiver.has_stored("26.1.77"));
 }
 
 #[test]

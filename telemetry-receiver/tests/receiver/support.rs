@@ -42,7 +42,7 @@ impl TestReceiver {
     }
 
     pub(crate) fn with(options: &[&str]) -> Self {
-        Self::traced(&[], options)
+        Self::wrapped(&[], options)
     }
 
     /// Starts a receiver, passing each `(option, contents)` pair as a file named after the option.
@@ -58,13 +58,13 @@ impl TestReceiver {
     }
 
     /// Starts a receiver under a wrapper command, such as `strace` or `env`.
-    pub(crate) fn traced(tracer: &[&str], options: &[&str]) -> Self {
-        Self::create(tempfile::tempdir().unwrap(), tracer, options)
+    pub(crate) fn wrapped(wrapper: &[&str], options: &[&str]) -> Self {
+        Self::create(tempfile::tempdir().unwrap(), wrapper, options)
     }
 
-    fn create(directory: TempDir, tracer: &[&str], options: &[&str]) -> Self {
+    fn create(directory: TempDir, wrapper: &[&str], options: &[&str]) -> Self {
         database::create(directory.path());
-        Self::start_in(directory, tracer, options)
+        Self::start_in(directory, wrapper, options)
     }
 
     /// Starts a receiver with its clock set to `time`, such as `2019-05-01T00:00:00Z`.
@@ -80,12 +80,12 @@ impl TestReceiver {
     }
 
     /// Starts a receiver on an earlier release's database, unpacked from an archive in `tests/data`.
-    pub(crate) fn released(archive: &str, options: &[&str]) -> Self {
+    pub(crate) fn from_archive(archive: &str, options: &[&str]) -> Self {
         Self::start_in(unpack(archive), &[], options)
     }
 
     /// Like [`Self::from_archive`], but with the clock set to `time`, such as `2026-12-26T12:00:00Z`.
-    pub(crate) fn released_at(time: &str, archive: &str, options: &[&str]) -> Self {
+    pub(crate) fn from_archive_at(time: &str, archive: &str, options: &[&str]) -> Self {
         let directory = unpack(archive);
         set_clock(directory.path(), time);
         Self::start_in(directory, &[], options)
@@ -97,13 +97,13 @@ impl TestReceiver {
         Self::start_with(tempfile::tempdir().unwrap(), other.database.clone(), &[], options)
     }
 
-    fn start_in(directory: TempDir, tracer: &[&str], options: &[&str]) -> Self {
+    fn start_in(directory: TempDir, wrapper: &[&str], options: &[&str]) -> Self {
         let database = directory.path().to_owned();
-        Self::start_with(directory, database, tracer, options)
+        Self::start_with(directory, database, wrapper, options)
     }
 
-    fn start_with(directory: TempDir, database: PathBuf, tracer: &[&str], options: &[&str]) -> Self {
-        let command = command(directory.path(), &database, tracer);
+    fn start_with(directory: TempDir, database: PathBuf, wrapper: &[&str], options: &[&str]) -> Self {
+        let command = command(directory.path(), &database, wrapper);
         let running = Receiver::start_with(command, PROGRAM.as_ref(), options).unwrap();
         let [reports, dashboard] = running.addresses();
         let options = options.iter().map(ToString::to_string).collect();
@@ -137,7 +137,7 @@ impl TestReceiver {
     }
 
     /// Posts a report with an idempotency key, and returns the status code.
-    pub(crate) fn post_as(&self, key: u128, report: &Value) -> u16 {
+    pub(crate) fn post_with_key(&self, key: u128, report: &Value) -> u16 {
         self.post(&[&format!("Idempotency-Key: {}", uuid(key))], report).status
     }
 
@@ -178,7 +178,7 @@ impl TestReceiver {
 
     /// Asserts that there are at least `min_links` linked counts, and that each count matches what its link selects.
     #[track_caller]
-    pub(crate) fn check_links(&self, page: &DashboardPage, least: usize) {
+    pub(crate) fn check_links(&self, page: &DashboardPage, min_links: usize) {
         let mut checked = 0;
         for link in page.links() {
             let (Some(count), Some(filter)) = (link.count(), link.url.strip_prefix("/?")) else { continue };
@@ -191,15 +191,15 @@ impl TestReceiver {
             assert_eq!(days.as_array().unwrap().last().unwrap()["active"], count, "{} leads to {filter}", page.url);
             checked += 1;
         }
-        assert!(checked >= least, "{} has only {checked} numbers with links", page.url);
+        assert!(checked >= min_links, "{} has only {checked} numbers with links", page.url);
     }
 
     /// Downloads all rows of a table, such as `installations` or `fields/version`.
     #[track_caller]
     pub(crate) fn table(&self, name: &str) -> Vec<Value> {
-        let reply = self.get(&format!("/api/v1/{name}.json?period=all"));
+        let response = self.get(&format!("/api/v1/{name}.json?period=all"));
         // A 404 means that there are no reports yet.
-        if reply.status == 404 { Vec::new() } else { reply.json().as_array().unwrap().clone() }
+        if response.status == 404 { Vec::new() } else { response.json().as_array().unwrap().clone() }
     }
 
     /// Returns each non-empty day with its installation count, or its report count if reports have no identifiers.
@@ -223,12 +223,12 @@ impl TestReceiver {
     }
 
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
-        self.command_by(&[], arguments)
+        self.wrapped_command(&[], arguments)
     }
 
     /// Builds a subcommand that runs under a wrapper command, such as `strace`.
-    pub(crate) fn command_by(&self, tracer: &[&str], arguments: &[&str]) -> Command {
-        let mut command = command(self.directory.path(), &self.database, tracer);
+    pub(crate) fn wrapped_command(&self, wrapper: &[&str], arguments: &[&str]) -> Command {
+        let mut command = command(self.directory.path(), &self.database, wrapper);
         command.args(arguments);
         command
     }
@@ -251,7 +251,7 @@ impl TestReceiver {
     }
 
     /// Returns `true` if `text` appears in the receiver's files, database or metrics.
-    pub(crate) fn knows(&self, text: &str) -> bool {
+    pub(crate) fn has_stored(&self, text: &str) -> bool {
         let files = fs::read_dir(self.directory.path()).unwrap();
         let files = files.map(|file| fs::read(file.unwrap().path()).unwrap());
         let mut all = files.chain(database::dump(&self.database)).chain([self.get("/metrics").body.into()]);
@@ -285,13 +285,13 @@ fn set_clock(directory: &Path, time: &str) {
 }
 
 /// Builds a receiver command that runs in `directory` with a frozen clock.
-pub(crate) fn command(directory: &Path, database: &Path, tracer: &[&str]) -> Command {
+pub(crate) fn command(directory: &Path, database: &Path, wrapper: &[&str]) -> Command {
     if !directory.join("clock").exists() {
         set_clock(directory, &time(0));
     }
     // Ignore SIGXFSZ, so that exceeding a file size limit fails the write instead of killing the process.
     let shell = ["/bin/sh", "-c", r#"trap "" XFSZ; exec "$0" "$@""#, PROGRAM];
-    let words = [tracer, &shell].concat();
+    let words = [wrapper, &shell].concat();
     let mut command = Command::new(words[0]);
     command.args(&words[1..]);
     command.env_clear().envs(database::variables(database)).current_dir(directory).stdin(Stdio::null());

@@ -21,13 +21,13 @@ fn send(receiver: &TestReceiver, installation: u128) -> i64 {
         "owner": "jo@example.com", "empty": null,
     });
 
-    let reply = receiver.post(&[], &report);
-    assert_eq!(reply.status, 202);
-    reply.json()["droppedCount"].as_i64().unwrap()
+    let response = receiver.post(&[], &report);
+    assert_eq!(response.status, 202);
+    response.json()["droppedCount"].as_i64().unwrap()
 }
 
 /// Returns the catalogue entries that the dashboard suggests under "New fields".
-fn offered(receiver: &TestReceiver) -> Option<String> {
+fn suggested_entries(receiver: &TestReceiver) -> Option<String> {
     let page = receiver.get("/").body;
     let (lines, _) = page.split_once("<pre class=\"copy\">")?.1.split_once("</pre>")?;
     Some(lines.replace("&quot;", "\"").replace("&amp;", "&"))
@@ -41,18 +41,18 @@ fn pasting_the_suggested_catalogue_entries_enables_new_fields() {
     for installation in [1, 2, 2, 1] {
         assert_eq!(send(&receiver, installation), 3);
     }
-    assert_eq!(offered(&receiver), None);
-    assert!(!receiver.knows("wishlists"));
+    assert_eq!(suggested_entries(&receiver), None);
+    assert!(!receiver.has_stored("wishlists"));
 
     send(&receiver, 3);
-    let lines = offered(&receiver).unwrap();
+    let lines = suggested_entries(&receiver).unwrap();
     let expected = r#"  {"path": "steps", "type": "counts"},
   {"path": "wishlists.shared", "type": "count"},
   {"path": "wishlists.theme", "type": "label"},
   {"path": "owner", "type": "ignored", "meaning": "Not stored: addresses, names and paths could identify someone."},
 "#;
     assert_eq!(lines, expected);
-    assert!(!receiver.knows("jo@example.com"));
+    assert!(!receiver.has_stored("jo@example.com"));
 
     fs::write(receiver.path("catalogue"), format!("{CATALOGUE}{lines}")).unwrap();
     wait_until(|| send(&receiver, 3) == 0);
@@ -60,7 +60,7 @@ fn pasting_the_suggested_catalogue_entries_enables_new_fields() {
     let stored = receiver.query("SELECT CAST(fields AS TEXT) FROM usage WHERE CAST(fields AS TEXT) LIKE '%wishlists%'");
     let fields = r#"{"steps":{"a/shell":1},"version":"1.2.0","wishlists.shared":3,"wishlists.theme":"dark"}"#;
     assert!(stored.contains(&fields.to_owned()), "{stored:?}");
-    assert_eq!(offered(&receiver), None);
+    assert_eq!(suggested_entries(&receiver), None);
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn dashboard_suggests_the_default_catalogue_path_if_none_is_configured() {
     let file = receiver.path("telemetry.catalogue.json");
     assert!(receiver.get("/").body.contains(file.to_str().unwrap()));
 
-    fs::write(file, offered(&receiver).unwrap()).unwrap();
+    fs::write(file, suggested_entries(&receiver).unwrap()).unwrap();
     wait_until(|| send(3) == 0);
 }
 
@@ -89,7 +89,7 @@ fn public_pages_hide_unknown_field_names() {
         send(&receiver, installation);
     }
 
-    assert!(receiver.knows("wishlists"));
+    assert!(receiver.has_stored("wishlists"));
     assert!(!receiver.get("/").body.contains("wishlists"));
 }
 
@@ -103,5 +103,5 @@ fn dashboard_suggests_the_catalogue_command_if_reports_lack_identifiers() {
     let page = receiver.get("/").body;
     assert!(page.contains("telemetry-receiver catalogue reports.jsonl"), "{page}");
     assert!(!page.contains("wishlists"));
-    assert!(!receiver.knows("wishlists"));
+    assert!(!receiver.has_stored("wishlists"));
 }

@@ -18,25 +18,25 @@ const WITH_OLD_SETS: &str = "receiver-99a77951.tar.xz";
 const OPTIONS: [&str; 4] = ["--catalogue", "own-fields.json", "--country-header", "CF-IPCountry"];
 
 /// A retention period long enough that no report ever expires.
-const FOR_EVER: [&str; 2] = ["--retention", "36500d"];
+const KEEP_ALL: [&str; 2] = ["--retention", "36500d"];
 
 fn with_old_sets() -> TestReceiver {
-    TestReceiver::released(WITH_OLD_SETS, &[&OPTIONS[..], &FOR_EVER].concat())
+    TestReceiver::from_archive(WITH_OLD_SETS, &[&OPTIONS[..], &KEEP_ALL].concat())
 }
 
 /// Compares a CSV download with the expected file from the archive. Later releases may append columns.
 #[track_caller]
-fn check_table(receiver: &TestReceiver, file: &str, address: &str) {
+fn check_table(receiver: &TestReceiver, file: &str, url: &str) {
     let expected = fs::read_to_string(receiver.path("expected").join(file)).unwrap();
-    let found = receiver.get(&format!("/api/v1/{address}")).body;
+    let found = receiver.get(&format!("/api/v1/{url}")).body;
     let columns = expected.lines().next().unwrap().split(',').count();
     let sum_column = expected.lines().next().unwrap().split(',').position(|name| name == "sum");
     let columns_after = found.lines().next().unwrap().split(',').count() - columns;
     let found = found.lines().map(|line| line.rsplitn(columns_after + 1, ',').last().unwrap());
     for (found, expected) in found.clone().zip(expected.lines()) {
-        assert_eq!(with_rounded_sum(found, sum_column), expected, "{address}");
+        assert_eq!(with_rounded_sum(found, sum_column), expected, "{url}");
     }
-    assert_eq!(found.count(), expected.lines().count(), "{address}");
+    assert_eq!(found.count(), expected.lines().count(), "{url}");
 }
 
 /// Rounds a row's sum to a whole number, as the archived releases did.
@@ -71,17 +71,17 @@ fn upgrade_from_a_release_with_stored_sums_preserves_totals() {
 /// Opens an archive with the clock set to when it was recorded, and compares all downloads with the recorded ones.
 #[track_caller]
 fn check_archive(archive: &str, time: &str, reports: u64) {
-    let options = [&OPTIONS[..2], &FOR_EVER].concat();
-    let receiver = TestReceiver::released_at(time, archive, &options);
+    let options = [&OPTIONS[..2], &KEEP_ALL].concat();
+    let receiver = TestReceiver::from_archive_at(time, archive, &options);
     receiver.verify(reports);
 
-    for (file, address) in [
+    for (file, url) in [
         ("installations.csv", "installations.csv?period=all"),
         ("releases.csv", "releases.csv?period=all"),
         ("installations-until-25.0.csv", "installations.csv?period=all&version=..25.0"),
         ("releases-kubernetes.csv", "releases.csv?period=all&environment.isKubernetes=true"),
     ] {
-        check_table(&receiver, file, address);
+        check_table(&receiver, file, url);
     }
     for file in fs::read_dir(receiver.path("expected/fields")).unwrap() {
         let name = file.unwrap().file_name().into_string().unwrap();
@@ -92,10 +92,10 @@ fn check_archive(archive: &str, time: &str, reports: u64) {
 /// Commit e9ba781 was the first to queue new reports until the end of their day. Its archive has 12 queued reports.
 #[test]
 fn upgrade_with_queued_reports_preserves_totals() {
-    let receiver = TestReceiver::released_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &FOR_EVER);
+    let receiver = TestReceiver::from_archive_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &KEEP_ALL);
     receiver.verify(3277);
 
-    for (file, address) in [
+    for (file, url) in [
         ("installations", "installations.csv?period=all"),
         ("releases", "releases.csv?period=all"),
         ("releases-kubernetes", "releases.csv?period=all&environment.isKubernetes=true"),
@@ -105,7 +105,7 @@ fn upgrade_with_queued_reports_preserves_totals() {
         ("persistentSubscriptions.count", "fields/persistentSubscriptions.count.csv?period=all"),
     ] {
         let expected = fs::read_to_string(receiver.path(&format!("expected/{file}.csv"))).unwrap();
-        let found = receiver.get(&format!("/api/v1/{address}")).body;
+        let found = receiver.get(&format!("/api/v1/{url}")).body;
         assert_eq!(reported_rows(&found, &expected), reported_rows(&expected, &expected), "{file}");
     }
 }
@@ -122,12 +122,12 @@ fn reported_rows(table: &str, earlier: &str) -> Vec<String> {
 /// Commit 21a5f55 counted each report on arrival, and had already counted three installations on the upgrade day.
 #[test]
 fn upgrade_day_includes_reports_from_before_and_after_the_upgrade() {
-    let options = [&OPTIONS[..2], &FOR_EVER].concat();
-    let receiver = TestReceiver::released_at("2026-12-20T12:00:00Z", "receiver-21a5f55.tar.gz", &options);
+    let options = [&OPTIONS[..2], &KEEP_ALL].concat();
+    let receiver = TestReceiver::from_archive_at("2026-12-20T12:00:00Z", "receiver-21a5f55.tar.gz", &options);
 
     receiver.verify(383);
     for installation in 1..=20 {
-        assert_eq!(receiver.post_as(installation, &report(installation, installation, "26.1.0")), 202);
+        assert_eq!(receiver.post_with_key(installation, &report(installation, installation, "26.1.0")), 202);
     }
 
     receiver.set_clock("2026-12-21T12:00:00Z");
@@ -164,26 +164,26 @@ fn reports_and_idempotency_keys_survive_an_upgrade() {
     erased["cluster"] = Value::Null;
     let mut line = exported(&erased, 1, 1);
     line["time"] = "2026-12-10T08:00:00Z".into();
-    let imported = receiver.import(&FOR_EVER, [line]);
+    let imported = receiver.import(&KEEP_ALL, [line]);
     assert!(imported.starts_with("Imported 0 reports"), "{imported}");
 }
 
 #[test]
 fn daily_totals_survive_an_upgrade_and_report_expiry() {
     let options = [&OPTIONS[..], &["--retention", "1d"]].concat();
-    let receiver = TestReceiver::released(WITH_OLD_SETS, &options);
+    let receiver = TestReceiver::from_archive(WITH_OLD_SETS, &options);
     wait_until(|| !receiver.query("SELECT day FROM usage WHERE day = '2026-12-21'").is_empty());
     // `verify` waits for the lock, which the receiver holds until migration, rollup and expiry are done.
     receiver.succeed(&["verify"]);
     assert_eq!(receiver.query("SELECT day FROM usage WHERE day < '2026-12-21'"), [""; 0]);
 
-    for (file, address) in [
+    for (file, url) in [
         ("installations.csv", "installations.csv?period=all"),
         ("releases.csv", "releases.csv?period=all"),
         ("installations-until-25.0.csv", "installations.csv?period=all&version=..25.0"),
         ("unused.csv", "unused.csv"),
     ] {
-        check_table(&receiver, file, address);
+        check_table(&receiver, file, url);
     }
     for file in fs::read_dir(receiver.path("expected/fields")).unwrap() {
         let name = file.unwrap().file_name().into_string().unwrap();
@@ -210,11 +210,11 @@ fn totals_of_expired_days_are_replaced_or_erased_only_with_an_explicit_flag() {
             json!({ "at": "2026-08-05T08:00:00Z", "body": report(installation, installation, "26.1.0") })
         })
     };
-    let options = [&["--time", "at", "--report", "body"], &FOR_EVER[..]].concat();
+    let options = [&["--time", "at", "--report", "body"], &KEEP_ALL[..]].concat();
 
-    let refused = receiver.import(&options, lines(5));
+    let rejected = receiver.import(&options, lines(5));
     let skipped_day = "2026-08-05: kept the totals for 25 reports, skipped the import (5 reports)";
-    assert!(refused.contains(skipped_day) && refused.contains("--replace"), "{refused}");
+    assert!(rejected.contains(skipped_day) && rejected.contains("--replace"), "{rejected}");
     let count = || receiver.days().into_iter().find(|(day, _)| day == "2026-08-05").unwrap().1;
     assert_eq!(count(), 25);
     receiver.import(&[&options[..], &["--replace"]].concat(), lines(5));
@@ -243,7 +243,7 @@ fn totals_of_expired_days_are_replaced_or_erased_only_with_an_explicit_flag() {
 /// Commit 21a5f55 counted nodes. Days with expired reports keep those totals; the rest are recounted by installation.
 #[test]
 fn upgrade_from_per_node_counting_preserves_download_rows() {
-    let receiver = TestReceiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
+    let receiver = TestReceiver::from_archive("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &KEEP_ALL].concat());
 
     receiver.verify(383);
     // Ignore the gap in the data from 2026-12-19, which downloads show only once a later day is complete.
@@ -270,21 +270,21 @@ fn upgrade_from_per_node_counting_preserves_download_rows() {
 /// Until a day is counted again, its numbers are missing, not 0.
 #[test]
 fn kills_during_an_upgrade_never_produce_wrong_totals() {
-    let mut receiver = TestReceiver::released("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &FOR_EVER].concat());
+    let mut receiver = TestReceiver::from_archive("receiver-21a5f55.tar.gz", &[&OPTIONS[..2], &KEEP_ALL].concat());
     let tables = ["", "&environment.os=Debian"].map(|filter| format!("/api/v1/installations.csv?period=all{filter}"));
 
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for round in 0..6 {
         receiver.restart();
-        answers.extend((0..round).flat_map(|_| tables.each_ref().map(|table| (table, receiver.get(table)))));
+        responses.extend((0..round).flat_map(|_| tables.each_ref().map(|table| (table, receiver.get(table)))));
     }
 
     receiver.verify(383);
     let counted = tables.each_ref().map(|table| (table, receiver.get(table).body));
-    for (table, answer) in answers.iter().filter(|(_, answer)| answer.status == 200) {
+    for (table, response) in responses.iter().filter(|(_, response)| response.status == 200) {
         let (_, counted) = counted.iter().find(|(other, _)| other == table).unwrap();
         // The data has a gap from 2026-12-19.
-        let days = answer.body.lines().zip(counted.lines()).take_while(|(early, _)| !early.starts_with("2026-12-19"));
+        let days = response.body.lines().zip(counted.lines()).take_while(|(early, _)| !early.starts_with("2026-12-19"));
         for (early, counted) in days {
             let is_right = |(early, counted): (&str, &str)| early.is_empty() || early == counted;
             assert!(early.split(',').zip(counted.split(',')).all(is_right), "{table}: {early} instead of {counted}");
@@ -363,7 +363,7 @@ fn restoring_an_old_backup_skips_the_pre_migration_backup() {
 /// A user's table or view may clash with a name that the migration needs, or a view may be broken.
 #[test]
 fn migration_error_identifies_the_conflicting_table_or_view() {
-    for (obstacle, name, advice) in [
+    for (conflict, name, advice) in [
         ("CREATE VIEW usage AS SELECT 1 AS one", "usage", "rename it"),
         ("CREATE TABLE old_report (one)", "old_report", "rename it"),
         ("CREATE VIEW growth AS SELECT * FROM deleted_table", "growth", "drop that view"),
@@ -371,7 +371,7 @@ fn migration_error_identifies_the_conflicting_table_or_view() {
         let directory = tempfile::tempdir().unwrap();
         let database = directory.path().join("telemetry.sqlite");
         write_database(&database, DATABASE);
-        write_database(&database, obstacle);
+        write_database(&database, conflict);
         fs::write(directory.path().join("telemetry.key"), KEY_FILE).unwrap();
 
         let message = run(directory.path(), "verify");

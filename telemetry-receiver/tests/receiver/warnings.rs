@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::dashboard::check_has;
+use crate::dashboard::assert_contains;
 use crate::support::{TestReceiver, exported, report, time};
 
 const CATALOGUE: &str = "telemetry.catalogue.json";
@@ -22,7 +22,7 @@ fn fields() -> Value {
 }
 
 /// Starts a receiver with a custom catalogue of [`fields`], and rolls up yesterday's reports.
-fn with_own_fields(options: &[&str]) -> TestReceiver {
+fn with_custom_fields(options: &[&str]) -> TestReceiver {
     let mut receiver = TestReceiver::with(options);
     fs::write(receiver.path(CATALOGUE), fields().to_string()).unwrap();
 
@@ -39,40 +39,43 @@ fn lose_catalogue(receiver: &mut TestReceiver) {
 
 #[test]
 fn backup_output_mentions_the_catalogue() {
-    let receiver = with_own_fields(&[]);
+    let receiver = with_custom_fields(&[]);
 
-    check_has(&receiver.succeed(&["backup", "one.sqlite"]), "the catalogue telemetry.catalogue.json");
-    check_has(&String::from_utf8(receiver.run(&["backup", "-"]).stderr).unwrap(), CATALOGUE);
+    assert_contains(&receiver.succeed(&["backup", "one.sqlite"]), "the catalogue telemetry.catalogue.json");
+    assert_contains(&String::from_utf8(receiver.run(&["backup", "-"]).stderr).unwrap(), CATALOGUE);
 
     fs::rename(receiver.path(CATALOGUE), receiver.path("own.json")).unwrap();
-    check_has(&receiver.succeed(&["backup", "two.sqlite"]), "--catalogue");
-    check_has(&receiver.succeed(&["backup", "three.sqlite", "--catalogue", "own.json"]), "the catalogue own.json");
+    assert_contains(&receiver.succeed(&["backup", "two.sqlite"]), "--catalogue");
+    assert_contains(
+        &receiver.succeed(&["backup", "three.sqlite", "--catalogue", "own.json"]),
+        "the catalogue own.json",
+    );
 }
 
 #[test]
 fn restore_warns_if_the_catalogue_lacks_fields_from_the_backup() {
-    let mut receiver = with_own_fields(&[]);
+    let mut receiver = with_custom_fields(&[]);
     receiver.succeed(&["backup", "backup.sqlite"]);
     receiver.signal(Signal::TERM);
     receiver.wait();
 
     let restored = receiver.succeed(&["restore", "backup.sqlite"]);
-    check_has(&restored, "the catalogue telemetry.catalogue.json");
+    assert_contains(&restored, "the catalogue telemetry.catalogue.json");
     assert!(!restored.contains("lacks"), "{restored}");
 
     fs::remove_file(receiver.path(CATALOGUE)).unwrap();
     let restored = receiver.succeed(&["restore", "backup.sqlite"]);
-    check_has(&restored, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
-    check_has(&restored, CATALOGUE);
+    assert_contains(&restored, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
+    assert_contains(&restored, CATALOGUE);
 
     // The database can be restored before the catalogue file exists.
     let restored = receiver.succeed(&["restore", "backup.sqlite", "--catalogue", "own.json"]);
-    check_has(&restored, "own.json");
+    assert_contains(&restored, "own.json");
 }
 
 #[test]
 fn the_log_warns_of_a_lost_catalogue() {
-    let mut receiver = with_own_fields(&[]);
+    let mut receiver = with_custom_fields(&[]);
 
     lose_catalogue(&mut receiver);
 
@@ -97,7 +100,7 @@ fn break_lock(receiver: &TestReceiver) {
 }
 
 /// Starts a receiver that has rolled up all days through 2026-12-21, but can no longer acquire its lock.
-fn stuck(options: &[&str]) -> TestReceiver {
+fn stalled_receiver(options: &[&str]) -> TestReceiver {
     let receiver = TestReceiver::with(options);
     receiver.import(&[], [1, 2].map(|days| exported(&report(1, 1, "26.1.0"), days, days.into())));
     break_lock(&receiver);
@@ -106,7 +109,7 @@ fn stuck(options: &[&str]) -> TestReceiver {
 
 #[test]
 fn last_counted_day_metric_tracks_the_rollup() {
-    let mut receiver = stuck(&[]);
+    let mut receiver = stalled_receiver(&[]);
     assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
 
     receiver.set_clock("2026-12-26T12:00:00Z");
@@ -143,31 +146,31 @@ fn partial_rollup_does_not_advance_the_last_counted_day() {
 
 #[test]
 fn every_private_page_warns_of_a_lost_catalogue() {
-    let mut receiver = with_own_fields(&[]);
+    let mut receiver = with_custom_fields(&[]);
     assert!(!receiver.page("/").text().contains("catalogue lacks 3"));
 
     lose_catalogue(&mut receiver);
 
     for page in ["/", "/fields/version"] {
         let page = receiver.page(page).text();
-        check_has(&page, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
+        assert_contains(&page, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
     }
 }
 
 #[test]
 fn public_dashboard_hides_the_lost_catalogue_warning() {
-    let mut receiver = with_own_fields(&["--public"]);
+    let mut receiver = with_custom_fields(&["--public"]);
 
     lose_catalogue(&mut receiver);
 
     let page = receiver.page("/").text();
-    check_has(&page, "21 December 20 ");
+    assert_contains(&page, "21 December 20 ");
     assert!(!page.contains("catalogue") && !page.contains("sso"), "{page}");
 }
 
 #[test]
 fn fields_that_were_removed_on_purpose_cause_no_warning() {
-    let mut receiver = with_own_fields(&[]);
+    let mut receiver = with_custom_fields(&[]);
     let without_one = json!(fields().as_array().unwrap()[..3]);
     let ignoring_all = json!(["backups", "sso", "users"].map(|path| json!({ "path": path, "type": "ignored" })));
 
@@ -176,15 +179,15 @@ fn fields_that_were_removed_on_purpose_cause_no_warning() {
         receiver.restart();
 
         let page = receiver.page("/").text();
-        check_has(&page, "21 December 20 ");
+        assert_contains(&page, "21 December 20 ");
         assert!(!page.contains("were counted on") && !page.contains("was counted on"), "{page}");
     }
 }
 
 #[test]
 fn dashboard_warns_when_the_rollup_is_more_than_a_day_behind() {
-    for (options, names_the_log) in [(&[][..], true), (&["--public"], false)] {
-        let receiver = stuck(options);
+    for (options, mentions_log) in [(&[][..], true), (&["--public"], false)] {
+        let receiver = stalled_receiver(options);
 
         receiver.set_clock("2026-12-23T23:00:00Z");
         let page = receiver.page("/").text();
@@ -192,8 +195,8 @@ fn dashboard_warns_when_the_rollup_is_more_than_a_day_behind() {
 
         receiver.set_clock("2026-12-24T01:00:00Z");
         let page = receiver.page("/").text();
-        check_has(&page, "Counting is 2 days behind: the last counted day is 21 December.");
-        assert_eq!(page.contains("log for the cause"), names_the_log, "{page}");
+        assert_contains(&page, "Counting is 2 days behind: the last counted day is 21 December.");
+        assert_eq!(page.contains("log for the cause"), mentions_log, "{page}");
     }
 }
 
@@ -206,5 +209,5 @@ fn setup_page_warns_when_reports_were_never_rolled_up() {
 
     receiver.set_clock("2026-12-26T12:00:00Z");
 
-    check_has(&receiver.page("/").text(), "Counting is 4 days behind");
+    assert_contains(&receiver.page("/").text(), "Counting is 4 days behind");
 }
