@@ -39,7 +39,6 @@ fn import(receiver: &TestReceiver, options: &[&str], days: u64, keys: &[u128]) {
     receiver.import(options, keys.iter().map(|key| exported(&requests(1, *key), days, *key)));
 }
 
-/// Checks the totals in PostgreSQL.
 #[track_caller]
 fn check_totals(receiver: &TestReceiver, reports: u64, requests: u64) {
     let verified = receiver.succeed(&["verify"]);

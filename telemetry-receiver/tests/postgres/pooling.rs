@@ -53,7 +53,7 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
     let server = Postgres::start();
     let pooler = Pooler::start(&server);
     let directory = pooler.directory.path().display();
-    // The manual recommends `statement-cache-capacity=0` for PgBouncer.
+    // The manual recommends `statement-cache-capacity=0` for PgBouncer before 1.21.
     let url = format!("postgres:///postgres?host={directory}&user=test&statement-cache-capacity=0");
     let receivers = [(); 2].map(|()| TestReceiver::with(&["--database", &url]));
 

@@ -90,7 +90,6 @@ fn export_lists_each_report_once_during_a_concurrent_reimport() {
     assert_eq!(receiver.days(), [(time(1)[..10].to_owned(), 1500)]);
 }
 
-/// Runs `import`, `copy`, `verify`, `export` and `erase` at once, alongside two running receivers.
 #[test]
 fn concurrent_commands_lose_no_reports() {
     let first = TestReceiver::start();

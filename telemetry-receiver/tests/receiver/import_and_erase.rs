@@ -21,6 +21,7 @@ fn date(days_ago: u64) -> String {
 
 const TABLE: [&str; 4] = ["--time", "received_at", "--report", "body"];
 
+/// Builds a report from a single-node installation.
 fn single(installation: u128, version: &str) -> Value {
     report(installation, installation, version)
 }

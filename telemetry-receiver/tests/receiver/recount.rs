@@ -230,8 +230,7 @@ impl Recount {
         &self.active[&self.last]
     }
 
-    /// Returns the day of an installation's second report. Those seen in the first week predate the data and are never
-    /// new.
+    /// Returns the day of the second report. Installations seen in the first week predate the data, so aren't new.
     fn new_on(&self, id: &str) -> Option<Date> {
         let days = &self.reported[id];
         if days[0] < self.first + 7.days() { None } else { days.get(1).copied() }

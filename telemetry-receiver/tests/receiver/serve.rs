@@ -164,7 +164,6 @@ fn too_many_concurrent_large_requests_get_429() {
     wait_until(|| receiver.post(&[], &report(1, 1, "26.1.0")).is_stored());
 }
 
-/// Reads the number of responses with `status` from the metrics.
 #[track_caller]
 fn responses_with_status(receiver: &TestReceiver, status: u16) -> u64 {
     let metrics = receiver.get("/metrics").body;
