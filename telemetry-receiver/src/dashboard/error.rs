@@ -1,4 +1,4 @@
-//! Why a request gets no page.
+//! The dashboard's error responses.
 
 use std::borrow::Cow;
 
@@ -6,7 +6,6 @@ use axum::http::StatusCode;
 
 use crate::catalogue::filter::Selection;
 
-/// The status and the message with which a request is refused.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct PageError {
     pub(super) status: StatusCode,
@@ -27,12 +26,11 @@ impl PageError {
         Self { status, text: text.into() }
     }
 
-    /// The URL contains a mistake.
     pub(super) fn mistake(text: String) -> Self {
         Self::new(StatusCode::BAD_REQUEST, text)
     }
 
-    /// The URL has a filter that a public dashboard does not allow.
+    /// Creates the error for a filter that isn't allowed on a public dashboard.
     pub(super) fn public_filter(selection: &Selection) -> Self {
         let example = selection.widened_to_releases().map_or("version=26.1".to_owned(), |nearest| nearest.to_string());
         Self::mistake(format!("A public dashboard can only be filtered by release, such as ?{example}"))

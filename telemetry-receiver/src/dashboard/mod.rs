@@ -1,6 +1,6 @@
-//! The dashboard: pages and downloads that show what the reports say.
+//! The dashboard's pages and downloads.
 //!
-//! A request passes three layers. Each one uses only the layer before it:
+//! A request passes through three layers, each of which uses only the previous one:
 //!
 //! | layer | takes | returns |
 //! |---|---|---|
@@ -8,7 +8,7 @@
 //! | [`page`] | numbers | plain structs with every text and link of a page |
 //! | [`html`] | these structs | HTML and SVG |
 //!
-//! [`download`] makes CSV, JSON and Excel files from the same queries, and [`audience`] has the rules of a public dashboard.
+//! [`download`] builds CSV, JSON and Excel files from the same queries, and [`audience`] restricts public dashboards.
 
 mod audience;
 mod download;
@@ -49,20 +49,20 @@ use crate::catalogue::filter::counted_field;
 use crate::files::live::Live;
 use crate::store::database::Store;
 
-/// Requests that are answered at the same time. The writer of reports needs the rest of the database's connections.
+/// Kept low to leave enough database connections for storing reports.
 const CONCURRENT_REQUESTS: usize = 2;
 
-/// The paths of the first page. All but the first are released URLs of its parts.
+/// The paths that serve the overview. All but the first are kept for backward compatibility.
 const HOME_PATHS: [&str; 7] = ["", "installations", "releases", "unused", "flags", "counts", "numbers"];
 
-/// What the dashboard shows, and to whom.
+/// The state shared by the dashboard's request handlers.
 pub(crate) struct Dashboard {
     pub(crate) catalogue: Arc<Live<Catalogue>>,
     pub(crate) store: Store,
-    /// The file to which people add fields, if there is one.
+    /// The custom catalogue file, to which operators add fields.
     pub(crate) catalogue_file: Option<PathBuf>,
     pub(crate) audience: Audience,
-    /// Where reports are sent, such as `http://0.0.0.0:8480`.
+    /// The base URL of the ingest listener, such as `http://0.0.0.0:8480`.
     pub(crate) url: String,
     pub(crate) token_file: Option<PathBuf>,
     pub(crate) by_version: ByVersionCache,
@@ -80,13 +80,13 @@ pub(crate) fn router(dashboard: Dashboard) -> Router {
         .layer(middleware::map_response(add_headers))
 }
 
-/// Lets senders recognize the dashboard if they have its address by mistake.
+/// Adds a version header, so that senders can detect when they are pointed at the dashboard by mistake.
 pub(crate) async fn add_version(mut response: Response) -> Response {
     response.headers_mut().insert("telemetry-dashboard", HeaderValue::from_static(env!("CARGO_PKG_VERSION")));
     response
 }
 
-/// Forbids scripts, frames and all styles but our own, so that text from reports can do no harm in a browser.
+/// Adds security headers that block scripts, framing and foreign styles, because pages contain untrusted report text.
 async fn add_headers(mut response: Response) -> Response {
     let style_hash = STANDARD.encode(Sha256::digest(html::STYLE));
     let policy = format!(
@@ -104,7 +104,7 @@ async fn add_headers(mut response: Response) -> Response {
     response
 }
 
-/// Finds the page or the download by its path. Paths of fields can contain any character, so no router can.
+/// Dispatches a request to its page or download. Routing is manual because field paths can contain any character.
 async fn respond(
     State(state): State<Arc<(Dashboard, Semaphore)>>,
     uri: Uri,
@@ -124,7 +124,7 @@ async fn respond(
     response.unwrap_or_else(|error| error_response(&error, uri.path()))
 }
 
-/// A page that says why the request for this path failed. Programs get JSON.
+/// Renders an error as JSON for API paths, and as HTML otherwise.
 fn error_response(error: &PageError, path: &str) -> Response {
     if path.starts_with("/api/") {
         return (error.status, Json(json!({ "error": error.text }))).into_response();

@@ -1,4 +1,4 @@
-//! The parameters of a URL: the period, the filters, and what the page compares with.
+//! Parses and formats the query string: the period, the filters and the baseline.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use crate::catalogue::Catalogue;
 use crate::catalogue::filter::{AGAINST, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, WENT_BACK, is_ignored};
 use crate::values::day::{Day, WEEK};
 
-/// Pages show the whole weeks of a period, and downloads all of its days.
+/// The selectable periods. Pages trim them to whole weeks, but downloads don't.
 pub(super) const PERIODS: [Period; 4] = [
     Period { parameter: "30d", title: "4 weeks", days: 30 },
     Period { parameter: "90d", title: "12 weeks", days: 90 },
@@ -15,10 +15,9 @@ pub(super) const PERIODS: [Period; 4] = [
 ];
 pub(super) const DEFAULT_PERIOD: Period = PERIODS[1];
 
-/// Social networks, newsletters and blogs add these parameters to a link. Unlike `utm_*`, a field can have their name.
+/// Tracking parameters that other sites add to links. Unlike `utm_*`, they are ignored only if no field has that name.
 const TRACKING: [&str; 5] = ["fbclid", "gclid", "mc_cid", "mc_eid", "ref"];
 
-/// What the query string of a page or a download asks for.
 #[derive(Clone, Debug)]
 pub(super) struct UrlParameters {
     pub(super) period: Period,
@@ -30,14 +29,14 @@ pub(super) struct UrlParameters {
 /// How many days a page looks back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Period {
-    /// Its value in a URL.
+    /// The value of the `period` query parameter.
     parameter: &'static str,
     pub(super) title: &'static str,
     pub(super) days: i64,
 }
 
 impl Period {
-    /// The start of its whole weeks, if they end on `last`. It can be long before the first report.
+    /// Returns the start of the period ending on `last`, trimmed to whole weeks. It can predate the first report.
     pub(super) fn first_day(self, last: Day) -> Day {
         last - self.days / WEEK * WEEK
     }
@@ -71,19 +70,19 @@ impl UrlParameters {
         !self.selection.is_empty()
     }
 
-    /// Whether it selects only installations that did not count at the start of the period.
+    /// Returns whether the filter selects only installations that are new in this period.
     pub(super) fn selects_newcomers(&self) -> bool {
         self.selection.has(NEWCOMERS) && self.selection.texts(NEWCOMERS).all(|value| value == "true")
     }
 
-    /// Whether the filter can be applied to an installation on the day on which it is new, as "Retention" needs. That rules
-    /// out filters that go by what happened later, by a whole week, or by the sizes of all others.
+    /// Returns whether the filter can be evaluated on an installation's first active day, as "Retention" requires. That
+    /// rules out filters that depend on later events, on a whole week, or on the sizes of other installations.
     pub(super) fn selects_by_first_values(&self) -> bool {
         let needs_more = [NEWCOMERS, GONE, LEFT, WENT_BACK, LARGEST].iter().any(|group| self.selection.has(group));
         !needs_more && !self.selection.has_week()
     }
 
-    /// A copy with one change.
+    /// Returns a copy with `change` applied.
     pub(super) fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
         let mut changed = self.clone();
         change(&mut changed);
@@ -102,7 +101,7 @@ impl fmt::Display for UrlParameters {
             parts.push(self.selection.to_string());
         }
 
-        // Chat programs take the dots of `workers=1..` for the end of a sentence, and `workers=1` is another filter.
+        // Don't end the URL with punctuation: chat apps would trim `workers=1..` to `workers=1`, a different filter.
         let period = format!("{PERIOD}={}", self.period.parameter);
         if parts.last().is_some_and(|last| last.ends_with(|end: char| end.is_ascii_punctuation())) {
             parts.push(period);

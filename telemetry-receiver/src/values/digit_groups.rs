@@ -2,7 +2,7 @@
 
 const DECIMAL_MARKS: [char; 2] = ['.', ','];
 
-/// Reads a number whose first separator groups its digits. Check [`could_be_decimal`] before trusting the result.
+/// Parses a number, assuming that its first separator is a thousands separator. Check [`could_be_decimal`] first.
 pub(crate) fn read(text: &str) -> Option<f64> {
     let separator = first_separator(text)?;
     let is_decimal_mark = |character| character != separator && DECIMAL_MARKS.contains(&character);
@@ -12,7 +12,7 @@ pub(crate) fn read(text: &str) -> Option<f64> {
     let lengths: Vec<_> = digits.split(separator).map(str::len).collect();
     let [1..=3, middle @ .., 3] = lengths.as_slice() else { return None };
     let has_thousands = middle.iter().all(|length| *length == 3);
-    // India writes 12,06,000.
+    // Indian digit grouping, as in 12,06,000.
     let has_lakhs = separator == ',' && middle.iter().all(|length| *length == 2);
     if digits.starts_with('0') || !(has_thousands || has_lakhs) {
         return None;
@@ -21,8 +21,8 @@ pub(crate) fn read(text: &str) -> Option<f64> {
     format!("{}.{fraction}", whole.replace(separator, "")).parse().ok()
 }
 
-/// Returns whether a text is like `15.000` or `1,206`, whose separator is a decimal mark in some countries and groups
-/// digits in others. Nobody writes thousands as `0.000` or `1500.000`.
+/// Returns whether a number is ambiguous, like `15.000` or `1,206`, whose separator marks decimals in some locales and
+/// thousands in others. `0.000` and `1500.000` can only be decimals.
 pub(crate) fn could_be_decimal(text: &str) -> bool {
     let Some((thousands, rest)) = text.trim_start_matches(['-', '+']).split_once(DECIMAL_MARKS) else { return false };
 

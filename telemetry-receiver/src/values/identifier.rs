@@ -12,22 +12,22 @@ use telemetry_core::{Identifier, hex};
 use crate::failure::Failure;
 use crate::files::{NewFile, directory, read_text};
 
-/// The most characters of an identifier.
+/// The maximum length of an identifier, in characters.
 const MAX_LENGTH: usize = 200;
 
-/// The random bytes of a key. Its file has two hexadecimal digits for each.
+/// The key length in bytes. The key file is hex-encoded, so it is twice as long.
 const KEY_BYTES: usize = 32;
 
-/// How many bytes of a hash are kept.
+/// Hashes are truncated to this length.
 const HASH_BYTES: usize = 16;
 
-/// What programs send when they could not find their identifier. Many installations would count as one.
+/// Values that senders use when they have no identifier. Accepting them would merge many installations into one.
 const PLACEHOLDERS: [&str; 8] =
     ["localhost", "localhost.localdomain", "n/a", "nil", "none", "null", "undefined", "unknown"];
 
-/// Reads an identifier, such as a UUID or the name of a machine. All forms of a UUID give the same text.
+/// Parses an identifier, such as a UUID or a host name. UUIDs are normalized to their canonical form.
 ///
-/// `None` means that the sender does not know it: it is empty, or has only zeros.
+/// Returns `None` if it is empty or all zeros, which means that the sender doesn't know it.
 pub(crate) fn read(text: &str) -> Result<Option<String>, &'static str> {
     let text = text.trim();
     if text.chars().all(|character| matches!(character, '0' | '-')) {
@@ -41,7 +41,7 @@ pub(crate) fn read(text: &str) -> Result<Option<String>, &'static str> {
     }
 }
 
-/// [Reads](read) an identifier from a value of a report, which can also be a number.
+/// [Parses](read) an identifier from a JSON string or number.
 pub(crate) fn from_json(value: &Value) -> Result<Option<String>, &'static str> {
     match value {
         Value::String(text) => read(text),
@@ -50,23 +50,22 @@ pub(crate) fn from_json(value: &Value) -> Result<Option<String>, &'static str> {
     }
 }
 
-/// Whether a text stands in a report in place of an identifier, such as `UNKNOWN`, `(none)` or `<nil>`.
+/// Returns whether an identifier is a placeholder, such as `UNKNOWN`, `(none)` or `<nil>`.
 pub(crate) fn is_placeholder(identifier: &str) -> bool {
     let word = identifier.trim_matches(['(', ')', '<', '>']);
     PLACEHOLDERS.iter().any(|placeholder| placeholder.eq_ignore_ascii_case(word))
 }
 
-/// Reads the identifier of an installation from the command line. A placeholder is valid here, because a database can
-/// have reports under one, and `erase` and `export` have to find them.
+/// Parses an installation identifier from the command line. Placeholders are accepted, because the database may contain
+/// reports stored under one, which `erase` and `export` must be able to find.
 pub(crate) fn installation(text: &str) -> Result<String, &'static str> {
     read(text)?.ok_or("expected an identifier that isn't empty or all zeros")
 }
 
-/// The secret of one database. Without it, nobody can test whether a hash there belongs to a guessed identifier.
+/// A database's secret HMAC key. Without it, nobody can check a guessed identifier against the stored hashes.
 pub(crate) struct Key(Hmac<Sha256>);
 
 impl Key {
-    /// Reads a key file.
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text =
             read_text(path).map_err(|cause| format!("{cause}. Fix: set --key-file to this database's key file"))?;
@@ -76,11 +75,10 @@ impl Key {
             return Err(format!("invalid key file {}: expected 64 hexadecimal digits", path.display()).into());
         }
 
-        // HMAC takes keys of any length.
+        // HMAC accepts keys of any length.
         Ok(Self(Hmac::new_from_slice(secret.as_bytes()).unwrap_or_else(|_| unreachable!())))
     }
 
-    /// Reads a key file, or creates it.
     pub(crate) fn read_or_create(path: &Path) -> Result<Self, Failure> {
         match create_key_file(path) {
             Err(cause) if cause.kind() != ErrorKind::AlreadyExists => {
@@ -91,7 +89,7 @@ impl Key {
         }
     }
 
-    /// The hash of these parts, as 32 hexadecimal digits. Equal parts have different hashes for different purposes.
+    /// Hashes `parts` into 32 hexadecimal digits. `purpose` provides domain separation.
     pub(crate) fn hash(&self, purpose: &str, parts: &[&[u8]]) -> String {
         let mut mac = self.0.clone();
         mac.update(purpose.as_bytes());
@@ -102,23 +100,22 @@ impl Key {
         hex::encode(&mac.finalize().into_bytes()[..HASH_BYTES])
     }
 
-    /// The hash of a text that [`identifier::read`](read) returned.
+    /// Hashes an identifier that [`identifier::read`](read) has normalized.
     pub(crate) fn hash_identifier(&self, identifier: &str) -> String {
         self.hash("identifier", &[identifier.as_bytes()])
     }
 
-    /// The hash of a whole report, as [`json::write`](super::json::write) writes it.
+    /// Hashes a whole report, as serialized by [`json::write`](super::json::write).
     pub(crate) fn hash_content(&self, report: &str) -> String {
         self.hash("content", &[report.as_bytes()])
     }
 
-    /// What the database stores to recognize its key.
+    /// Returns the fingerprint that the database stores to detect a wrong key.
     pub(crate) fn fingerprint(&self) -> String {
         self.hash("fingerprint", &[])
     }
 }
 
-/// Writes a new key into a new file.
 pub(crate) fn create_key_file(path: &Path) -> io::Result<()> {
     let mut new = NewFile::create(path)?;
     writeln!(new.file, "{}", new_secret()?)?;
@@ -128,14 +125,14 @@ pub(crate) fn create_key_file(path: &Path) -> io::Result<()> {
     new.finish()
 }
 
-/// The text of a new key file.
+/// Generates a random hex-encoded key.
 pub(crate) fn new_secret() -> io::Result<String> {
     let mut secret = [0; KEY_BYTES];
     getrandom::fill(&mut secret).map_err(|cause| io::Error::other(cause.to_string()))?;
     Ok(hex::encode(&secret))
 }
 
-/// Reads 32 hexadecimal digits with or without hyphens, braces and `urn:uuid:`.
+/// Parses a UUID. Hyphens, braces and the `urn:uuid:` prefix are optional.
 fn uuid(text: &str) -> Option<Identifier> {
     let text = text.strip_prefix("urn:uuid:").unwrap_or(text);
     let text = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')).unwrap_or(text);

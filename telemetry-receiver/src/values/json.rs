@@ -1,31 +1,31 @@
-//! JSON as other programs write it.
+//! Lenient JSON parsing.
 //!
-//! Python writes `NaN`, and JavaScript writes half a character when it cuts a text. `serde_json` refuses such a report
-//! as a whole. Here, such a value costs only itself.
+//! Python writes `NaN`, and JavaScript can leave a lone surrogate when it truncates a string. `serde_json` would reject
+//! the whole report, so this module replaces the invalid values and keeps the rest.
 
 use std::ops::Range;
 
 use serde_json::{Map, Value};
 
-/// The room that is reserved for the text of a report, which is enough for most.
+/// The initial buffer capacity, which is enough for most serialized reports.
 const USUAL_BYTES: usize = 4096;
 
 /// The length of an escape such as `\ud83d`.
 const ESCAPE_LENGTH: usize = 6;
 
-/// UTF-16 writes some characters as a pair of these: a high surrogate, and then a low one.
+/// The two halves of a UTF-16 surrogate pair.
 const HIGH_SURROGATES: Range<u32> = 0xd800..0xdc00;
 const LOW_SURROGATES: Range<u32> = 0xdc00..0xe000;
 
-/// What stands between the values of JSON.
+/// The characters that separate JSON values.
 const PUNCTUATION: [char; 10] = [',', ':', '[', ']', '{', '}', ' ', '\t', '\r', '\n'];
 
-/// Reads one value, after a [`repair`] if it needs one.
+/// Parses JSON, falling back to [`repair`] if it is invalid.
 pub(crate) fn read(text: &str) -> serde_json::Result<Value> {
     serde_json::from_str(text).or_else(|_| serde_json::from_str(&repair(text)))
 }
 
-/// The value at a path such as `body` or `request.body`. A key can have dots, too.
+/// Looks up a path such as `body` or `request.body`. Keys may themselves contain dots.
 pub(crate) fn find<'a>(object: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
     object.get(path).or_else(|| {
         let (first, rest) = path.split_once('.')?;
@@ -33,16 +33,16 @@ pub(crate) fn find<'a>(object: &'a Map<String, Value>, path: &str) -> Option<&'a
     })
 }
 
-/// Writes one value. Keys are sorted, so equal values have equal texts.
+/// Serializes a value with sorted keys, so that equal values produce identical strings.
 pub(crate) fn write(value: &Value) -> String {
-    // This runs for every report. With enough capacity, the text is not moved as it grows.
+    // This runs for every report, so preallocate to avoid reallocations.
     let mut text = Vec::with_capacity(USUAL_BYTES);
     let _ = serde_json::to_writer(&mut text, value);
     String::from_utf8(text).unwrap_or_default()
 }
 
-/// Replaces half a character by `U+FFFD`, a number beyond all limits by `1e308`, and `NaN` or `Infinity` by `null`, and
-/// escapes control characters. Valid JSON stays as it is.
+/// Replaces lone surrogates with `U+FFFD`, out-of-range numbers with `1e308`, and `NaN` or `Infinity` with `null`, and
+/// escapes control characters. Valid JSON is left unchanged.
 pub(crate) fn repair(text: &str) -> String {
     let mut repaired = String::with_capacity(text.len());
 
@@ -59,7 +59,7 @@ pub(crate) fn repair(text: &str) -> String {
     repaired
 }
 
-/// The length of the string that a text begins with, both quotation marks included.
+/// Returns the length of the string literal at the start of `text`, including its quotes.
 fn string_length(text: &str) -> usize {
     let mut is_escaped = false;
     for (index, byte) in text.bytes().enumerate().skip(1) {
@@ -82,7 +82,7 @@ fn repair_string(mut text: &str, repaired: &mut String) {
             repaired.push(char::REPLACEMENT_CHARACTER);
             ESCAPE_LENGTH
         } else if text.starts_with(r"\\") {
-            // Both are taken at once, so that the second one begins no escape.
+            // Consume both backslashes, so that the second doesn't start an escape.
             repaired.push_str(r"\\");
             2
         } else if first.is_ascii_control() {
@@ -97,13 +97,13 @@ fn repair_string(mut text: &str, repaired: &mut String) {
     }
 }
 
-/// Whether a text begins with an escape such as `\ud83d` whose number is in this range.
+/// Returns whether `text` starts with an escape such as `\ud83d` whose code unit is in `range`.
 fn begins_with_escape(text: &str, range: &Range<u32>) -> bool {
     let digits = text.strip_prefix("\\u").and_then(|rest| rest.get(..4));
     digits.is_some_and(|digits| u32::from_str_radix(digits, 16).is_ok_and(|number| range.contains(&number)))
 }
 
-/// Repairs the text between two strings.
+/// Replaces non-finite numbers in `text`, which must be outside any string literal.
 fn repair_numbers(text: &str, repaired: &mut String) {
     for piece in text.split_inclusive(PUNCTUATION) {
         let (value, punctuation) = piece.split_at(piece.trim_end_matches(PUNCTUATION).len());
@@ -157,7 +157,7 @@ mod tests {
         }
     }
 
-    /// Hashes of reports depend on it. The feature `preserve_order` of `serde_json` would change it.
+    /// Report hashes depend on the key order, which enabling `serde_json`'s `preserve_order` feature would change.
     #[test]
     fn keys_are_sorted() {
         let json = read(r#"{"b":{"z":1,"y":2},"a":3,"b":{"z":4,"y":5}}"#).unwrap();

@@ -1,4 +1,4 @@
-//! Days, versions, numbers and JSON, as senders write them and as they are counted.
+//! Parses and normalizes the values in reports: days, versions, numbers, identifiers and JSON.
 
 pub(crate) mod day;
 pub(crate) mod digit_groups;

@@ -2,19 +2,19 @@
 
 use crate::catalogue::filter::{Selection, encoded};
 
-/// File systems allow 255 bytes, and browsers add a number to a name that is taken.
+/// File systems allow 255 bytes. This leaves room for the suffix that browsers add to duplicate names.
 const MAX_BYTES: usize = 200;
 
-/// The header that names a table with its filter, such as `releases_os=Debian.csv`.
+/// Builds a `Content-Disposition` header whose file name includes the filter, such as `releases_os=Debian.csv`.
 ///
-/// It says `inline`, so that browsers still show what they can show, such as JSON.
+/// The disposition is `inline`, so that browsers still display formats such as JSON.
 pub(super) fn content_disposition(table: &str, selection: &Selection, extension: &str) -> String {
     let mut stem = table.to_owned();
     for (name, value) in selection.parameters() {
         stem += &format!("_{name}={value}");
     }
 
-    // Paths and labels can have any character, also those that end a header or lead to another folder.
+    // Field paths and labels can contain any character, so prevent header injection and path traversal.
     let stem = stem.replace(|character: char| !character.is_alphanumeric() && !"._=+".contains(character), "-");
     let name = format!("{}.{extension}", &stem[..stem.floor_char_boundary(MAX_BYTES)]);
 

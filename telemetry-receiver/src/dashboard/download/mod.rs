@@ -1,6 +1,6 @@
 //! The data behind the pages, as CSV, JSON and Excel files.
 //!
-//! Programs read these files. So released columns keep their names, places and values, and new ones come last.
+//! Scripts parse these files, so released columns must keep their names, order and values. Add new columns at the end.
 
 mod excel;
 mod file_name;
@@ -19,13 +19,13 @@ use crate::catalogue::filter::counted_field;
 
 const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
-/// The file with this name, such as `releases` or `fields/environment.os`.
+/// Responds with the download called `name`, such as `releases` or `fields/environment.os`.
 pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> Result<Response, PageError> {
     let catalogue = query.catalogue;
     let path = name.strip_prefix("fields/");
     let field = path.and_then(|path| counted_field(catalogue, path));
 
-    // The tables of several fields have released URLs below `fields/`, too.
+    // For backward compatibility, multi-field tables are also served under `fields/`.
     let (table, charted_field) = match (field, path.unwrap_or(name)) {
         (Some(field), _) => (tables::field(query, field).await?, Some(field)),
         (None, "releases") => (tables::releases(query).await?, catalogue.field(catalogue.release())),

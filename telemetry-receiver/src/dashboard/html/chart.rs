@@ -1,4 +1,4 @@
-//! Charts over time, as SVG that stretches to any width.
+//! Renders time series charts as SVG that stretches to any width.
 
 use maud::{Markup, Render, html};
 
@@ -6,13 +6,13 @@ use super::colour_class;
 use crate::dashboard::format::{ALL_DIGITS, long_day, short_day};
 use crate::dashboard::page::{Chart, ChartKind, Point, Series, Sparkline};
 
-/// The height of the drawing in its own units. In these units, two days are 1 apart.
+/// The height of the SVG `viewBox`. Horizontally, one unit is one day.
 const HEIGHT: f64 = 200.0;
 
-/// The most days that the horizontal axis names, besides the first one.
+/// The maximum number of date labels on the x-axis, not counting the first.
 const DATES: usize = 4;
 
-/// The label of a band takes about this part of the chart's height, and twice this part of its width.
+/// A band's label needs about 1/20 of the chart's height and 2/20 of its width.
 const LABEL_SHARE: usize = 20;
 
 const NO_REPORTS: &str = "No reports received";
@@ -20,7 +20,7 @@ const NO_REPORTS: &str = "No reports received";
 /// The height of a series on each day. `None` is a gap.
 type Heights = Vec<Option<f64>>;
 
-/// A single day makes no chart.
+/// Renders nothing if there are no points, or fewer than two days.
 impl Render for Chart {
     fn render(&self) -> Markup {
         let has_points = self.series.iter().flat_map(|series| &series.points).any(Option::is_some);
@@ -83,7 +83,7 @@ impl Render for Sparkline {
     }
 }
 
-/// The height of each series. That of a band includes the bands below it.
+/// Returns the heights of each series. Bands are stacked, so their heights include the bands below.
 fn upper_edges(chart: &Chart) -> Vec<Heights> {
     let mut edges = Vec::new();
     let mut floor = vec![0.0; chart.days.len()];
@@ -102,8 +102,7 @@ fn upper_edges(chart: &Chart) -> Vec<Heights> {
     edges
 }
 
-/// The top of the vertical axis. It is at least `highest`, and both it and its half are round numbers, because both get a
-/// label.
+/// Returns the y-axis maximum, at least `highest`. It and its midpoint are labelled, so both are round numbers.
 fn round_top(highest: f64) -> f64 {
     let steps = [2.0, 4.0, 6.0, 8.0, 10.0, 12.0, 14.0, 16.0, 24.0, 30.0, 50.0];
     let tops = (0..=f64::MAX_10_EXP).flat_map(|power| steps.map(|step| step * 10_f64.powi(power)));
@@ -121,12 +120,12 @@ fn shading(days: &[usize], width: usize) -> Markup {
     }
 }
 
-/// The left and right edge of the column around a day.
+/// Returns the left and right edges of the column centred on a day.
 fn edges_of_day(index: usize, width: usize) -> (f64, f64) {
     ((index as f64 - 0.5).max(0.0), (index as f64 + 0.5).min(width as f64))
 }
 
-/// The lines or bands of a chart. Each band reaches down to 0, and the next one is drawn over its lower part.
+/// Draws a chart's lines or bands. Each band extends down to 0, and the next one is drawn over its lower part.
 fn shapes(chart: &Chart, edges: &[Heights], top: f64) -> Markup {
     html! {
         @if let (ChartKind::Area, Some(first)) = (chart.kind, edges.first()) { path.area d=(area(first, top)) {} }
@@ -141,17 +140,17 @@ fn shapes(chart: &Chart, edges: &[Heights], top: f64) -> Markup {
     }
 }
 
-/// The SVG path of a line. `h0` makes a dot of a single day between two gaps.
+/// Returns the SVG path of a line. `h0` draws a dot for an isolated day between two gaps.
 fn line(heights: &Heights, top: f64) -> String {
     runs(heights, top).map(|(_, points)| format!("M{points}h0")).collect()
 }
 
-/// The SVG path of the area between a line and 0.
+/// Returns the SVG path of the area between a line and 0.
 fn area(heights: &Heights, top: f64) -> String {
     runs(heights, top).map(|(first_day, points)| format!("M{first_day} {HEIGHT}L{points}V{HEIGHT}Z")).collect()
 }
 
-/// The stretches between gaps: the index of the first day of each, and its coordinates.
+/// Splits a series at its gaps, and returns each run's first day index and SVG coordinates.
 fn runs(heights: &Heights, top: f64) -> impl Iterator<Item = (usize, String)> {
     let days: Vec<_> = heights.iter().enumerate().collect();
     let run = |days: &[(usize, &Option<f64>)]| {
@@ -162,7 +161,7 @@ fn runs(heights: &Heights, top: f64) -> impl Iterator<Item = (usize, String)> {
     days.split(|(_, height)| height.is_none()).filter_map(run).collect::<Vec<_>>().into_iter()
 }
 
-/// The name of a band where it has most room, if that is enough.
+/// Draws a band's name where the band is thickest, or nothing if the name doesn't fit.
 fn band_label(series: &Series, edge: &Heights, top: f64) -> Markup {
     let width = edge.len() - 1;
     let reach = (width / LABEL_SHARE).max(1);
@@ -186,7 +185,7 @@ fn band_label(series: &Series, edge: &Heights, top: f64) -> Markup {
     }
 }
 
-/// The numbers of a day, which a browser shows where the pointer is.
+/// Draws an invisible column that shows a day's values on hover.
 fn tooltip(chart: &Chart, index: usize) -> Markup {
     let (left, right) = edges_of_day(index, chart.days.len() - 1);
 
@@ -203,7 +202,7 @@ fn tooltip(chart: &Chart, index: usize) -> Markup {
     html! { rect x=(left) width=(right - left) height=(HEIGHT) { title { (lines.join("\n")) } } }
 }
 
-/// What a screen reader says: the first and the last number of each series, with their days.
+/// Returns the screen reader text: the first and last value of each series, with their dates.
 fn description(chart: &Chart) -> String {
     let describe = |series: &Series| {
         let known = series.points.iter().zip(&chart.days).filter_map(|(point, day)| Some(((*point)?, *day)));

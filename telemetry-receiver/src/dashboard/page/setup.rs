@@ -1,4 +1,4 @@
-//! Help with setting up: the first steps before any report, and the fields that the catalogue lacks.
+//! Setup help: the page shown before the first report, and the card for fields missing from the catalogue.
 
 use std::path::Path;
 
@@ -12,25 +12,25 @@ use crate::dashboard::query::timeline::REPORT;
 use crate::store::database::PRODUCT;
 use crate::values::day::Day;
 
-/// Commands that check the receiver and send a first report. They work as they are printed.
+/// Ready-to-run commands that check the receiver and send a first report.
 #[derive(Debug)]
 pub(crate) struct FirstSteps {
     pub(crate) title: String,
-    /// There can be reports that the receiver was never able to count.
+    /// Health warnings, because the page is also shown when reports have arrived but the rollup has never succeeded.
     pub(crate) warnings: Vec<String>,
-    /// It stores nothing, because a made-up report would stay among the real ones.
+    /// A connectivity check. It posts no report, because a fake one would pollute the real data.
     pub(crate) curl: String,
-    /// `None` if the catalogue describes another product than KurrentDB.
+    /// The command that sends a real report, or `None` if the catalogue is for a product other than KurrentDB.
     pub(crate) agent: Option<String>,
 }
 
-/// What to do about fields that reports have and the catalogue lacks.
+/// Advice on reported fields that are missing from the catalogue.
 #[derive(Debug)]
 pub(crate) enum NewFields {
     /// Lines to add to the catalogue.
     Lines { advice: String, lines: String },
-    /// Without identifiers, the receiver can't know that several installations sent a name, so it stores none. This command
-    /// finds them in a file.
+    /// A command that generates a catalogue from a file of reports. This is the fallback without identifiers, because
+    /// the receiver stores an unknown field's name only once several distinct installations have sent it.
     Command(String),
 }
 
@@ -45,7 +45,7 @@ impl FirstSteps {
 
         let mut curl = "curl".to_owned();
         if origin.starts_with("https") {
-            // The certificate is for the public name, not for this url.
+            // The certificate is issued for the public host name, not for this address.
             curl += " --insecure";
         }
         if let Some(file) = &dashboard.token_file {
@@ -63,7 +63,7 @@ impl FirstSteps {
 }
 
 impl NewFields {
-    /// `None` if the catalogue has all fields. The public never sees names that senders made up.
+    /// Returns `None` if no fields are missing, or on a public dashboard, because senders control these names.
     pub(super) async fn read(query: &Query<'_>, file: Option<&Path>) -> sqlx::Result<Option<Self>> {
         if query.audience == Audience::Public {
             return Ok(None);

@@ -1,16 +1,16 @@
-//! The warnings above every page, about faults of the receiver that make its numbers old or wrong.
+//! The warnings shown above every page when a receiver problem makes the numbers stale or wrong.
 
 use crate::dashboard::audience::Audience;
 use crate::dashboard::format::long_day;
 use crate::store::health::{Health, LostFields};
 use crate::values::day::Day;
 
-/// Counting is this many days behind after each midnight, until yesterday is counted.
+/// The normal rollup lag in days, from midnight until the previous day has been rolled up.
 const USUAL_DELAY: i64 = 1;
 
-/// The warnings in whole sentences.
+/// Returns the warnings to display.
 ///
-/// The public learns that the numbers are old. The names of fields and the remedies are for the operator.
+/// Public visitors are told only that the numbers are stale. Field names and remedies are for the operator.
 pub(super) fn about(health: &Health, audience: Audience) -> Vec<String> {
     let is_private = audience == Audience::Private;
     let mut warnings = Vec::new();

@@ -1,6 +1,6 @@
-//! The three scales, each of which divides all numbers into ranges.
+//! The bucket scales for integers, fractions and time spans.
 
-/// The ranges of time spans: where each begins, in seconds, and its name.
+/// Each time span bucket's lower bound in seconds, and its name.
 pub(super) const SPANS: [(i64, &str); 10] = [
     (0, "under a minute"),
     (60, "1 to 60 minutes"),
@@ -14,26 +14,25 @@ pub(super) const SPANS: [(i64, &str); 10] = [
     (365 * 86_400, "over a year"),
 ];
 
-/// Between two powers of ten, the ranges of fractions end at these multiples of the lower one.
+/// The bucket boundaries for fractions within each power of ten, as in 0.1, 0.2 and 0.5.
 const FRACTION_STEPS: [u8; 3] = [1, 2, 5];
 
-/// The first range of fractions ends at ten to this power. It also has all smaller ones, except 0.
+/// The first bucket for fractions holds all positive numbers up to ten to this power.
 const FIRST_EXPONENT: i64 = -9;
 
-/// A way to divide numbers into ranges. Index 0 has the number 0, and numbers below 0 have the indexes of their
-/// magnitudes, negated.
+/// A division of numbers into buckets. Bucket 0 contains 0, and negative indexes mirror the positive ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scale {
-    /// 0, 1, 2, 3 to 4, 5 to 8, and so on.
+    /// Integers: 0, 1, 2, 3 to 4, 5 to 8, and so on.
     Whole,
-    /// Above 0.1 up to 0.2, up to 0.5, up to 1, and so on.
+    /// Floating-point numbers: (0.1, 0.2], (0.2, 0.5], (0.5, 1], and so on.
     Fractions,
     /// Seconds: under a minute, 1 to 60 minutes, and so on.
     Spans,
 }
 
 impl Scale {
-    /// The index of the range that contains a number.
+    /// Returns the index of the bucket that contains `number`.
     pub(in crate::values) fn find(self, number: f64) -> i64 {
         match self {
             Self::Whole => find_whole(number as i64),
@@ -42,15 +41,15 @@ impl Scale {
         }
     }
 
-    /// Where a number is within its range, from 0 to almost 1.
+    /// Returns a number's relative position within its bucket, from 0 to just under 1.
     pub(in crate::values) fn place(self, number: f64, index: i64) -> f64 {
         let (low, high) = self.ends(index.abs());
         let width = if self == Self::Whole { high - low + 1.0 } else { high - low };
         if width > 0.0 { ((number.abs() - low) / width).clamp(0.0, 0.999) } else { 0.0 }
     }
 
-    /// The lowest and the highest number in a part of a range. `start` and `size` are shares of the range: the first
-    /// eighth of 33 to 64 has the start 0 and the size 0.125, and goes from 33 to 36.
+    /// Returns the bounds of a slice of a bucket. `start` and `size` are fractions of its width: for the bucket 33 to
+    /// 64, a `start` of 0 and a `size` of 0.125 give 33 to 36.
     pub(crate) fn part(self, index: i64, start: f64, size: f64) -> (f64, f64) {
         if index < 0 {
             let (low, high) = self.part(-index, start, size);
@@ -74,18 +73,17 @@ impl Scale {
         }
     }
 
-    /// The index of the range of another scale that contains the middle of this range.
+    /// Returns the index of the bucket in scale `to` that contains this bucket's midpoint.
     pub(crate) fn convert(self, index: i64, to: Self) -> i64 {
         let (low, high) = self.part(index, 0.0, 1.0);
         to.find((low + high) / 2.0)
     }
 
-    /// The lower and the upper end of a range. A range of fractions excludes its lower end, and one of time spans its
-    /// upper end.
+    /// Returns a bucket's bounds. The lower one is exclusive for fractions, and the upper one for time spans.
     pub(super) fn ends(self, index: i64) -> (f64, f64) {
         if index < 0 {
             let (low, high) = self.ends(-index);
-            // `-low` could be -0, which is written with its sign.
+            // `-low` could be negative zero, which is displayed as `-0`.
             return (0.0 - high, 0.0 - low);
         }
 
@@ -101,7 +99,7 @@ impl Scale {
     }
 }
 
-/// The roundest time span between two others, such as 24 hours. Settings often have such a value.
+/// Returns the first whole day, or else hour or minute, in `low..high`, because settings tend to be round values.
 pub(crate) fn round_span(low: f64, high: f64) -> Option<f64> {
     [86_400.0, 3_600.0, 60.0].into_iter().map(|unit| (low / unit).ceil() * unit).find(|span| *span < high)
 }
@@ -111,7 +109,7 @@ fn find_whole(number: i64) -> i64 {
         return 0;
     }
 
-    // The range that ends at 2^n has the index n + 1.
+    // The bucket that ends at 2^n has index n + 1.
     let exponent = number.unsigned_abs().next_power_of_two().ilog2();
     (i64::from(exponent) + 1) * number.signum()
 }
@@ -121,7 +119,7 @@ fn find_fraction(number: f64) -> i64 {
         return 0;
     }
 
-    // A logarithm could round 0.2 into the next range. The text `2e-1` is exact.
+    // A logarithm's rounding error could put 0.2 in the next bucket, whereas the string `2e-1` is exact.
     let text = format!("{:e}", number.abs());
     let (digits, exponent) = text.split_once('e').unwrap_or(("0", "0"));
     let digits: f64 = digits.parse().unwrap_or_default();
@@ -132,7 +130,6 @@ fn find_fraction(number: f64) -> i64 {
     if number < 0.0 { -index } else { index }
 }
 
-/// The upper end of a range of fractions.
 fn end_of_fractions(index: i64) -> f64 {
     let Ok(steps) = usize::try_from(index - 1) else { return 0.0 };
     let step = FRACTION_STEPS[steps % FRACTION_STEPS.len()];
@@ -142,7 +139,7 @@ fn end_of_fractions(index: i64) -> f64 {
     format!("{step}e{exponent}").parse().unwrap_or_default()
 }
 
-/// Two to this power. The result is exact up to 2^1023.
+/// Returns 2^`exponent`, which is exact up to 2^1023.
 fn power_of_two(exponent: i64) -> f64 {
     2_f64.powi(exponent.try_into().unwrap_or(i32::MAX))
 }

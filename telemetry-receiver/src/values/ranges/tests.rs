@@ -2,7 +2,7 @@ use expect_test::expect_file;
 
 use super::*;
 
-/// Databases have the indexes, and programs know the names. Both stay.
+/// Databases store the indexes and scripts rely on the names, so neither may change.
 #[test]
 fn all_names_are_as_released() {
     let mut text = String::new();
@@ -87,7 +87,7 @@ fn common_times_are_round() {
 
 #[test]
 fn parts_of_a_range_have_their_own_ends() {
-    // An eighth of the range that contains the number.
+    // Returns the bounds of one eighth of the bucket that contains `number`.
     let eighth = |scale: Scale, number, start| scale.part(scale.find(number), start, 0.125);
 
     assert_eq!(eighth(Scale::Whole, 0.0, 0.0), (0.0, 0.0));
@@ -97,13 +97,13 @@ fn parts_of_a_range_have_their_own_ends() {
     assert_eq!(eighth(Scale::Whole, 64.0, 0.875), (61.0, 64.0));
     assert_eq!(eighth(Scale::Whole, -64.0, 0.0), (-36.0, -33.0));
     assert_eq!(eighth(Scale::Fractions, 1.0, 0.0), (0.5, 0.5625));
-    // "Over a year" has no upper end.
+    // "Over a year" has no upper bound.
     assert_eq!(eighth(Scale::Spans, 1e9, 0.5), (31_536_000.0, 31_536_000.0));
 }
 
 #[test]
 fn a_url_chooses_the_range_that_it_was_made_from() {
-    // A URL can't tell the first range of fractions from 0.
+    // Skip the buckets next to 0, which a URL can't distinguish from 0 itself.
     let fractions = [(Scale::Fractions, -30..=-2), (Scale::Fractions, 0..=0), (Scale::Fractions, 2..=30)];
 
     for (scale, indexes) in [(Scale::Spans, 0..=9), (Scale::Whole, -54..=54)].into_iter().chain(fractions) {

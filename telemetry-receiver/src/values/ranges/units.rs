@@ -1,12 +1,12 @@
-//! The units in the names of ranges.
+//! Formats the units in bucket names.
 
-/// Each is 2^10 times the one before.
+/// Each unit is 1,024 times the previous one.
 const BYTE_UNITS: [&str; 8] = ["B", "KB", "MB", "GB", "TB", "PB", "EB", "ZB"];
 
-/// Words that are units of measurement, and not the things that are counted.
+/// Units of measurement, as opposed to counted nouns such as `cores`.
 const MEASURES: [&str; 5] = ["bytes", "seconds", "minutes", "hours", "days"];
 
-/// What follows a number with this unit. A noun such as `cores` is left out, because the heading says it already.
+/// Returns the suffix for numbers in this unit. Nouns such as `cores` are omitted, as they would repeat the heading.
 pub(crate) fn suffix(unit: Option<&str>) -> String {
     let is_noun = |unit: &str| unit.len() > 3 && unit.bytes().all(|letter| letter.is_ascii_lowercase());
 
@@ -18,12 +18,12 @@ pub(crate) fn suffix(unit: Option<&str>) -> String {
     }
 }
 
-/// The form of a [`suffix`] that follows the number 1. Abbreviations such as `ms` have no other form.
+/// Returns the singular form of a [`suffix`]. Abbreviations such as `ms` are unchanged.
 pub(crate) fn singular(suffix: &str) -> &str {
     if MEASURES.contains(&suffix.trim_start()) { suffix.trim_end_matches('s') } else { suffix }
 }
 
-/// The bytes of a unit as a power of two: 20 for `MB` and `MiB`, and 28 for `256 MB`. `None` for other units.
+/// Returns log2 of a unit's size in bytes: 20 for `MB` and `MiB`, 28 for `256 MB`, and `None` for non-byte units.
 pub(crate) fn exponent_of_bytes(unit: &str) -> Option<i64> {
     if let Some((factor, unit)) = unit.split_once(' ') {
         let factor = factor.parse::<u64>().ok().filter(|factor| factor.is_power_of_two())?;
@@ -38,14 +38,14 @@ pub(crate) fn exponent_of_bytes(unit: &str) -> Option<i64> {
     Some(10 * position as i64)
 }
 
-/// Two to this power in bytes, such as `512 MB`.
+/// Formats 2^`exponent` bytes, such as `512 MB`.
 pub(super) fn bytes(exponent: i64) -> String {
     let unit = (exponent / 10).clamp(0, BYTE_UNITS.len() as i64 - 1);
     let number = 1_u64 << (exponent - 10 * unit).min(62);
     format!("{number} {}", BYTE_UNITS[unit as usize])
 }
 
-/// Joins two quantities, and names an equal unit once: `256 to 512 MB`, but `512 MB to 1 GB`.
+/// Joins two quantities without repeating a shared unit: `256 to 512 MB`, but `512 MB to 1 GB`.
 pub(super) fn between_units(low: &str, high: &str) -> String {
     match (low.split_once(' '), high.split_once(' ')) {
         (Some((number, one)), Some((_, other))) if one == other => format!("{number} to {high}"),

@@ -13,7 +13,7 @@ pub(super) fn figures(context: &Context<'_>, start: Day, churn: &Churn) -> Vec<F
     let gained = |count| with_sign(context, count, 1);
     let lost = |count| with_sign(context, count, -1);
 
-    // These filters use the start of the history, which a filter on a recently added field doesn't reach.
+    // `_new` and `_gone` are relative to `history_start`, but a filter on a recently added field starts later.
     let link = |words: String, segment: &str, count: u64| -> Text {
         if context.query.history_start == Some(start) {
             context.filter_link(words, &[Condition::exactly(segment, "true")], count)

@@ -17,7 +17,7 @@ use crate::values::version::compare_versions;
 /// A feature is unused after this many days without any use.
 const IDLE_DAYS: i64 = 30;
 
-/// Words in the names of states and failures, which users do not choose.
+/// Words that mark a field as a state or a failure, rather than a feature that users opt into.
 const STATES: [&str; 21] = [
     "arch", "architecture", "crash", "crashes", "distribution", "error", "errors", "failed", "failure", "failures",
     "os", "panic", "panics", "platform", "region", "retries", "state", "status", "timeout", "timeouts", "unhealthy",
@@ -28,13 +28,13 @@ const NOTHING: [&str; 8] = ["", "default", "disabled", "no", "none", "off", "oth
 
 pub(crate) struct Unused<'a> {
     pub(crate) field: &'a Field,
-    /// The labels that nobody has. Empty for a flag or a count.
+    /// The unused labels. Empty for a flag or a count.
     pub(crate) labels: Vec<&'a str>,
     /// The releases that report the field, newest first. `None` if all do.
     pub(crate) releases: Option<Vec<String>>,
     /// How many installations report the field.
     pub(crate) installations: u64,
-    /// The day of the last use, or else of the first report with the field.
+    /// The day of the last use or, if never used, the day the field was first reported.
     pub(crate) since: Day,
 }
 
@@ -68,7 +68,7 @@ pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageE
 
     let mut found = Vec::new();
     for field in fields {
-        // Only what is unused on the last day can have been unused for a month.
+        // Rule out the features in use on the last day before loading their history.
         let Some(distribution) = selected.distribution(&field.path) else { continue };
         let mut features = features(field);
         features.retain(|feature| distribution.share(feature).is_some_and(|users| users.count == 0));
@@ -111,11 +111,11 @@ fn is_chosen_by_users(field: &Field) -> bool {
     field.is_feature.unwrap_or_else(|| !field.is_size && !is_state())
 }
 
-/// Returns the ways to use a field.
+/// Returns a filter for each feature that a field represents: an enabled flag, a count above 0, or each label.
 fn features(field: &Field) -> Vec<RowFilter> {
     match field.kind {
         Kind::Flag => vec![RowFilter::users(field)],
-        // The stored counts are daily, so this uses the counter itself rather than its week.
+        // Stored counts are daily, so filter on the field's own path rather than on a counter's weekly values.
         Kind::Count => {
             vec![RowFilter::new(Condition::new(&field.path, Values::Range(Range::above_zero(Scale::Whole))))]
         }

@@ -1,4 +1,4 @@
-//! Why the number of installations differs between the start of the period and the last day.
+//! Breaks down the change in the installation count between the start of the period and the last day.
 //!
 //! Only these two days are compared, so an installation that came and went in between is in none of the figures. Each
 //! installation that is selected on just one of the days is in exactly one figure, so the figures add up to the growth.
@@ -67,7 +67,7 @@ impl Churn {
     }
 }
 
-/// How many installations are new since the start, of those that have a persistent identifier.
+/// The share of installations that are new in this period, among those with a persistent identifier.
 #[derive(Clone, Copy)]
 pub(crate) struct Newcomers {
     pub(crate) selected: Share,

@@ -69,9 +69,9 @@ impl Comparison {
         self.everybody.persistent() > 0
     }
 
-    /// Adds sets that are derived later to both segments of the last day.
+    /// Adds derived sets to both `selected` and `everybody`.
     pub(in crate::dashboard::query) fn add_to_last_day(&mut self, sets: Sets) {
-        // While the segments share the day's sets, modifying them would copy all of them.
+        // Drop the second `Arc` first, or `Arc::make_mut` would clone all of the day's sets.
         self.everybody.clear();
         self.selected.add_sets(sets);
         self.everybody = self.selected.everybody();

@@ -25,7 +25,7 @@ pub(in crate::dashboard::query) struct CounterDay<'a> {
     /// The installations whose values are integer overflows, which every sum excludes.
     overflows: Bitmap,
     stored_sum: Option<StoredSum>,
-    /// What has been read so far.
+    /// The sets loaded so far.
     sets: Sets,
 }
 

@@ -1,7 +1,7 @@
-//! Keeps the unfiltered tables in memory.
+//! Caches the unfiltered "By version" tables in memory.
 //!
 //! With a million installations, a table takes most of a second, and the overview needs one for each counter. A table
-//! changes only with its [`Source`], usually once a day. Filtered tables aren't kept, because there is no limit to filters.
+//! changes only with its [`Source`], usually once a day. Filtered tables aren't cached, as their number is unbounded.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,10 +14,10 @@ use crate::dashboard::query::Query;
 use crate::dashboard::url_parameters::Period;
 use crate::values::day::Day;
 
-/// How long the overview may spend on tables that aren't cached. It finishes the table that it has started.
+/// How long the overview may spend computing uncached tables. A table in progress is always finished.
 const TIME_BUDGET: Duration = Duration::from_secs(1);
 
-/// Tables by the path of their counter. A table is `None` if the counter has no known day.
+/// Tables keyed by counter path. A table is `None` if the counter has no known day.
 pub(crate) type Tables = HashMap<String, Option<Arc<ByVersion>>>;
 
 pub(crate) struct ByVersionCache {
@@ -32,12 +32,12 @@ struct Cached {
     periods: HashMap<Period, Tables>,
 }
 
-/// What an unfiltered table depends on, besides its counter and period.
+/// The inputs whose change invalidates the cache.
 #[derive(Clone)]
 struct Source {
-    /// The revision of the stored sets, which other processes increase, too.
+    /// The revision of the stored sets, which other processes can also increment.
     revision: u64,
-    /// A reload creates another one, so it is compared by address.
+    /// Compared by pointer, because reloading the catalogue creates a new `Arc`.
     catalogue: Arc<Catalogue>,
     last: Day,
 }
@@ -65,8 +65,8 @@ impl ByVersionCache {
         Ok(self.unfiltered_tables(query, &[counter]).await?.remove(&counter.path).flatten())
     }
 
-    /// Returns the period's cached tables, plus those of these counters as far as the time budget allows. It always
-    /// allows one, so that each request makes progress. The query must have no filter.
+    /// Returns the period's cached tables, and computes missing ones for these counters until the time budget runs out.
+    /// At least one is computed, so that each request makes progress. The query must be unfiltered.
     pub(in crate::dashboard) async fn unfiltered_tables(
         &self,
         query: &Query<'_>,
@@ -97,7 +97,7 @@ impl ByVersionCache {
         Ok(tables)
     }
 
-    /// Gives access to a period's tables, after dropping all that were read from another source.
+    /// Calls `access` with a period's tables, first clearing the cache if `source` has changed.
     fn with_tables<T>(&self, source: &Source, period: Period, access: impl FnOnce(&mut Tables) -> T) -> T {
         let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
         if cached.source.as_ref() != Some(source) {

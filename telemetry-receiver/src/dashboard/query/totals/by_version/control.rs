@@ -8,7 +8,7 @@ use super::outliers::{Subset, outliers};
 use super::pairs::Pairs;
 use super::reports::{Reports, VersionReports};
 
-/// It contains most of a fleet, so it is summed once for all versions, each of which then subtracts its own part.
+/// The group covers most of the fleet, so it is summed once, and each version then subtracts its own installations.
 pub(super) struct ControlGroup<'r> {
     earlier: &'r Reports<'r>,
     later: &'r Reports<'r>,
@@ -17,7 +17,7 @@ pub(super) struct ControlGroup<'r> {
 }
 
 impl<'r> ControlGroup<'r> {
-    /// Finds the `selected` installations that stayed on one of the versions `with_counter`.
+    /// Finds the `selected` installations that stayed on the same version, if it is listed in `with_counter`.
     pub(super) fn new(
         earlier: &'r Reports<'r>,
         later: &'r Reports<'r>,
@@ -35,7 +35,7 @@ impl<'r> ControlGroup<'r> {
         installations &= selected;
         installations -= &earlier.isolated_outliers | &later.isolated_outliers;
 
-        // No upgrade has caused these outliers, so none of them is a victim.
+        // These installations didn't upgrade, so their outliers can't be due to a regression and are all excluded.
         let [before, after] =
             [earlier, later].map(|reports| outliers(&[Subset { reports, installations: &installations }]));
         installations -= before | after;
@@ -44,7 +44,7 @@ impl<'r> ControlGroup<'r> {
         Self { earlier, later, installations, pairs }
     }
 
-    /// Returns the pairs of all other versions. Together they weigh as much as this version's `upgrades`.
+    /// Returns the pairs of all other versions, scaled to the same total weight as this version's `upgrades`.
     pub(super) fn pairs_for(&self, version: &VersionReports, upgrades: u64) -> Pairs {
         let own = &self.installations & &version.installations;
         let others = self.installations.cardinality() - own.cardinality();

@@ -9,13 +9,13 @@ use hashbrown::HashMap;
 use super::Averages;
 use super::reports::Reports;
 
-/// After ÷ before must be this many times that of the control group.
+/// A highlight requires an after/before ratio of at least this many times the control group's.
 pub(crate) const HIGHLIGHT_FACTOR: f64 = 1.5;
 
 /// The increase must be this many standard errors, which a few bursts can't reach however high they are.
 const MIN_STANDARD_ERRORS: f64 = 3.0;
 
-/// The sums over some pairs of the later daily value minus the earlier one.
+/// Running sums for a paired difference test. Each difference is the later daily value minus the earlier one.
 #[derive(Default)]
 pub(super) struct Differences {
     sum: f64,
@@ -23,10 +23,10 @@ pub(super) struct Differences {
 }
 
 pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, differences: &Differences) -> bool {
-    // Whole percentages make the result agree with the figures in the row.
+    // Round to whole percentages, so that the result agrees with the displayed figures.
     let percent = |averages: Averages| averages.factor().map_or(100.0, |factor| (100.0 * factor).round());
 
-    // A decrease in the control group is often chance, and must not create a highlight.
+    // A decrease in the control group is often noise, and must not create a highlight.
     let control = control.map_or(100.0, percent).max(100.0);
     control.is_finite() && percent(upgrade) >= HIGHLIGHT_FACTOR * control && differences.is_significant_increase()
 }

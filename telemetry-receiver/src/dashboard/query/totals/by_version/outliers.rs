@@ -1,4 +1,4 @@
-//! Decides which outliers are chance, such as a full disk, and which are the *victims* of a version.
+//! Separates random outliers, such as from a full disk, from *victims*: installations hit by a version's regression.
 //!
 //! Outliers are found separately for each day, at three levels:
 //!
@@ -12,10 +12,10 @@ use croaring::Bitmap;
 use super::reports::Reports;
 use crate::dashboard::query::totals::{Outliers, Summands};
 
-/// Fewer outliers than this are chance.
+/// Fewer outliers than this are treated as coincidence rather than a regression.
 const MIN_VICTIMS: u64 = 3;
 
-/// Values as high as those of victims must be this many times as frequent as in each comparison group.
+/// To blame a version, outlier values must be this many times as frequent in it as in each baseline.
 const VICTIM_FREQUENCY: u64 = 3;
 
 /// The reports of some installations on one day.
@@ -41,7 +41,7 @@ pub(super) fn outliers(subsets: &[Subset<'_>]) -> Bitmap {
     outliers
 }
 
-/// Returns the outliers of the whole fleet, unless there are enough of them to be victims.
+/// Returns the whole fleet's outliers, unless there are enough of them to suggest a regression.
 pub(super) fn isolated_outliers(reports: &Reports<'_>) -> Bitmap {
     let outliers = outliers(&[Subset { reports, installations: &reports.attributed }]);
     if outliers.cardinality() < MIN_VICTIMS { outliers } else { Bitmap::new() }
@@ -49,8 +49,8 @@ pub(super) fn isolated_outliers(reports: &Reports<'_>) -> Bitmap {
 
 /// Returns whether a version caused the `outliers` among its reports, because such values are rare in all `baselines`.
 ///
-/// The whole fleet a week before rules out daily bursts, and the other versions on the same day rule out an outage that
-/// hits only a few installations.
+/// Comparing with the whole fleet a week earlier rules out routine bursts. Comparing with the other versions on the
+/// same day rules out an outage that hits only a few installations.
 pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, baselines: &[Subset<'_>]) -> bool {
     if outliers.cardinality() < MIN_VICTIMS {
         return false;

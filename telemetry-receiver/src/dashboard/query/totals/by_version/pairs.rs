@@ -5,7 +5,7 @@ use croaring::Bitmap;
 use super::reports::Reports;
 use super::{Averages, MIN_COMPARED_REPORTS, MIN_INSTALLATIONS};
 
-/// The sums of some reports, each of which is paired with an earlier one of the same installation.
+/// Totals over report pairs. A pair is an earlier and a later report from the same installation.
 #[derive(Default)]
 pub(super) struct Pairs {
     before: Rate,
@@ -14,12 +14,12 @@ pub(super) struct Pairs {
     with_any: Bitmap,
 }
 
-/// The sum of some reports, and the days that they cover.
+/// A counter's sum over a set of reports, and the number of days that they cover.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Rate {
     sum: f64,
     days: f64,
-    /// It measures how much evidence there is, so it is never weighted.
+    /// The number of reports with a value above 0. This is the sample size, so it is never weighted.
     reports_with_any: u64,
 }
 
@@ -52,7 +52,7 @@ impl Pairs {
         Self { before: self.before.weighted(weight), after: self.after.weighted(weight), ..self }
     }
 
-    /// Returns `None` if too little was counted to tell.
+    /// Returns `None` if there is too little data for reliable averages.
     pub(super) fn averages(&self) -> Option<Averages> {
         let compared_reports = self.before.reports_with_any + self.after.reports_with_any;
         if self.with_any.cardinality() < MIN_INSTALLATIONS || compared_reports < MIN_COMPARED_REPORTS {
