@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_uuid_is_the_same_in_any_form() {
+    fn uuids_are_normalized() {
         let expected = Ok(Some("81e9ca2a-8acc-41ed-b9d0-65a652b36801".to_owned()));
         for text in [
             "81e9ca2a-8acc-41ed-b9d0-65a652b36801",
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_placeholder_can_still_be_erased_and_exported() {
+    fn placeholder_identifiers_are_accepted_on_the_command_line() {
         for text in ["UNKNOWN", "None", "<nil>", "localhost"] {
             assert!(is_placeholder(text), "{text}");
             assert_eq!(installation(text), Ok(text.to_owned()));
@@ -170,13 +170,13 @@ mod tests {
     }
 
     #[test]
-    fn an_identifier_can_be_any_text() {
+    fn identifiers_can_be_any_text_up_to_200_characters() {
         assert_eq!(read("shop.example.com"), Ok(Some("shop.example.com".to_owned())));
         assert_eq!(read(&"x".repeat(201)), Err("longer than 200 characters"));
     }
 
     #[test]
-    fn zeros_are_no_identifier() {
+    fn blank_and_all_zero_identifiers_are_treated_as_missing() {
         for unknown in ["", " ", "0", "00000000-0000-0000-0000-000000000000"] {
             assert_eq!(read(unknown), Ok(None), "{unknown}");
         }

@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_invalid_value_costs_only_itself() {
+    fn invalid_values_are_repaired_without_rejecting_the_document() {
         for (text, expected) in [
             (r#""\ud83d""#, json!("\u{fffd}")),
             (r#""a\ude00b""#, json!("a\u{fffd}b")),
@@ -144,14 +144,14 @@ mod tests {
     }
 
     #[test]
-    fn valid_json_stays_as_it_is() {
+    fn repair_leaves_valid_json_unchanged() {
         for valid in [r#"{"a\\":"\"\u00e9\\",  "b":[1E5,-0.0, null ,true],"":{}}"#, "[]", "\"\\\\\""] {
             assert_eq!(repair(valid), valid);
         }
     }
 
     #[test]
-    fn other_mistakes_stay_errors() {
+    fn syntax_errors_are_still_rejected() {
         for text in ["", "{", "{\"a\":\"", "{\"a\":\"\\", "{\"a\":\"\\u", "{\"a\":'b'}", "{\"\\ud83d\"", "nan nan"] {
             assert!(read(text).is_err(), "{text}");
         }

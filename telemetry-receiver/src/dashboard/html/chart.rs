@@ -220,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_axis_ends_soon_after_the_peak_and_has_a_whole_half() {
+    fn axis_maximum_is_a_round_number_just_above_the_peak() {
         assert_eq!(round_top(203_000.0), 240_000.0);
         assert_eq!(round_top(41.0), 50.0);
         assert_eq!(round_top(17.0), 20.0);
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_day_is_a_gap_and_no_0() {
+    fn unknown_days_are_drawn_as_gaps_not_zeros() {
         let heights = vec![Some(1.0), Some(2.0), None, Some(0.0)];
         assert_eq!(line(&heights, 2.0), "M0 100.0 1 0.0h0M3 200.0h0");
     }

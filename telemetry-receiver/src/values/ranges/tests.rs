@@ -4,7 +4,7 @@ use super::*;
 
 /// Databases store the indexes and scripts rely on the names, so neither may change.
 #[test]
-fn all_names_are_as_released() {
+fn bucket_names_and_indexes_are_stable() {
     let mut text = String::new();
     let mut add = |title: &str, scale, indexes: std::ops::RangeInclusive<i64>, units: &[&str]| {
         text += &format!("{title}\n");
@@ -34,7 +34,7 @@ fn name(scale: Scale, index: i64, unit: &str) -> String {
 }
 
 #[test]
-fn whole_numbers_are_in_the_range_with_their_name() {
+fn integers_fall_into_the_expected_buckets() {
     for (number, unit, expected) in [
         (0, "", "0"),
         (4, "", "3 to 4"),
@@ -53,7 +53,7 @@ fn whole_numbers_are_in_the_range_with_their_name() {
 }
 
 #[test]
-fn fractions_are_in_the_range_with_their_name() {
+fn fractions_fall_into_the_expected_buckets() {
     for (number, unit, expected) in [
         (-1632.84, "", "-2000 to -1000"),
         (-0.3, "", "-0.5 to -0.2"),
@@ -69,14 +69,14 @@ fn fractions_are_in_the_range_with_their_name() {
 }
 
 #[test]
-fn time_spans_are_in_the_range_with_their_name() {
+fn time_spans_fall_into_the_expected_buckets() {
     for (seconds, expected) in [(0, "under a minute"), (3_600, "1 to 6 hours"), (i64::MAX, "over a year")] {
         assert_eq!(name(Scale::Spans, Scale::Spans.find(seconds as f64), ""), expected, "{seconds}");
     }
 }
 
 #[test]
-fn common_times_are_round() {
+fn round_span_prefers_whole_days_then_hours_then_minutes() {
     const HOUR: f64 = 3600.0;
 
     assert_eq!(round_span(24.0 * HOUR, 26.25 * HOUR), Some(24.0 * HOUR));
@@ -86,7 +86,7 @@ fn common_times_are_round() {
 }
 
 #[test]
-fn parts_of_a_range_have_their_own_ends() {
+fn part_returns_the_bounds_of_a_bucket_slice() {
     // Returns the bounds of one eighth of the bucket that contains `number`.
     let eighth = |scale: Scale, number, start| scale.part(scale.find(number), start, 0.125);
 
@@ -102,7 +102,7 @@ fn parts_of_a_range_have_their_own_ends() {
 }
 
 #[test]
-fn a_url_chooses_the_range_that_it_was_made_from() {
+fn buckets_round_trip_through_url_parameters() {
     // Skip the buckets next to 0, which a URL can't distinguish from 0 itself.
     let fractions = [(Scale::Fractions, -30..=-2), (Scale::Fractions, 0..=0), (Scale::Fractions, 2..=30)];
 
@@ -115,7 +115,7 @@ fn a_url_chooses_the_range_that_it_was_made_from() {
 }
 
 #[test]
-fn a_url_can_choose_several_ranges() {
+fn url_ranges_can_span_several_buckets() {
     for (scale, text, first, last) in [
         (Scale::Whole, "1..8", 1, 4),
         (Scale::Whole, "-8..2", -4, 2),
@@ -135,7 +135,7 @@ fn a_url_can_choose_several_ranges() {
 }
 
 #[test]
-fn a_url_can_not_choose_a_part_of_a_range() {
+fn url_ranges_must_align_with_bucket_boundaries() {
     assert_eq!(Range::read(Scale::Spans, "100.."), None);
     for text in ["", "7", "2..3", "4..8", "8..1", "1.5", "many", "inf", "NaN"] {
         assert_eq!(Range::read(Scale::Whole, text), None, "{text}");
