@@ -13,7 +13,7 @@ pub(super) struct PageError {
 }
 
 impl PageError {
-    pub(super) const NO_PAGE: Self = Self::fixed(StatusCode::NOT_FOUND, "Page not found");
+    pub(super) const NOT_FOUND: Self = Self::fixed(StatusCode::NOT_FOUND, "Page not found");
     pub(super) const NO_REPORT: Self = Self::fixed(StatusCode::NOT_FOUND, "No reports have been received yet");
     pub(super) const DELETED: Self =
         Self::fixed(StatusCode::NOT_FOUND, "Filters are unavailable because the last day's reports have been deleted");
@@ -26,14 +26,14 @@ impl PageError {
         Self { status, text: text.into() }
     }
 
-    pub(super) fn mistake(text: String) -> Self {
+    pub(super) fn bad_request(text: String) -> Self {
         Self::new(StatusCode::BAD_REQUEST, text)
     }
 
     /// Creates the error for a filter that isn't allowed on a public dashboard.
     pub(super) fn public_filter(selection: &Selection) -> Self {
         let example = selection.widened_to_releases().map_or("version=26.1".to_owned(), |nearest| nearest.to_string());
-        Self::mistake(format!("A public dashboard can only be filtered by release, such as ?{example}"))
+        Self::bad_request(format!("A public dashboard can only be filtered by release, such as ?{example}"))
     }
 
     const fn fixed(status: StatusCode, text: &'static str) -> Self {

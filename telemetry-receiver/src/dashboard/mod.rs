@@ -50,7 +50,7 @@ use crate::files::live::Live;
 use crate::store::database::Store;
 
 /// Kept low to leave enough database connections for storing reports.
-const CONCURRENT_REQUESTS: usize = 2;
+const MAX_CONCURRENT_REQUESTS: usize = 2;
 
 /// The paths that serve the overview. All but the first are kept for backward compatibility.
 const HOME_PATHS: [&str; 7] = ["", "installations", "releases", "unused", "flags", "counts", "numbers"];
@@ -69,7 +69,7 @@ pub(crate) struct Dashboard {
 }
 
 pub(crate) fn router(dashboard: Dashboard) -> Router {
-    let state = Arc::new((dashboard, Semaphore::new(CONCURRENT_REQUESTS)));
+    let state = Arc::new((dashboard, Semaphore::new(MAX_CONCURRENT_REQUESTS)));
     let wrong_listener = "this is the dashboard's address. Fix: send reports to the --listen address\n";
 
     Router::new()
@@ -148,7 +148,7 @@ impl Dashboard {
     async fn field_page(&self, path: &str, parameters: &[(String, String)]) -> Result<Response, PageError> {
         let catalogue = self.catalogue.current();
         let field = path.strip_prefix("fields/").and_then(|path| counted_field(&catalogue, path));
-        let field = field.ok_or(PageError::NO_PAGE)?;
+        let field = field.ok_or(PageError::NOT_FOUND)?;
 
         let query =
             Query::open(&self.store, self.audience, &catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
@@ -157,7 +157,7 @@ impl Dashboard {
     }
 
     async fn download(&self, file: &str, parameters: &[(String, String)]) -> Result<Response, PageError> {
-        let (name, extension) = file.rsplit_once('.').ok_or(PageError::NO_PAGE)?;
+        let (name, extension) = file.rsplit_once('.').ok_or(PageError::NOT_FOUND)?;
         let catalogue = self.catalogue.current();
 
         let query =

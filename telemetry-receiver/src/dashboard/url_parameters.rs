@@ -23,7 +23,7 @@ pub(super) struct UrlParameters {
     pub(super) period: Period,
     pub(super) selection: Selection,
     /// Whether a filtered page compares with the start of the period, and not with all installations.
-    pub(super) is_against_start: bool,
+    pub(super) compares_with_start: bool,
 }
 
 /// How many days a page looks back.
@@ -45,7 +45,7 @@ impl Period {
 impl UrlParameters {
     pub(super) fn read(parameters: &[(String, String)], catalogue: &Catalogue) -> Result<Self, String> {
         let mut period = DEFAULT_PERIOD;
-        let mut is_against_start = false;
+        let mut compares_with_start = false;
         let mut filters = Vec::new();
 
         for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
@@ -54,7 +54,7 @@ impl UrlParameters {
                     let known = PERIODS.into_iter().find(|period| period.parameter == value);
                     period = known.ok_or("Invalid period: expected 30d, 90d, 1y or all")?;
                 }
-                AGAINST if value == "start" => is_against_start = true,
+                AGAINST if value == "start" => compares_with_start = true,
                 AGAINST => return Err("Invalid comparison: expected vs=start".to_owned()),
                 name if is_ignored(name) => {}
                 name if TRACKING.contains(&name) && catalogue.field(name).is_none() => {}
@@ -63,7 +63,7 @@ impl UrlParameters {
         }
 
         let selection = Selection::read(filters, catalogue).map_err(|cause| format!("Invalid filter: {cause}"))?;
-        Ok(Self { period, selection, is_against_start })
+        Ok(Self { period, selection, compares_with_start })
     }
 
     pub(super) fn is_filtered(&self) -> bool {
@@ -95,7 +95,7 @@ impl fmt::Display for UrlParameters {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if self.is_filtered() {
-            if self.is_against_start {
+            if self.compares_with_start {
                 parts.push(format!("{AGAINST}=start"));
             }
             parts.push(self.selection.to_string());

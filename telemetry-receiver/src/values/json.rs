@@ -8,7 +8,7 @@ use std::ops::Range;
 use serde_json::{Map, Value};
 
 /// The initial buffer capacity, which is enough for most serialized reports.
-const USUAL_BYTES: usize = 4096;
+const INITIAL_CAPACITY: usize = 4096;
 
 /// The length of an escape such as `\ud83d`.
 const ESCAPE_LENGTH: usize = 6;
@@ -36,7 +36,7 @@ pub(crate) fn find<'a>(object: &'a Map<String, Value>, path: &str) -> Option<&'a
 /// Serializes a value with sorted keys, so that equal values produce identical strings.
 pub(crate) fn write(value: &Value) -> String {
     // This runs for every report, so preallocate to avoid reallocations.
-    let mut text = Vec::with_capacity(USUAL_BYTES);
+    let mut text = Vec::with_capacity(INITIAL_CAPACITY);
     let _ = serde_json::to_writer(&mut text, value);
     String::from_utf8(text).unwrap_or_default()
 }

@@ -35,7 +35,7 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
         (None, "counts" | "numbers") => {
             (tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?, None)
         }
-        _ => return Err(PageError::NO_PAGE),
+        _ => return Err(PageError::NOT_FOUND),
     };
 
     let disposition = file_name::content_disposition(path.unwrap_or(name), &query.url.selection, extension);
@@ -55,6 +55,6 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
             })?;
             Ok((headers(XLSX), file).into_response())
         }
-        _ => Err(PageError::NO_PAGE),
+        _ => Err(PageError::NOT_FOUND),
     }
 }

@@ -10,7 +10,7 @@ use crate::dashboard::page::{Chart, ChartKind, Point, Series, Sparkline};
 const HEIGHT: f64 = 200.0;
 
 /// The maximum number of date labels on the x-axis, not counting the first.
-const DATES: usize = 4;
+const MAX_DATE_LABELS: usize = 4;
 
 /// A band's label needs about 1/20 of the chart's height and 2/20 of its width.
 const LABEL_SHARE: usize = 20;
@@ -30,8 +30,8 @@ impl Render for Chart {
 
         let width = self.days.len() - 1;
         let edges = upper_edges(self);
-        let top = round_top(edges.iter().flatten().flatten().copied().fold(0.0, f64::max));
-        let dates = width.min(DATES);
+        let top = axis_maximum(edges.iter().flatten().flatten().copied().fold(0.0, f64::max));
+        let dates = width.min(MAX_DATE_LABELS);
         let needs_keys = self.kind != ChartKind::Bands && self.series.len() > 1;
         let has_shading = !self.days_without_reports.is_empty();
 
@@ -103,7 +103,7 @@ fn upper_edges(chart: &Chart) -> Vec<Heights> {
 }
 
 /// Returns the y-axis maximum, at least `highest`. It and its midpoint are labelled, so both are round numbers.
-fn round_top(highest: f64) -> f64 {
+fn axis_maximum(highest: f64) -> f64 {
     let steps = [2.0, 4.0, 6.0, 8.0, 10.0, 12.0, 14.0, 16.0, 24.0, 30.0, 50.0];
     let tops = (0..=f64::MAX_10_EXP).flat_map(|power| steps.map(|step| step * 10_f64.powi(power)));
     tops.filter(|top| *top >= highest).reduce(f64::min).unwrap_or(highest)
@@ -221,10 +221,10 @@ mod tests {
 
     #[test]
     fn axis_maximum_is_a_round_number_just_above_the_peak() {
-        assert_eq!(round_top(203_000.0), 240_000.0);
-        assert_eq!(round_top(41.0), 50.0);
-        assert_eq!(round_top(17.0), 20.0);
-        assert_eq!(round_top(2.1), 4.0);
+        assert_eq!(axis_maximum(203_000.0), 240_000.0);
+        assert_eq!(axis_maximum(41.0), 50.0);
+        assert_eq!(axis_maximum(17.0), 20.0);
+        assert_eq!(axis_maximum(2.1), 4.0);
     }
 
     #[test]

@@ -43,7 +43,7 @@ impl Scale {
 
     /// Returns a number's relative position within its bucket, from 0 to just under 1.
     pub(in crate::values) fn place(self, number: f64, index: i64) -> f64 {
-        let (low, high) = self.ends(index.abs());
+        let (low, high) = self.bounds(index.abs());
         let width = if self == Self::Whole { high - low + 1.0 } else { high - low };
         if width > 0.0 { ((number.abs() - low) / width).clamp(0.0, 0.999) } else { 0.0 }
     }
@@ -56,7 +56,7 @@ impl Scale {
             return (-high, -low);
         }
 
-        let (low, high) = self.ends(index);
+        let (low, high) = self.bounds(index);
         if low == high || high.is_infinite() {
             return (low, low);
         }
@@ -80,9 +80,9 @@ impl Scale {
     }
 
     /// Returns a bucket's bounds. The lower one is exclusive for fractions, and the upper one for time spans.
-    pub(super) fn ends(self, index: i64) -> (f64, f64) {
+    pub(super) fn bounds(self, index: i64) -> (f64, f64) {
         if index < 0 {
-            let (low, high) = self.ends(-index);
+            let (low, high) = self.bounds(-index);
             // `-low` could be negative zero, which is displayed as `-0`.
             return (0.0 - high, 0.0 - low);
         }
@@ -90,7 +90,7 @@ impl Scale {
         match self {
             Self::Whole if index < 3 => (index as f64, index as f64),
             Self::Whole => (power_of_two(index - 2) + 1.0, power_of_two(index - 1)),
-            Self::Fractions => (end_of_fractions(index - 1), end_of_fractions(index)),
+            Self::Fractions => (fraction_upper_bound(index - 1), fraction_upper_bound(index)),
             Self::Spans => {
                 let start = |index| SPANS.get(index as usize).map_or(f64::INFINITY, |(start, _)| *start as f64);
                 (start(index), start(index + 1))
@@ -130,7 +130,7 @@ fn find_fraction(number: f64) -> i64 {
     if number < 0.0 { -index } else { index }
 }
 
-fn end_of_fractions(index: i64) -> f64 {
+fn fraction_upper_bound(index: i64) -> f64 {
     let Ok(steps) = usize::try_from(index - 1) else { return 0.0 };
     let step = FRACTION_STEPS[steps % FRACTION_STEPS.len()];
     let exponent = FIRST_EXPONENT + (steps / FRACTION_STEPS.len()) as i64;

@@ -46,7 +46,7 @@ pub(super) fn bytes(exponent: i64) -> String {
 }
 
 /// Joins two quantities without repeating a shared unit: `256 to 512 MB`, but `512 MB to 1 GB`.
-pub(super) fn between_units(low: &str, high: &str) -> String {
+pub(super) fn join_quantities(low: &str, high: &str) -> String {
     match (low.split_once(' '), high.split_once(' ')) {
         (Some((number, one)), Some((_, other))) if one == other => format!("{number} to {high}"),
         _ => format!("{low} to {high}"),

@@ -1,7 +1,7 @@
 //! The figures beside the headline, which account for the growth over the period.
 
 use crate::catalogue::filter::{Condition, GONE, NEWCOMERS};
-use crate::dashboard::audience::Shown;
+use crate::dashboard::audience::DisplayCount;
 use crate::dashboard::format::{long_day, short_day, signed};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Figure, Text};
@@ -65,7 +65,7 @@ pub(super) fn why_missing(context: &Context<'_>, start: Day) -> String {
 /// Formats a count as `+12` or `−3`. A count that is hidden from the audience gets no sign.
 fn with_sign(context: &Context<'_>, count: u64, sign: i64) -> String {
     match context.audience().count(count) {
-        Shown::Number(count) => signed(sign * count.cast_signed()),
-        hidden @ Shown::BelowMinimum => hidden.to_string(),
+        DisplayCount::Number(count) => signed(sign * count.cast_signed()),
+        hidden @ DisplayCount::BelowMinimum => hidden.to_string(),
     }
 }

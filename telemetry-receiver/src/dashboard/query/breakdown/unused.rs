@@ -18,13 +18,13 @@ use crate::values::version::compare_versions;
 const IDLE_DAYS: i64 = 30;
 
 /// Words that mark a field as a state or a failure, rather than a feature that users opt into.
-const STATES: [&str; 21] = [
+const STATE_WORDS: [&str; 21] = [
     "arch", "architecture", "crash", "crashes", "distribution", "error", "errors", "failed", "failure", "failures",
     "os", "panic", "panics", "platform", "region", "retries", "state", "status", "timeout", "timeouts", "unhealthy",
 ];
 
 /// Labels that mean that nothing was chosen.
-const NOTHING: [&str; 8] = ["", "default", "disabled", "no", "none", "off", "other", "unknown"];
+const UNSET_LABELS: [&str; 8] = ["", "default", "disabled", "no", "none", "off", "other", "unknown"];
 
 pub(crate) struct Unused<'a> {
     pub(crate) field: &'a Field,
@@ -45,7 +45,7 @@ pub(crate) fn options(field: &Field) -> Vec<&str> {
     }
 
     let is_option =
-        |label: &&String| field.names.contains_key(*label) || !NOTHING.contains(&label.to_lowercase().as_str());
+        |label: &&String| field.names.contains_key(*label) || !UNSET_LABELS.contains(&label.to_lowercase().as_str());
     field.labels.iter().filter(is_option).map(String::as_str).collect()
 }
 
@@ -107,7 +107,7 @@ pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageE
 /// Returns whether a field is a feature according to the catalogue, or else guesses from its name.
 fn is_chosen_by_users(field: &Field) -> bool {
     let name = field.path.trim_end_matches(".*").rsplit('.').next().unwrap_or_default();
-    let is_state = || words(name).iter().any(|word| STATES.contains(&word.as_str()));
+    let is_state = || words(name).iter().any(|word| STATE_WORDS.contains(&word.as_str()));
     field.is_feature.unwrap_or_else(|| !field.is_size && !is_state())
 }
 

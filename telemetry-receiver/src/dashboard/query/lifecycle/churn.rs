@@ -71,7 +71,7 @@ impl Churn {
 #[derive(Clone, Copy)]
 pub(crate) struct Newcomers {
     pub(crate) selected: Share,
-    pub(crate) everybody: Share,
+    pub(crate) all: Share,
 }
 
 impl Newcomers {
@@ -85,8 +85,8 @@ impl Newcomers {
                 of: segment.persistent(),
             })
         };
-        let shares = share(&comparison.selected).zip(share(&comparison.everybody));
-        Ok(shares.map(|(selected, everybody)| Self { selected, everybody }))
+        let shares = share(&comparison.selected).zip(share(&comparison.all));
+        Ok(shares.map(|(selected, all)| Self { selected, all }))
     }
 }
 

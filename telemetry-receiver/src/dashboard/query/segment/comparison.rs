@@ -10,7 +10,7 @@ pub(crate) struct Comparison {
     /// The selected installations on the last day.
     pub(crate) selected: Segment,
     /// All installations on the last day.
-    pub(crate) everybody: Segment,
+    pub(crate) all: Segment,
     pub(crate) baseline: Baseline,
 }
 
@@ -19,7 +19,7 @@ pub(crate) enum Baseline {
     /// The same selection at the start of the period.
     Start(Day, Segment),
     /// All installations of the last day.
-    Everybody,
+    All,
     /// Without a filter, there is nothing to compare in the first two weeks.
     Nothing,
 }
@@ -35,26 +35,26 @@ impl Comparison {
 
         let is_filtered = query.url.is_filtered();
         let baseline = match query.past() {
-            Some(start) if !is_filtered || query.url.is_against_start => {
+            Some(start) if !is_filtered || query.url.compares_with_start => {
                 let fields = comparable_fields(query, start, &fields).await?;
                 query
                     .segment(start, &fields)
                     .await?
                     .map_or(Baseline::Nothing, |segment| Baseline::Start(start, segment))
             }
-            _ if is_filtered => Baseline::Everybody,
+            _ if is_filtered => Baseline::All,
             _ => Baseline::Nothing,
         };
 
-        let everybody = if is_filtered { selected.everybody() } else { selected.clone() };
-        Ok(Self { selected, everybody, baseline })
+        let all = if is_filtered { selected.all() } else { selected.clone() };
+        Ok(Self { selected, all, baseline })
     }
 
     /// Returns the installations of the baseline.
     pub(crate) fn other(&self) -> Option<&Segment> {
         match &self.baseline {
             Baseline::Start(_, segment) => Some(segment),
-            Baseline::Everybody => Some(&self.everybody),
+            Baseline::All => Some(&self.all),
             Baseline::Nothing => None,
         }
     }
@@ -66,22 +66,22 @@ impl Comparison {
 
     /// Returns whether any installation can be followed across days. If not, there is no churn and there are no cohorts.
     pub(crate) fn has_persistent_identifiers(&self) -> bool {
-        self.everybody.persistent() > 0
+        self.all.persistent() > 0
     }
 
-    /// Adds derived sets to both `selected` and `everybody`.
+    /// Adds derived sets to both `selected` and `all`.
     pub(in crate::dashboard::query) fn add_to_last_day(&mut self, sets: Sets) {
         // Drop the second `Arc` first, or `Arc::make_mut` would clone all of the day's sets.
-        self.everybody.clear();
+        self.all.clear();
         self.selected.add_sets(sets);
-        self.everybody = self.selected.everybody();
+        self.all = self.selected.all();
     }
 
     /// Returns the segments that determine a field's rows. Using all installations keeps the rows stable across filters.
     pub(in crate::dashboard::query) fn row_sources(&self) -> Vec<&Segment> {
         match &self.baseline {
-            Baseline::Start(_, segment) => vec![&self.everybody, segment],
-            Baseline::Everybody | Baseline::Nothing => vec![&self.everybody],
+            Baseline::Start(_, segment) => vec![&self.all, segment],
+            Baseline::All | Baseline::Nothing => vec![&self.all],
         }
     }
 }

@@ -24,11 +24,12 @@ impl<'r> ControlGroup<'r> {
         selected: &Bitmap,
         with_counter: &BTreeSet<String>,
     ) -> Self {
-        let earlier_versions: BTreeMap<_, _> = earlier.versions.iter().map(|version| (&version.age, version)).collect();
+        let earlier_versions: BTreeMap<_, _> =
+            earlier.versions.iter().map(|version| (&version.sort_key, version)).collect();
 
         let mut installations = Bitmap::new();
-        for version in later.versions.iter().filter(|version| with_counter.contains(&version.age)) {
-            if let Some(same) = earlier_versions.get(&version.age) {
+        for version in later.versions.iter().filter(|version| with_counter.contains(&version.sort_key)) {
+            if let Some(same) = earlier_versions.get(&version.sort_key) {
                 installations |= &version.installations & &same.installations;
             }
         }
