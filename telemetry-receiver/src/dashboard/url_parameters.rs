@@ -82,7 +82,6 @@ impl UrlParameters {
         !needs_more && !self.selection.has_week()
     }
 
-    /// Returns a copy with `change` applied.
     pub(super) fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
         let mut changed = self.clone();
         change(&mut changed);

@@ -59,7 +59,7 @@ impl Comparison {
         }
     }
 
-    /// Returns whether the baseline is the start of the period, and not all installations.
+    /// Returns whether the baseline is the start of the period rather than all installations.
     pub(crate) fn is_over_time(&self) -> bool {
         matches!(self.baseline, Baseline::Start(..))
     }

@@ -63,12 +63,10 @@ impl<'a> CounterDay<'a> {
         Ok(self.sets)
     }
 
-    /// Returns whether any of these installations reported an overflow.
     pub(in crate::dashboard::query) fn has_overflow(&self, senders: &Bitmap) -> bool {
         senders.intersect(&self.overflows)
     }
 
-    /// Returns these installations, except those that reported an overflow.
     pub(super) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
         if self.has_overflow(senders) { Cow::Owned(senders - &self.overflows) } else { Cow::Borrowed(senders) }
     }

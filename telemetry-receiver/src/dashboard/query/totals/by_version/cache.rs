@@ -25,7 +25,6 @@ pub(crate) struct ByVersionCache {
     time_budget: Duration,
 }
 
-/// The tables that were read from one source.
 #[derive(Default)]
 struct Cached {
     source: Option<Source>,

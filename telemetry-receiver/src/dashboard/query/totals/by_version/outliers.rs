@@ -5,7 +5,7 @@
 //! 1. In the whole fleet, before any filter, one or two outliers are dropped. A small version or segment has too few
 //!    installations to show that a machine in a crash loop is an outlier.
 //! 2. A version's average drops the outliers of that version, because a few large customers would make it look bad.
-//! 3. Pairs drop the outliers of both days. Only upgraders keep their later ones, if these [are victims](are_victims).
+//! 3. Report pairs exclude the outliers of both days, except post-upgrade outliers that [are victims](are_victims).
 
 use croaring::Bitmap;
 
@@ -25,7 +25,6 @@ pub(super) struct Subset<'r> {
     pub(super) installations: &'r Bitmap,
 }
 
-/// Finds the outliers across these subsets.
 pub(super) fn outliers(subsets: &[Subset<'_>]) -> Bitmap {
     let mut outliers = Bitmap::new();
     let Some(counter) = subsets.first().map(|subset| subset.reports.counter) else { return outliers };
