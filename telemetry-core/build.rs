@@ -1,4 +1,4 @@
-//! Nothing to build: `links` in the manifest wants a build script.
+//! Does nothing. Cargo requires a build script for any package that sets `links`.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

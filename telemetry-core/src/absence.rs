@@ -116,7 +116,7 @@ impl From<CollectError> for AbsenceCause {
     }
 }
 
-/// The paths with the same cause, and that cause in brackets: `uptime, database (timed out after 5 s)`.
+/// Groups the paths by cause, and formats each group like `uptime, database (timed out after 5 s)`.
 pub(crate) fn by_cause(absences: &[Absence]) -> impl Iterator<Item = String> {
     // The causes keep the order in which they first appear.
     let mut causes: Vec<&AbsenceCause> = Vec::new();
@@ -209,7 +209,7 @@ impl ConstantText for io::Error {
     }
 }
 
-/// For each error type, the variant of `CollectError` and the text that it becomes.
+/// Maps each error type to a `CollectError` variant with a constant message.
 macro_rules! constant_texts {
     ($($error:ty: $kind:ident $text:literal;)*) => { $(
         impl ConstantText for $error {

@@ -292,7 +292,6 @@ impl fmt::Display for Delay {
 
 #[cfg(feature = "engine")]
 impl Disposition {
-    /// The disposition that belongs to this reason.
     pub(crate) fn from_reason(why: &NotSent) -> Self {
         match why {
             NotSent::NoEndpoint => Self::NoEndpoint,

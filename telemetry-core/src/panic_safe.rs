@@ -1,4 +1,4 @@
-//! Contains the panics of third-party code, and starts threads for it.
+//! Catches panics in third-party code, and configures the threads that run it.
 
 use std::any::Any;
 use std::future::poll_fn;
@@ -16,7 +16,7 @@ pub(crate) fn catch_panic<T>(call: impl FnOnce() -> T) -> Result<T, PanicError> 
     catch_unwind(AssertUnwindSafe(call)).map_err(leak)
 }
 
-/// Runs `future` and catches its panics, also in its destructor.
+/// Runs `future` and catches its panics, including any in its destructor.
 pub(crate) async fn catch_panic_async<T>(future: impl Future<Output = T>) -> Result<T, PanicError> {
     let mut future = PanicSafe::new(Box::pin(future));
     poll_fn(|task| match catch_panic(|| future.as_mut().poll(task)) {
@@ -26,7 +26,7 @@ pub(crate) async fn catch_panic_async<T>(future: impl Future<Output = T>) -> Res
     .await
 }
 
-/// A third-party value whose destructor may panic. The `Option` is `None` only while it is dropped.
+/// Wraps a third-party value to catch panics in its destructor. The `Option` is `None` only during `drop`.
 pub(crate) struct PanicSafe<T>(Option<T>);
 
 impl<T> PanicSafe<T> {
@@ -66,7 +66,7 @@ fn leak(payload: Box<dyn Any + Send>) -> PanicError {
 /// host's `RUST_MIN_STACK` could make it too large to allocate.
 pub(crate) const STACK_SIZE: usize = 2 << 20;
 
-/// Prepares a thread for third-party code.
+/// Returns a builder for a named thread with a stack of [`STACK_SIZE`].
 pub(crate) fn thread_named(name: impl Into<String>) -> Builder {
     Builder::new().name(name.into()).stack_size(STACK_SIZE)
 }

@@ -1,4 +1,4 @@
-//! What sinks return: where they send, receipts, and errors.
+//! The types that sinks return: destinations, receipts and errors.
 
 use std::net::IpAddr;
 use std::path::Path;

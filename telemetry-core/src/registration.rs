@@ -15,7 +15,7 @@ pub enum Registration {
 
 inventory::collect!(Registration);
 
-/// All registrations, in no particular order.
+/// Returns all registrations, in no particular order.
 pub(crate) fn registered() -> impl Iterator<Item = &'static Registration> {
     inventory::iter::<Registration>.into_iter()
 }
@@ -47,7 +47,7 @@ macro_rules! register_provider {
 macro_rules! register_values {
     ($section:ty, $read:expr) => {
         const _: () = {
-            // The odd name keeps this struct from hiding the section, whose name is in the same scope.
+            // The unusual name avoids shadowing the caller's section type.
             #[derive(Default)]
             struct __ValuesOfSection;
 
@@ -144,7 +144,7 @@ macro_rules! link {
     ($($name:ident),* $(,)?) => { $( use $name as _; )* };
 }
 
-/// The crate that expands this macro.
+/// Expands to the calling crate's name and version.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __origin {

@@ -145,7 +145,7 @@ impl Declaration {
         self.deprecated
     }
 
-    /// Its fields. All entries of a map are one field with the name `*`.
+    /// Returns the section's fields. A map is represented as a single field named `*`.
     pub(crate) fn fields(&self) -> Vec<Field> {
         match self.shape {
             Shape::Fields(fields) => fields.to_vec(),
@@ -155,18 +155,18 @@ impl Declaration {
         }
     }
 
-    /// An absence for each of its fields.
+    /// Returns an [`Absence`] with this cause for every field.
     pub(crate) fn absences(&self, cause: impl Into<AbsenceCause>) -> Vec<Absence> {
         let cause = cause.into();
         self.fields().iter().map(|field| Absence::new(self.path(field), cause.clone())).collect()
     }
 
-    /// Whether both add fields to the same object.
+    /// Whether both declarations contribute to the same object in the report.
     pub(crate) fn is_same_section(&self, other: &Self) -> bool {
         (self.placement, self.name) == (other.placement, other.name)
     }
 
-    /// The path of a field: `version`, `cluster.nodeState` or `gossip.*`.
+    /// Returns a field's path, such as `version`, `cluster.nodeState` or `gossip.*`.
     pub(crate) fn path(&self, field: &Field) -> String {
         match self.placement {
             Placement::TopLevel => field.name().to_owned(),
@@ -186,8 +186,8 @@ impl Declaration {
     }
 }
 
-/// Sorts sections as a report has them: top-level fields first, then the sections by name. Of several parts of one section,
-/// the largest is first. The derived comparison follows the order of these fields.
+/// The sort key for report order: top-level fields first, then sections by name, with each section's largest part
+/// first. The derived `Ord` depends on the order of these fields.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ReportOrder {
     is_object: bool,
@@ -252,12 +252,11 @@ pub enum Shape {
     },
 }
 
-/// The values of one section, in the order of its declaration.
+/// A section's values in declaration order.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Values(pub(crate) Content);
 
-/// The entries of a map.
 type Entries = Vec<(Identifier, Value)>;
 
 #[derive(Debug)]
@@ -434,15 +433,15 @@ impl Field {
     }
 }
 
-/// The declaration of a field without its name and meaning, and the function that returns its value.
+/// Returns an unnamed field declaration for `D`, and the function that reads its value.
 ///
-/// Derives need both. With a single call, an unsupported type is one error instead of two.
+/// The derive needs both. Using a single call means that an unsupported type produces one error instead of two.
 #[must_use]
 pub const fn typed<D: Disclosable>() -> (Field, fn(&D) -> Reading<Value>) {
     (Field::new::<D>("", ""), D::value)
 }
 
-/// The labels of a map, and the function that returns its entries.
+/// Returns a map's labels, and the function that reads its entries.
 #[must_use]
 pub const fn typed_map<M: DisclosableMap>() -> (&'static [&'static str], fn(&M) -> Entries) {
     (M::LABELS, M::entries)

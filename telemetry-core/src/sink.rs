@@ -323,7 +323,7 @@ impl SinkRegistration {
     }
 }
 
-/// The functions of a sink that the engine calls before it has an instance.
+/// A sink's associated functions, which the engine can call without an instance.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub enum Opener {
@@ -347,7 +347,7 @@ impl Opener {
     }
 }
 
-/// [`Sink::open`] without the sink's type.
+/// A type-erased [`Sink::open`].
 pub(crate) type Open<C> = fn(&SinkContext) -> Opened<C>;
 
 pub(crate) type Opened<C> = Result<Option<Box<dyn DynSink<C>>>, OpenError>;
@@ -381,7 +381,7 @@ impl<S: RemoteSink> Deliver<Remote> for S {
     };
 }
 
-/// The future of a delivery. No code of the sink runs before it is polled.
+/// A delivery's future. None of the sink's code runs until it is polled.
 pub(crate) type Delivering<'a> = Pin<Box<dyn Future<Output = Result<Receipt, DeliverError>> + 'a>>;
 
 /// The object-safe form of a sink.

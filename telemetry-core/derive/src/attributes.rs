@@ -13,7 +13,7 @@ use crate::errors::Errors;
 #[derive(Clone, Copy)]
 pub(crate) enum Library {
     Core,
-    /// `usage-telemetry`, which has everything of the core.
+    /// `usage-telemetry`, which re-exports the whole core.
     Facade,
 }
 
@@ -29,7 +29,7 @@ impl Library {
 /// The arguments of all `#[section(…)]` or `#[label(…)]` attributes of one item.
 pub(crate) struct Attributes(Vec<Argument>);
 
-/// `top_level`, or `reason = "…"`.
+/// A single argument, such as `top_level` or `reason = "…"`.
 struct Argument {
     name: Ident,
     value: Option<Lit>,
@@ -78,7 +78,7 @@ impl Attributes {
         LABEL.read(attributes)
     }
 
-    /// The name of an argument as it stands in the code, if the item has it.
+    /// Returns the argument's identifier, with its span, if the argument is present.
     pub(crate) fn name(&self, name: &str) -> Option<&Ident> {
         self.argument(name).map(|argument| &argument.name)
     }
@@ -95,7 +95,7 @@ impl Attributes {
         }
     }
 
-    /// Like [`Attributes::text`], but it rejects a wrong length, and characters that a log or a table would change.
+    /// Like [`Attributes::text`], but checks the length and rejects characters that a log or a table would mangle.
     pub(crate) fn printable_text(&self, name: &str, length: RangeInclusive<usize>) -> Result<Option<&LitStr>> {
         let Some(text) = self.text(name)? else { return Ok(None) };
         let value = text.value();
@@ -109,7 +109,7 @@ impl Attributes {
         Err(Error::new(text.span(), message))
     }
 
-    /// The number of this argument; 1 if it has none.
+    /// Returns the argument's numeric value, which defaults to 1 for a bare argument.
     pub(crate) fn rank(&self, name: &str) -> Result<Option<LitInt>> {
         let Some(Argument { name, value }) = self.argument(name) else { return Ok(None) };
         match value {
@@ -122,7 +122,7 @@ impl Attributes {
         }
     }
 
-    /// The path of the library with the traits, which a renamed dependency changes.
+    /// Returns the path of the crate that exports the traits. `crate = "…"` overrides it for a renamed dependency.
     pub(crate) fn core_path(&self, library: Library) -> Result<TokenStream> {
         let Some(text) = self.text("crate")? else { return Ok(library.path()) };
         let message =
@@ -140,7 +140,7 @@ impl Vocabulary {
     fn read(&self, attributes: &[Attribute]) -> Result<Attributes> {
         let mut arguments: Vec<Argument> = Vec::new();
         for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident(self.attribute)) {
-            // For `#[section("text")]`, the message of `syn` would not say what to write.
+            // `syn`'s own error for `#[section("text")]` wouldn't list the valid arguments.
             if attribute.parse_args::<Lit>().is_ok() {
                 return Err(Error::new_spanned(&attribute.meta, self.valid_arguments()));
             }
@@ -180,10 +180,10 @@ impl Vocabulary {
 
 /// The allowed length of a reason: a short sentence.
 const REASON_LENGTH: RangeInclusive<usize> = 10..=120;
-/// The allowed length of other texts, so that the catalogue's tables stay readable.
+/// The allowed length of other string arguments, which keeps the catalogue's tables readable.
 pub(crate) const TEXT_LENGTH: RangeInclusive<usize> = 1..=120;
 
-/// The reason, the first version and the replacement as method calls, such as `.with_reason("…").with_since("…")`.
+/// Expands `reason`, `since` and `deprecated` into method calls, such as `.with_reason("…").with_since("…")`.
 pub(crate) fn annotations(attributes: &Attributes) -> Result<TokenStream> {
     let mut errors = Errors::default();
     let mut calls = TokenStream::new();

@@ -26,7 +26,7 @@ enum Part<'a> {
 pub(crate) fn meaning(attributes: &[Attribute], at: impl ToTokens, what: &str) -> Result<TokenStream> {
     let mut parts: Vec<_> = attributes.iter().filter_map(doc_value).flat_map(parts).collect();
 
-    // A comment that starts with a heading stays whole, because nothing would remain of it.
+    // Don't truncate a comment that starts with a heading, or nothing would be left.
     if let Some(end @ 1..) = parts.iter().position(Part::ends_description) {
         parts.truncate(end);
     }
@@ -67,7 +67,7 @@ impl ToTokens for Part<'_> {
 }
 
 fn is_heading(line: &str) -> bool {
-    // Before a lowercase word, as in "# of files" or "# requests", the sign means "number".
+    // Before a lowercase word, as in "# of files" or "# requests", `#` means "number".
     let title = line.strip_prefix('#').and_then(|rest| rest.trim_start_matches('#').strip_prefix(' '));
     title.is_some_and(|title| !title.starts_with(char::is_lowercase))
 }

@@ -1,4 +1,4 @@
-//! Compile errors, all of them at once.
+//! Accumulates compile errors.
 
 use syn::{DeriveInput, Error, Result};
 
@@ -19,12 +19,12 @@ impl Errors {
         }
     }
 
-    /// Returns all errors as one, if there are any.
+    /// Returns the combined errors, if there are any.
     pub(crate) fn finish(self) -> Result<()> {
         self.0.map_or(Ok(()), Err)
     }
 
-    /// Returns all errors as one, or else the value of a last check.
+    /// Returns the combined errors, including any in `last`. If there are none, returns the value of `last`.
     pub(crate) fn finish_with<T>(self, last: Result<T>) -> Result<T> {
         let Some(mut earlier) = self.0 else { return last };
         if let Err(error) = last {
@@ -34,7 +34,7 @@ impl Errors {
     }
 }
 
-/// A declaration is a constant, so it can't be generic.
+/// Rejects generic parameters, because the declaration is a constant and can't be generic.
 pub(crate) fn refuse_generics(input: &DeriveInput, what: &str) -> Result<()> {
     if input.generics.params.is_empty() {
         return Ok(());

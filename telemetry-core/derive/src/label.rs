@@ -36,7 +36,7 @@ pub(crate) fn expand(input: &DeriveInput, core: &TokenStream) -> Result<TokenStr
     })
 }
 
-/// An empty implementation for an enum with errors.
+/// Generates an empty impl for an enum that failed to expand.
 pub(crate) fn stand_in(input: &DeriveInput, core: &TokenStream) -> TokenStream {
     let ident = &input.ident;
     quote! {
@@ -73,7 +73,7 @@ fn labels(input: &DeriveInput) -> Result<Vec<Label<'_>>> {
     errors.finish_with(Ok(labels))
 }
 
-/// The name in `#[label("…")]`, or else that of the variant.
+/// Returns the name in `#[label("…")]`, falling back to the variant's name.
 fn name(variant: &Variant) -> Result<LitStr> {
     if !matches!(variant.fields, Fields::Unit) {
         let message = "a label variant can't have fields, because they could hold free text. Fix: remove the fields";

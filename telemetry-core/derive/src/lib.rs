@@ -22,7 +22,7 @@ pub fn derive_section(input: TokenStream) -> TokenStream {
     derive(input, Trait::Section, Library::Core)
 }
 
-/// The derive `Section` of `usage-telemetry`.
+/// `#[derive(Section)]` as re-exported by `usage-telemetry`.
 #[doc(hidden)]
 #[proc_macro_derive(FacadeSection, attributes(section))]
 pub fn derive_facade_section(input: TokenStream) -> TokenStream {
@@ -35,7 +35,7 @@ pub fn derive_label(input: TokenStream) -> TokenStream {
     derive(input, Trait::Label, Library::Core)
 }
 
-/// The derive `Label` of `usage-telemetry`.
+/// `#[derive(Label)]` as re-exported by `usage-telemetry`.
 #[doc(hidden)]
 #[proc_macro_derive(FacadeLabel, attributes(label))]
 pub fn derive_facade_label(input: TokenStream) -> TokenStream {
@@ -48,7 +48,6 @@ pub fn ranges(input: TokenStream) -> TokenStream {
     parse_macro_input!(input as ranges::Ranges).expand().into()
 }
 
-/// A trait that this crate derives.
 #[derive(Clone, Copy)]
 enum Trait {
     Section,
@@ -74,7 +73,7 @@ fn derive(input: TokenStream, derived: Trait, library: Library) -> TokenStream {
     expanded.map_or_else(|error| error_with_stand_in(error, &input, derived, &core), Into::into)
 }
 
-/// Returns the error and an empty implementation of the trait, without which each use of the type would be a further error.
+/// Emits the error along with a stub impl, so that uses of the type don't cause follow-on errors.
 fn error_with_stand_in(
     error: syn::Error,
     input: &DeriveInput,

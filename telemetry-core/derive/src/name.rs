@@ -11,7 +11,7 @@ use crate::errors::Errors;
 
 const MAX_LENGTH: usize = 64;
 
-/// A name in the report, and the code it comes from.
+/// A name in the report, and its source span.
 pub(crate) struct Name {
     pub(crate) text: String,
     span: Span,
@@ -52,7 +52,7 @@ impl Style {
     }
 }
 
-/// The name from the attributes, or else the Rust name in this style.
+/// Returns the explicit `name = "…"`, falling back to the Rust identifier converted to `style`.
 pub(crate) fn in_report(ident: &Ident, attributes: &Attributes, style: Style) -> Result<Name> {
     match attributes.text("name")? {
         Some(given) if style.is_valid(&given.value()) => Ok(Name { text: given.value(), span: given.span() }),
@@ -81,7 +81,7 @@ pub(crate) fn refuse_repeats(names: &[&Name]) -> Result<()> {
 
 fn derived(ident: &Ident, style: Style) -> Result<Name> {
     let text = ident.unraw().to_string();
-    // The conversion splits words by bytes. Other names are rejected below.
+    // The conversion slices bytes, so skip it for non-ASCII names. They are rejected below.
     let text = if text.is_ascii() { style.converted(&text) } else { text };
 
     if !style.is_valid(&text) {
@@ -106,7 +106,7 @@ fn camel_case(text: &str) -> String {
     name
 }
 
-/// `AcmeGpu` becomes `acme_gpu`. Names of fields have underscores already.
+/// `AcmeGpu` becomes `acme_gpu`. Existing underscores between words, as in field names, are kept.
 fn snake_case(text: &str) -> String {
     let mut name = String::with_capacity(text.len());
     for letter in text.trim_matches('_').chars() {

@@ -12,7 +12,7 @@ pub(crate) struct Ranges {
     attributes: Vec<Attribute>,
     visibility: Visibility,
     ident: Ident,
-    /// The first number of each range, but for the first range, which begins at 0.
+    /// The lower bound of each range except the first, which starts at 0.
     bounds: Vec<u64>,
 }
 

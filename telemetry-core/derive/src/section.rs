@@ -1,7 +1,7 @@
 //! `#[derive(Section)]`.
 //!
-//! For a struct, it writes a constant `Declaration`, and a method that returns the values in the same order. The derive
-//! only sees the names of types, so it leaves it to the compiler to check that a report may contain them.
+//! Generates a constant `Declaration` and a method that returns the values in declaration order. A derive only sees
+//! type names, so it relies on the compiler to check that each type is allowed in a report.
 
 use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote, quote_spanned};
@@ -16,7 +16,7 @@ use crate::name::{self, Name, Style};
 pub(crate) fn expand(input: &DeriveInput, core: &TokenStream, attributes: &Attributes) -> Result<TokenStream> {
     let ident = &input.ident;
 
-    // Each check returns `None` after an error. Such a value is never used, because `finish` comes first.
+    // A failed check yields `None`. That never reaches the output, because `finish` returns the errors first.
     let mut errors = Errors::default();
     errors.check(refuse_generics(input, "a section"));
     let style = errors.check(Style::read(attributes)).unwrap_or_default();
@@ -55,7 +55,7 @@ pub(crate) fn expand(input: &DeriveInput, core: &TokenStream, attributes: &Attri
     })
 }
 
-/// An empty implementation for a section with errors.
+/// Generates an empty impl for a section that failed to expand.
 pub(crate) fn stand_in(input: &DeriveInput, core: &TokenStream) -> TokenStream {
     let ident = &input.ident;
     let counters = expand_counters(input, core).ok();
@@ -138,7 +138,7 @@ fn body_of_map(field: &Field, of_section: &Attributes, core: &TokenStream) -> Re
 
 struct DeclaredField {
     name: Name,
-    /// An expression of the type `Field`.
+    /// An expression of type `Field`.
     declaration: TokenStream,
     /// An expression that reads the field from `self`.
     value: TokenStream,
@@ -156,8 +156,8 @@ impl DeclaredField {
         let installation = errors.check(attributes.rank("installation")).flatten();
         let name = errors.finish_with(name::in_report(ident, &attributes, style))?;
 
-        // `typed` returns the declaration, and the function that reads the value. Both uses are the same call at the same
-        // span, so that a type that a report can't contain is one error, not two.
+        // `typed` returns the declaration and a getter for the value. Both uses share one span, so that an unsupported
+        // type produces one error instead of two.
         let ty = &field.ty;
         let typed = quote_spanned! { ty.span() => #core::__private::typed::<#ty>() };
         let value = quote! { (#typed.1)(&self.#ident) };
@@ -175,7 +175,7 @@ impl DeclaredField {
     }
 }
 
-/// Calls a method of `Field` that fails at compile time if the argument does not fit the field's type.
+/// Generates a call to a `Field` method that fails at compile time if the argument doesn't suit the field's type.
 ///
 /// Every token of the call gets the argument's span, so that the error points at it.
 fn checked_call(core: &TokenStream, method: &str, field: &TokenStream, argument: &impl ToTokens) -> TokenStream {
@@ -190,7 +190,7 @@ fn checked_call(core: &TokenStream, method: &str, field: &TokenStream, argument:
     quote_spanned! { span => #core::Field::#method(#field, #argument) }
 }
 
-/// The call that adds the field's example, if it has one. It is written as in a report, without quotation marks.
+/// Generates the `with_example` call, if any. The example is formatted as in a report, without quotation marks.
 fn example(attributes: &Attributes) -> Result<TokenStream> {
     let text = match attributes.literal("example") {
         None => return Ok(TokenStream::new()),
@@ -202,7 +202,7 @@ fn example(attributes: &Attributes) -> Result<TokenStream> {
     Ok(quote! { .with_example(#text) })
 }
 
-/// The constructor and the list of counters that a section of counters gets. Other sections get nothing.
+/// Generates `new` and the `CounterSection` impl for a counter section, and nothing for other sections.
 fn expand_counters(input: &DeriveInput, core: &TokenStream) -> Result<TokenStream> {
     let Data::Struct(data) = &input.data else { return Ok(TokenStream::new()) };
     let (counters, others): (Vec<_>, Vec<_>) = data.fields.iter().partition(|field| is_counter(&field.ty));
@@ -236,7 +236,7 @@ fn expand_counters(input: &DeriveInput, core: &TokenStream) -> Result<TokenStrea
     })
 }
 
-/// A counter is recognized by the name of its type, so an alias of one is not.
+/// Detects counters by type name, so type aliases aren't recognized.
 fn is_counter(ty: &Type) -> bool {
     match ty {
         Type::Path(path) => {

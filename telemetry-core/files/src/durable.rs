@@ -6,20 +6,20 @@ use std::path::Path;
 
 use crate::{create_private, give_to_owner, system};
 
-/// Replaces a file in one step, so that a reader finds the old content or the new one, also after a crash.
+/// Replaces a file atomically, so that readers see either the old content or the new, even after a crash.
 ///
-/// The content first goes into a temporary file, whose name is that of the file with `ending`, such as `.new`. Writers
-/// that can run at the same time need different endings. On Unix, the file gets `mode`, whatever the umask is.
+/// The content is first written to a temporary file, named by appending `ending` (such as `.new`) to the path.
+/// Concurrent writers must use different endings. On Unix, the file's mode is set to `mode` regardless of the umask.
 ///
 /// # Errors
 ///
-/// If the file can't be written. It keeps its old content, unless only the last step failed, which syncs its directory.
+/// If the file can't be written. The old content is kept, unless only the final directory sync failed.
 pub fn replace(path: &Path, ending: &str, content: &[u8], mode: u32) -> io::Result<()> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(ending);
     let temporary = Path::new(&temporary);
 
-    // What a crash has left is removed, not opened, because it could be a link to another file.
+    // Remove a temporary file left by a crash instead of reusing it, because it could be a link to another file.
     match fs::remove_file(temporary) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
         _ => {}
@@ -32,8 +32,7 @@ pub fn replace(path: &Path, ending: &str, content: &[u8], mode: u32) -> io::Resu
     sync_directory_of(path)
 }
 
-/// Waits until the disk has a file or a directory. Unlike [`File::sync_all`], it also works on network and FUSE volumes of
-/// macOS.
+/// Flushes a file or directory to disk. Unlike [`File::sync_all`], this works on macOS network and FUSE volumes.
 ///
 /// # Errors
 ///
@@ -42,15 +41,15 @@ pub fn sync(file: &File) -> io::Result<()> {
     file.sync_all().or_else(|error| system::sync_after(error, file))
 }
 
-/// Syncs the directory of a file. Otherwise, a power failure could undo that the file was created or renamed.
+/// Syncs a file's parent directory, so that creating or renaming the file survives a power failure.
 ///
-/// Nothing happens where a directory can't be synced: on Windows, on some file systems, and without the right to read it.
+/// Does nothing if the directory can't be synced: on Windows, on some file systems, or without read permission.
 ///
 /// # Errors
 ///
 /// If the system can't write the directory.
 pub fn sync_directory_of(file: &Path) -> io::Result<()> {
-    // Windows can't open a directory as a file. NTFS keeps the names of files in its journal.
+    // Windows can't open a directory as a file. NTFS journals directory entries anyway.
     if cfg!(not(unix)) {
         return Ok(());
     }
@@ -62,7 +61,7 @@ pub fn sync_directory_of(file: &Path) -> io::Result<()> {
     }
 }
 
-/// Syncs an open directory. Nothing happens on a file system that can't do that, such as a shared folder of a virtual machine.
+/// Syncs an open directory. Does nothing on file systems that don't support it, such as a VM's shared folder.
 ///
 /// # Errors
 ///

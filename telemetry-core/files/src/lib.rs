@@ -1,7 +1,7 @@
-//! Opens files safely: it follows no links, and refuses files of other users. It also replaces and syncs them.
+//! Opens, replaces and syncs files without following symlinks, and rejects files owned by other users.
 //!
-//! Files have owners and modes on Unix only. On Windows, a file inherits the access rights of its directory, so the
-//! functions about owners do nothing there.
+//! Files have owners and modes on Unix only. On Windows, a file inherits its directory's permissions, so the ownership
+//! functions do nothing.
 
 mod durable;
 #[cfg_attr(unix, path = "unix.rs")]
@@ -19,7 +19,7 @@ pub use self::durable::{replace, sync, sync_directory, sync_directory_of};
 #[cfg(unix)]
 pub use self::system::open;
 
-/// Whether a file is only read.
+/// How to open a file.
 #[derive(Clone, Copy, Debug)]
 pub enum Access {
     /// For reading.
@@ -28,7 +28,7 @@ pub enum Access {
     Append,
 }
 
-/// Opens a regular file. Does not follow a link, and does not wait for the other end of a pipe.
+/// Opens a regular file without following a symlink or blocking on a FIFO.
 ///
 /// # Errors
 ///
@@ -46,8 +46,8 @@ pub fn create_private(path: &Path) -> io::Result<File> {
     system::private_options().read(true).write(true).create_new(true).open(path)
 }
 
-/// Refuses hard links, and files of others than this user and the directory's owner. The latter can change anything
-/// there, and some file systems report one owner for all files.
+/// Rejects hard-linked files, and files owned by anyone but the current user or the directory's owner. That owner is
+/// trusted because they can change anything in the directory, and some file systems report one owner for all files.
 ///
 /// # Errors
 ///
@@ -56,8 +56,8 @@ pub fn check_owner(file: &File, directory: &Metadata) -> io::Result<()> {
     system::check_owner(file, directory)
 }
 
-/// Gives what root created to the directory's owner, whose process has to write it. Ignores errors, because some file
-/// systems have no owners.
+/// Transfers a file that root created to the directory's owner, whose process needs to write to it. Ignores errors,
+/// because some file systems don't support ownership.
 pub fn give_to_owner(created: &File, directory: &Metadata) {
     system::give_to_owner(created, directory);
 }

@@ -1,4 +1,4 @@
-//! Reads variables as systemd does. Its rules for quotes and backslashes are not quite those of a shell.
+//! Parses environment variables as systemd does. Its quoting and escaping rules differ slightly from a shell's.
 
 use std::iter;
 use std::str::Chars;
@@ -14,7 +14,7 @@ pub fn is_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(is_word) && !name.starts_with(|first: char| first.is_ascii_digit())
 }
 
-/// Splits `NAME=value`, without any rules for quotes.
+/// Splits `NAME=value` without unquoting the value.
 pub fn pair(text: &str) -> Option<(String, String)> {
     text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
 }
@@ -36,7 +36,7 @@ fn assignment(line: &str) -> Option<(String, String)> {
 fn unquoted(text: &mut Chars<'_>, end: Option<char>) -> String {
     let mut value = String::new();
     let mut quote = None;
-    // After text without quotes has begun, quotes and blanks are part of it.
+    // Once unquoted text has started, quotes and whitespace are literal.
     let mut is_plain = false;
 
     while let Some(character) = text.next() {
@@ -46,7 +46,7 @@ fn unquoted(text: &mut Chars<'_>, end: Option<char>) -> String {
             (Some(open), _) if character == open => quote = None,
             (Some('"'), '\\') => {
                 let escaped = text.next();
-                // In double quotes, a backslash escapes only these. Before others it stays.
+                // Inside double quotes, only these characters can be escaped. Otherwise the backslash is literal.
                 if !matches!(escaped, Some('"' | '\\' | '$' | '`')) {
                     value.push('\\');
                 }
@@ -70,7 +70,7 @@ fn unquoted(text: &mut Chars<'_>, end: Option<char>) -> String {
 mod tests {
     use super::*;
 
-    /// The values are those that services of systemd 252 and 257 got.
+    /// The expected values were observed in services running under systemd 252 and 257.
     #[test]
     fn values_are_read_as_systemd_reads_them() {
         for (line, expected) in [

@@ -12,7 +12,7 @@ use rustix::process::geteuid;
 
 use crate::{Access, NOT_REGULAR};
 
-/// Like [`open_path`](crate::open_path), but in an open directory, which nobody can replace meanwhile. Unix only.
+/// Like [`open_path`](crate::open_path), but relative to an open directory, which can't be swapped out. Unix only.
 ///
 /// # Errors
 ///
@@ -76,10 +76,10 @@ pub(crate) fn set_mode(file: &File, mode: u32) {
     let _ = file.set_permissions(PermissionsExt::from_mode(mode));
 }
 
-/// Tries `fsync` if the standard library has failed to sync a file because the file system lacks its method.
+/// Falls back to `fsync` if `File::sync_all` failed because the file system doesn't support it.
 ///
-/// On macOS, that method is `F_FULLFSYNC`, which network and FUSE volumes refuse with one of these errors. Any other error
-/// stands: after a failed write, a second attempt can succeed although the data is lost.
+/// On macOS, `sync_all` uses `F_FULLFSYNC`, which network and FUSE volumes reject. Any other error is returned
+/// unchanged: after a failed write, a second sync can succeed even though the data is lost.
 pub(crate) fn sync_after(error: io::Error, file: &File) -> io::Result<()> {
     const NOT_SUPPORTED: [Errno; 4] = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY, Errno::INVAL];
 
@@ -98,7 +98,7 @@ mod tests {
 
     use super::*;
 
-    /// Lets `put` create something at a path, and compares the result of opening that.
+    /// Calls `create` with a fresh path, then asserts the result of opening that path in each access mode.
     #[track_caller]
     fn check_opened(put: impl FnOnce(&Path), expected: Result<(), &str>) {
         let directory = tempfile::tempdir().unwrap();

@@ -29,7 +29,7 @@ pub(crate) fn give_to_owner(_created: &File, _directory: &Metadata) {}
 
 pub(crate) fn set_mode(_file: &File, _mode: u32) {}
 
-/// There is only one way to sync a file.
+/// Returns the error unchanged, because Windows has no fallback for `File::sync_all`.
 pub(crate) fn sync_after(error: io::Error, _file: &File) -> io::Result<()> {
     Err(error)
 }

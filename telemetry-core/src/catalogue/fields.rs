@@ -1,4 +1,4 @@
-//! Lists the fields of all sections of a program.
+//! Lists the fields in all of a program's sections.
 
 use crate::engine::exclusions::Exclusions;
 use crate::engine::registry::Registry;
@@ -29,11 +29,11 @@ use crate::{Declaration, Field, Kind, Origin, Sensitivity, Shape};
 #[doc(alias = "catalog", alias = "schema")]
 #[derive(Clone, Debug)]
 pub struct Catalogue {
-    /// In the order of the report.
+    /// The sections in report order.
     pub(super) sections: Vec<ListedSection>,
 }
 
-/// A section with the fields that can be sent. Of several parts, the largest describes the section.
+/// A section and the fields that can be sent. If it has several parts, `declaration` is that of the largest.
 #[derive(Clone, Debug)]
 pub(super) struct ListedSection {
     pub(super) declaration: Declaration,
@@ -96,7 +96,7 @@ impl Catalogue {
         let mut parts = registry.declarations();
         parts.retain(|part| exclusions.section_cause(part).is_none());
 
-        // The declarations are in the order of the report, so the parts of one section are next to each other.
+        // The declarations are in report order, so the parts of a section are adjacent.
         let sections = parts.chunk_by(Declaration::is_same_section).map(|parts| ListedSection::new(parts, exclusions));
         Self { sections: sections.collect() }
     }
@@ -114,7 +114,7 @@ impl ListedSection {
 }
 
 impl CatalogueField {
-    /// A field of one of these parts of a section.
+    /// Creates the entry for a field of `part`. `parts` holds every part of the same section.
     fn new(parts: &[Declaration], part: &Declaration, field: &Field) -> Self {
         let is_map = matches!(part.shape(), Shape::Map { .. });
         Self {
@@ -152,7 +152,7 @@ impl CatalogueField {
     }
 }
 
-/// What the Markdown and the schema say about a field or a section, besides its type and its meaning.
+/// The metadata that the Markdown and the schema show for a field or section, besides its type and description.
 pub(super) struct Annotations {
     /// What a receiver does with the field, besides storing its value.
     pub(super) roles: Vec<String>,
@@ -166,7 +166,7 @@ impl Annotations {
         Self { roles: Vec::new(), reason: section.reason(), since: section.since(), deprecated: section.deprecated() }
     }
 
-    /// Leaves out what the field's section says already.
+    /// Removes the annotations that only repeat the section's.
     pub(super) fn without_those_of(self, section: &Declaration) -> Self {
         let if_different = |of_field, of_section| if of_field == of_section { None } else { of_field };
         Self {

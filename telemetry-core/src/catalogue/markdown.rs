@@ -26,7 +26,7 @@ fn section_text(section: &ListedSection) -> String {
     format!("{}\n\n{TABLE_HEAD}{rows}", paragraphs.join("\n\n"))
 }
 
-/// The crates of a section, since when they have it, and whether it is deprecated.
+/// Describes which crates declare a section, which version introduced it, and whether it is deprecated.
 fn declared_by(section: &ListedSection) -> String {
     let mut crates: Vec<_> = section.fields.iter().map(|field| field.origin.name()).collect();
     crates.dedup();
@@ -62,7 +62,7 @@ fn kind(field: &CatalogueField) -> String {
     if field.optional { format!("{kind}; may be absent") } else { kind }
 }
 
-/// The field's description, with the annotations that differ from its section's.
+/// Returns the field's description, followed by any annotations that differ from its section's.
 fn meaning(section: &Declaration, field: &CatalogueField) -> String {
     let annotations = field.annotations().without_those_of(section);
 
@@ -74,7 +74,7 @@ fn meaning(section: &Declaration, field: &CatalogueField) -> String {
     sentences.join(" ")
 }
 
-/// An annotation as a sentence with exactly one full stop.
+/// Formats an annotation as a sentence that ends in exactly one full stop.
 fn sentence(beginning: &str, annotation: Option<&str>) -> Option<String> {
     Some(format!("{beginning} {}.", annotation?.trim_end_matches('.')))
 }

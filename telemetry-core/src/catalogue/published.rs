@@ -22,7 +22,7 @@ use crate::text::joined;
 /// ```
 #[derive(Clone, Debug)]
 pub struct PublishedCatalogue {
-    /// In the order of the report.
+    /// The fields in report order.
     fields: Vec<PublishedField>,
 }
 
@@ -215,7 +215,7 @@ fn quoted(text: Option<&String>) -> String {
     text.map_or_else(|| "none".to_owned(), |text| format!("{text:?}"))
 }
 
-/// A field of a catalogue in JSON. Its type and labels are text, because a later release may have others than this one.
+/// A field parsed from a JSON catalogue. Its type and labels are strings, because a later release may add new ones.
 #[derive(Clone, Debug)]
 struct PublishedField {
     path: String,
@@ -257,7 +257,7 @@ impl PublishedField {
         changes
     }
 
-    /// The changes of its type, or else of its labels.
+    /// Returns the type change if there is one, and the label changes otherwise.
     fn changes_of_values(&self, older: &Self) -> Vec<CatalogueChange> {
         let path = || self.path.clone();
         if self.kind != older.kind {
@@ -282,7 +282,7 @@ impl PublishedField {
     }
 
     fn change_of_aspect(&self, older: &Self, aspect: CatalogueAspect) -> Option<CatalogueChange> {
-        // A missing key is no change: the release that wrote the catalogue did not know it. A `null` is a value.
+        // A missing key isn't a change: the catalogue just predates that key. An explicit `null` is compared.
         let from = older.json.get(aspect.json_key())?.as_str();
         let to = self.json.get(aspect.json_key())?.as_str();
         if from == to {

@@ -1,7 +1,7 @@
-//! Calls that may block forever, such as those to a dead file system.
+//! Runs calls that may block forever, such as accessing a hung file system.
 //!
-//! Each call runs on a thread of its own. Calls from one place in the code take turns, so one that never returns costs one
-//! thread, however many reports follow.
+//! Each call runs on its own thread. Calls from the same call site run one at a time, so a call that never returns
+//! leaks a single thread rather than one per report.
 
 use std::any::TypeId;
 use std::collections::HashMap;
@@ -16,19 +16,19 @@ use crate::panic_safe::{catch_panic, thread_named};
 
 #[derive(Default)]
 pub(super) struct BlockingCalls {
-    /// Each closure has a type of its own, so the type identifies the place in the code.
+    /// Every closure has a unique type, so its `TypeId` identifies the call site.
     by_closure: Mutex<HashMap<TypeId, Arc<CallSite>>>,
 }
 
 struct CallSite {
-    /// It has one permit, which the running call holds until it returns.
+    /// A single permit, which the running call holds until it returns.
     turn: Arc<Semaphore>,
-    /// Whether the last call took too long.
+    /// Whether the last call timed out.
     was_late: AtomicBool,
 }
 
 impl BlockingCalls {
-    /// The result of `call`, if it returns in time. It waits for an earlier call, unless that one is late already.
+    /// Runs `call` with a timeout. Waits for an earlier call from the same site, unless that has already timed out.
     pub(super) async fn make<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
         &self,
         limit: Duration,
@@ -53,7 +53,7 @@ impl BlockingCalls {
 }
 
 impl CallSite {
-    /// `None` if the call panics, or no thread can be started.
+    /// Runs `call` on a new thread. Returns `None` if it panics or the thread can't be spawned.
     async fn make<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         let turn = Arc::clone(&self.turn).acquire_owned().await.ok()?;
 

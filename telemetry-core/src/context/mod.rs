@@ -129,7 +129,7 @@ impl Context {
         }
     }
 
-    /// The context of another report, which reads shared values again.
+    /// Returns a copy with an empty [`Context::once`] cache, so that the next report reads fresh values.
     pub(crate) fn renewed(&self) -> Self {
         Self { memo: Arc::default(), ..self.clone() }
     }
@@ -165,7 +165,7 @@ impl SinkContext {
     }
 }
 
-/// An async function of the host or of a provider, without its type.
+/// A type-erased async function from the host or a provider.
 pub(crate) type SharedSource<T> = Arc<PanicSafe<Box<dyn Source<T>>>>;
 
 pub(crate) fn shared<T>(source: impl AsyncFn(&Context) -> T + Send + Sync + 'static) -> SharedSource<T> {
@@ -183,7 +183,7 @@ impl<T, F: AsyncFn(&Context) -> T + Send + Sync> Source<T> for F {
     }
 }
 
-/// The functions with which the host supplies sections.
+/// The host's functions for supplying section values.
 #[derive(Default)]
 pub(crate) struct Sources {
     by_section: HashMap<TypeId, Box<dyn Any + Send + Sync>>,
@@ -195,7 +195,7 @@ impl Sources {
         self.by_section.get(&TypeId::of::<S>())?.downcast_ref()
     }
 
-    /// Adds the source of a section, except if there is one. Returns whether it did.
+    /// Adds a section's source. Returns `false`, and keeps the existing source, if there already is one.
     pub(crate) fn insert<S: Section>(&mut self, source: SharedSource<Result<S, CollectError>>) -> bool {
         let is_new = self.get::<S>().is_none();
         if is_new {
@@ -210,7 +210,7 @@ impl Sources {
     }
 }
 
-/// The values that [`Context::once`] has read for one report, by their type.
+/// The per-report cache behind [`Context::once`], keyed by type.
 #[derive(Default)]
 struct Memo(Mutex<HashMap<TypeId, PanicSafe<Arc<dyn Any + Send + Sync>>>>);
 

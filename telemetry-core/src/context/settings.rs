@@ -1,4 +1,4 @@
-//! Settings, with which a host configures providers and sinks.
+//! Settings that a host passes to its providers and sinks.
 
 use std::any::{Any, TypeId, type_name};
 use std::collections::HashMap;
@@ -62,17 +62,17 @@ impl sealed::Sealed for Providers {}
 
 impl sealed::Sealed for Sinks {}
 
-/// All settings of a host. Clones share them. [`ReadableBy`] decides who can read which.
+/// The host's settings, shared between clones. [`ReadableBy`] controls access to them.
 #[derive(Clone, Default)]
 pub(crate) struct Settings(HashMap<TypeId, Arc<StoredSetting>>);
 
 /// A setting, and whether a provider or sink has read it.
 pub(crate) struct StoredSetting {
-    /// The name of its type.
+    /// The setting's type name.
     pub(crate) name: &'static str,
     value: PanicSafe<Box<dyn Any + Send + Sync>>,
     pub(crate) is_for_sinks: bool,
-    /// Whether another one of its type may replace it.
+    /// Whether this is a default, which another setting of the same type may replace.
     is_default: bool,
     is_read: AtomicBool,
 }
@@ -96,7 +96,7 @@ impl Settings {
         stored.value.downcast_ref()
     }
 
-    /// Adds a setting, except if the host gave another one of its type. Returns whether it did.
+    /// Adds a setting. Returns `false`, and changes nothing, if the host has already set one of this type.
     pub(crate) fn insert<T: Setting>(&mut self, setting: T) -> bool {
         let is_new = self.0.get(&TypeId::of::<T>()).is_none_or(|stored| stored.is_default);
         if is_new {
@@ -105,14 +105,14 @@ impl Settings {
         is_new
     }
 
-    /// Adds a setting that any other one of its type replaces.
+    /// Adds a default, which any other setting of the same type overrides.
     pub(crate) fn insert_default<T: Setting>(&mut self, setting: T) {
         if self.0.get(&TypeId::of::<T>()).is_none_or(|stored| stored.is_default) {
             self.0.insert(TypeId::of::<T>(), StoredSetting::new(setting, true));
         }
     }
 
-    /// The settings that nothing has read. Defaults don't count, because the host did not ask for them.
+    /// Returns the settings that were never read. Defaults are skipped, because the host didn't set them.
     pub(crate) fn unread(&self) -> impl Iterator<Item = &StoredSetting> {
         self.0.values().map(Arc::as_ref).filter(|stored| !stored.is_default && !stored.is_read.load(Ordering::Relaxed))
     }

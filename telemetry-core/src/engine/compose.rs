@@ -8,9 +8,7 @@ use super::collect::{Collected, CollectedSection, Entry};
 use crate::value::{Form, Value};
 use crate::{Absence, AbsenceCause, Identifier, Placement, Report};
 
-/// The largest section, in bytes.
 const SECTION_LIMIT: usize = 64 * 1024;
-/// The largest report, in bytes.
 const REPORT_LIMIT: usize = 256 * 1024;
 
 /// Composes the report. Sections that are too large are removed from `collected`.
@@ -26,14 +24,14 @@ pub(super) fn compose(collected: &mut Collected) -> Report {
     Report::seal(json(&collected.sections), Identifier::random(), summarize_absences(collected))
 }
 
-/// The largest section, as long as a limit is exceeded. Of equally large ones, it is the first.
+/// Returns the index of the largest section if a size limit is exceeded. Ties go to the first.
 fn section_to_drop(sizes: &[usize]) -> Option<usize> {
     let (index, largest) = sizes.iter().enumerate().max_by_key(|(index, size)| (**size, Reverse(*index)))?;
     let total: usize = sizes.iter().sum();
     (*largest > SECTION_LIMIT || total > REPORT_LIMIT).then_some(index)
 }
 
-/// The absences, with a section in place of its fields if all of them are absent for one reason.
+/// Returns the absences, collapsing a section's fields into one entry if they are all absent for the same reason.
 fn summarize_absences(collected: &Collected) -> Vec<Absence> {
     let mut summary = Vec::new();
     for absence in &collected.absent {
@@ -56,17 +54,17 @@ fn is_wholly_absent(collected: &Collected, section: &str, cause: &AbsenceCause) 
     !has_values && absent_fields.all(|absence| absence.cause() == cause)
 }
 
-/// `None` for a field at the top level.
+/// Returns the section name in the absence's path, or `None` for a top-level field.
 fn section_of(absence: &Absence) -> Option<&str> {
     absence.path().split_once('.').map(|(section, _)| section)
 }
 
 fn json(sections: &[CollectedSection]) -> String {
-    // This can't fail, because the writer is a string and every key is text.
+    // This can't fail, because it writes to a `String` and every key is a string.
     serde_json::to_string_pretty(&Document(sections)).unwrap_or_default()
 }
 
-/// All sections in the order of the report, in which the parts of one section are next to each other.
+/// All sections in report order, so the parts of each section are adjacent.
 struct Document<'a>(&'a [CollectedSection]);
 
 impl Serialize for Document<'_> {

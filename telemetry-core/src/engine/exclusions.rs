@@ -20,9 +20,9 @@ struct Exclusion {
 /// When an exclusion ends. The order of the variants matters: one that lasts longer compares as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum End {
-    /// It is a hold-back.
+    /// The path is held back until this time.
     At(SystemTime),
-    /// The operator has excluded it.
+    /// The operator excluded the path.
     Never,
 }
 
@@ -35,12 +35,12 @@ impl Exclusions {
         self.0.push(Exclusion { path, end: End::At(until) });
     }
 
-    /// Only what the operator excluded. Fields that are held back still belong to the catalogue.
+    /// Returns only the operator's exclusions, because held-back fields still belong in the catalogue.
     pub(crate) fn by_operator(&self) -> Self {
         Self(self.0.iter().filter(|exclusion| exclusion.end == End::Never).cloned().collect())
     }
 
-    /// The exclusions in force at `now`. Each hold-back ends later by the delay of the notice.
+    /// Returns the exclusions in effect at `now`, with each hold-back extended by `notice_delay`.
     pub(crate) fn at(&self, now: SystemTime, notice_delay: Duration) -> Self {
         let mut exclusions = self.0.clone();
         for exclusion in &mut exclusions {
@@ -53,17 +53,17 @@ impl Exclusions {
         Self(exclusions)
     }
 
-    /// Why a field is excluded, if it is: by its own path, or with its section.
+    /// Returns why a field is excluded, either directly or along with its section, or `None` if it isn't.
     pub(crate) fn cause(&self, section: &Declaration, field: &Field) -> Option<AbsenceCause> {
         self.end_of(section, field).map(End::cause).or_else(|| self.section_cause(section))
     }
 
-    /// Why a whole section is excluded, if it is: it would have no field, or lack a required one.
+    /// Returns why a whole section is excluded. That happens if all of its fields are excluded, or any required one is.
     pub(crate) fn section_cause(&self, section: &Declaration) -> Option<AbsenceCause> {
         let fields = section.fields();
         let excluded: Vec<_> = fields.iter().filter_map(|field| Some((field, self.end_of(section, field)?))).collect();
 
-        // The section returns with the last of its required fields. If it has none, it returns with its first field.
+        // The section reappears once all required fields are available, or once any field is if none are required.
         let last_required = excluded.iter().filter(|(field, _)| !field.optional()).max_by_key(|(_, end)| *end);
         if excluded.len() == fields.len() {
             let first = excluded.iter().min_by_key(|(_, end)| *end);
@@ -77,7 +77,7 @@ impl Exclusions {
         })
     }
 
-    /// The end of the hold-back of a field or its section.
+    /// Returns the time until which a field or its section is held back.
     pub(crate) fn held_back_until(&self, field_path: &str) -> Option<SystemTime> {
         let covers =
             |path: &str| field_path.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
@@ -88,7 +88,7 @@ impl Exclusions {
         hold_backs.max()
     }
 
-    /// An error for each path that none of these sections has.
+    /// Returns an error for each excluded path that doesn't exist in `sections`.
     pub(crate) fn config_errors(&self, sections: &[Declaration]) -> Vec<ConfigError> {
         let known_paths: Vec<_> = sections.iter().flat_map(paths).collect();
 
@@ -105,7 +105,7 @@ impl Exclusions {
         errors
     }
 
-    /// When the last exclusion of a field or its section ends; `None` if there is none.
+    /// Returns the latest expiry among the exclusions that cover this field, or `None` if there are none.
     fn end_of(&self, section: &Declaration, field: &Field) -> Option<End> {
         let field_path = section.path(field);
         let covers = |path: &str| path == field_path || Some(path) == section_path(section);
@@ -122,19 +122,18 @@ impl End {
     }
 }
 
-/// The paths of a section and of its fields.
 fn paths(section: &Declaration) -> Vec<String> {
     let mut paths = Vec::from_iter(section_path(section).map(str::to_owned));
     paths.extend(section.fields().iter().map(|field| section.path(field)));
     paths
 }
 
-/// The path of a whole section. A top-level section has none, because its name is not in the report.
+/// Returns the section's own path, or `None` for a top-level section, whose name doesn't appear in the report.
 fn section_path(section: &Declaration) -> Option<&'static str> {
     (section.placement() == Placement::Object).then(|| section.name())
 }
 
-/// The path that was probably meant. People also write a field without its section.
+/// Returns the closest known path. Bare field names match too, because people often omit the section.
 fn similar_path<'a>(mistyped: &str, paths: &'a [String]) -> Option<&'a String> {
     let mistyped = mistyped.to_ascii_lowercase();
     let typos = |path: &str| {
@@ -143,7 +142,7 @@ fn similar_path<'a>(mistyped: &str, paths: &'a [String]) -> Option<&'a String> {
         osa_distance(&path, &mistyped).min(osa_distance(field, &mistyped))
     };
 
-    // One letter in three may be wrong, and two at most.
+    // Allow one typo per three characters, up to two.
     let tolerated_typos = (mistyped.len() / 3).min(2);
     let nearest = paths.iter().min_by_key(|path| typos(path))?;
     (typos(nearest) <= tolerated_typos).then_some(nearest)
@@ -155,7 +154,7 @@ mod tests {
 
     const MINUTE: Duration = Duration::from_secs(60);
 
-    /// Whether a hold-back of ten minutes is in force. Both arguments are minutes after the start.
+    /// Returns whether a ten-minute hold-back is still in effect. Both arguments are in minutes since startup.
     fn is_held_back(now: u32, notice: u32) -> bool {
         let start = SystemTime::UNIX_EPOCH;
         let mut exclusions = Exclusions::default();

@@ -1,4 +1,4 @@
-//! The handle of running telemetry, for its host.
+//! The host's handle to a running telemetry instance.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,19 +27,19 @@ use crate::{Identifier, NotSent, Outcome};
 #[must_use = "telemetry stops when its last handle is dropped, so keep it, for example with `let _telemetry = …`"]
 pub struct Telemetry(Arc<Handle>);
 
-/// What the clones of a [`Telemetry`] share. Dropping it stops telemetry.
+/// The state shared by all clones of a [`Telemetry`]. Dropping it stops telemetry.
 struct Handle {
-    /// The process that started telemetry.
+    /// The ID of the process that started telemetry.
     process: u32,
     consent_at_start: Consent,
-    /// Only `drop` takes it.
+    /// Always `Some` until `drop`.
     link: Option<EngineLink>,
 }
 
-/// The host's way to telemetry's thread.
+/// The host's connection to the telemetry thread.
 ///
-/// A fork must not touch it. That thread is gone there, but may have held any of these locks. Waking it would also write to
-/// a descriptor whose number a daemon may have given to one of its own files.
+/// A forked child must not touch it. The thread doesn't exist in the child, but may have held any of these locks at the
+/// fork. Waking it would also write to a file descriptor that a daemon may have closed and reused.
 struct EngineLink {
     id: TelemetryId,
     requests: Arc<Requests>,
@@ -66,7 +66,7 @@ impl Telemetry {
             return Status { is_running: false, ..Status::at_start(self.0.consent_at_start) };
         };
 
-        // Telemetry's thread holds the sender until it ends.
+        // The telemetry thread holds the sender until it exits.
         let is_running = link.status.has_changed().is_ok();
         let status = link.status.borrow().clone();
 
@@ -156,7 +156,7 @@ impl Telemetry {
         let Some(link) = self.link() else { return Reply::given(Stopped::InTime) };
         link.requests.stop();
 
-        // Only another thread can wait without a timer of the host's runtime.
+        // Wait on a helper thread, so that the timeout doesn't depend on the host's async runtime.
         let ended = self.stopped();
         let reply = Reply::pending();
         let thread_reply = reply.clone();
@@ -171,7 +171,7 @@ impl Telemetry {
         self.link().map_or_else(|| Reply::given(()), |link| link.ended.clone())
     }
 
-    /// The host's handle, and its other end for telemetry's thread.
+    /// Creates the host's handle and its counterpart for the telemetry thread.
     pub(super) fn new(
         consent_at_start: Consent,
         requests: Arc<Requests>,
@@ -190,7 +190,7 @@ impl Telemetry {
         (Self(Arc::new(handle)), to_host)
     }
 
-    /// Returns `None` in a fork of the process that started telemetry.
+    /// Returns the link to the engine, or `None` in a forked child.
     fn link(&self) -> Option<&EngineLink> {
         if self.0.is_in_fork() { None } else { self.0.link.as_ref() }
     }
@@ -226,13 +226,11 @@ impl Drop for Handle {
     }
 }
 
-/// The end of the handle that telemetry's thread holds. Dropping it tells the host that telemetry has ended, also if that
-/// thread never started.
+/// The telemetry thread's side of the handle. Dropping it signals shutdown, even if the thread never started.
 pub(super) struct HostLink {
     pub(super) id: TelemetryId,
     pub(super) status: watch::Sender<Status>,
-    /// This must stay the last field. It is then dropped after `status`, so a host that wakes up sees that telemetry does
-    /// not run.
+    /// Must be the last field so that it is dropped after `status`. A woken host then sees that telemetry has stopped.
     _end: EndSignal,
 }
 

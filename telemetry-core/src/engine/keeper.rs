@@ -1,8 +1,8 @@
-//! When the engine takes over the [state](super::state), and when it saves it.
+//! Decides when the engine acquires and saves the persistent [state](super::state).
 //!
-//! During a restart, the new process often starts before the old one has stopped. It plans with the state that it finds,
-//! but the old one goes on counting, and may even make a report. So each save first tries to [take over](Engine::take_over)
-//! the state, and that corrects the plan.
+//! During a restart, the new process often starts before the old one exits. It bases its schedule on the state file,
+//! but the old process keeps counting and may even send a report. So each save first tries to
+//! [acquire](Engine::take_over) the state, and adjusts the schedule if it succeeds.
 
 use std::time::Duration;
 
@@ -12,18 +12,18 @@ use super::Engine;
 use super::consent::Consent;
 use super::state::directory::LockOptions;
 
-/// How often the state is saved. A crash loses at most the counts of this time.
+/// How often the state is saved, which bounds the counts that a crash can lose.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 
-/// How long the save after a stop may take. The whole stop has two seconds.
+/// The timeout for the final save. The whole shutdown must fit in two seconds.
 const LAST_SAVE_TIMEOUT: Duration = Duration::from_millis(700);
 
-/// A process that is just ending gets a second to unlock the directory.
+/// Enough retries to give an exiting process one second to release the lock.
 const LOCK_RETRIES: usize = 10;
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
 impl Engine {
-    /// Takes over the state, and waits briefly if another process has it.
+    /// Acquires the state, retrying briefly if another process holds the lock.
     pub(super) async fn wait_for_state(&self) {
         self.take_over(self.lock_options()).await;
 
@@ -36,13 +36,13 @@ impl Engine {
         }
     }
 
-    /// Lets this process save the state. The consent sources must have answered, because an opt-out deletes from it.
+    /// Enables saving. The consent sources must have responded first, because an opt-out deletes saved state.
     pub(super) fn become_keeper(&self) {
         self.state.become_keeper();
         self.forget_what_may_not_be_sent();
     }
 
-    /// Saves the state every minute, and at once when something has to be forgotten.
+    /// Saves the state every minute, and immediately when consent is withdrawn or former identifiers are removed.
     pub(super) async fn keep_state(&self) {
         loop {
             tokio::select! {
@@ -54,9 +54,9 @@ impl Engine {
         }
     }
 
-    /// Saves the state, and returns whether the directory allows a report that is collected next.
+    /// Saves the state, and returns whether the state directory allows the next report to be sent.
     ///
-    /// Unlike a later call of `State::consent`, this is granted only if the counts and the identifier are ready.
+    /// Unlike a later call to `State::consent`, this returns `Granted` only if the counts and identifier are ready.
     pub(super) async fn save(&self) -> Consent {
         if self.state.is_keeper() {
             self.take_over(self.lock_options()).await;
@@ -67,17 +67,17 @@ impl Engine {
         consent
     }
 
-    /// Saves for the last time, and subtracts the saved counts from the counters.
+    /// Performs the final save, then subtracts the saved counts from the counters.
     ///
-    /// Counters are statics, which outlive telemetry. If it starts again in this process, it adds the saved counts to them,
-    /// and they must not count twice.
+    /// Counters are statics that outlive the engine. If telemetry restarts in this process, it restores the saved
+    /// counts, which would otherwise be counted twice.
     pub(super) async fn save_at_end(&self) {
         if !self.state.is_keeper() {
             return;
         }
 
         let saving = async {
-            // A test may have deleted its directory already, so only counts are a reason to create it.
+            // A test may already have deleted its directory, so only create it if there are counts to save.
             let creates_directory = !self.state.counters.is_empty();
             self.take_over(LockOptions { creates_directory, ..self.lock_options() }).await;
             self.forget_withdrawn();
@@ -87,18 +87,18 @@ impl Engine {
             snapshot.leave_to_file();
         }
 
-        // A withdrawal also counts if the disk did not answer in time.
+        // Apply any withdrawal of consent even if the save timed out.
         self.forget_withdrawn();
     }
 
-    /// Forgets the counts so far if the host has withdrawn its consent since the last call, even if it has granted it again.
+    /// Discards the counts if the host has withdrawn consent since the last call, even if it was granted again.
     pub(super) fn forget_withdrawn(&self) {
         self.state.forget_unless_granted(self.consent.take_withdrawal());
     }
 
     /// Holds back the fields that an upgrade added, so that the operator can exclude them first.
     pub(super) fn hold_back_new_fields(&self) {
-        // A receiver on this machine is for trying fields out, so it gets them at once.
+        // A loopback receiver is used for testing, so it gets new fields immediately.
         if self.has_destination() && !self.sends_to_another_machine() {
             return;
         }
@@ -108,7 +108,7 @@ impl Engine {
         }
     }
 
-    /// Tries once to acquire the state. If that is new, it corrects everything that was derived from an earlier read.
+    /// Tries once to acquire the state. If newly acquired, refreshes everything derived from the unlocked read.
     async fn take_over(&self, options: LockOptions) {
         let Some(acquired) = self.state.acquire(options, &self.threads).await else { return };
 
@@ -124,14 +124,14 @@ impl Engine {
         }
     }
 
-    /// The host may have counted before it started telemetry, and the file may be from before an opt-out.
+    /// Discards data that must not be sent. Counts may predate startup, and the file may predate an opt-out.
     fn forget_what_may_not_be_sent(&self) {
         self.state.counters.withhold_excluded(&self.present_exclusions());
         self.state.forget_unless_granted(self.consent.for_earlier_use());
     }
 
     fn lock_options(&self) -> LockOptions {
-        // The lock on the directory may be the host's own, so waiting for it has to end.
+        // The host itself may hold the lock on the directory, so stop waiting for it once a report is due.
         LockOptions { creates_directory: true, yields_to_earlier_release: !self.next_due.is_reached() }
     }
 }

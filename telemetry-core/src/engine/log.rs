@@ -1,7 +1,7 @@
-//! The log of a report: each event goes to the local sinks, and then to the observers.
+//! Dispatches each event to the local sinks, and then to the observers.
 //!
-//! A local sink can answer in three ways. It *takes* an event, it *refuses* one that it does not write by design, or it
-//! *fails*. A report counts as logged if at least one sink took it and none failed. Observers have no say.
+//! A local sink either *accepts* an event, *refuses* it by design, or *fails*. A report is considered logged if at
+//! least one sink accepted it and none failed. Observers don't affect the result.
 
 use std::fmt::Display;
 
@@ -16,7 +16,7 @@ use crate::{
     SinkContext,
 };
 
-/// The proof that a report is logged. Only [`Log::report`] makes one, and nothing else can be sent.
+/// Proof that a report has been logged. Only [`Log::report`] creates one, and sending requires it.
 pub(super) struct Logged {
     report: Report,
     receipts: Vec<LocalReceipt>,
@@ -34,7 +34,7 @@ impl Logged {
 
 /// The local sinks and the observers, opened for one report.
 pub(super) struct Log<'a> {
-    /// The sinks come first, including those that failed to open.
+    /// The sinks, including those that failed to open, followed by the observers.
     listeners: Vec<Listener>,
     warnings: &'a Warnings,
 }
@@ -63,7 +63,7 @@ impl Engine {
 }
 
 impl Log<'_> {
-    /// Logs a report, or says why it does not count as logged.
+    /// Logs a report. Returns an error if no sink accepted it or any sink failed.
     pub(super) async fn report(&mut self, event: ReportEvent) -> Result<Logged, NotSent> {
         let report = event.report.clone();
         let answers = self.notify(LogEvent::Report(event)).await;
@@ -78,11 +78,11 @@ impl Log<'_> {
         Ok(Logged { report, receipts: answers.receipts })
     }
 
-    /// Hands an event to every listener, and returns what the sinks answered.
+    /// Passes an event to every listener, and returns the sinks' results.
     pub(super) async fn notify(&mut self, mut event: LogEvent) -> Answers {
         let mut answers = Answers::default();
         for listener in &mut self.listeners {
-            // Observers come after the sinks, so they can be told whether one of them took the notice.
+            // Observers run after the sinks, so by now it is known whether a sink accepted the notice.
             if let (Role::Observer, LogEvent::Notice(notice)) = (listener.role, &mut event) {
                 notice.is_taken = answers.is_taken();
             }
@@ -98,7 +98,7 @@ impl Log<'_> {
         answers
     }
 
-    /// Hands an event to the main logs only. Returns whether one of them took it.
+    /// Passes an event to the main logs only. Returns `true` as soon as one accepts it.
     pub(super) async fn notify_main_log(&mut self, event: LogEvent) -> bool {
         for listener in &mut self.listeners {
             let Role::Sink { is_main_log: true, .. } = listener.role else { continue };
@@ -120,7 +120,7 @@ impl Log<'_> {
         self.listeners.iter().any(|listener| matches!(listener.role, Role::Sink { .. }) && listener.failure.is_some())
     }
 
-    /// Logs a warning for each listener that has failed, if one is due.
+    /// Logs a rate-limited warning for each listener that has failed.
     pub(super) async fn warn_of_failures(&mut self) {
         let failures: Vec<_> =
             self.listeners.iter().filter_map(|listener| Some((listener.name.clone(), listener.warning()?))).collect();
@@ -129,7 +129,7 @@ impl Log<'_> {
         }
     }
 
-    /// Logs a failure, if a warning about its subject is due. `None` records that the subject works.
+    /// Logs `failure` as a warning, rate-limited per `subject`. Pass `None` to record a recovery.
     pub(super) async fn warn(&mut self, subject: impl Display, failure: Option<Line>) {
         let Some(warning) = failure else {
             self.warnings.record_recovery(subject);
@@ -140,7 +140,7 @@ impl Log<'_> {
         }
     }
 
-    /// Why no report can be logged now: one sink failed to open or is unusable, or every sink has an obstacle.
+    /// Returns why reports can't currently be logged: a sink failed to open or is unusable, or all would refuse them.
     pub(super) async fn obstacle(&mut self, cx: &SinkContext) -> Option<Line> {
         let mut obstacles = Vec::new();
         let mut has_willing_sink = false;
@@ -155,7 +155,7 @@ impl Log<'_> {
 
             let cx = cx.clone();
             match listener.thread.call(CALL_TIMEOUT, async move |_| check(&cx).map(|()| obstacle(&cx))).await {
-                // A sink can open on a file system that is read-only, and fail only when it writes.
+                // On a read-only file system, a sink may open successfully and only fail when it writes.
                 Ok(Err(why)) => return Some(Line::new(format_args!("{}: {}", listener.name, why.line()))),
                 Ok(Ok(Some(obstacle))) => obstacles.push(obstacle),
                 Ok(Ok(None)) | Err(_) => has_willing_sink = true,
@@ -179,15 +179,15 @@ impl Log<'_> {
     }
 }
 
-/// What the local sinks answered to one event.
+/// The local sinks' results for one event.
 #[derive(Default)]
 pub(super) struct Answers {
     receipts: Vec<LocalReceipt>,
-    /// One line for each sink that refused or failed.
+    /// One message per sink that refused the event or failed.
     errors: Vec<Line>,
     /// One line for each sink that failed.
     failures: Vec<Line>,
-    /// One entry for each main log.
+    /// For each main log, whether it accepted the event.
     is_taken_by_main_logs: Vec<bool>,
 }
 
@@ -196,12 +196,12 @@ impl Answers {
         !self.receipts.is_empty()
     }
 
-    /// Whether the host has a main log, and none took the event.
+    /// Returns `true` if the host has at least one main log, but none accepted the event.
     pub(super) fn is_hidden(&self) -> bool {
         !self.is_taken_by_main_logs.is_empty() && !self.is_taken_by_main_logs.contains(&true)
     }
 
-    /// The reason for the outcome, if no sink took the event.
+    /// Returns the error to use when no sink accepted the event.
     pub(super) fn not_logged(&self) -> NotSent {
         NotSent::NotLogged(Line::new(joined(&self.errors, ", ")))
     }
@@ -229,18 +229,18 @@ struct Listener {
     name: String,
     role: Role,
     thread: SinkThread<Local>,
-    /// Whether the host has configured it, or why it can't be opened.
+    /// The result of opening the listener. `Ok(false)` means that the host hasn't configured it.
     opened: Result<bool, Line>,
-    /// Its first failure during this report.
+    /// The listener's first failure during this report.
     failure: Option<Line>,
 }
 
 #[derive(Clone, Copy)]
 enum Role {
     Sink {
-        /// Asks whether the sink can be used at all.
+        /// Checks whether the sink is usable at all.
         check: fn(&SinkContext) -> Result<(), OpenError>,
-        /// Asks why the sink would not take a report now.
+        /// Returns why the sink would currently refuse a report.
         obstacle: fn(&SinkContext) -> Option<Line>,
         is_main_log: bool,
     },
@@ -259,7 +259,7 @@ impl Listener {
         Self { name, role, thread, opened, failure }
     }
 
-    /// Returns its answer; `None` if the host has not configured it.
+    /// Delivers an event. Returns `None` if the host hasn't configured this listener.
     async fn notify(&mut self, event: LogEvent) -> Option<Result<Receipt, DeliverError>> {
         let answer = match &self.opened {
             Ok(false) => return None,

@@ -1,4 +1,4 @@
-//! When a failed attempt to send is repeated.
+//! The retry policy for failed delivery attempts.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ const MIN_WAIT: Duration = Duration::from_secs(1);
 const MAX_FIRST_WAIT: Duration = Duration::from_secs(8);
 const MAX_LATER_WAIT: Duration = Duration::from_secs(30);
 
-/// A receiver that asks for a longer wait gets no further attempt.
+/// The engine gives up if a receiver's `Retry-After` exceeds this.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(300);
 
-/// The wait after a failed attempt; `None` if it was the last one. Attempts count from 1.
+/// Returns the delay before the next attempt, or `None` to give up. Attempts are numbered from 1.
 pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) -> Option<Duration> {
     if attempt >= MAX_ATTEMPTS {
         return None;
@@ -28,9 +28,9 @@ pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) ->
     }
 }
 
-/// The wait is random, so that a fleet does not retry at the same time.
+/// Returns a jittered delay, so that a fleet doesn't retry in lockstep.
 fn random_wait(attempt: u32, key: Identifier) -> Duration {
-    // The report's key is random already. Each attempt uses the next 16 of its 128 bits, which repeat after eight.
+    // The idempotency key is already random. Each attempt uses the next 16 of its 128 bits, wrapping after eight.
     let bits = u16::try_from(key.bits().rotate_right(16 * attempt) & 0xffff).unwrap_or(0);
     let fraction = f64::from(bits) / f64::from(u16::MAX);
 

@@ -16,7 +16,7 @@ impl<C: Channel + 'static> SinkThread<C> {
         threads.start("sink", in_flight)
     }
 
-    /// Opens the sink. Returns whether the host has configured it, or why it can't be opened.
+    /// Opens the sink. Returns `Ok(false)` if the host hasn't configured it.
     pub(super) async fn open(&mut self, open: impl FnOnce() -> Opened<C> + Send + 'static) -> Result<bool, Line> {
         let call = async move |slot: &mut SinkSlot<C>| -> Result<bool, OpenError> {
             *slot = open()?.map(PanicSafe::new);
@@ -30,7 +30,7 @@ impl<C: Channel + 'static> SinkThread<C> {
         }
     }
 
-    /// Returns the sink's answer, or why it gave none.
+    /// Calls the sink. The outer error means that the call didn't complete, for example after a timeout or panic.
     pub(super) async fn deliver(
         &mut self,
         delivery: Delivery<C>,
@@ -43,7 +43,7 @@ impl<C: Channel + 'static> SinkThread<C> {
     }
 }
 
-/// The text for the log if a sink gave no answer.
+/// Describes a sink call that didn't complete, for the log.
 pub(super) fn why_unanswered(cause: &AbsenceCause) -> Line {
     match cause {
         AbsenceCause::Late { deadline } => Line::new(format_args!("no response within {} s", deadline.as_secs())),

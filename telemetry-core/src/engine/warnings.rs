@@ -1,4 +1,4 @@
-//! Keeps a lasting failure from filling the host's log.
+//! Rate-limits warnings, so that a persistent failure doesn't flood the host's log.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -7,19 +7,19 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The subject of failures that keep reports out of the log.
+/// The rate-limit key for failures to log a report.
 pub(crate) const LOG: &str = "log";
-/// The subject of unknown consent.
+/// The rate-limit key for unknown consent.
 pub(crate) const CONSENT: &str = "consent";
-/// The subject of failures of the state directory.
+/// The rate-limit key for state directory failures.
 pub(crate) const STATE: &str = "state";
 
-/// How often a lasting failure is a warning.
+/// How often the warning for a persistent failure is repeated.
 const WARN_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// Everything that does not work at present. A failure deserves a warning when it begins, and then once a week.
+/// Tracks ongoing failures. A warning is due when a failure first occurs, and then once a week.
 ///
-/// A *subject* says what fails: it is one of the constants above, or the name of a sink or a setting.
+/// Failures are keyed by *subject*: one of the constants above, or the name of a sink or setting.
 #[derive(Default)]
 pub(crate) struct Warnings {
     failures: RefCell<HashMap<String, Failure>>,
@@ -27,7 +27,7 @@ pub(crate) struct Warnings {
 
 struct Failure {
     warned_at: Instant,
-    /// How often it failed in a row.
+    /// The number of consecutive failures.
     count: u32,
 }
 
@@ -60,7 +60,7 @@ impl Warnings {
         is_due
     }
 
-    /// Returns how often it had failed in a row.
+    /// Clears the subject's failure, and returns the number of consecutive failures before it recovered.
     pub(crate) fn record_recovery(&self, subject: impl Display) -> u32 {
         self.failures.borrow_mut().remove(&subject.to_string()).map_or(0, |failure| failure.count)
     }

@@ -1,4 +1,4 @@
-//! Keeps a host's committed list of fields current.
+//! Checks that a host's committed catalogue file is up to date.
 
 use std::path::Path;
 use std::{env, fs};

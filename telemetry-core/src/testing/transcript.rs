@@ -1,4 +1,4 @@
-//! Sinks that remember what they get, for tests of hosts.
+//! Sinks that record everything they receive, for testing hosts.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -54,7 +54,6 @@ pub struct Transcript {
     shared: Arc<Shared>,
 }
 
-/// What the clones of a transcript share.
 #[derive(Debug, Default)]
 struct Shared {
     content: Mutex<Content>,

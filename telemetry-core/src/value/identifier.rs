@@ -29,7 +29,7 @@ impl Identifier {
         (self != Self::ZERO).then_some(self)
     }
 
-    /// A new random identifier; `None` if the system provides no random numbers.
+    /// Generates a random identifier. Returns `None` if the system's random number generator is unavailable.
     #[cfg(feature = "engine")]
     pub(crate) fn random() -> Option<Self> {
         let mut bytes = [0; 16];

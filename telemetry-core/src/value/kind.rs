@@ -54,7 +54,7 @@ impl Kind {
     pub(crate) const fn example(self) -> &'static str {
         match self {
             Self::Flag => "true",
-            // For `Counts`, the number of one label.
+            // For `Counts`, this is the count for a single label.
             Self::Count | Self::Counts(_) => "5",
             Self::Integer => "-5",
             Self::Identifier => "81e9ca2a-8acc-41ed-b9d0-65a652b36801",
@@ -66,7 +66,7 @@ impl Kind {
         }
     }
 
-    /// The labels that a value can have, if they are a fixed list.
+    /// Returns the possible labels, if this type has any.
     pub(crate) const fn labels(self) -> Option<&'static [&'static str]> {
         match self {
             Self::Label(names) | Self::Labels(names) | Self::Counts(names) => Some(names),

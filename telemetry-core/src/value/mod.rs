@@ -62,10 +62,10 @@ pub trait Disclosable: sealed::Closed {
     /// The type's entry in the catalogue.
     #[doc(hidden)]
     const KIND: Kind;
-    /// Whether it may be absent.
+    /// Whether the value may be absent.
     #[doc(hidden)]
     const OPTIONAL: bool = false;
-    /// Whether it counts since the last report.
+    /// Whether the value counts events since the last report.
     #[doc(hidden)]
     const ACCUMULATES: bool = false;
     #[doc(hidden)]
@@ -106,12 +106,12 @@ pub(crate) enum Form {
 }
 
 impl Value {
-    /// Takes the text from the constant list, because a hand-written [`Label::name`] could return anything.
+    /// Looks the name up in [`Label::NAMES`], because a hand-written [`Label::name`] could return anything.
     fn label<L: Label>(label: L) -> Self {
         Self { kind: Kind::Label(L::NAMES), form: Form::Text(L::NAMES[label.index()].into()) }
     }
 
-    /// The counts of a counter: one for each label, or only one without labels.
+    /// Returns a counter's values: one per label, or a single count if it has no labels.
     pub(crate) fn counts(&self) -> Vec<u64> {
         match &self.form {
             Form::Count(count) => vec![*count],
@@ -123,7 +123,7 @@ impl Value {
         }
     }
 
-    /// Replaces the counts of a counter. They have the order of [`Value::counts`].
+    /// Replaces a counter's values. `counts` must be in the same order as [`Value::counts`].
     pub(crate) fn set_counts(&mut self, mut counts: impl Iterator<Item = u64>) {
         self.form = match self.kind.labels() {
             Some(labels) => Form::Counts(labels.iter().copied().zip(counts).filter(|(_, count)| *count > 0).collect()),
@@ -133,20 +133,19 @@ impl Value {
 }
 
 impl Form {
-    /// Counts by the index of their label. A hand-written [`Label::index`] could return any number, so one
-    /// that has no name is left out.
+    /// Converts label indices to names, skipping any out-of-range index from a hand-written [`Label::index`].
     pub(crate) fn counts<L: Label>(counts: impl Iterator<Item = (usize, u64)>) -> Self {
         let counts: BTreeMap<_, _> = counts.collect();
         Self::Counts(counts.into_iter().filter_map(|(index, count)| Some((*L::NAMES.get(index)?, count))).collect())
     }
 
-    /// The value of a field with this type.
+    /// Wraps this form as the value of a field of type `D`.
     pub(crate) fn into_value<D: Disclosable>(self) -> Reading<Value> {
         Reading::Value(Value { kind: D::KIND, form: self })
     }
 }
 
-/// Implements [`Disclosable`] for types that a report has as a JSON number or flag.
+/// Implements [`Disclosable`] for types that are reported as a JSON number or boolean.
 macro_rules! disclose_as_primitive {
     ($kind:ident as $form:ty: $($type:ty)*) => { $(
         impl sealed::Closed for $type {}
@@ -155,7 +154,7 @@ macro_rules! disclose_as_primitive {
             const KIND: Kind = Kind::$kind;
 
             fn value(&self) -> Reading<Value> {
-                // This loses nothing, because no target has a `usize` of more than 64 bits.
+                // The cast is lossless, because no target has a `usize` wider than 64 bits.
                 Form::$kind(*self as $form).into_value::<Self>()
             }
         }
@@ -166,7 +165,7 @@ disclose_as_primitive!(Flag as bool: bool);
 disclose_as_primitive!(Count as u64: u8 u16 u32 u64 usize);
 disclose_as_primitive!(Integer as i64: i8 i16 i32 i64 isize);
 
-/// Implements [`Disclosable`] for types that a report has as their `Display` text.
+/// Implements [`Disclosable`] for types that are reported as their `Display` output.
 macro_rules! disclose_as_text {
     ($($kind:ident)*) => { $(
         impl sealed::Closed for $kind {}

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use crate::Label;
 
 const MAX_COMBINATIONS: usize = 256;
-/// The limit for the names of all combinations together.
+/// The maximum total length of all combined label names.
 const MAX_BYTES: usize = 8192;
 
 /// A label that combines two labels, such as `GET 2xx`. Use it with [`CounterBy`](crate::CounterBy) to count by two
@@ -60,8 +60,8 @@ impl<A: Label, B: Label> Label for Pair<A, B> {
 
 /// Builds the labels and names of a [`Pair`] at compile time.
 ///
-/// A constant can't allocate, and the length of an array can't depend on type parameters. So each array has the largest
-/// size, and `Pair` uses its first `COUNT` entries.
+/// Constants can't allocate, and array lengths can't depend on type parameters. So each array has the maximum size, and
+/// `Pair` uses only the first `COUNT` entries.
 struct Combinations<A, B>(PhantomData<(A, B)>);
 
 impl<A: Label, B: Label> Combinations<A, B> {
@@ -81,7 +81,7 @@ impl<A: Label, B: Label> Combinations<A, B> {
         labels
     };
 
-    /// All names, one after the other: `GET 2xxGET 5xx…`.
+    /// All names concatenated: `GET 2xxGET 5xx…`.
     const TEXT: &'static [u8; MAX_BYTES] = &{
         let mut text = [0; MAX_BYTES];
         let mut end = 0;
@@ -122,7 +122,7 @@ impl<A: Label, B: Label> Combinations<A, B> {
     }
 }
 
-/// Writes `part` at the end of the text, and returns its new end.
+/// Copies `part` into `text` at offset `end`, and returns the new end offset.
 const fn append(text: &mut [u8], end: usize, part: &[u8]) -> usize {
     let mut index = 0;
     while index < part.len() {

@@ -1,4 +1,4 @@
-//! Texts that are versions and tags, and texts that are not.
+//! Tests for parsing versions and tags.
 
 use std::collections::HashSet;
 use std::fmt::Debug;
@@ -6,13 +6,12 @@ use std::str::FromStr;
 
 use super::*;
 
-/// Texts that are versions.
 pub(crate) const VERSIONS: &[&str] = &[
     "7",
     "24.04",
     "23.10.0.0",
     "11111111112222222222333333333344",
-    // Releases of servers, up to the first build of one.
+    // Server releases, pre-releases and development builds.
     "1.0.0-rc1",
     "1.2.3-alpha.1",
     "24.10.1-rc.2",
@@ -22,7 +21,7 @@ pub(crate) const VERSIONS: &[&str] = &[
     "1.2.3-beta.2+build.5114f85",
     "1.2.3+2091bb932",
     "23.6.0-91-g2091bb932",
-    // Kernels of distributions and clouds.
+    // Distribution and cloud kernels.
     "6.8.0-45-generic",
     "5.15.0-1051-aws",
     "6.5.0-1016-azure",
@@ -43,7 +42,7 @@ pub(crate) const VERSIONS: &[&str] = &[
     "1.2.3-r0",
 ];
 
-/// Texts that are not versions. A test of the schema has many more.
+/// The JSON Schema test generates many more invalid versions.
 pub(crate) const NO_VERSIONS: &[&str] = &[
     "",
     "unknown_version",
@@ -54,14 +53,14 @@ pub(crate) const NO_VERSIONS: &[&str] = &[
     "1.0-db.example.com",
     "1.0-rc.johnsmith",
     "1.0-rc1johnsmith",
-    // Other digits and letters.
+    // Disallowed characters.
     "\u{661}.\u{662}",
     "1.0-\u{661}",
     "1.0-rc\n",
     "5.15.167.4-microsoft-standard-WSL2",
 ];
 
-/// Compares the value as text with the text that it was read from.
+/// Asserts that `text` round-trips through `T`, or fails to parse with the expected error.
 #[track_caller]
 fn check<T: FromStr<Err: Debug + PartialEq> + ToString>(text: &str, expected: Result<(), T::Err>) {
     assert_eq!(text.parse().map(|value: T| value.to_string()), expected.map(|()| text.to_owned()));
@@ -106,7 +105,6 @@ impl Label for Prefix {
     }
 }
 
-/// Texts that are tags with these prefixes, or with none.
 pub(crate) const TAGS: &[&str] = &[
     "oss-v23.10.0",
     "ee-v25.0.0",
@@ -119,7 +117,6 @@ pub(crate) const TAGS: &[&str] = &[
     "oss-v11111111112222222222333333333344444444445555555555666666666",
 ];
 
-/// Texts that are not tags.
 pub(crate) const NO_TAGS: &[&str] = &[
     "john-smith-v1",
     "secret-project-zeus-9",

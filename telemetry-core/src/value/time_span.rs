@@ -1,4 +1,4 @@
-//! Durations, as reports have them.
+//! The duration format used in reports.
 
 use std::fmt;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Versions and tags, as reports have them.
+//! The version and release tag formats allowed in reports.
 
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
@@ -85,7 +85,6 @@ impl fmt::Display for Version {
 #[error("expected a version, such as 23.10.0.0 or 26.2.0-prerelease (up to 32 characters, known suffixes only)")]
 pub struct ParseVersionError;
 
-/// The maximum length of a tag in characters.
 pub(crate) const MAX_TAG_LENGTH: usize = 64;
 
 /// A release tag of up to 64 characters, in the format `[prefix-][v]version[-distance-ghash]`.
@@ -204,13 +203,13 @@ fn list_of_prefixes(prefixes: &[&str]) -> String {
 /// code names of releases. A word can't begin with a digit, because the parser reads digits as a number.
 #[rustfmt::skip]
 const WORDS: &[&str] = &[
-    // Stages of a release.
+    // Release stages.
     "alpha", "beta", "build", "canary", "ci", "dev", "final", "ga", "git", "hotfix", "nightly", "pre", "prerelease",
     "preview", "rc", "release", "snapshot", "sp",
     // Linux distributions and package revisions.
     "amzn", "arch", "azl", "bpo", "centos", "deb", "debian", "dfsg", "el", "esm", "fc", "fips", "gentoo", "lp", "r",
     "rhel", "suse", "u", "ubuntu", "uek",
-    // Kernel builds of distributions and clouds.
+    // Distribution and cloud kernel flavours.
     "aws", "azure", "cloud", "cvm", "default", "fde", "flatcar", "gcp", "generic", "gke", "hardened", "hwe", "ibm",
     "kvm", "linuxkit", "lowlatency", "lts", "nvidia", "oracle", "pve", "raspi", "realtime", "rpi", "rpt", "rt", "virt",
     // Processor architectures.
@@ -218,25 +217,24 @@ const WORDS: &[&str] = &[
     "x86_64",
 ];
 
-/// One to four numbers and an optional suffix.
+/// Matches one to four dot-separated numbers and an optional suffix.
 fn is_version(text: &str) -> bool {
     let (numbers, suffix) = text.split_at(text.find(['-', '+', '~']).unwrap_or(text.len()));
     numbers.split('.').count() <= 4 && numbers.split('.').all(is_number) && is_suffix(suffix)
 }
 
-/// The regular expression for [`is_version`].
+/// Returns the regular expression equivalent to [`is_version`].
 pub(crate) fn version_pattern() -> String {
     format!("^{}$", unanchored_pattern())
 }
 
-/// The regular expression for a tag with one of these prefixes, or without.
+/// Returns the regular expression for a tag that optionally starts with one of `prefixes`.
 pub(crate) fn tag_pattern(prefixes: &[&str]) -> String {
     let prefixes: Vec<_> = prefixes.iter().map(|prefix| format!("{prefix}-")).collect();
     format!("^(?:{})?v?{}$", prefixes.join("|"), unanchored_pattern())
 }
 
-/// Contains the list of words four times. Lookaround would avoid that, but not every JSON Schema validator supports
-/// it.
+/// The pattern repeats the word list four times, because not every JSON Schema validator supports lookaround.
 fn unanchored_pattern() -> String {
     let words = format!("(?:{})", WORDS.join("|"));
     let hash = "g?(?:[0-9a-f]{7,12}|[0-9a-f]{40})";
@@ -248,7 +246,7 @@ fn is_number(part: &str) -> bool {
     !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Empty, or parts that each follow a separator.
+/// Matches zero or more parts, each preceded by a separator.
 fn is_suffix(text: &str) -> bool {
     text.is_empty() || text[1..].split(['-', '+', '~', '.']).all(is_part)
 }
@@ -257,13 +255,13 @@ fn is_part(part: &str) -> bool {
     is_number(part) || is_hash(part) || is_words(part)
 }
 
-/// A commit hash, in full or abbreviated as `git` does.
+/// Matches a full or abbreviated Git commit hash.
 fn is_hash(part: &str) -> bool {
     let digits = part.strip_prefix('g').unwrap_or(part);
     matches!(digits.len(), 7..=12 | 40) && digits.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 
-/// Words with optional numbers between and around them, such as `deb12u3`.
+/// Matches known words with optional numbers between and around them, such as `deb12u3`.
 fn is_words(part: &str) -> bool {
     let text = without_number(part);
     WORDS.iter().filter_map(|word| text.strip_prefix(word)).any(can_follow_word)
@@ -280,7 +278,7 @@ fn without_number(text: &str) -> &str {
     text.trim_start_matches(|letter: char| letter.is_ascii_digit())
 }
 
-/// Whether these names are valid tag prefixes. A hyphen would end the prefix, and the pattern escapes nothing.
+/// Validates tag prefixes. Only lowercase letters are allowed: `-` ends a prefix, and the regex doesn't escape them.
 const fn are_prefixes(names: &[&str]) -> bool {
     let mut index = 0;
     while index < names.len() {

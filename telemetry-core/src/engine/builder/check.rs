@@ -32,11 +32,11 @@ impl Builder {
         if errors.is_empty() { Ok(()) } else { Err(ConfigErrors(errors)) }
     }
 
-    /// Asks the remote sinks where they send. It makes no connection, and takes at most 10 s.
+    /// Returns the destinations of the remote sinks. It opens no connections, and takes at most 10 s.
     #[doc(hidden)]
     #[must_use]
     pub fn destinations(&self) -> Vec<Destination> {
-        // The order is that of the notice.
+        // Use the same order as the startup notice.
         let mut sinks: Vec<_> = self.registry.sinks.iter().zip(self.ask_sinks(Opener::is_remote)).collect();
         sinks.sort_by_key(|(sink, _)| sink.to_string());
         sinks.into_iter().filter_map(|(_, check)| check.destination.ok()?).collect()
@@ -54,7 +54,7 @@ impl Builder {
         let cx = SinkContext::new(self.settings.clone());
 
         let obstacles = run::with_threads(async |threads| {
-            // Each call starts when it is made, so collecting them first lets them run side by side.
+            // Calls start eagerly, so creating them all before awaiting any runs them concurrently.
             let mut calls = Vec::new();
             for opener in openers {
                 let Opener::Remote { destination, obstacle, .. } = opener else { continue };
@@ -72,23 +72,23 @@ impl Builder {
         obstacles.unwrap_or_default()
     }
 
-    /// Each sink with its crate, such as `Journal (acme-journal 1.0.0)`.
+    /// Returns each sink's name and crate, such as `Journal (acme-journal 1.0.0)`.
     #[doc(hidden)]
     pub fn channels(&self) -> impl Iterator<Item = Line> {
         self.registry.sinks.iter().map(Line::new)
     }
 
-    /// Returns one entry for each sink, or none at all if no thread is left to ask them.
+    /// Checks the selected sinks. Returns one entry per registered sink, or none if a thread can't be spawned.
     fn ask_sinks(&self, is_asked: fn(&Opener) -> bool) -> Vec<SinkCheck> {
         let openers = self.registry.openers();
         let cx = SinkContext::new(self.settings.clone());
         let checks = run::with_threads(async |threads| check_sinks(&openers, is_asked, &cx, &threads).await);
 
-        // A sink that does not answer is no error in the configuration. `start` logs why.
+        // A check that hangs or panics isn't a configuration error. `start` logs the cause.
         checks.unwrap_or_default().into_iter().map(Result::unwrap_or_default).collect()
     }
 
-    /// All errors but those of the logs. `checks` has one entry for each sink.
+    /// Returns all errors except those from [`Builder::log_errors`]. `checks` has one entry per sink.
     pub(super) fn config_errors(&self, checks: &[SinkCheck]) -> Vec<ConfigError> {
         let mut errors = self.given_twice.clone();
         errors.extend(self.registry.config_errors());
@@ -119,13 +119,13 @@ impl Builder {
         errors
     }
 
-    /// An error for each excluded path that no section has. Sections with conflicts count, too.
+    /// Returns an error for each excluded path that doesn't exist. Paths in conflicting sections are still valid.
     pub(super) fn exclusion_errors(&self) -> Vec<ConfigError> {
         let sections: Vec<_> = self.registry.providers.iter().map(|provider| provider.declaration).collect();
         self.exclusions.config_errors(&sections)
     }
 
-    /// An error for each log that can't be used, and one if none of them would take a report.
+    /// Returns an error for each unusable local sink, plus one if none of them would accept a report.
     fn log_errors(&self, checks: &[SinkCheck]) -> Vec<ConfigError> {
         let logs: Vec<_> = self.registry.sinks.iter().zip(checks).filter(|(sink, _)| sink.is_local()).collect();
 

@@ -1,8 +1,8 @@
 //! The host's choice: the consent that it gives and withdraws while telemetry runs.
 //!
-//! The host chooses on its own threads, and may take a withdrawal back before telemetry's thread has looked. Such a
-//! withdrawal must count all the same, so it is not enough to read the present choice. Whoever must not miss one has a
-//! [`Withdrawal`], which remembers it.
+//! The host sets it from its own threads, and may withdraw and restore consent before the telemetry thread notices.
+//! Even a brief withdrawal must take effect, so reading the current value isn't enough. Code that must not miss one
+//! holds a [`Withdrawal`], which latches it.
 
 use std::sync::{Arc, Weak};
 
@@ -10,19 +10,19 @@ use tokio::sync::watch;
 
 use super::{Consent, OptOut};
 
-/// The host's choice, shared by its handle and telemetry's thread.
+/// The consent that the host sets at run time, shared between its handle and the telemetry thread.
 pub(crate) struct HostChoice {
     choice: watch::Sender<Choice>,
-    /// The withdrawal for which the counts have not been discarded yet.
+    /// Latches a withdrawal until the engine has discarded the counts.
     pub(super) for_counts: Withdrawal,
 }
 
 struct Choice {
-    /// Set by `Telemetry::opt_out`. Nothing takes it back.
+    /// Set by `Telemetry::opt_out`, and never cleared.
     final_opt_out: Consent,
     /// The initial consent, or the last value of `Telemetry::set_consent`.
     chosen: Consent,
-    /// One for each report or preview in progress.
+    /// One latch for each report or preview in progress.
     for_reports: Vec<Weak<Withdrawal>>,
 }
 
@@ -50,11 +50,11 @@ impl HostChoice {
         });
     }
 
-    /// A withdrawal that begins with the present choice, and records all later ones.
+    /// Returns a latch that starts with the current consent and records every later withdrawal.
     pub(super) fn watch_withdrawals(&self) -> Arc<Withdrawal> {
         let withdrawal = Arc::new(Withdrawal::new(Consent::Granted));
 
-        // Reading and registering happen under one lock, so that no choice falls between them.
+        // Read and register under the same lock, so that a concurrent change can't be missed.
         self.choice.send_modify(|choice| {
             withdrawal.record(choice.consent());
             choice.for_reports.retain(|report| report.strong_count() > 0);
@@ -63,7 +63,7 @@ impl HostChoice {
         withdrawal
     }
 
-    /// Completes when the choice is not `known`.
+    /// Waits until the host's consent differs from `known`.
     pub(super) async fn differs_from(&self, known: Consent) {
         // This can't fail, because `self` holds the sender.
         let _ = self.choice.subscribe().wait_for(|choice| choice.consent() != known).await;
@@ -83,7 +83,7 @@ impl Choice {
     }
 }
 
-/// The strictest choice since some moment. It is `Granted` for as long as the host has withdrawn nothing.
+/// Latches the strictest consent that the host has set. It stays `Granted` until the host withdraws consent.
 pub(super) struct Withdrawal(watch::Sender<Consent>);
 
 impl Withdrawal {
@@ -95,12 +95,11 @@ impl Withdrawal {
         *self.0.borrow()
     }
 
-    /// Returns the strictest choice so far, and begins again.
+    /// Returns the latched consent and resets the latch.
     pub(super) fn take(&self) -> Consent {
         self.0.send_replace(Consent::Granted)
     }
 
-    /// Completes when the host has withdrawn its consent.
     pub(super) async fn happened(&self) {
         // This can't fail, because `self` holds the sender.
         let _ = self.0.subscribe().wait_for(|strictest| !strictest.is_granted()).await;

@@ -1,13 +1,13 @@
-//! Recognizes the variables with which other products are opted out, such as `ORBIT_TELEMETRY=false`.
+//! Detects environment variables that follow other products' opt-out conventions, such as `ORBIT_TELEMETRY=false`.
 //!
-//! Whoever sets one probably wants no reports. But a server may use the same name for its OpenTelemetry, so the rule is
-//! narrow: only five exact names, only with a value that turns telemetry off, and only while the product's own variable has
-//! no value.
+//! Anyone who sets one probably wants to opt out. But a server may use the same name for OpenTelemetry, so the rule is
+//! narrow: it matches five exact names, only with a value that turns telemetry off, and only if the product's own
+//! variable is unset or blank.
 
 use crate::Product;
 use crate::engine::product::intern;
 
-/// What follows the product's prefix in each name, and the value that turns telemetry off.
+/// Each name without the product prefix, and the value that turns telemetry off.
 const SUFFIXES: [(&str, bool); 5] = [
     ("TELEMETRY", false),
     ("TELEMETRY_ENABLED", false),
@@ -16,7 +16,7 @@ const SUFFIXES: [(&str, bool); 5] = [
     ("NO_TELEMETRY", true),
 ];
 
-/// A variable that users may take for the product's opt-out.
+/// An environment variable that users may mistake for the product's opt-out.
 pub(super) struct Lookalike {
     pub(super) name: &'static str,
     /// The value that turns telemetry off.
@@ -34,7 +34,7 @@ pub(super) fn lookalikes(opt_out: &str) -> Vec<Lookalike> {
 }
 
 impl Product {
-    /// Returns `true` if users may take this variable for the opt-out. For the agent, which reads its service's variables.
+    /// Returns `true` if users may mistake this variable for the opt-out. The agent uses it on its service's variables.
     #[doc(hidden)]
     #[must_use]
     pub fn is_opt_out_lookalike(&self, name: &str) -> bool {

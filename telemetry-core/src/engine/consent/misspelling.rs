@@ -2,13 +2,13 @@
 
 use strsim::osa_distance;
 
-/// The word in the middle of a variable's name, which people leave out.
+/// The part of the variable's name that people tend to leave out.
 const MIDDLE_WORD: &str = "TELEMETRY_";
 
-/// The letters of an opt-out variable without the name of its product.
+/// The normalized name of an opt-out variable without its product prefix.
 const WITHOUT_PRODUCT: &str = "TELEMETRYOPTOUT";
 
-/// The known variable that `name` misspells. The first known one is the product's own.
+/// Returns the variable that `name` is a misspelling of, if any. `known[0]` must be the product's own variable.
 pub(super) fn intended_variable(name: &str, known: &[&'static str]) -> Option<&'static str> {
     if known.contains(&name) {
         return None;
@@ -16,7 +16,7 @@ pub(super) fn intended_variable(name: &str, known: &[&'static str]) -> Option<&'
     let typed = letters(name);
     let find = |is_intended: &dyn Fn(&str) -> bool| known.iter().copied().find(|variable| is_intended(variable));
 
-    // From the surest guess to the least sure one. First: only case or underscores differ.
+    // Try the most confident match first: names that differ only in case or underscores.
     if let Some(variable) = find(&|variable| letters(variable) == typed) {
         return Some(variable);
     }
@@ -27,12 +27,12 @@ pub(super) fn intended_variable(name: &str, known: &[&'static str]) -> Option<&'
         .or_else(|| find(&|variable| osa_distance(&letters(variable), &typed) <= tolerated_typos(variable)))
 }
 
-/// A short name such as `DO_NOT_TRACK` is only two letters away from unrelated ones.
+/// Returns the maximum edit distance. A short name such as `DO_NOT_TRACK` is only two edits from unrelated names.
 fn tolerated_typos(variable: &str) -> usize {
     if variable.contains(MIDDLE_WORD) { 2 } else { 1 }
 }
 
-/// The name in upper case and without underscores.
+/// Converts the name to upper case and strips its underscores.
 fn letters(name: &str) -> String {
     name.replace('_', "").to_ascii_uppercase()
 }
@@ -48,7 +48,7 @@ mod tests {
     #[test]
     fn a_misspelled_opt_out_is_recognized() {
         for (name, intended) in [
-            // Other case or underscores.
+            // Different case or underscores.
             ("acme_telemetry_optout", OWN),
             ("ACME_TELEMETRYOPTOUT", OWN),
             ("ACME_TELEMETRY_OPT_OUT", OWN),
@@ -60,7 +60,7 @@ mod tests {
             ("Telemetry_Opt_Out", OWN),
             ("ACME_OPTOUT", OWN),
             ("ACME_OPT_OUT", OWN),
-            // Wrong letters.
+            // Typos.
             ("ACME_TELEMETRY_OPTOUTS", OWN),
             ("ACME_TELEMTRY_OPTOUT", OWN),
             ("AKME_TELEMETRY_OPTOUT", OWN),

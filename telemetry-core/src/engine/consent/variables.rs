@@ -24,7 +24,7 @@ const FALSE_VALUES: [&str; 4] = ["false", "0", "no", "off"];
 /// ```
 #[derive(Clone, Debug, Default)]
 pub struct EnvVars {
-    /// `None` stands for the environment of this process.
+    /// A fixed set of variables, or `None` to read the process environment.
     given: Option<BTreeMap<OsString, OsString>>,
 }
 
@@ -95,7 +95,7 @@ impl OptOutVariable {
             Consent::Unknown(Doubt::Mistyped { meant }) => Some(Line::new(format_args!(
                 "Telemetry will not be sent: {name} looks like a misspelling of {meant}. Fix: set {meant} instead"
             ))),
-            // The fix has the value, because a user who only renamed `ORBIT_TELEMETRY=false` would opt in.
+            // Spell out the value in the fix, because just renaming `ORBIT_TELEMETRY=false` would opt in.
             Consent::Unknown(Doubt::Lookalike { meant, .. }) => Some(Line::new(format_args!(
                 "Telemetry will not be sent: {name}={} looks like an opt-out. Fix: set {meant}=true to opt out, or set it to \
                  false to send reports",
@@ -112,7 +112,7 @@ impl OptOutVariable {
     }
 }
 
-/// The decision at the start. The variables are read once, so that the notice, the reports and the status agree.
+/// The consent decided at startup. The environment is read once, so that the notice, reports and status agree.
 pub(crate) struct Decision {
     pub(crate) consent: Consent,
     variables: Vec<OptOutVariable>,
@@ -129,7 +129,7 @@ impl Decision {
         Self { consent: self.consent.and(consent), ..self }
     }
 
-    /// The variables to show to the user. Someone who has opted out anyway needs no advice about lookalikes.
+    /// Returns the variables to show to the user. Lookalikes are omitted if the user has opted out anyway.
     pub(crate) fn into_variables(mut self) -> Vec<OptOutVariable> {
         if self.consent.is_opted_out() {
             self.variables.retain(|variable| !matches!(variable.consent, Consent::Unknown(Doubt::Lookalike { .. })));
@@ -142,7 +142,7 @@ impl Decision {
     }
 }
 
-/// All variables that can opt out, set or not, then those that look mistyped, then the lookalikes.
+/// Returns the known opt-out variables (set or not), followed by any misspellings and lookalikes.
 fn opt_out_variables(product: &Product, environment: &EnvVars) -> Vec<OptOutVariable> {
     let known_names = [&[product.opt_out], product.older_opt_outs, &[DO_NOT_TRACK]].concat();
 
@@ -158,7 +158,7 @@ fn known_variable(name: &'static str, environment: &EnvVars) -> OptOutVariable {
     OptOutVariable::new(name, value.as_deref(), consent)
 }
 
-/// The variable, if its name looks mistyped and its value is not clearly false.
+/// Returns the variable if its name looks like a misspelled opt-out and its value isn't false or blank.
 fn mistyped_variable(name: &str, known_names: &[&'static str], environment: &EnvVars) -> Option<OptOutVariable> {
     let meant = intended_variable(name, known_names)?;
     let value = environment.get(name)?;
@@ -168,7 +168,7 @@ fn mistyped_variable(name: &str, known_names: &[&'static str], environment: &Env
     Some(OptOutVariable::new(name, Some(&value), Consent::Unknown(Doubt::Mistyped { meant })))
 }
 
-/// The lookalikes that turn telemetry off, unless the user has given the product's own variable a value.
+/// Returns the lookalikes that are set to turn telemetry off, unless the product's own variable has a value.
 fn lookalike_variables(product: &Product, environment: &EnvVars) -> Vec<OptOutVariable> {
     let meant = product.opt_out;
     if environment.get(meant).is_some_and(|value| !is_blank(&value)) {
@@ -180,7 +180,7 @@ fn lookalike_variables(product: &Product, environment: &EnvVars) -> Vec<OptOutVa
         let Some(value) = environment.get(name) else { continue };
         let off_values = if off { &TRUE_VALUES } else { &FALSE_VALUES };
 
-        // A former name of the product's variable keeps its meaning.
+        // A legacy opt-out name is never treated as a lookalike.
         if find_in(off_values, &value).is_some() && !product.older_opt_outs.contains(&name) {
             variables.push(OptOutVariable::new(name, Some(&value), Consent::Unknown(Doubt::Lookalike { name, meant })));
         }
@@ -217,7 +217,7 @@ mod tests {
     const OLDER: &str = "OLD_ACME_TELEMETRY_OPTOUT";
     const ALL: [&str; 3] = [OWN, OLDER, DO_NOT_TRACK];
 
-    /// Checks the consent with one variable. There must be one warning if it is unknown, and none otherwise.
+    /// Asserts the consent when only `name` is set. Expects one warning if consent is unknown, and none otherwise.
     #[track_caller]
     fn check(name: &str, value: impl AsRef<OsStr>, expected: Consent) {
         let value = value.as_ref();

@@ -1,11 +1,11 @@
-//! The text of the default notice, which has several lines.
+//! The text of the default, multi-line startup notice.
 
 use crate::engine::consent::{Consent, Doubt};
 use crate::engine::{Engine, Frequency};
 use crate::text::joined;
 use crate::{Line, NotSent, Product};
 
-/// In these methods, `obstacle` is why no report can be logged.
+/// In these methods, `obstacle` is the reason why reports can't be logged, if any.
 impl Engine {
     pub(super) fn full_notice(&self, consent: Consent, obstacle: Option<&Line>) -> Vec<String> {
         let mut lines = vec![
@@ -28,12 +28,12 @@ impl Engine {
         lines
     }
 
-    /// The lines of the notice that say whether reports are sent, and where.
+    /// Returns only the lines that say whether and where reports are sent.
     pub(super) fn full_notice_summary(&self, consent: Consent, obstacle: Option<&Line>) -> Vec<String> {
         vec![how_to_opt_out(&self.product, consent), self.where_reports_go(consent, obstacle)]
     }
 
-    /// What is collected, and who gets it.
+    /// Returns the opening line, which says what is collected and who receives it.
     fn introduction(&self, obstacle: Option<&Line>) -> String {
         let name = self.product.name;
 
@@ -55,13 +55,13 @@ impl Engine {
         )
     }
 
-    /// The company that gets the reports, or else the hosts of the receivers. `None` without a receiver.
+    /// Returns the company name, falling back to the receivers' hostnames, or `None` if there is no receiver.
     fn recipient(&self) -> Option<String> {
         if !self.has_destination() {
             return None;
         }
 
-        // The sentence has its own full stop, so "Acme Inc." loses one.
+        // Avoid a double full stop after a name such as "Acme Inc.".
         let company = self.product.company.trim_end_matches('.');
         if !company.is_empty() {
             return Some(company.to_owned());
@@ -70,7 +70,7 @@ impl Engine {
         Some(self.destination_hosts())
     }
 
-    /// Names the destination even without consent, because consent can change later.
+    /// Describes where reports go. The destination is shown even without consent, because consent can change later.
     fn where_reports_go(&self, consent: Consent, obstacle: Option<&Line>) -> String {
         let destinations = joined(self.destinations(), ", ");
         let servers = joined(self.consent.servers(), " or ");
@@ -90,7 +90,7 @@ impl Engine {
     }
 }
 
-/// How to opt out, or who opted out, or why consent is unknown.
+/// Explains how to opt out or, if consent isn't granted, why not.
 fn how_to_opt_out(product: &Product, consent: Consent) -> String {
     let opt_out = product.opt_out;
     match consent {

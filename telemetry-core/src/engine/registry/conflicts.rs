@@ -3,7 +3,7 @@
 use super::RegisteredProvider;
 use crate::{ConfigError, Declaration, Origin, Placement, Shape};
 
-/// For each provider, the errors that keep it out of reports.
+/// Returns each provider's conflicts. A provider with any conflict is omitted from reports.
 pub(super) fn conflicts(providers: &[RegisteredProvider]) -> Vec<Vec<ConfigError>> {
     let conflicts_of = |provider: &RegisteredProvider| {
         let others = providers.iter().filter(|other| !std::ptr::eq(*other, provider));
@@ -12,7 +12,7 @@ pub(super) fn conflicts(providers: &[RegisteredProvider]) -> Vec<Vec<ConfigError
     providers.iter().map(conflicts_of).collect()
 }
 
-/// The error that keeps `provider` out of reports because of `other`.
+/// Returns an error if `provider` must be omitted because it conflicts with `other`.
 fn conflict(provider: &RegisteredProvider, other: &RegisteredProvider) -> Option<ConfigError> {
     let section = &provider.declaration;
     let other_section = &other.declaration;
@@ -23,7 +23,7 @@ fn conflict(provider: &RegisteredProvider, other: &RegisteredProvider) -> Option
     let (first, second) = sorted(provider.origin, other.origin);
 
     match (section.placement(), other_section.placement()) {
-        // If a top-level field has the name of a section, the section stays.
+        // If a top-level field and a section have the same name, the section wins.
         (Placement::Object, Placement::TopLevel) => None,
         (Placement::TopLevel, Placement::Object) => {
             let claimed = field_names(section).find(|field| *field == other_section.name())?;
@@ -34,7 +34,7 @@ fn conflict(provider: &RegisteredProvider, other: &RegisteredProvider) -> Option
         _ if provider.section_type == other.section_type && first == second => {
             Some(ConfigError::GivenTwice { name, origin: first })
         }
-        // The name of the crate would not tell its two structs apart.
+        // Both structs are in the same crate, so identify them by type name.
         _ if has_same_name && common_field.is_some() && first == second => {
             let first = provider.type_name.min(other.type_name);
             let second = provider.type_name.max(other.type_name);
@@ -44,7 +44,7 @@ fn conflict(provider: &RegisteredProvider, other: &RegisteredProvider) -> Option
             common_field.map(|name| ConfigError::TakenName { name, first, second })
         }
 
-        // Two parts of one section are fine, as long as their fields differ. A map has no fields to add others to.
+        // Parts of a section can be merged if their fields are distinct, but a map can't be merged with anything.
         (Placement::Object, Placement::Object) if is_map(section) || is_map(other_section) => {
             Some(ConfigError::TwiceDeclared { name, first, second })
         }
@@ -54,13 +54,13 @@ fn conflict(provider: &RegisteredProvider, other: &RegisteredProvider) -> Option
     }
 }
 
-/// The first one by name, so that both sides of a conflict have the same error.
+/// Returns the alphabetically first shared field, so that both sides of a conflict produce the same error.
 fn first_common_field(one: &Declaration, other: &Declaration) -> Option<&'static str> {
     let other_names: Vec<_> = field_names(other).collect();
     field_names(one).filter(|name| other_names.contains(name)).min()
 }
 
-/// Two crates in a fixed order, so that both sides of a conflict have the same error.
+/// Sorts two crates, so that both sides of a conflict produce the same error.
 fn sorted(one: Origin, other: Origin) -> (Origin, Origin) {
     if (one.name(), one.version()) <= (other.name(), other.version()) { (one, other) } else { (other, one) }
 }

@@ -1,4 +1,4 @@
-//! A function of the host as a local sink.
+//! Adapts a host callback into a local sink.
 
 use std::io;
 use std::sync::Arc;
@@ -8,9 +8,9 @@ use crate::{
     DeliverError, Delivery, Local, LocalSink, LogEvent, OpenError, Receipt, Setting, Sink, SinkContext, Sinks,
 };
 
-/// A function that gets events, for `Builder::log_to` and `Builder::observe`.
+/// The event callback passed to `Builder::log_to` or `Builder::observe`.
 ///
-/// A sink is opened from its type alone, so `log_to` also adds the function as a setting, where `open` finds it.
+/// `Sink::open` has no `self`, so `log_to` passes the callback to it as a setting.
 #[derive(Clone)]
 pub(crate) struct LogFunction(Arc<PanicSafe<Box<WriteEvent>>>);
 

@@ -1,4 +1,4 @@
-//! A provider as the engine sees it, without its type.
+//! The engine's type-erased view of a provider.
 
 use std::any::{TypeId, type_name};
 use std::fmt;
@@ -14,19 +14,19 @@ pub(crate) struct RegisteredProvider {
     pub(super) section_type: TypeId,
     /// The path of the section's struct, for error messages.
     pub(super) type_name: &'static str,
-    /// Whether it only collects the section if no other provider does.
+    /// Whether this provider is used only if the section has no other.
     pub(super) is_fallback: bool,
     pub(crate) declaration: Declaration,
-    /// The crate that provides it. Another crate may declare the section.
+    /// The crate that contains the provider, which may differ from the one that declares the section.
     pub(super) origin: Origin,
     pub(crate) has_long_deadline: fn(&Context) -> bool,
     pub(crate) source: Source<Result<Values, CollectError>>,
-    /// One for each field of a section of counters, and none for other sections.
+    /// The counter behind each field. Empty unless this is a counter section.
     pub(crate) counters: Vec<&'static Counts>,
 }
 
 impl RegisteredProvider {
-    /// A provider that the host passes to its builder.
+    /// Wraps a provider that the host passed to its builder.
     pub(crate) fn given<P: Provider>(provider: P) -> Self {
         let declaration = P::Section::DECLARATION;
         Self {
@@ -41,12 +41,11 @@ impl RegisteredProvider {
         }
     }
 
-    /// The provider for a section that the host supplies, in case no other provider collects it.
+    /// Creates the provider for a host-supplied section, in case no other provider collects it.
     pub(crate) fn fallback<S: Section>() -> Self {
         Self { is_fallback: true, ..Self::given(Supplied::<S>::default()) }
     }
 
-    /// A provider that a crate has registered.
     pub(super) fn registered(registration: &ProviderRegistration) -> Self {
         Self {
             section_type: (registration.section_type)(),
@@ -60,7 +59,6 @@ impl RegisteredProvider {
         }
     }
 
-    /// The provider that reads a static section of counters.
     pub(crate) fn of_counters(section: &'static dyn DynCounterSection, origin: Origin) -> Self {
         Self {
             section_type: section.section_type(),
@@ -74,7 +72,7 @@ impl RegisteredProvider {
         }
     }
 
-    /// Makes the fields absent whose counts include use without consent.
+    /// Omits the counter fields that include usage from a period without consent.
     pub(crate) fn remove_withheld_counts(&self, values: &mut Values) {
         let Content::Fields(readings) = &mut values.0 else { return };
         for (reading, counter) in readings.iter_mut().zip(&self.counters) {
@@ -85,7 +83,7 @@ impl RegisteredProvider {
     }
 }
 
-/// The section with its crate, such as `acmeGpu (acme-gpu 1.0.0)`.
+/// Formats the section name and its crate, such as `acmeGpu (acme-gpu 1.0.0)`.
 impl fmt::Display for RegisteredProvider {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({})", self.declaration.name(), self.origin)

@@ -1,4 +1,4 @@
-//! A function of the host as a remote sink.
+//! Adapts a host callback into a remote sink.
 
 use std::error::Error;
 use std::iter::successors;
@@ -14,7 +14,7 @@ use crate::{
 
 /// The arguments of `Builder::send_to`.
 ///
-/// A sink is opened from its type alone, so `send_to` also adds them as a setting, where `open` finds them.
+/// `Sink::open` has no `self`, so `send_to` passes the arguments to it as a setting.
 #[derive(Clone)]
 pub(crate) struct SendFunction {
     destination: Destination,
@@ -54,8 +54,8 @@ impl RemoteSink for SendFunction {
     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
         let send = || (self.send)(delivery.body(), delivery.idempotency_key());
 
-        // On a sink's thread, telemetry's runtime is the current one, and connections opened there would die with it. So the
-        // function gets a plain thread. This one blocks meanwhile, so the engine never overlaps two calls.
+        // A sink's thread runs inside telemetry's runtime, and connections opened there would die with that runtime, so
+        // run the callback on a plain thread. Blocking until it returns ensures that calls never overlap.
         let result = thread::scope(|scope| {
             let sender = thread_named("telemetry send").spawn_scoped(scope, send)?;
             sender.join().unwrap_or_else(|panic| resume_unwind(panic))
@@ -68,7 +68,7 @@ impl RemoteSink for SendFunction {
     }
 }
 
-/// A `DeliverError` decides itself whether it is retried. Any other error is transient.
+/// Passes a `DeliverError` through unchanged, and treats any other error as retryable.
 fn deliver_error(error: &(dyn Error + 'static)) -> DeliverError {
     match error.downcast_ref::<DeliverError>() {
         Some(error) => error.clone(),
@@ -76,7 +76,7 @@ fn deliver_error(error: &(dyn Error + 'static)) -> DeliverError {
     }
 }
 
-/// Some clients say only "error sending request", and leave "connection refused" to the last of the error's sources.
+/// Appends the root cause, because some clients only say "error sending request" and bury "connection refused".
 fn with_root_cause(error: &dyn Error) -> Line {
     let message = error.to_string();
     let root_cause = successors(error.source(), |&cause| cause.source()).last().map(ToString::to_string);

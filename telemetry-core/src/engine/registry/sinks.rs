@@ -1,4 +1,4 @@
-//! A sink as the engine sees it, without its type, and the check whether it can be used.
+//! The engine's type-erased view of a sink, and the check that a sink is usable.
 
 use std::any::{TypeId, type_name};
 use std::cell::Cell;
@@ -11,20 +11,20 @@ use crate::{Destination, Line, Sink, SinkContext};
 
 pub(crate) struct RegisteredSink {
     pub(super) sink_type: TypeId,
-    /// The name with its crate, such as `Journal (acme-journal 1.0.0)`.
+    /// The sink's name and crate, such as `Journal (acme-journal 1.0.0)`.
     name: String,
     pub(crate) opener: Opener,
-    /// What its [`SinkCheck`] said at the start.
+    /// The result of the [`SinkCheck`] at startup.
     pub(super) destination: Result<Option<Destination>, Line>,
     pub(crate) in_flight: InFlight,
-    /// Whether the receiver wants no more reports. It is not used again before a restart.
+    /// Whether the receiver has stopped accepting reports (HTTP 410). The sink is then skipped until a restart.
     pub(crate) is_gone: Cell<bool>,
 }
 
 impl RegisteredSink {
-    /// A sink that the host passes to its builder.
+    /// Creates the entry for a sink that the host added to its builder.
     pub(crate) fn given<S: Deliver<<S as Sink>::Channel>>() -> Self {
-        // If it is also registered, the registration knows its crate's version.
+        // Prefer the sink's registration if it has one, because that includes the crate version.
         let registration = registered().find_map(|registration| match registration {
             Registration::Sink(sink) if (sink.sink_type)() == TypeId::of::<S>() => Some(sink),
             _ => None,
@@ -35,7 +35,6 @@ impl RegisteredSink {
         }
     }
 
-    /// A sink that a crate has registered.
     pub(super) fn registered(registration: &SinkRegistration) -> Self {
         let name = format!("{} ({})", registration.name, registration.origin);
         Self::new((registration.sink_type)(), name, registration.opener)
@@ -56,7 +55,7 @@ impl RegisteredSink {
         !self.opener.is_remote()
     }
 
-    /// Where it sends; `None` if it is local, not configured or unusable, or if its receiver is gone.
+    /// Returns `None` if the sink is local, unconfigured or unusable, or if its receiver no longer accepts reports.
     pub(crate) fn destination(&self) -> Option<&Destination> {
         if self.is_gone.get() {
             return None;
@@ -84,11 +83,11 @@ fn name_of_type(type_name: &str) -> String {
     format!("{name} ({crate_name})")
 }
 
-/// What a sink says about itself before it is opened.
+/// The result of checking a sink without opening it.
 pub(crate) struct SinkCheck {
-    /// Where it sends, or why it can't be used. It is `None` if the sink is local or not configured.
+    /// The destination, or the reason why the sink is unusable. `Ok(None)` if it is local or unconfigured.
     pub(crate) destination: Result<Option<Destination>, Line>,
-    /// Why a local sink would not take a report now.
+    /// The reason why a local sink would currently refuse a report.
     pub(crate) obstacle: Option<Line>,
 }
 
@@ -107,21 +106,21 @@ impl SinkCheck {
     }
 }
 
-/// Nothing is known.
+/// The result for a sink that wasn't checked.
 impl Default for SinkCheck {
     fn default() -> Self {
         Self { destination: Ok(None), obstacle: None }
     }
 }
 
-/// Checks several sinks at once. The result has one entry for each: its check, or why it did not answer.
+/// Checks the selected sinks concurrently. Returns one entry per opener, with an error if its check didn't complete.
 pub(crate) async fn check_sinks(
     openers: &[Opener],
     is_asked: fn(&Opener) -> bool,
     cx: &SinkContext,
     threads: &WorkerThreads,
 ) -> Vec<Result<SinkCheck, Line>> {
-    // Each call starts when it is made, so collecting them first lets them run side by side.
+    // Calls start eagerly, so creating them all before awaiting any runs them concurrently.
     let start_call = |opener: Opener| {
         let cx = cx.clone();
         threads.call("check", &InFlight::default(), CALL_TIMEOUT, async move || SinkCheck::make(opener, &cx))

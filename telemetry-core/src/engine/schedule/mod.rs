@@ -1,9 +1,9 @@
 //! The schedule: when reports are due.
 //!
-//! A [`Schedule`] is the host's plan, and [`NextDue`] follows it while telemetry runs. With a *spread*, each host delays
-//! its reports by its own *share* of it: with a spread of an hour and a share of 20 minutes, reports are due after
-//! 1 h 20 min, 25 h 20 min, and so on. The share is added once: a report that follows one interval after the last one has
-//! it already, unless that one was made without this spread.
+//! A [`Schedule`] is the host's configuration, and [`NextDue`] tracks it at run time. With a *spread*, each host delays
+//! its reports by a fixed *offset* within that window. With a one-hour spread and a 20-minute offset, reports are due
+//! after 1 h 20 min, 25 h 20 min, and so on. The offset is added only once: a report that is due one interval after the
+//! last already includes it, unless the last report predates the spread.
 
 mod next_due;
 #[cfg(test)]
@@ -30,13 +30,13 @@ use crate::text::HumanDuration;
 pub struct Schedule {
     first: Duration,
     pub(crate) interval: Duration,
-    /// The time over which the reports of all hosts are spread.
+    /// The window over which hosts stagger their reports.
     pub(crate) spread: Duration,
-    /// Whether the last report of an earlier process was made with a shorter spread, or without one.
+    /// Whether the spread has been enabled or widened since the previous run's last report.
     is_spread_new: bool,
-    /// The extra delay of the first report, so that hosts that start together do not report together.
+    /// This host's offset within the spread, so that hosts that start together don't report together.
     spread_share: Duration,
-    /// How much of that share the next report has waited in earlier runs.
+    /// How much of the offset has already elapsed in earlier runs.
     spread_waited: Duration,
     /// How long ago an earlier process logged the same notice. The first report is due that much earlier.
     since_notice: Duration,
@@ -115,7 +115,7 @@ impl Schedule {
     pub fn delay(&self) -> Duration {
         let spread_left = self.spread_share.saturating_sub(self.spread_waited);
 
-        // The report has to be late enough after the notice, and after the last report.
+        // Wait long enough after both the notice and the last report.
         let after_notice = self.first.saturating_add(spread_left).saturating_sub(self.since_notice);
         let mut after_last =
             self.since_last.map_or(Duration::ZERO, |since_last| self.interval.saturating_sub(since_last));
@@ -124,7 +124,7 @@ impl Schedule {
         }
         let delay = after_notice.max(after_last);
 
-        // An overdue report still waits for its share. Otherwise a fleet that restarts together would report together.
+        // Apply the offset even to an overdue report, or a fleet that restarts together would report together.
         if delay.is_zero() { spread_left } else { delay.min(Self::MAX_INTERVAL) }
     }
 
@@ -145,36 +145,36 @@ impl Schedule {
         first + next_multiple(self.interval, since_first)
     }
 
-    /// Like [`Schedule::resumed`], but the host's own call of that wins.
+    /// Like [`Schedule::resumed`], but keeps any value that the host has already set.
     pub(crate) fn or_resumed(self, since_last: Option<Duration>) -> Self {
         Self { since_last: self.since_last.or(since_last), ..self }
     }
 
-    /// Lets the next report wait for its share if the last one was made with a shorter spread. The state has whole seconds.
+    /// Reapplies the offset if the spread has grown since the last report. Compares whole seconds, as saved on disk.
     pub(crate) fn after_spread(self, of_last_report: Option<Duration>) -> Self {
         let is_spread_new = of_last_report.is_some_and(|earlier| earlier.as_secs() < self.spread.as_secs());
         Self { is_spread_new, ..self }
     }
 
-    /// Shortens the share of the spread by the time that the next report has waited in earlier runs. Otherwise a machine
-    /// that never runs for longer than its share would never report.
+    /// Credits the part of the spread offset that elapsed in earlier runs. Otherwise, a machine that never stays up for
+    /// its whole offset would never report.
     pub(crate) fn having_waited(self, spread_waited: Duration) -> Self {
         Self { spread_waited, ..self }
     }
 
-    /// When an extra report to another machine is allowed; `None` if no recent report prevents it.
+    /// Returns when an on-demand report may go to a remote receiver, or `None` if no recent report prevents it.
     pub(crate) fn extra_report_allowed_at(&self) -> Option<Instant> {
         let left = Self::SHORTEST_TO_REMOTE.checked_sub(self.since_last?)?;
         Some(Instant::now() + left)
     }
 
-    /// Whether the schedule is too frequent for this receiver on another machine.
+    /// Returns `true` if `destination` is on another machine and this schedule is too frequent for it.
     pub(crate) fn forbids(&self, destination: &Destination) -> bool {
         self.first.min(self.interval) < Self::SHORTEST_TO_REMOTE && !destination.is_loopback()
     }
 }
 
-/// The first multiple of `interval` after `elapsed`.
+/// Returns the smallest multiple of `interval` that is greater than `elapsed`.
 fn next_multiple(interval: Duration, elapsed: Duration) -> Duration {
     let missed = elapsed.as_nanos() / interval.as_nanos();
     interval.saturating_mul(u32::try_from(missed + 1).unwrap_or(u32::MAX))

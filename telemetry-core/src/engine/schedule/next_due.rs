@@ -1,4 +1,4 @@
-//! The due time of the next report, while telemetry runs.
+//! Tracks when the next report is due.
 
 use std::cell::Cell;
 use std::future::pending;
@@ -9,24 +9,23 @@ use tokio::time::{Instant, sleep_until};
 
 use super::{Schedule, next_multiple};
 
-/// The shortest pause before a postponed report is tried again.
+/// The minimum delay before a postponed report is retried.
 pub(super) const POSTPONED_PAUSE: Duration = Duration::from_secs(10);
 
-/// A report that ends this long after its due time was held up by a pause, because its attempts take less.
+/// Retries never take this long, so a report that finishes any later implies that the process was suspended.
 const MAX_REPORT_DURATION: Duration = Duration::from_secs(15 * 60);
 
-/// When the next report is due.
 #[derive(Debug)]
 pub(crate) struct NextDue {
     schedule: Schedule,
     due: Cell<Instant>,
-    /// When the report would be due without the spread. From then on, it waits for its share.
+    /// When the report would be due without the spread offset.
     spread_begins: Cell<Instant>,
-    /// How much of its share it has waited in earlier runs.
+    /// How much of the spread offset has already elapsed in earlier runs.
     spread_waited_earlier: Cell<Duration>,
-    /// How much of its share it waits after the first hour of its server.
+    /// The part of the spread offset to add to the server's minimum uptime.
     spread_after_server: Cell<Duration>,
-    /// Since when reports can't be sent, because consent is temporarily unknown.
+    /// When reports were first postponed because consent is temporarily unknown.
     postponed_since: Cell<Option<Instant>>,
     replanned: Notify,
 }
@@ -46,12 +45,12 @@ impl NextDue {
         }
     }
 
-    /// The due time. It is in the past while its report is made.
+    /// Returns the due time, which is in the past while the scheduled report is in progress.
     pub(crate) fn get(&self) -> Instant {
         self.due.get()
     }
 
-    /// Completes at the due time. That report takes the place of a postponed one.
+    /// Sleeps until the due time. The scheduled report then supersedes any postponed one.
     pub(crate) async fn reached(&self) {
         sleep_until(self.due.get()).await;
         self.postponed_since.set(None);
@@ -65,7 +64,7 @@ impl NextDue {
         self.postponed_since.get().is_some()
     }
 
-    /// Waits a whole interval after a report that another process has made. That report takes the place of a postponed one.
+    /// Delays the next report until a full interval after another process's report, and drops any postponed report.
     pub(crate) fn follow_report(&self, since_report: Duration) {
         let Some(left) = self.schedule.interval.checked_sub(since_report) else { return };
 
@@ -77,16 +76,16 @@ impl NextDue {
         self.replanned.notify_one();
     }
 
-    /// Completes after [`NextDue::follow_report`], which a wait that has begun does not notice.
+    /// Completes after [`NextDue::follow_report`], because a sleep in progress doesn't see the new due time.
     pub(crate) async fn replanned(&self) {
         self.replanned.notified().await;
     }
 
-    /// Completes when a postponed report can be tried again, and never if there is none.
+    /// Sleeps until a postponed report can be retried. Never completes if there is none.
     pub(crate) async fn postponed_report_due(&self) {
         let Some(postponed_since) = self.postponed_since.get() else { return pending().await };
 
-        // A server that stays away is asked less and less often.
+        // Back off gradually while the server stays unavailable.
         let next_try = Instant::now() + POSTPONED_PAUSE.max(postponed_since.elapsed() / 10);
 
         // A receiver must not get this report and the next one within an hour.
@@ -96,7 +95,7 @@ impl NextDue {
         sleep_until(next_try).await;
     }
 
-    /// Sets the due time after a report that was made now. A report before the due time does not change it.
+    /// Schedules the next report after one has finished. A report before the due time leaves it unchanged.
     pub(crate) fn advance(&self, is_postponed: bool) {
         let now = Instant::now();
 
@@ -105,7 +104,7 @@ impl NextDue {
         if let Some(overdue) = now.checked_duration_since(due) {
             due += next_multiple(self.schedule.interval, overdue);
 
-            // A pause can end just before a due time, and a receiver must not get two reports within an hour.
+            // A suspended process can resume just before a due time, but receivers must not get two reports in an hour.
             let is_for_remote = self.schedule.interval >= Schedule::SHORTEST_TO_REMOTE;
             if is_for_remote && overdue > MAX_REPORT_DURATION && due - now < Schedule::SHORTEST_TO_REMOTE {
                 due += self.schedule.interval;
@@ -120,15 +119,15 @@ impl NextDue {
         }
     }
 
-    /// How much of its share of the spread the next report has waited, in this run and in earlier ones.
+    /// Returns how much of the spread offset has elapsed, across this run and earlier ones.
     pub(crate) fn spread_waited(&self) -> Duration {
         let in_this_run = Instant::now().saturating_duration_since(self.spread_begins.get());
         (self.spread_waited_earlier.get() + in_this_run).min(self.schedule.spread_share)
     }
 
-    /// Moves the due time until a server with this uptime has been running long enough. Returns whether it had to.
+    /// Delays the report until the server reaches its minimum uptime. Returns `false` if it already has.
     pub(crate) fn delay_for_server(&self, uptime: Duration) -> bool {
-        // The share counts only the first time. Otherwise a server that never runs for that long would never be reported.
+        // Apply the offset only once, or a server that never stays up that long would never be reported.
         let spread_left = self.spread_after_server.take();
         let left = self.schedule.first.saturating_add(spread_left).saturating_sub(uptime);
         if left.is_zero() {
@@ -140,7 +139,7 @@ impl NextDue {
         true
     }
 
-    /// Sets the due time of a report that follows another one, so that it has its share of the spread already.
+    /// Sets a due time derived from the previous report, which therefore already includes the spread offset.
     fn set(&self, due: Instant) {
         self.due.set(due);
         self.spread_begins.set(due);

@@ -1,4 +1,4 @@
-//! When reports are due.
+//! Tests for report scheduling.
 
 use std::cell::RefCell;
 
@@ -12,9 +12,9 @@ const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// Keeps the schedule while `during` runs, and returns when reports were made.
+/// Runs the schedule until `during` completes, and returns the time of each report.
 ///
-/// `make_report` gets the number of each report, from 1, and returns whether it was postponed.
+/// `make_report` receives the 1-based report number, and returns whether the report was postponed.
 async fn report_times(
     schedule: Schedule,
     make_report: impl AsyncFn(usize) -> bool,
@@ -50,7 +50,7 @@ async fn quick_report(_number: usize) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn four_hundred_days_keep_their_due_times() {
-    // The three minutes of each report must not add up.
+    // Each report takes three minutes, which must not accumulate as drift.
     let slow_report = async |_| {
         sleep(3 * MINUTE).await;
         false
@@ -117,7 +117,7 @@ async fn a_postponed_report_is_retried_until_the_next_one_is_near() {
     assert_eq!(report_times(hourly, always_postponed, sleep(2 * HOUR)).await, [HOUR, 2 * HOUR]);
 }
 
-/// The server's uptime in each report of ten days. It has a head start on telemetry, and restarts after each `lifetime`.
+/// Returns the uptime at each report over ten days. The server starts `head_start` early and restarts every `lifetime`.
 async fn reported_uptimes(head_start: Duration, lifetime: Duration) -> Vec<Duration> {
     let start = Instant::now();
     let next_due = NextDue::from_now(&Schedule::default());
@@ -144,7 +144,7 @@ async fn a_server_is_reported_daily_but_never_in_its_first_hour() {
     assert_eq!(reported_uptimes(DAY - 30 * MINUTE, DAY).await, [HOUR + SECOND; 10]);
 }
 
-/// Otherwise the reports of servers that start together, but later than their agents, would all be due at once.
+/// Without the offset, servers that start together, later than their agents, would all report at once.
 #[tokio::test(start_paused = true)]
 async fn a_report_that_waits_for_its_server_keeps_its_share_of_the_spread() {
     let share = 20 * MINUTE;
@@ -168,7 +168,7 @@ fn ten_thousand_hosts_that_start_together_report_at_different_times() {
         reports_per_minute[usize::try_from(minute).unwrap()] += 1;
     }
 
-    // The average is 167. Chance alone would leave each minute between 110 and 230.
+    // The mean is 167 per minute, and random variation stays between 110 and 230.
     assert!(reports_per_minute.iter().all(|reports| (110..230).contains(reports)), "{reports_per_minute:?}");
 }
 
@@ -221,7 +221,7 @@ async fn a_report_waits_for_its_share_over_several_runs() {
     let share = 130 * MINUTE;
     let schedule = Schedule { spread_share: share, ..Schedule::default() }.resumed(2 * DAY);
 
-    // The machine runs for two hours at a time. After the first hour, each run waits for an hour of the share.
+    // Each run lasts two hours: one for the initial delay, and one towards the offset.
     let mut waited = Duration::ZERO;
     for expected_delay in [190 * MINUTE, 130 * MINUTE, 70 * MINUTE] {
         let run = schedule.having_waited(waited);

@@ -1,8 +1,8 @@
-//! Recognizes a state directory that telemetry was using when the host forked.
+//! Detects a state directory that telemetry was using when the host forked.
 //!
-//! A fork inherits the counters, which contain the saved counts, but not telemetry's thread. If telemetry started again
-//! there, it would add the saved counts a second time. The lock does not prevent that: a daemon closes its descriptors,
-//! and its parent exits.
+//! The child inherits the counters, including the restored counts, but not the telemetry thread. Restarting telemetry
+//! in the child would restore those counts a second time. The lock doesn't prevent this, because a daemon closes its
+//! file descriptors and its parent exits.
 
 use std::path::{Path, PathBuf};
 use std::process;
@@ -16,7 +16,7 @@ struct Use {
     process: u32,
 }
 
-/// Marks a directory as in use until it is dropped. In a fork that is never, because its thread is gone.
+/// Marks a directory as in use until dropped. A forked child never drops it, because the owning thread is gone.
 pub(super) struct Claim {
     _use: Arc<Use>,
     is_inherited: bool,
@@ -35,7 +35,7 @@ impl Claim {
         Self { _use: own, is_inherited }
     }
 
-    /// Whether telemetry was using the directory in the process of which this one is a fork.
+    /// Whether the parent process was using the directory when it forked this one.
     pub(super) fn is_inherited(&self) -> bool {
         self.is_inherited
     }

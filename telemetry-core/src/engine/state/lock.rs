@@ -1,7 +1,7 @@
-//! The lock of a state directory. It is on a file of telemetry's own, because the host may lock the directory itself.
+//! The state directory's lock. It uses a dedicated file, because the host may lock the directory itself.
 //!
-//! On Unix it is an `flock`. An `fcntl` lock would not do: it belongs to the process, so two handles in one process would
-//! both get it, and each would add the saved counts to the same counters.
+//! On Unix it uses `flock`. `fcntl` locks are per process, so two handles in one process would both acquire the lock
+//! and add the saved counts to the same counters.
 
 use std::fs::File;
 use std::io;
@@ -12,19 +12,18 @@ use rustix::fs::{FlockOperation, flock};
 
 pub(super) const FILE: &str = "telemetry.lock";
 
-/// Dropping it unlocks the directory. The file stays, because deleting it would let two processes lock different files.
+/// Releases the lock on drop. The file is never deleted, because two processes could then lock different files.
 pub(super) struct Lock {
     #[cfg_attr(not(unix), expect(dead_code, reason = "closing the file unlocks it"))]
     file: File,
 }
 
-/// Why the lock was not taken.
 pub(super) enum LockError {
-    /// Another process or handle has it.
+    /// Another process or handle holds the lock.
     Held,
     /// The file can't be opened or created.
     Open(io::Error),
-    /// The file system has no locks.
+    /// The file system doesn't support locks.
     #[cfg_attr(windows, expect(dead_code, reason = "Windows locks a file by opening it"))]
     Unsupported,
 }
@@ -35,7 +34,7 @@ impl Lock {
         let file = telemetry_files::open_path(&directory.join(FILE), telemetry_files::Access::Append)
             .map_err(LockError::Open)?;
 
-        // After a run as root, the server's own user must still be able to open it.
+        // If root creates the lock file, the server's usual user must still be able to open it later.
         let directory = directory.metadata().map_err(LockError::Open)?;
         if telemetry_files::check_owner(&file, &directory).is_ok() {
             telemetry_files::give_to_owner(&file, &directory);
@@ -49,7 +48,7 @@ impl Lock {
     }
 }
 
-/// Closing the file is not enough, because a fork of the host may have a copy of its descriptor.
+/// Unlocks explicitly. Closing the file isn't enough, because a forked child may hold a copy of the descriptor.
 #[cfg(unix)]
 impl Drop for Lock {
     fn drop(&mut self) {
@@ -59,7 +58,7 @@ impl Drop for Lock {
 
 #[cfg(windows)]
 impl Lock {
-    /// Whoever has the file open has the lock.
+    /// Acquires the lock by opening the file with sharing disabled.
     pub(super) fn try_take(directory: &Path) -> Result<Self, LockError> {
         use std::os::windows::fs::OpenOptionsExt;
 
@@ -80,7 +79,7 @@ impl Lock {
     }
 }
 
-/// Whether somebody has locked the directory itself. To find out, it holds a shared lock for a moment.
+/// Checks whether the directory itself is locked, by briefly taking a shared lock on it.
 #[cfg(unix)]
 pub(super) fn is_directory_locked(directory: &Path) -> bool {
     let Ok(file) = File::open(directory) else { return false };
@@ -88,7 +87,7 @@ pub(super) fn is_directory_locked(directory: &Path) -> bool {
     flock(&probe.file, FlockOperation::NonBlockingLockShared) == Err(rustix::io::Errno::WOULDBLOCK)
 }
 
-/// Only Unix can lock a directory.
+/// Always returns `false`, because directories can only be locked on Unix.
 #[cfg(not(unix))]
 pub(super) fn is_directory_locked(_directory: &Path) -> bool {
     false
