@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn replacing_removes_its_own_leftover_and_no_other() {
+    fn replace_removes_only_its_own_stale_temporary_file() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("file");
         for name in ["file", "file.new", "file.other"] {
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_leaves_no_temporary_file() {
+    fn failed_replace_leaves_no_temporary_file() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("file");
         fs::create_dir(&file).unwrap();
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn replacing_follows_no_link() {
+    fn replace_does_not_follow_symlinks() {
         let directory = tempfile::tempdir().unwrap();
         let [file, temporary, other] = ["file", "file.new", "other"].map(|name| directory.path().join(name));
         fs::write(&other, "other").unwrap();
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn the_file_gets_the_mode() {
+    fn replace_sets_the_file_mode() {
         use std::os::unix::fs::MetadataExt;
 
         let directory = tempfile::tempdir().unwrap();

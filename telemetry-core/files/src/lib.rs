@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn appending_creates_a_file_and_keeps_its_text() {
+    fn append_creates_the_file_and_preserves_existing_content() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("file");
         assert_eq!(open_path(&path, Access::Read).unwrap_err().kind(), io::ErrorKind::NotFound);
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_is_not_opened() {
+    fn opening_a_directory_fails() {
         let directory = tempfile::tempdir().unwrap();
 
         for access in [Access::Read, Access::Append] {
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn creating_a_file_never_replaces_one() {
+    fn create_private_fails_if_the_file_exists() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("file");
         create_private(&path).unwrap();

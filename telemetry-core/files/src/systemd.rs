@@ -72,7 +72,7 @@ mod tests {
 
     /// The expected values were observed in services running under systemd 252 and 257.
     #[test]
-    fn values_are_read_as_systemd_reads_them() {
+    fn quoting_and_escaping_match_systemd() {
         for (line, expected) in [
             (r#"A="a \"b\" c\\d \t e""#, r#"a "b" c\d \t e"#),
             (r#"A='a \"b\" c\\d'"#, r#"a \"b\" c\\d"#),

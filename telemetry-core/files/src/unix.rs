@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_with_a_hard_link_is_refused() {
+    fn hard_linked_file_is_rejected() {
         let linked = |path: &Path| {
             fs::write(path, "").unwrap();
             fs::hard_link(path, path.with_extension("second")).unwrap();
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_another_user_is_refused() {
+    fn file_owned_by_another_user_is_rejected() {
         let file = tempfile::NamedTempFile::new().unwrap().as_file().metadata().unwrap();
         let owner = file.uid();
 
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sync_is_tried_again_only_if_its_method_is_not_supported() {
+    fn sync_falls_back_to_fsync_only_when_unsupported() {
         let file = tempfile::tempfile().unwrap();
 
         for unsupported in [Errno::NOTSUP, Errno::NOTTY, Errno::INVAL] {
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn only_this_user_can_read_new_files() {
+    fn new_files_are_accessible_only_to_their_owner() {
         let directory = tempfile::tempdir().unwrap();
         let appended = open_path(&directory.path().join("appended"), Access::Append).unwrap();
         let created = crate::create_private(&directory.path().join("created")).unwrap();

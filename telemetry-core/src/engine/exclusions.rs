@@ -167,14 +167,14 @@ mod tests {
     }
 
     #[test]
-    fn a_hold_back_ends_at_its_time() {
+    fn held_back_field_is_released_at_its_deadline() {
         assert!(is_held_back(0, 0));
         assert!(is_held_back(9, 0));
         assert!(!is_held_back(10, 0));
     }
 
     #[test]
-    fn a_late_notice_extends_the_hold_back() {
+    fn late_startup_notice_extends_the_hold_back_period() {
         assert!(is_held_back(14, 5));
         assert!(!is_held_back(15, 5));
         assert!(is_held_back(4000, 4000));

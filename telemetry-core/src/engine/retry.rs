@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_wait_does_not_overflow_after_the_last_bits_of_the_key() {
+    fn jitter_does_not_overflow_on_the_eighth_attempt() {
         assert_eq!(random_wait(8, Identifier::ZERO), MIN_WAIT);
     }
 }

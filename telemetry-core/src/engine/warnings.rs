@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_long_failure_is_one_warning_a_week() {
+    async fn persistent_failure_warns_once_a_week() {
         let warnings = Warnings::default();
 
         let mut days_with_a_warning = Vec::new();

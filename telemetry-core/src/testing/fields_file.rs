@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn a_written_file_is_current_until_the_fields_change() {
+    fn fields_file_is_up_to_date_until_the_fields_change() {
         let file = tempfile::NamedTempFile::new().unwrap();
         write(&with_version(), file.path()).unwrap();
         assert_eq!(compare(&with_version(), file.path()), Ok(()));
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_or_invalid_file_fails_with_the_command_that_writes_it() {
+    fn missing_or_invalid_file_error_suggests_the_update_command() {
         let empty = tempfile::NamedTempFile::new().unwrap();
         let missing = empty.path().with_extension("json");
 

@@ -67,7 +67,7 @@ fn check<T: FromStr<Err: Debug + PartialEq> + ToString>(text: &str, expected: Re
 }
 
 #[test]
-fn missing_numbers_count_as_zero() {
+fn missing_version_components_compare_as_zero() {
     let check = |text: &str, numbers: &[u32], expected| {
         assert_eq!(text.parse::<Version>().unwrap().is_at_least(numbers), expected, "{text} {numbers:?}");
     };
@@ -80,7 +80,7 @@ fn missing_numbers_count_as_zero() {
 }
 
 #[test]
-fn versions_are_numbers_and_known_words() {
+fn version_parser_accepts_only_numbers_and_known_suffixes() {
     for text in VERSIONS {
         check::<Version>(text, Ok(()));
     }
@@ -129,7 +129,7 @@ pub(crate) const NO_TAGS: &[&str] = &[
 ];
 
 #[test]
-fn tags_are_a_known_prefix_and_a_version() {
+fn tag_parser_accepts_only_known_prefixes_and_valid_versions() {
     for text in TAGS {
         check::<Tag<Prefix>>(text, Ok(()));
     }
@@ -149,7 +149,7 @@ fn tags_are_compared_by_text() {
 }
 
 #[test]
-fn the_error_lists_the_prefixes() {
+fn tag_parse_error_lists_the_allowed_prefixes() {
     let error = |prefixes| ParseTagError { prefixes }.to_string();
     assert_eq!(error(&[]), "expected a release tag, such as v23.10.0 (up to 64 characters)");
     let listed = "expected a release tag, such as a-v23.10.0 (up to 64 characters; allowed prefixes: a, b)";

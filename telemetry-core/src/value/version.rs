@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn prefixes_are_lowercase_words() {
+    fn tag_prefixes_must_be_lowercase_ascii_letters() {
         assert!(are_prefixes(&["oss", "ee"]));
         assert!(are_prefixes(&[]));
 
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_unique_and_start_with_a_letter() {
+    fn suffix_words_are_unique_and_start_with_a_letter() {
         for (index, word) in WORDS.iter().enumerate() {
             assert!(word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_')), "{word}");
             assert!(word.starts_with(|first: char| first.is_ascii_lowercase()), "{word}");

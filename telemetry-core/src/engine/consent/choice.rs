@@ -117,7 +117,7 @@ mod tests {
     const OFF: Consent = Consent::opted_out("on the settings page");
 
     #[test]
-    fn a_withdrawal_counts_for_reports_that_have_begun_even_if_it_is_taken_back() {
+    fn brief_opt_out_applies_only_to_reports_in_progress() {
         let choice = HostChoice::new(Consent::Granted);
         let earlier_report = choice.watch_withdrawals();
 
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn the_counts_see_the_strictest_withdrawal_once() {
+    fn take_returns_the_strictest_consent_and_resets_the_latch() {
         let choice = HostChoice::new(Consent::Granted);
 
         choice.set(OFF);
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_that_have_ended_are_forgotten() {
+    fn dropped_latches_are_pruned() {
         let choice = HostChoice::new(Consent::Granted);
 
         for _ in 0..100 {

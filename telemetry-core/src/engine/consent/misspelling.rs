@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn other_variables_and_correct_names_are_no_misspellings() {
+    fn unrelated_and_correct_names_are_not_flagged_as_misspellings() {
         let others = [
             "DOTNET_CLI_TELEMETRY_OPTOUT", "POWERSHELL_TELEMETRY_OPTOUT", "NEXT_TELEMETRY_DISABLED", "DO_NOT_STACK",
             "HOME", "",

@@ -252,7 +252,7 @@ mod tests {
 
     #[cfg(unix)]
     #[test]
-    fn a_value_that_is_not_utf_8_makes_consent_unknown() {
+    fn non_utf8_value_makes_consent_unknown() {
         use std::os::unix::ffi::OsStrExt;
 
         for name in ALL {
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookalike_matters_only_if_its_value_turns_telemetry_off() {
+    fn lookalike_variable_is_ignored_unless_it_disables_telemetry() {
         for name in ["ACME_TELEMETRY", "ACME_TELEMETRY_ENABLED"] {
             for value in ["false", "0", "No", " OFF "] {
                 check(name, value, lookalike(name));
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookalike_needs_the_prefix_of_the_products_variable() {
+    fn lookalike_variable_requires_the_product_prefix() {
         for name in ["TELEMETRY", "OTHER_TELEMETRY", "OLD_ACME_TELEMETRY", "ACME_TELEMETRY_TRACES"] {
             check(name, "false", Consent::Granted);
         }
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_value_of_the_products_variable_overrides_a_lookalike() {
+    fn only_a_non_empty_product_variable_overrides_a_lookalike() {
         for (variable, expected) in [
             ((OWN, "false"), Consent::Granted),
             ((OWN, "0"), Consent::Granted),
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn a_former_name_is_not_a_lookalike() {
+    fn legacy_opt_out_variable_is_not_treated_as_a_lookalike() {
         let product = Product { older_opt_outs: &["ACME_TELEMETRY"], ..PRODUCT };
         let decision = Decision::from_variables(&product, &EnvVars::from([("ACME_TELEMETRY", "false")]));
 

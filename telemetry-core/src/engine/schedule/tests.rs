@@ -49,7 +49,7 @@ async fn quick_report(_number: usize) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn four_hundred_days_keep_their_due_times() {
+async fn schedule_does_not_drift_over_400_days() {
     // Each report takes three minutes, which must not accumulate as drift.
     let slow_report = async |_| {
         sleep(3 * MINUTE).await;
@@ -62,14 +62,14 @@ async fn four_hundred_days_keep_their_due_times() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_report_due_at_the_start_is_made_at_once() {
+async fn zero_initial_delay_reports_immediately() {
     let at_once = Schedule::new(Duration::ZERO, HOUR).unwrap();
 
     assert_eq!(report_times(at_once, quick_report, sleep(HOUR + SECOND)).await, [Duration::ZERO, HOUR]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn several_missed_reports_are_one() {
+async fn missed_reports_are_coalesced_into_one() {
     let suspended_for_five_days = async {
         sleep(2 * HOUR).await;
         advance(5 * DAY).await;
@@ -82,7 +82,7 @@ async fn several_missed_reports_are_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_pause_does_not_cause_two_reports_within_an_hour() {
+async fn resuming_from_suspend_does_not_report_twice_within_an_hour() {
     let suspended_until_shortly_before_a_due_time = async {
         sleep(2 * HOUR).await;
         advance(2 * DAY - 65 * MINUTE).await;
@@ -95,7 +95,7 @@ async fn a_pause_does_not_cause_two_reports_within_an_hour() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_postponed_report_is_retried_until_it_is_made() {
+async fn postponed_report_is_retried_until_it_succeeds() {
     let postponed_twice = async |number| number <= 2;
 
     let times = report_times(Schedule::default(), postponed_twice, sleep(25 * HOUR)).await;
@@ -104,7 +104,7 @@ async fn a_postponed_report_is_retried_until_it_is_made() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_postponed_report_is_retried_until_the_next_one_is_near() {
+async fn postponed_retries_back_off_and_stop_an_hour_before_the_next_report() {
     let always_postponed = async |_| true;
 
     let times = report_times(Schedule::default(), always_postponed, sleep(25 * HOUR)).await;
@@ -146,7 +146,7 @@ async fn a_server_is_reported_daily_but_never_in_its_first_hour() {
 
 /// Without the offset, servers that start together, later than their agents, would all report at once.
 #[tokio::test(start_paused = true)]
-async fn a_report_that_waits_for_its_server_keeps_its_share_of_the_spread() {
+async fn waiting_for_server_uptime_preserves_the_spread_offset() {
     let share = 20 * MINUTE;
     let next_due = NextDue::from_now(&Schedule { spread_share: share, ..Schedule::default() });
     let server_start = Instant::now() + 50 * MINUTE;
@@ -160,7 +160,7 @@ async fn a_report_that_waits_for_its_server_keeps_its_share_of_the_spread() {
 }
 
 #[test]
-fn ten_thousand_hosts_that_start_together_report_at_different_times() {
+fn spread_distributes_hosts_evenly_across_the_window() {
     let mut reports_per_minute = [0; 60];
     for host in 0..10_000 {
         let schedule = Schedule::default().spread(HOUR, format!("node-{host}").as_bytes());
@@ -173,7 +173,7 @@ fn ten_thousand_hosts_that_start_together_report_at_different_times() {
 }
 
 #[test]
-fn a_schedule_is_shown_in_words() {
+fn schedule_display_is_human_readable() {
     for (first, interval, expected) in [
         (HOUR, DAY, "1 h after startup, then every 24 h"),
         (Duration::ZERO, SECOND, "0 s after startup, then every 1 s"),
@@ -186,7 +186,7 @@ fn a_schedule_is_shown_in_words() {
 }
 
 #[test]
-fn an_earlier_notice_shortens_the_first_hour() {
+fn notice_from_an_earlier_run_shortens_the_initial_delay() {
     let daily = Schedule::default();
 
     assert_eq!(daily.delay(), HOUR);
@@ -197,7 +197,7 @@ fn an_earlier_notice_shortens_the_first_hour() {
 }
 
 #[test]
-fn a_restart_waits_for_the_first_hour_and_continues_the_interval() {
+fn restart_resumes_the_interval_but_waits_at_least_an_hour() {
     let delay = |since_last| Schedule::default().or_resumed(Some(since_last)).delay();
 
     assert_eq!(delay(Duration::ZERO), DAY);
@@ -207,7 +207,7 @@ fn a_restart_waits_for_the_first_hour_and_continues_the_interval() {
 }
 
 #[test]
-fn the_share_of_the_spread_is_added_once() {
+fn spread_offset_is_applied_only_once() {
     let spread = Schedule::default().spread(HOUR, b"node-1");
     let share = spread.spread_share;
 
@@ -217,7 +217,7 @@ fn the_share_of_the_spread_is_added_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_report_waits_for_its_share_over_several_runs() {
+async fn elapsed_spread_offset_carries_over_across_restarts() {
     let share = 130 * MINUTE;
     let schedule = Schedule { spread_share: share, ..Schedule::default() }.resumed(2 * DAY);
 
