@@ -36,7 +36,7 @@ struct Argument {
 }
 
 /// The arguments that one kind of item can have.
-struct Vocabulary {
+struct AttributeSpec {
     attribute: &'static str,
     /// The kind of item, for error messages.
     item: &'static str,
@@ -48,22 +48,22 @@ struct Vocabulary {
     ranks: &'static [&'static str],
 }
 
-const SECTION: Vocabulary = Vocabulary {
+const SECTION: AttributeSpec = AttributeSpec {
     attribute: "section",
     item: "a section",
     flags: &["top_level"],
     pairs: &["reason", "since", "deprecated", "name", "names", "crate"],
     ranks: &[],
 };
-const FIELD: Vocabulary = Vocabulary {
+const FIELD: AttributeSpec = AttributeSpec {
     attribute: "section",
     item: "a field",
     flags: &[],
     pairs: &["unit", "example", "reason", "since", "deprecated", "name"],
     ranks: &["installation"],
 };
-const LABEL: Vocabulary =
-    Vocabulary { attribute: "label", item: "a label enum", flags: &[], pairs: &["crate"], ranks: &[] };
+const LABEL: AttributeSpec =
+    AttributeSpec { attribute: "label", item: "a label enum", flags: &[], pairs: &["crate"], ranks: &[] };
 
 impl Attributes {
     pub(crate) fn from_section(attributes: &[Attribute]) -> Result<Self> {
@@ -103,9 +103,8 @@ impl Attributes {
             return Ok(Some(text));
         }
 
-        let (shortest, longest) = length.into_inner();
-        let message =
-            format!("expected {shortest} to {longest} printable ASCII characters (some logs alter other characters)");
+        let (min, max) = length.into_inner();
+        let message = format!("expected {min} to {max} printable ASCII characters (some logs alter other characters)");
         Err(Error::new(text.span(), message))
     }
 
@@ -136,7 +135,7 @@ impl Attributes {
     }
 }
 
-impl Vocabulary {
+impl AttributeSpec {
     fn read(&self, attributes: &[Attribute]) -> Result<Attributes> {
         let mut arguments: Vec<Argument> = Vec::new();
         for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident(self.attribute)) {
@@ -206,9 +205,9 @@ fn reason(attributes: &Attributes) -> Result<Option<&LitStr>> {
         return attributes.printable_text("reason", REASON_LENGTH);
     }
 
-    let (shortest, longest) = REASON_LENGTH.into_inner();
+    let (min, max) = REASON_LENGTH.into_inner();
     let message = format!(
-        "expected a reason of {shortest} to {longest} characters, found {length}. \
+        "expected a reason of {min} to {max} characters, found {length}. \
          Fix: briefly explain to operators what you learn from these values"
     );
     Err(Error::new(text.span(), message))

@@ -35,7 +35,7 @@ impl Errors {
 }
 
 /// Rejects generic parameters, because the declaration is a constant and can't be generic.
-pub(crate) fn refuse_generics(input: &DeriveInput, what: &str) -> Result<()> {
+pub(crate) fn reject_generics(input: &DeriveInput, what: &str) -> Result<()> {
     if input.generics.params.is_empty() {
         return Ok(());
     }

@@ -6,7 +6,7 @@ use syn::ext::IdentExt;
 use syn::{Data, DeriveInput, Error, Fields, Ident, LitStr, Result, Variant};
 
 use crate::attributes::is_printable;
-use crate::errors::{Errors, refuse_generics};
+use crate::errors::{Errors, reject_generics};
 
 /// A variant, and its name in a report.
 struct Label<'a> {
@@ -16,7 +16,7 @@ struct Label<'a> {
 
 pub(crate) fn expand(input: &DeriveInput, core: &TokenStream) -> Result<TokenStream> {
     let mut errors = Errors::default();
-    errors.check(refuse_generics(input, "a label enum"));
+    errors.check(reject_generics(input, "a label enum"));
     let labels = errors.finish_with(labels(input))?;
 
     let ident = &input.ident;
@@ -37,7 +37,7 @@ pub(crate) fn expand(input: &DeriveInput, core: &TokenStream) -> Result<TokenStr
 }
 
 /// Generates an empty impl for an enum that failed to expand.
-pub(crate) fn stand_in(input: &DeriveInput, core: &TokenStream) -> TokenStream {
+pub(crate) fn stub_impl(input: &DeriveInput, core: &TokenStream) -> TokenStream {
     let ident = &input.ident;
     quote! {
         #[automatically_derived]
@@ -65,7 +65,7 @@ fn labels(input: &DeriveInput) -> Result<Vec<Label<'_>>> {
     let mut errors = Errors::default();
     let mut labels = Vec::new();
     for variant in &data.variants {
-        match name(variant).and_then(|name| validated(name, &labels)) {
+        match name(variant).and_then(|name| validate(name, &labels)) {
             Ok(name) => labels.push(Label { variant: &variant.ident, name }),
             Err(error) => errors.add(error),
         }
@@ -90,7 +90,7 @@ fn name(variant: &Variant) -> Result<LitStr> {
     }
 }
 
-fn validated(name: LitStr, earlier: &[Label<'_>]) -> Result<LitStr> {
+fn validate(name: LitStr, earlier: &[Label<'_>]) -> Result<LitStr> {
     let text = name.value();
     let error = |message| Err(Error::new(name.span(), message));
 

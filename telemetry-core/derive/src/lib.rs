@@ -63,18 +63,18 @@ fn derive(input: TokenStream, derived: Trait, library: Library) -> TokenStream {
     };
     let (core, attributes) = match attributes.and_then(|attributes| Ok((attributes.core_path(library)?, attributes))) {
         Ok(read) => read,
-        Err(error) => return error_with_stand_in(error, &input, derived, &library.path()),
+        Err(error) => return error_with_stub(error, &input, derived, &library.path()),
     };
 
     let expanded = match derived {
         Trait::Section => section::expand(&input, &core, &attributes),
         Trait::Label => label::expand(&input, &core),
     };
-    expanded.map_or_else(|error| error_with_stand_in(error, &input, derived, &core), Into::into)
+    expanded.map_or_else(|error| error_with_stub(error, &input, derived, &core), Into::into)
 }
 
 /// Emits the error along with a stub impl, so that uses of the type don't cause follow-on errors.
-fn error_with_stand_in(
+fn error_with_stub(
     error: syn::Error,
     input: &DeriveInput,
     derived: Trait,
@@ -83,8 +83,8 @@ fn error_with_stand_in(
     let mut tokens = error.into_compile_error();
     if input.generics.params.is_empty() {
         tokens.extend(match derived {
-            Trait::Section => section::stand_in(input, core),
-            Trait::Label => label::stand_in(input, core),
+            Trait::Section => section::stub_impl(input, core),
+            Trait::Label => label::stub_impl(input, core),
         });
     }
     tokens.into()

@@ -44,7 +44,7 @@ impl Style {
             && name.bytes().all(is_letter)
     }
 
-    fn converted(self, text: &str) -> String {
+    fn convert(self, text: &str) -> String {
         match self {
             Self::Camel => camel_case(text),
             Self::Snake => snake_case(text),
@@ -65,7 +65,7 @@ pub(crate) fn in_report(ident: &Ident, attributes: &Attributes, style: Style) ->
 }
 
 /// Rejects two fields that get the same name, such as `a_b` and `aB`.
-pub(crate) fn refuse_repeats(names: &[&Name]) -> Result<()> {
+pub(crate) fn reject_duplicates(names: &[&Name]) -> Result<()> {
     let mut errors = Errors::default();
     for (index, name) in names.iter().enumerate() {
         if names[..index].iter().any(|earlier| earlier.text == name.text) {
@@ -82,7 +82,7 @@ pub(crate) fn refuse_repeats(names: &[&Name]) -> Result<()> {
 fn derived(ident: &Ident, style: Style) -> Result<Name> {
     let text = ident.unraw().to_string();
     // The conversion slices bytes, so skip it for non-ASCII names. They are rejected below.
-    let text = if text.is_ascii() { style.converted(&text) } else { text };
+    let text = if text.is_ascii() { style.convert(&text) } else { text };
 
     if !style.is_valid(&text) {
         let message = format!(

@@ -10,7 +10,7 @@ use syn::{Data, DeriveInput, Error, Field, Fields, FieldsNamed, Ident, Lit, Resu
 
 use crate::attributes::{Attributes, TEXT_LENGTH, annotations, require_reason};
 use crate::description::meaning;
-use crate::errors::{Errors, refuse_generics};
+use crate::errors::{Errors, reject_generics};
 use crate::name::{self, Name, Style};
 
 pub(crate) fn expand(input: &DeriveInput, core: &TokenStream, attributes: &Attributes) -> Result<TokenStream> {
@@ -18,7 +18,7 @@ pub(crate) fn expand(input: &DeriveInput, core: &TokenStream, attributes: &Attri
 
     // A failed check yields `None`. That never reaches the output, because `finish` returns the errors first.
     let mut errors = Errors::default();
-    errors.check(refuse_generics(input, "a section"));
+    errors.check(reject_generics(input, "a section"));
     let style = errors.check(Style::read(attributes)).unwrap_or_default();
     let name = errors.check(name::in_report(ident, attributes, style)).map(|name| name.text);
     let meaning = errors.check(meaning(&input.attrs, ident, "this section"));
@@ -56,7 +56,7 @@ pub(crate) fn expand(input: &DeriveInput, core: &TokenStream, attributes: &Attri
 }
 
 /// Generates an empty impl for a section that failed to expand.
-pub(crate) fn stand_in(input: &DeriveInput, core: &TokenStream) -> TokenStream {
+pub(crate) fn stub_impl(input: &DeriveInput, core: &TokenStream) -> TokenStream {
     let ident = &input.ident;
     let counters = expand_counters(input, core).ok();
     quote! {
@@ -87,13 +87,13 @@ fn body(input: &DeriveInput, attributes: &Attributes, core: &TokenStream, style:
     let Data::Struct(data) = &input.data else { return Err(wrong_shape()) };
 
     match &data.fields {
-        Fields::Named(fields) if !fields.named.is_empty() => body_of_fields(fields, core, style),
-        Fields::Unnamed(fields) if fields.unnamed.len() == 1 => body_of_map(&fields.unnamed[0], attributes, core),
+        Fields::Named(fields) if !fields.named.is_empty() => fields_body(fields, core, style),
+        Fields::Unnamed(fields) if fields.unnamed.len() == 1 => map_body(&fields.unnamed[0], attributes, core),
         _ => Err(wrong_shape()),
     }
 }
 
-fn body_of_fields(fields: &FieldsNamed, core: &TokenStream, style: Style) -> Result<Body> {
+fn fields_body(fields: &FieldsNamed, core: &TokenStream, style: Style) -> Result<Body> {
     let mut errors = Errors::default();
     let mut declared = Vec::new();
     for field in &fields.named {
@@ -102,7 +102,7 @@ fn body_of_fields(fields: &FieldsNamed, core: &TokenStream, style: Style) -> Res
     }
 
     let names: Vec<_> = declared.iter().map(|field| &field.name).collect();
-    errors.check(name::refuse_repeats(&names));
+    errors.check(name::reject_duplicates(&names));
     errors.finish()?;
 
     let declarations = declared.iter().map(|field| &field.declaration);
@@ -113,8 +113,8 @@ fn body_of_fields(fields: &FieldsNamed, core: &TokenStream, style: Style) -> Res
     })
 }
 
-fn body_of_map(field: &Field, of_section: &Attributes, core: &TokenStream) -> Result<Body> {
-    if let Some(top_level) = of_section.name("top_level") {
+fn map_body(field: &Field, section_attributes: &Attributes, core: &TokenStream) -> Result<Body> {
+    if let Some(top_level) = section_attributes.name("top_level") {
         let message = "a map can't be at the top level, because its keys aren't field names. Fix: remove `top_level`";
         return Err(Error::new_spanned(top_level, message));
     }

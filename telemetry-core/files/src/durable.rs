@@ -38,7 +38,7 @@ pub fn replace(path: &Path, ending: &str, content: &[u8], mode: u32) -> io::Resu
 ///
 /// If the system can't write it.
 pub fn sync(file: &File) -> io::Result<()> {
-    file.sync_all().or_else(|error| system::sync_after(error, file))
+    file.sync_all().or_else(|error| system::sync_fallback(error, file))
 }
 
 /// Syncs a file's parent directory, so that creating or renaming the file survives a power failure.

@@ -22,18 +22,18 @@ pub fn pair(text: &str) -> Option<(String, String)> {
 /// Reads assignments such as `A=1 "B=2 \"3\""`, as `systemctl show` prints them.
 pub fn assignments(line: &str) -> impl Iterator<Item = (String, String)> {
     let mut rest = line.chars();
-    let words = iter::from_fn(move || Some(unquoted(&mut rest, Some(' '))).filter(|word| !word.is_empty()));
+    let words = iter::from_fn(move || Some(unquote(&mut rest, Some(' '))).filter(|word| !word.is_empty()));
     words.filter_map(|word| pair(&word))
 }
 
 /// Reads a line such as `NAME="value"`. systemd ignores lines with an invalid name.
 fn assignment(line: &str) -> Option<(String, String)> {
     let (name, value) = line.split_once('=').map(|(name, value)| (name.trim(), value.trim()))?;
-    is_name(name).then(|| (name.to_owned(), unquoted(&mut value.chars(), None)))
+    is_name(name).then(|| (name.to_owned(), unquote(&mut value.chars(), None)))
 }
 
 /// Reads a value up to `end` by systemd's rules for quotes and backslashes.
-fn unquoted(text: &mut Chars<'_>, end: Option<char>) -> String {
+fn unquote(text: &mut Chars<'_>, end: Option<char>) -> String {
     let mut value = String::new();
     let mut quote = None;
     // Once unquoted text has started, quotes and whitespace are literal.

@@ -80,7 +80,7 @@ pub(crate) fn set_mode(file: &File, mode: u32) {
 ///
 /// On macOS, `sync_all` uses `F_FULLFSYNC`, which network and FUSE volumes reject. Any other error is returned
 /// unchanged: after a failed write, a second sync can succeed even though the data is lost.
-pub(crate) fn sync_after(error: io::Error, file: &File) -> io::Result<()> {
+pub(crate) fn sync_fallback(error: io::Error, file: &File) -> io::Result<()> {
     const NOT_SUPPORTED: [Errno; 4] = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY, Errno::INVAL];
 
     if Errno::from_io_error(&error).is_some_and(|number| NOT_SUPPORTED.contains(&number)) {
@@ -100,10 +100,10 @@ mod tests {
 
     /// Calls `create` with a fresh path, then asserts the result of opening that path in each access mode.
     #[track_caller]
-    fn check_opened(put: impl FnOnce(&Path), expected: Result<(), &str>) {
+    fn assert_open_result(create: impl FnOnce(&Path), expected: Result<(), &str>) {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("file");
-        put(&path);
+        create(&path);
 
         for access in [Access::Read, Access::Append] {
             let opened = open_path(&path, access).and_then(|file| check_owner(&file, &directory.path().metadata()?));
@@ -113,10 +113,13 @@ mod tests {
 
     #[test]
     fn only_regular_files_are_opened() {
-        check_opened(|path| fs::write(path, "").unwrap(), Ok(()));
-        check_opened(|path| symlink("/etc/hosts", path).unwrap(), Err(NOT_REGULAR));
-        check_opened(|path| symlink(path, path).unwrap(), Err(NOT_REGULAR));
-        check_opened(|path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()), Err(NOT_REGULAR));
+        assert_open_result(|path| fs::write(path, "").unwrap(), Ok(()));
+        assert_open_result(|path| symlink("/etc/hosts", path).unwrap(), Err(NOT_REGULAR));
+        assert_open_result(|path| symlink(path, path).unwrap(), Err(NOT_REGULAR));
+        assert_open_result(
+            |path| assert!(Command::new("mkfifo").arg(path).status().unwrap().success()),
+            Err(NOT_REGULAR),
+        );
     }
 
     #[test]
@@ -126,7 +129,7 @@ mod tests {
             fs::hard_link(path, path.with_extension("second")).unwrap();
         };
 
-        check_opened(linked, Err("the file has multiple hard links. Fix: remove the other links"));
+        assert_open_result(linked, Err("the file has multiple hard links. Fix: remove the other links"));
     }
 
     #[test]
@@ -147,10 +150,10 @@ mod tests {
         let file = tempfile::tempfile().unwrap();
 
         for unsupported in [Errno::NOTSUP, Errno::NOTTY, Errno::INVAL] {
-            sync_after(unsupported.into(), &file).unwrap();
+            sync_fallback(unsupported.into(), &file).unwrap();
         }
         for failure in [Errno::IO, Errno::NOSPC] {
-            let error = sync_after(failure.into(), &file).unwrap_err();
+            let error = sync_fallback(failure.into(), &file).unwrap_err();
             assert_eq!(Errno::from_io_error(&error), Some(failure));
         }
     }

@@ -30,6 +30,6 @@ pub(crate) fn give_to_owner(_created: &File, _directory: &Metadata) {}
 pub(crate) fn set_mode(_file: &File, _mode: u32) {}
 
 /// Returns the error unchanged, because Windows has no fallback for `File::sync_all`.
-pub(crate) fn sync_after(error: io::Error, _file: &File) -> io::Result<()> {
+pub(crate) fn sync_fallback(error: io::Error, _file: &File) -> io::Result<()> {
     Err(error)
 }

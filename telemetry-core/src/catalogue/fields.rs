@@ -162,13 +162,13 @@ pub(super) struct Annotations {
 }
 
 impl Annotations {
-    pub(super) fn of_section(section: &Declaration) -> Self {
+    pub(super) fn from_section(section: &Declaration) -> Self {
         Self { roles: Vec::new(), reason: section.reason(), since: section.since(), deprecated: section.deprecated() }
     }
 
     /// Removes the annotations that only repeat the section's.
-    pub(super) fn without_those_of(self, section: &Declaration) -> Self {
-        let if_different = |of_field, of_section| if of_field == of_section { None } else { of_field };
+    pub(super) fn without_inherited(self, section: &Declaration) -> Self {
+        let if_different = |field_value, section_value| if field_value == section_value { None } else { field_value };
         Self {
             roles: self.roles,
             reason: if_different(self.reason, section.reason()),

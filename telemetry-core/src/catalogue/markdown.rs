@@ -1,7 +1,7 @@
 //! The catalogue as a Markdown document.
 
 use super::fields::{Catalogue, CatalogueField, ListedSection};
-use crate::text::{joined, unwrapped};
+use crate::text::{join_lines, joined};
 use crate::{Declaration, Kind};
 
 const TABLE_HEAD: &str = "| field | type | unit | says | meaning | example |\n|---|---|---|---|---|---|\n";
@@ -64,9 +64,9 @@ fn kind(field: &CatalogueField) -> String {
 
 /// Returns the field's description, followed by any annotations that differ from its section's.
 fn meaning(section: &Declaration, field: &CatalogueField) -> String {
-    let annotations = field.annotations().without_those_of(section);
+    let annotations = field.annotations().without_inherited(section);
 
-    let mut sentences = vec![unwrapped(field.meaning)];
+    let mut sentences = vec![join_lines(field.meaning)];
     sentences.extend(annotations.roles.iter().map(|role| format!("{role}.")));
     sentences.extend(sentence("Reason:", annotations.reason));
     sentences.extend(sentence("Since", annotations.since));
@@ -75,6 +75,6 @@ fn meaning(section: &Declaration, field: &CatalogueField) -> String {
 }
 
 /// Formats an annotation as a sentence that ends in exactly one full stop.
-fn sentence(beginning: &str, annotation: Option<&str>) -> Option<String> {
-    Some(format!("{beginning} {}.", annotation?.trim_end_matches('.')))
+fn sentence(prefix: &str, annotation: Option<&str>) -> Option<String> {
+    Some(format!("{prefix} {}.", annotation?.trim_end_matches('.')))
 }

@@ -244,7 +244,7 @@ impl PublishedField {
     }
 
     fn changes_since(&self, older: &Self) -> Vec<CatalogueChange> {
-        let mut changes = self.changes_of_values(older);
+        let mut changes = self.value_changes(older);
 
         let path = self.path.clone();
         match (older.optional, self.optional) {
@@ -253,12 +253,12 @@ impl PublishedField {
             _ => {}
         }
 
-        changes.extend(CatalogueAspect::ALL.into_iter().filter_map(|aspect| self.change_of_aspect(older, aspect)));
+        changes.extend(CatalogueAspect::ALL.into_iter().filter_map(|aspect| self.aspect_change(older, aspect)));
         changes
     }
 
     /// Returns the type change if there is one, and the label changes otherwise.
-    fn changes_of_values(&self, older: &Self) -> Vec<CatalogueChange> {
+    fn value_changes(&self, older: &Self) -> Vec<CatalogueChange> {
         let path = || self.path.clone();
         if self.kind != older.kind {
             return vec![CatalogueChange::OtherKind { path: path(), from: older.kind.clone(), to: self.kind.clone() }];
@@ -281,7 +281,7 @@ impl PublishedField {
         self.labels.iter().filter(|label| !other.labels.contains(label)).cloned().collect()
     }
 
-    fn change_of_aspect(&self, older: &Self, aspect: CatalogueAspect) -> Option<CatalogueChange> {
+    fn aspect_change(&self, older: &Self, aspect: CatalogueAspect) -> Option<CatalogueChange> {
         // A missing key isn't a change: the catalogue just predates that key. An explicit `null` is compared.
         let from = older.json.get(aspect.json_key())?.as_str();
         let to = self.json.get(aspect.json_key())?.as_str();

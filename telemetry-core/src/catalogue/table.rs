@@ -1,7 +1,7 @@
 //! The catalogue as a table for a terminal.
 
 use super::{Catalogue, CatalogueField};
-use crate::text::unwrapped;
+use crate::text::join_lines;
 
 const HEADINGS: [&str; 6] = ["FIELD", "TYPE", "UNIT", "SENSITIVITY", "EXAMPLE", "MEANING"];
 
@@ -26,7 +26,7 @@ fn cells(field: &CatalogueField) -> [String; HEADINGS.len()] {
         field.unit.unwrap_or_default().to_owned(),
         field.sensitivity.to_string(),
         field.example.to_owned(),
-        unwrapped(field.meaning),
+        join_lines(field.meaning),
     ]
 }
 

@@ -22,45 +22,46 @@ pub(super) struct BlockingCalls {
 
 struct CallSite {
     /// A single permit, which the running call holds until it returns.
-    turn: Arc<Semaphore>,
+    semaphore: Arc<Semaphore>,
     /// Whether the last call timed out.
-    was_late: AtomicBool,
+    timed_out: AtomicBool,
 }
 
 impl BlockingCalls {
     /// Runs `call` with a timeout. Waits for an earlier call from the same site, unless that has already timed out.
-    pub(super) async fn make<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
+    pub(super) async fn run<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
         &self,
         limit: Duration,
         call: F,
     ) -> Option<T> {
         let site = self.call_site(TypeId::of::<F>());
-        let is_stuck = site.was_late.load(Ordering::Relaxed) && site.turn.available_permits() == 0;
+        let is_stuck = site.timed_out.load(Ordering::Relaxed) && site.semaphore.available_permits() == 0;
         if is_stuck {
             return None;
         }
 
-        let result = timeout(limit, site.make(call)).await;
-        site.was_late.store(result.is_err(), Ordering::Relaxed);
+        let result = timeout(limit, site.run(call)).await;
+        site.timed_out.store(result.is_err(), Ordering::Relaxed);
         result.ok().flatten()
     }
 
     fn call_site(&self, closure: TypeId) -> Arc<CallSite> {
         let mut sites = self.by_closure.lock().unwrap_or_else(PoisonError::into_inner);
-        let new_site = || Arc::new(CallSite { turn: Arc::new(Semaphore::new(1)), was_late: AtomicBool::new(false) });
+        let new_site =
+            || Arc::new(CallSite { semaphore: Arc::new(Semaphore::new(1)), timed_out: AtomicBool::new(false) });
         Arc::clone(sites.entry(closure).or_insert_with(new_site))
     }
 }
 
 impl CallSite {
     /// Runs `call` on a new thread. Returns `None` if it panics or the thread can't be spawned.
-    async fn make<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-        let turn = Arc::clone(&self.turn).acquire_owned().await.ok()?;
+    async fn run<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+        let permit = Arc::clone(&self.semaphore).acquire_owned().await.ok()?;
 
         let (sender, receiver) = oneshot::channel();
         let work = move || {
             let result = catch_panic(call);
-            drop(turn);
+            drop(permit);
             let _ = catch_panic(|| sender.send(result));
         };
         thread_named("telemetry blocking").spawn(work).ok()?;

@@ -91,7 +91,7 @@ impl Context {
         call: impl FnOnce() -> T + Send + 'static,
         late: CollectError,
     ) -> Result<T, CollectError> {
-        self.blocking.make(limit, call).await.ok_or(late)
+        self.blocking.run(limit, call).await.ok_or(late)
     }
 
     /// Returns this installation's random identifier. It persists across restarts, but changes after an opt-out.
@@ -130,7 +130,7 @@ impl Context {
     }
 
     /// Returns a copy with an empty [`Context::once`] cache, so that the next report reads fresh values.
-    pub(crate) fn renewed(&self) -> Self {
+    pub(crate) fn with_fresh_cache(&self) -> Self {
         Self { memo: Arc::default(), ..self.clone() }
     }
 

@@ -8,8 +8,8 @@ use super::collect::{Collected, CollectedSection, Entry};
 use crate::value::{Form, Value};
 use crate::{Absence, AbsenceCause, Identifier, Placement, Report};
 
-const SECTION_LIMIT: usize = 64 * 1024;
-const REPORT_LIMIT: usize = 256 * 1024;
+const MAX_SECTION_BYTES: usize = 64 * 1024;
+const MAX_REPORT_BYTES: usize = 256 * 1024;
 
 /// Composes the report. Sections that are too large are removed from `collected`.
 pub(super) fn compose(collected: &mut Collected) -> Report {
@@ -28,7 +28,7 @@ pub(super) fn compose(collected: &mut Collected) -> Report {
 fn section_to_drop(sizes: &[usize]) -> Option<usize> {
     let (index, largest) = sizes.iter().enumerate().max_by_key(|(index, size)| (**size, Reverse(*index)))?;
     let total: usize = sizes.iter().sum();
-    (*largest > SECTION_LIMIT || total > REPORT_LIMIT).then_some(index)
+    (*largest > MAX_SECTION_BYTES || total > MAX_REPORT_BYTES).then_some(index)
 }
 
 /// Returns the absences, collapsing a section's fields into one entry if they are all absent for the same reason.

@@ -14,12 +14,12 @@ pub(crate) struct Exclusions(Vec<Exclusion>);
 struct Exclusion {
     /// A section's name, a field's path, or `NAME.*` for all entries of a map.
     path: String,
-    end: End,
+    expiry: Expiry,
 }
 
 /// When an exclusion ends. The order of the variants matters: one that lasts longer compares as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum End {
+enum Expiry {
     /// The path is held back until this time.
     At(SystemTime),
     /// The operator excluded the path.
@@ -28,52 +28,53 @@ enum End {
 
 impl Exclusions {
     pub(crate) fn exclude(&mut self, path: String) {
-        self.0.push(Exclusion { path, end: End::Never });
+        self.0.push(Exclusion { path, expiry: Expiry::Never });
     }
 
     pub(crate) fn hold_back(&mut self, path: String, until: SystemTime) {
-        self.0.push(Exclusion { path, end: End::At(until) });
+        self.0.push(Exclusion { path, expiry: Expiry::At(until) });
     }
 
     /// Returns only the operator's exclusions, because held-back fields still belong in the catalogue.
     pub(crate) fn by_operator(&self) -> Self {
-        Self(self.0.iter().filter(|exclusion| exclusion.end == End::Never).cloned().collect())
+        Self(self.0.iter().filter(|exclusion| exclusion.expiry == Expiry::Never).cloned().collect())
     }
 
     /// Returns the exclusions in effect at `now`, with each hold-back extended by `notice_delay`.
     pub(crate) fn at(&self, now: SystemTime, notice_delay: Duration) -> Self {
         let mut exclusions = self.0.clone();
         for exclusion in &mut exclusions {
-            if let End::At(until) = &mut exclusion.end {
+            if let Expiry::At(until) = &mut exclusion.expiry {
                 *until = until.checked_add(notice_delay).unwrap_or(*until);
             }
         }
 
-        exclusions.retain(|exclusion| exclusion.end > End::At(now));
+        exclusions.retain(|exclusion| exclusion.expiry > Expiry::At(now));
         Self(exclusions)
     }
 
     /// Returns why a field is excluded, either directly or along with its section, or `None` if it isn't.
     pub(crate) fn cause(&self, section: &Declaration, field: &Field) -> Option<AbsenceCause> {
-        self.end_of(section, field).map(End::cause).or_else(|| self.section_cause(section))
+        self.expiry_of(section, field).map(Expiry::cause).or_else(|| self.section_cause(section))
     }
 
     /// Returns why a whole section is excluded. That happens if all of its fields are excluded, or any required one is.
     pub(crate) fn section_cause(&self, section: &Declaration) -> Option<AbsenceCause> {
         let fields = section.fields();
-        let excluded: Vec<_> = fields.iter().filter_map(|field| Some((field, self.end_of(section, field)?))).collect();
+        let excluded: Vec<_> =
+            fields.iter().filter_map(|field| Some((field, self.expiry_of(section, field)?))).collect();
 
         // The section reappears once all required fields are available, or once any field is if none are required.
-        let last_required = excluded.iter().filter(|(field, _)| !field.optional()).max_by_key(|(_, end)| *end);
+        let last_required = excluded.iter().filter(|(field, _)| !field.optional()).max_by_key(|(_, expiry)| *expiry);
         if excluded.len() == fields.len() {
-            let first = excluded.iter().min_by_key(|(_, end)| *end);
-            return last_required.or(first).map(|(_, end)| end.cause());
+            let first = excluded.iter().min_by_key(|(_, expiry)| *expiry);
+            return last_required.or(first).map(|(_, expiry)| expiry.cause());
         }
 
-        let (field, end) = last_required?;
-        Some(match *end {
-            End::At(until) => AbsenceCause::RequiredFieldHeldBack { field: field.name(), until },
-            End::Never => AbsenceCause::RequiredFieldRefused { field: field.name() },
+        let (field, expiry) = last_required?;
+        Some(match *expiry {
+            Expiry::At(until) => AbsenceCause::RequiredFieldHeldBack { field: field.name(), until },
+            Expiry::Never => AbsenceCause::RequiredFieldRefused { field: field.name() },
         })
     }
 
@@ -81,8 +82,8 @@ impl Exclusions {
     pub(crate) fn held_back_until(&self, field_path: &str) -> Option<SystemTime> {
         let covers =
             |path: &str| field_path.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-        let hold_backs = self.0.iter().filter_map(|exclusion| match exclusion.end {
-            End::At(until) if covers(&exclusion.path) => Some(until),
+        let hold_backs = self.0.iter().filter_map(|exclusion| match exclusion.expiry {
+            Expiry::At(until) if covers(&exclusion.path) => Some(until),
             _ => None,
         });
         hold_backs.max()
@@ -106,14 +107,14 @@ impl Exclusions {
     }
 
     /// Returns the latest expiry among the exclusions that cover this field, or `None` if there are none.
-    fn end_of(&self, section: &Declaration, field: &Field) -> Option<End> {
+    fn expiry_of(&self, section: &Declaration, field: &Field) -> Option<Expiry> {
         let field_path = section.path(field);
         let covers = |path: &str| path == field_path || Some(path) == section_path(section);
-        self.0.iter().filter(|exclusion| covers(&exclusion.path)).map(|exclusion| exclusion.end).max()
+        self.0.iter().filter(|exclusion| covers(&exclusion.path)).map(|exclusion| exclusion.expiry).max()
     }
 }
 
-impl End {
+impl Expiry {
     fn cause(self) -> AbsenceCause {
         match self {
             Self::At(until) => AbsenceCause::HeldBack { until },
@@ -143,9 +144,9 @@ fn similar_path<'a>(mistyped: &str, paths: &'a [String]) -> Option<&'a String> {
     };
 
     // Allow one typo per three characters, up to two.
-    let tolerated_typos = (mistyped.len() / 3).min(2);
+    let max_typos = (mistyped.len() / 3).min(2);
     let nearest = paths.iter().min_by_key(|path| typos(path))?;
-    (typos(nearest) <= tolerated_typos).then_some(nearest)
+    (typos(nearest) <= max_typos).then_some(nearest)
 }
 
 #[cfg(test)]

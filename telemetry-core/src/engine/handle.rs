@@ -83,9 +83,9 @@ impl Telemetry {
     /// Returns [`PreviewError::Reentrant`] if called from a provider, source, consent source, sink or observer of this
     /// instance, and [`PreviewError::Stopped`] if telemetry has stopped.
     pub fn preview(&self) -> Reply<Result<Preview, PreviewError>> {
-        let Some(link) = self.link() else { return Reply::given(Err(PreviewError::Stopped)) };
+        let Some(link) = self.link() else { return Reply::ready(Err(PreviewError::Stopped)) };
         if link.id.is_entered() {
-            return Reply::given(Err(PreviewError::Reentrant));
+            return Reply::ready(Err(PreviewError::Reentrant));
         }
         link.requests.preview()
     }
@@ -97,7 +97,7 @@ impl Telemetry {
     /// and returns [`NotSent::TooFrequent`](crate::NotSent::TooFrequent).
     #[doc(alias = "flush", alias = "send")]
     pub fn report_now(&self) -> Reply<Outcome> {
-        let Some(link) = self.link() else { return Reply::given(Outcome::not_made(NotSent::Stopped)) };
+        let Some(link) = self.link() else { return Reply::ready(Outcome::not_collected(NotSent::Stopped)) };
         link.requests.report()
     }
 
@@ -153,7 +153,7 @@ impl Telemetry {
     /// Stops telemetry like [`Telemetry::stop`], but returns a reply that you can await on any runtime. Telemetry stops
     /// even if you drop the reply.
     pub fn stop_async(&self, bound: Duration) -> Reply<Stopped> {
-        let Some(link) = self.link() else { return Reply::given(Stopped::InTime) };
+        let Some(link) = self.link() else { return Reply::ready(Stopped::InTime) };
         link.requests.stop();
 
         // Wait on a helper thread, so that the timeout doesn't depend on the host's async runtime.
@@ -162,13 +162,13 @@ impl Telemetry {
         let thread_reply = reply.clone();
         match thread_named("telemetry stop").spawn(move || thread_reply.complete(wait_for_end(ended, bound))) {
             Ok(_) => reply,
-            Err(_) => Reply::given(Stopped::Abandoned),
+            Err(_) => Reply::ready(Stopped::Abandoned),
         }
     }
 
     /// Returns a reply that completes when telemetry has stopped. It doesn't request a stop.
     pub fn stopped(&self) -> Reply<()> {
-        self.link().map_or_else(|| Reply::given(()), |link| link.ended.clone())
+        self.link().map_or_else(|| Reply::ready(()), |link| link.ended.clone())
     }
 
     /// Creates the host's handle and its counterpart for the telemetry thread.

@@ -6,7 +6,7 @@
 use std::fmt::Display;
 
 use super::Engine;
-use super::sink_thread::{SinkThread, why_unanswered};
+use super::sink_thread::{SinkThread, describe_call_failure};
 use super::warnings::Warnings;
 use super::worker::CALL_TIMEOUT;
 use crate::sink::{DynSink, Opened, Opener};
@@ -66,36 +66,36 @@ impl Log<'_> {
     /// Logs a report. Returns an error if no sink accepted it or any sink failed.
     pub(super) async fn report(&mut self, event: ReportEvent) -> Result<Logged, NotSent> {
         let report = event.report.clone();
-        let answers = self.notify(LogEvent::Report(event)).await;
+        let results = self.notify(LogEvent::Report(event)).await;
         self.warn_of_failures().await;
 
-        if !answers.is_taken() {
-            return Err(answers.not_logged());
+        if !results.is_accepted() {
+            return Err(results.not_logged());
         }
-        if !answers.failures.is_empty() {
-            return Err(NotSent::LogFailed(Line::new(joined(&answers.failures, ", "))));
+        if !results.failures.is_empty() {
+            return Err(NotSent::LogFailed(Line::new(joined(&results.failures, ", "))));
         }
-        Ok(Logged { report, receipts: answers.receipts })
+        Ok(Logged { report, receipts: results.receipts })
     }
 
     /// Passes an event to every listener, and returns the sinks' results.
-    pub(super) async fn notify(&mut self, mut event: LogEvent) -> Answers {
-        let mut answers = Answers::default();
+    pub(super) async fn notify(&mut self, mut event: LogEvent) -> SinkResults {
+        let mut results = SinkResults::default();
         for listener in &mut self.listeners {
             // Observers run after the sinks, so by now it is known whether a sink accepted the notice.
             if let (Role::Observer, LogEvent::Notice(notice)) = (listener.role, &mut event) {
-                notice.is_taken = answers.is_taken();
+                notice.is_taken = results.is_accepted();
             }
 
-            let answer = listener.notify(event.clone()).await;
-            if let (Role::Sink { is_main_log, .. }, Some(answer)) = (listener.role, answer) {
+            let result = listener.notify(event.clone()).await;
+            if let (Role::Sink { is_main_log, .. }, Some(result)) = (listener.role, result) {
                 if is_main_log {
-                    answers.is_taken_by_main_logs.push(answer.is_ok());
+                    results.is_accepted_by_main_logs.push(result.is_ok());
                 }
-                answers.add(&listener.name, answer);
+                results.add(&listener.name, result);
             }
         }
-        answers
+        results
     }
 
     /// Passes an event to the main logs only. Returns `true` as soon as one accepts it.
@@ -143,7 +143,7 @@ impl Log<'_> {
     /// Returns why reports can't currently be logged: a sink failed to open or is unusable, or all would refuse them.
     pub(super) async fn obstacle(&mut self, cx: &SinkContext) -> Option<Line> {
         let mut obstacles = Vec::new();
-        let mut has_willing_sink = false;
+        let mut has_accepting_sink = false;
 
         for listener in &mut self.listeners {
             let Role::Sink { check, obstacle, .. } = listener.role else { continue };
@@ -158,11 +158,11 @@ impl Log<'_> {
                 // On a read-only file system, a sink may open successfully and only fail when it writes.
                 Ok(Err(why)) => return Some(Line::new(format_args!("{}: {}", listener.name, why.line()))),
                 Ok(Ok(Some(obstacle))) => obstacles.push(obstacle),
-                Ok(Ok(None)) | Err(_) => has_willing_sink = true,
+                Ok(Ok(None)) | Err(_) => has_accepting_sink = true,
             }
         }
 
-        if has_willing_sink || obstacles.is_empty() {
+        if has_accepting_sink || obstacles.is_empty() {
             return None;
         }
         Some(Line::new(joined(obstacles, ", ")))
@@ -181,24 +181,24 @@ impl Log<'_> {
 
 /// The local sinks' results for one event.
 #[derive(Default)]
-pub(super) struct Answers {
+pub(super) struct SinkResults {
     receipts: Vec<LocalReceipt>,
     /// One message per sink that refused the event or failed.
     errors: Vec<Line>,
     /// One line for each sink that failed.
     failures: Vec<Line>,
     /// For each main log, whether it accepted the event.
-    is_taken_by_main_logs: Vec<bool>,
+    is_accepted_by_main_logs: Vec<bool>,
 }
 
-impl Answers {
-    pub(super) fn is_taken(&self) -> bool {
+impl SinkResults {
+    pub(super) fn is_accepted(&self) -> bool {
         !self.receipts.is_empty()
     }
 
     /// Returns `true` if the host has at least one main log, but none accepted the event.
     pub(super) fn is_hidden(&self) -> bool {
-        !self.is_taken_by_main_logs.is_empty() && !self.is_taken_by_main_logs.contains(&true)
+        !self.is_accepted_by_main_logs.is_empty() && !self.is_accepted_by_main_logs.contains(&true)
     }
 
     /// Returns the error to use when no sink accepted the event.
@@ -206,8 +206,8 @@ impl Answers {
         NotSent::NotLogged(Line::new(joined(&self.errors, ", ")))
     }
 
-    fn add(&mut self, sink: &str, answer: Result<Receipt, DeliverError>) {
-        match answer {
+    fn add(&mut self, sink: &str, result: Result<Receipt, DeliverError>) {
+        match result {
             Ok(receipt) => self.receipts.push(LocalReceipt { channel: Line::new(sink), receipt }),
             Err(error) => {
                 let line = Line::new(format_args!("{sink}: {error}"));
@@ -261,20 +261,20 @@ impl Listener {
 
     /// Delivers an event. Returns `None` if the host hasn't configured this listener.
     async fn notify(&mut self, event: LogEvent) -> Option<Result<Receipt, DeliverError>> {
-        let answer = match &self.opened {
+        let result = match &self.opened {
             Ok(false) => return None,
             Ok(true) => match self.thread.deliver(Delivery::from_event(event)).await {
-                Ok(answer) => answer,
-                Err(cause) => Err(DeliverError::Unreachable(why_unanswered(&cause))),
+                Ok(result) => result,
+                Err(cause) => Err(DeliverError::Unreachable(describe_call_failure(&cause))),
             },
             Err(why) => Err(DeliverError::Unreachable(why.clone())),
         };
 
-        match &answer {
+        match &result {
             Err(error) if is_failure(error) && self.failure.is_none() => self.failure = Some(Line::new(error)),
             _ => {}
         }
-        Some(answer)
+        Some(result)
     }
 
     fn warning(&self) -> Option<Line> {

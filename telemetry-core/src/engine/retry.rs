@@ -34,8 +34,8 @@ fn random_wait(attempt: u32, key: Identifier) -> Duration {
     let bits = u16::try_from(key.bits().rotate_right(16 * attempt) & 0xffff).unwrap_or(0);
     let fraction = f64::from(bits) / f64::from(u16::MAX);
 
-    let longest = if attempt == 1 { MAX_FIRST_WAIT } else { MAX_LATER_WAIT };
-    MIN_WAIT + (longest - MIN_WAIT).mul_f64(fraction)
+    let max_wait = if attempt == 1 { MAX_FIRST_WAIT } else { MAX_LATER_WAIT };
+    MIN_WAIT + (max_wait - MIN_WAIT).mul_f64(fraction)
 }
 
 #[cfg(test)]

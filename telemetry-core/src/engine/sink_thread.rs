@@ -26,7 +26,7 @@ impl<C: Channel + 'static> SinkThread<C> {
         match self.call(CALL_TIMEOUT, call).await {
             Ok(Ok(is_configured)) => Ok(is_configured),
             Ok(Err(error)) => Err(error.line().clone()),
-            Err(cause) => Err(why_unanswered(&cause)),
+            Err(cause) => Err(describe_call_failure(&cause)),
         }
     }
 
@@ -44,7 +44,7 @@ impl<C: Channel + 'static> SinkThread<C> {
 }
 
 /// Describes a sink call that didn't complete, for the log.
-pub(super) fn why_unanswered(cause: &AbsenceCause) -> Line {
+pub(super) fn describe_call_failure(cause: &AbsenceCause) -> Line {
     match cause {
         AbsenceCause::Late { deadline } => Line::new(format_args!("no response within {} s", deadline.as_secs())),
         cause => Line::new(cause),

@@ -22,10 +22,10 @@ const WARN_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Failures are keyed by *subject*: one of the constants above, or the name of a sink or setting.
 #[derive(Default)]
 pub(crate) struct Warnings {
-    failures: RefCell<HashMap<String, Failure>>,
+    failures: RefCell<HashMap<String, OngoingFailure>>,
 }
 
-struct Failure {
+struct OngoingFailure {
     warned_at: Instant,
     /// The number of consecutive failures.
     count: u32,
@@ -48,7 +48,7 @@ impl Warnings {
 
         let mut failures = self.failures.borrow_mut();
         let Some(failure) = failures.get_mut(&subject) else {
-            failures.insert(subject, Failure { warned_at: now, count: 1 });
+            failures.insert(subject, OngoingFailure { warned_at: now, count: 1 });
             return true;
         };
 

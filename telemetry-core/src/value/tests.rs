@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use super::*;
 
-pub(crate) const VERSIONS: &[&str] = &[
+pub(crate) const VALID_VERSIONS: &[&str] = &[
     "7",
     "24.04",
     "23.10.0.0",
@@ -43,7 +43,7 @@ pub(crate) const VERSIONS: &[&str] = &[
 ];
 
 /// The JSON Schema test generates many more invalid versions.
-pub(crate) const NO_VERSIONS: &[&str] = &[
+pub(crate) const INVALID_VERSIONS: &[&str] = &[
     "",
     "unknown_version",
     "111111111122222222223333333333445",
@@ -81,10 +81,10 @@ fn missing_version_components_compare_as_zero() {
 
 #[test]
 fn version_parser_accepts_only_numbers_and_known_suffixes() {
-    for text in VERSIONS {
+    for text in VALID_VERSIONS {
         check::<Version>(text, Ok(()));
     }
-    for text in NO_VERSIONS {
+    for text in INVALID_VERSIONS {
         check::<Version>(text, Err(ParseVersionError));
     }
 }
@@ -105,7 +105,7 @@ impl Label for Prefix {
     }
 }
 
-pub(crate) const TAGS: &[&str] = &[
+pub(crate) const VALID_TAGS: &[&str] = &[
     "oss-v23.10.0",
     "ee-v25.0.0",
     "v24.2.0-rc.1",
@@ -117,7 +117,7 @@ pub(crate) const TAGS: &[&str] = &[
     "oss-v11111111112222222222333333333344444444445555555555666666666",
 ];
 
-pub(crate) const NO_TAGS: &[&str] = &[
+pub(crate) const INVALID_TAGS: &[&str] = &[
     "john-smith-v1",
     "secret-project-zeus-9",
     "acme-v1.0",
@@ -130,10 +130,10 @@ pub(crate) const NO_TAGS: &[&str] = &[
 
 #[test]
 fn tag_parser_accepts_only_known_prefixes_and_valid_versions() {
-    for text in TAGS {
+    for text in VALID_TAGS {
         check::<Tag<Prefix>>(text, Ok(()));
     }
-    for text in NO_TAGS {
+    for text in INVALID_TAGS {
         check::<Tag<Prefix>>(text, Err(ParseTagError { prefixes: &["oss", "ee"] }));
     }
 }

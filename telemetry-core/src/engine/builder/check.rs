@@ -20,7 +20,7 @@ impl Builder {
     ///
     /// Returns all the errors that were found.
     pub fn check(&self) -> Result<(), ConfigErrors> {
-        let checks = self.ask_sinks(|_| true);
+        let checks = self.run_sink_checks(|_| true);
         let errors = [self.config_errors(&checks), self.log_errors(&checks)].concat();
         if errors.is_empty() { Ok(()) } else { Err(ConfigErrors(errors)) }
     }
@@ -37,7 +37,7 @@ impl Builder {
     #[must_use]
     pub fn destinations(&self) -> Vec<Destination> {
         // Use the same order as the startup notice.
-        let mut sinks: Vec<_> = self.registry.sinks.iter().zip(self.ask_sinks(Opener::is_remote)).collect();
+        let mut sinks: Vec<_> = self.registry.sinks.iter().zip(self.run_sink_checks(Opener::is_remote)).collect();
         sinks.sort_by_key(|(sink, _)| sink.to_string());
         sinks.into_iter().filter_map(|(_, check)| check.destination.ok()?).collect()
     }
@@ -79,10 +79,10 @@ impl Builder {
     }
 
     /// Checks the selected sinks. Returns one entry per registered sink, or none if a thread can't be spawned.
-    fn ask_sinks(&self, is_asked: fn(&Opener) -> bool) -> Vec<SinkCheck> {
+    fn run_sink_checks(&self, should_check: fn(&Opener) -> bool) -> Vec<SinkCheck> {
         let openers = self.registry.openers();
         let cx = SinkContext::new(self.settings.clone());
-        let checks = run::with_threads(async |threads| check_sinks(&openers, is_asked, &cx, &threads).await);
+        let checks = run::with_threads(async |threads| check_sinks(&openers, should_check, &cx, &threads).await);
 
         // A check that hangs or panics isn't a configuration error. `start` logs the cause.
         checks.unwrap_or_default().into_iter().map(Result::unwrap_or_default).collect()
@@ -90,7 +90,7 @@ impl Builder {
 
     /// Returns all errors except those from [`Builder::log_errors`]. `checks` has one entry per sink.
     pub(super) fn config_errors(&self, checks: &[SinkCheck]) -> Vec<ConfigError> {
-        let mut errors = self.given_twice.clone();
+        let mut errors = self.duplicate_errors.clone();
         errors.extend(self.registry.config_errors());
 
         if self.registry.providers.is_empty() {

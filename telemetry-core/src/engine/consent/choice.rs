@@ -2,7 +2,7 @@
 //!
 //! The host sets it from its own threads, and may withdraw and restore consent before the telemetry thread notices.
 //! Even a brief withdrawal must take effect, so reading the current value isn't enough. Code that must not miss one
-//! holds a [`Withdrawal`], which latches it.
+//! holds a [`WithdrawalLatch`].
 
 use std::sync::{Arc, Weak};
 
@@ -14,7 +14,7 @@ use super::{Consent, OptOut};
 pub(crate) struct HostChoice {
     choice: watch::Sender<Choice>,
     /// Latches a withdrawal until the engine has discarded the counts.
-    pub(super) for_counts: Withdrawal,
+    pub(super) for_counts: WithdrawalLatch,
 }
 
 struct Choice {
@@ -23,13 +23,13 @@ struct Choice {
     /// The initial consent, or the last value of `Telemetry::set_consent`.
     chosen: Consent,
     /// One latch for each report or preview in progress.
-    for_reports: Vec<Weak<Withdrawal>>,
+    for_reports: Vec<Weak<WithdrawalLatch>>,
 }
 
 impl HostChoice {
     pub(crate) fn new(initial: Consent) -> Self {
         let choice = Choice { final_opt_out: Consent::Granted, chosen: initial, for_reports: Vec::new() };
-        Self { choice: watch::Sender::new(choice), for_counts: Withdrawal::new(initial) }
+        Self { choice: watch::Sender::new(choice), for_counts: WithdrawalLatch::new(initial) }
     }
 
     pub(crate) fn get(&self) -> Consent {
@@ -51,8 +51,8 @@ impl HostChoice {
     }
 
     /// Returns a latch that starts with the current consent and records every later withdrawal.
-    pub(super) fn watch_withdrawals(&self) -> Arc<Withdrawal> {
-        let withdrawal = Arc::new(Withdrawal::new(Consent::Granted));
+    pub(super) fn watch_withdrawals(&self) -> Arc<WithdrawalLatch> {
+        let withdrawal = Arc::new(WithdrawalLatch::new(Consent::Granted));
 
         // Read and register under the same lock, so that a concurrent change can't be missed.
         self.choice.send_modify(|choice| {
@@ -84,9 +84,9 @@ impl Choice {
 }
 
 /// Latches the strictest consent that the host has set. It stays `Granted` until the host withdraws consent.
-pub(super) struct Withdrawal(watch::Sender<Consent>);
+pub(super) struct WithdrawalLatch(watch::Sender<Consent>);
 
-impl Withdrawal {
+impl WithdrawalLatch {
     fn new(consent: Consent) -> Self {
         Self(watch::Sender::new(consent))
     }

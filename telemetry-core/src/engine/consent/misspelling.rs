@@ -13,27 +13,27 @@ pub(super) fn intended_variable(name: &str, known: &[&'static str]) -> Option<&'
     if known.contains(&name) {
         return None;
     }
-    let typed = letters(name);
+    let typed = normalize(name);
     let find = |is_intended: &dyn Fn(&str) -> bool| known.iter().copied().find(|variable| is_intended(variable));
 
     // Try the most confident match first: names that differ only in case or underscores.
-    if let Some(variable) = find(&|variable| letters(variable) == typed) {
+    if let Some(variable) = find(&|variable| normalize(variable) == typed) {
         return Some(variable);
     }
     if typed == WITHOUT_PRODUCT {
         return known.first().copied();
     }
-    find(&|variable| letters(&variable.replace(MIDDLE_WORD, "")) == typed)
-        .or_else(|| find(&|variable| osa_distance(&letters(variable), &typed) <= tolerated_typos(variable)))
+    find(&|variable| normalize(&variable.replace(MIDDLE_WORD, "")) == typed)
+        .or_else(|| find(&|variable| osa_distance(&normalize(variable), &typed) <= max_typos(variable)))
 }
 
 /// Returns the maximum edit distance. A short name such as `DO_NOT_TRACK` is only two edits from unrelated names.
-fn tolerated_typos(variable: &str) -> usize {
+fn max_typos(variable: &str) -> usize {
     if variable.contains(MIDDLE_WORD) { 2 } else { 1 }
 }
 
 /// Converts the name to upper case and strips its underscores.
-fn letters(name: &str) -> String {
+fn normalize(name: &str) -> String {
     name.replace('_', "").to_ascii_uppercase()
 }
 

@@ -113,12 +113,12 @@ impl OptOutVariable {
 }
 
 /// The consent decided at startup. The environment is read once, so that the notice, reports and status agree.
-pub(crate) struct Decision {
+pub(crate) struct StartupDecision {
     pub(crate) consent: Consent,
     variables: Vec<OptOutVariable>,
 }
 
-impl Decision {
+impl StartupDecision {
     pub(crate) fn from_variables(product: &Product, environment: &EnvVars) -> Self {
         let variables = opt_out_variables(product, environment);
         let consent = variables.iter().map(OptOutVariable::consent).fold(Consent::Granted, Consent::and);
@@ -221,7 +221,7 @@ mod tests {
     #[track_caller]
     fn check(name: &str, value: impl AsRef<OsStr>, expected: Consent) {
         let value = value.as_ref();
-        let decision = Decision::from_variables(&PRODUCT, &EnvVars::from([(name, value)]));
+        let decision = StartupDecision::from_variables(&PRODUCT, &EnvVars::from([(name, value)]));
 
         assert_eq!(decision.consent, expected, "{name}={value:?}");
         let expected_warnings = usize::from(matches!(expected, Consent::Unknown(_)));
@@ -268,7 +268,7 @@ mod tests {
             ([(OWN, "maybe"), (DO_NOT_TRACK, "1")], opted_out(DO_NOT_TRACK, "1")),
             ([(OWN, "maybe"), (DO_NOT_TRACK, "0")], Consent::Unknown(Doubt::Variable { name: OWN })),
         ] {
-            let decision = Decision::from_variables(&PRODUCT, &EnvVars::from(variables));
+            let decision = StartupDecision::from_variables(&PRODUCT, &EnvVars::from(variables));
             assert_eq!(decision.consent, expected, "{variables:?}");
         }
     }
@@ -317,7 +317,7 @@ mod tests {
 
         let environment = EnvVars::from([("TELEMETRY", "0"), ("_TELEMETRY", "0"), ("ACME_TELEMETRY", "0")]);
         for opt_out in ["TELEMETRY_OPTOUT", "_TELEMETRY_OPTOUT", "ACME_NO_REPORTS"] {
-            let decision = Decision::from_variables(&Product { opt_out, ..PRODUCT }, &environment);
+            let decision = StartupDecision::from_variables(&Product { opt_out, ..PRODUCT }, &environment);
             assert_eq!(decision.consent, Consent::Granted, "{opt_out}");
         }
     }
@@ -330,7 +330,8 @@ mod tests {
             ((OWN, ""), lookalike("ACME_TELEMETRY")),
             ((DO_NOT_TRACK, "0"), lookalike("ACME_TELEMETRY")),
         ] {
-            let decision = Decision::from_variables(&PRODUCT, &EnvVars::from([("ACME_TELEMETRY", "false"), variable]));
+            let decision =
+                StartupDecision::from_variables(&PRODUCT, &EnvVars::from([("ACME_TELEMETRY", "false"), variable]));
             assert_eq!(decision.consent, expected, "{variable:?}");
         }
     }
@@ -338,7 +339,7 @@ mod tests {
     #[test]
     fn legacy_opt_out_variable_is_not_treated_as_a_lookalike() {
         let product = Product { older_opt_outs: &["ACME_TELEMETRY"], ..PRODUCT };
-        let decision = Decision::from_variables(&product, &EnvVars::from([("ACME_TELEMETRY", "false")]));
+        let decision = StartupDecision::from_variables(&product, &EnvVars::from([("ACME_TELEMETRY", "false")]));
 
         assert_eq!(decision.consent, Consent::Granted);
     }

@@ -45,13 +45,13 @@ impl Engine {
             };
         }
 
-        let fate = match (obstacle, self.recipient()) {
+        let handling = match (obstacle, self.recipient()) {
             (Some(_), _) => "not sent".to_owned(),
             (None, Some(recipient)) => format!("collected by {recipient}"),
             (None, None) => "only logged".to_owned(),
         };
         format!(
-            "{name} collects usage data in order to improve your experience. The data contains no names, addresses or user content, and is {fate}."
+            "{name} collects usage data in order to improve your experience. The data contains no names, addresses or user content, and is {handling}."
         )
     }
 

@@ -27,7 +27,7 @@ pub(crate) struct RegisteredProvider {
 
 impl RegisteredProvider {
     /// Wraps a provider that the host passed to its builder.
-    pub(crate) fn given<P: Provider>(provider: P) -> Self {
+    pub(crate) fn new<P: Provider>(provider: P) -> Self {
         let declaration = P::Section::DECLARATION;
         Self {
             section_type: TypeId::of::<P::Section>(),
@@ -43,10 +43,10 @@ impl RegisteredProvider {
 
     /// Creates the provider for a host-supplied section, in case no other provider collects it.
     pub(crate) fn fallback<S: Section>() -> Self {
-        Self { is_fallback: true, ..Self::given(Supplied::<S>::default()) }
+        Self { is_fallback: true, ..Self::new(Supplied::<S>::default()) }
     }
 
-    pub(super) fn registered(registration: &ProviderRegistration) -> Self {
+    pub(super) fn from_registration(registration: &ProviderRegistration) -> Self {
         Self {
             section_type: (registration.section_type)(),
             type_name: (registration.type_name)(),
@@ -59,7 +59,7 @@ impl RegisteredProvider {
         }
     }
 
-    pub(crate) fn of_counters(section: &'static dyn DynCounterSection, origin: Origin) -> Self {
+    pub(crate) fn from_counters(section: &'static dyn DynCounterSection, origin: Origin) -> Self {
         Self {
             section_type: section.section_type(),
             type_name: section.type_name(),
@@ -73,10 +73,10 @@ impl RegisteredProvider {
     }
 
     /// Omits the counter fields that include usage from a period without consent.
-    pub(crate) fn remove_withheld_counts(&self, values: &mut Values) {
+    pub(crate) fn remove_tainted_counts(&self, values: &mut Values) {
         let Content::Fields(readings) = &mut values.0 else { return };
         for (reading, counter) in readings.iter_mut().zip(&self.counters) {
-            if counter.is_withheld() {
+            if counter.is_tainted() {
                 *reading = Reading::Absent(CollectError::NotThere("counting starts with this report"));
             }
         }

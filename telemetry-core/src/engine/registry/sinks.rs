@@ -23,19 +23,19 @@ pub(crate) struct RegisteredSink {
 
 impl RegisteredSink {
     /// Creates the entry for a sink that the host added to its builder.
-    pub(crate) fn given<S: Deliver<<S as Sink>::Channel>>() -> Self {
+    pub(crate) fn from_type<S: Deliver<<S as Sink>::Channel>>() -> Self {
         // Prefer the sink's registration if it has one, because that includes the crate version.
         let registration = registered().find_map(|registration| match registration {
             Registration::Sink(sink) if (sink.sink_type)() == TypeId::of::<S>() => Some(sink),
             _ => None,
         });
         match registration {
-            Some(registration) => Self::registered(registration),
+            Some(registration) => Self::from_registration(registration),
             None => Self::new(TypeId::of::<S>(), name_of_type(type_name::<S>()), S::OPENER),
         }
     }
 
-    pub(super) fn registered(registration: &SinkRegistration) -> Self {
+    pub(super) fn from_registration(registration: &SinkRegistration) -> Self {
         let name = format!("{} ({})", registration.name, registration.origin);
         Self::new((registration.sink_type)(), name, registration.opener)
     }
@@ -97,7 +97,7 @@ impl SinkCheck {
     }
 
     /// Calls the sink's own code, which may block or panic.
-    fn make(opener: Opener, cx: &SinkContext) -> Self {
+    fn run(opener: Opener, cx: &SinkContext) -> Self {
         let (destination, obstacle) = match opener {
             Opener::Local { check, obstacle, .. } => (check(cx).map(|()| None), obstacle(cx)),
             Opener::Remote { check, destination, .. } => (check(cx).map(|()| destination(cx)), None),
@@ -116,16 +116,16 @@ impl Default for SinkCheck {
 /// Checks the selected sinks concurrently. Returns one entry per opener, with an error if its check didn't complete.
 pub(crate) async fn check_sinks(
     openers: &[Opener],
-    is_asked: fn(&Opener) -> bool,
+    should_check: fn(&Opener) -> bool,
     cx: &SinkContext,
     threads: &WorkerThreads,
 ) -> Vec<Result<SinkCheck, Line>> {
     // Calls start eagerly, so creating them all before awaiting any runs them concurrently.
     let start_call = |opener: Opener| {
         let cx = cx.clone();
-        threads.call("check", &InFlight::default(), CALL_TIMEOUT, async move || SinkCheck::make(opener, &cx))
+        threads.call("check", &InFlight::default(), CALL_TIMEOUT, async move || SinkCheck::run(opener, &cx))
     };
-    let calls: Vec<_> = openers.iter().map(|opener| is_asked(opener).then(|| start_call(*opener))).collect();
+    let calls: Vec<_> = openers.iter().map(|opener| should_check(opener).then(|| start_call(*opener))).collect();
 
     let mut checks = Vec::new();
     for call in calls {

@@ -151,14 +151,14 @@ impl Schedule {
     }
 
     /// Reapplies the offset if the spread has grown since the last report. Compares whole seconds, as saved on disk.
-    pub(crate) fn after_spread(self, of_last_report: Option<Duration>) -> Self {
-        let is_spread_new = of_last_report.is_some_and(|earlier| earlier.as_secs() < self.spread.as_secs());
+    pub(crate) fn with_previous_spread(self, previous_spread: Option<Duration>) -> Self {
+        let is_spread_new = previous_spread.is_some_and(|earlier| earlier.as_secs() < self.spread.as_secs());
         Self { is_spread_new, ..self }
     }
 
     /// Credits the part of the spread offset that elapsed in earlier runs. Otherwise, a machine that never stays up for
     /// its whole offset would never report.
-    pub(crate) fn having_waited(self, spread_waited: Duration) -> Self {
+    pub(crate) fn with_spread_waited(self, spread_waited: Duration) -> Self {
         Self { spread_waited, ..self }
     }
 

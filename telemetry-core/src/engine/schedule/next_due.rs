@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep_until};
 use super::{Schedule, next_multiple};
 
 /// The minimum delay before a postponed report is retried.
-pub(super) const POSTPONED_PAUSE: Duration = Duration::from_secs(10);
+pub(super) const MIN_POSTPONED_DELAY: Duration = Duration::from_secs(10);
 
 /// Retries never take this long, so a report that finishes any later implies that the process was suspended.
 const MAX_REPORT_DURATION: Duration = Duration::from_secs(15 * 60);
@@ -27,7 +27,7 @@ pub(crate) struct NextDue {
     spread_after_server: Cell<Duration>,
     /// When reports were first postponed because consent is temporarily unknown.
     postponed_since: Cell<Option<Instant>>,
-    replanned: Notify,
+    rescheduled: Notify,
 }
 
 impl NextDue {
@@ -41,7 +41,7 @@ impl NextDue {
             spread_waited_earlier: Cell::new(schedule.spread_waited),
             spread_after_server: Cell::new(schedule.spread_share.saturating_sub(schedule.spread_waited)),
             postponed_since: Cell::default(),
-            replanned: Notify::new(),
+            rescheduled: Notify::new(),
         }
     }
 
@@ -65,7 +65,7 @@ impl NextDue {
     }
 
     /// Delays the next report until a full interval after another process's report, and drops any postponed report.
-    pub(crate) fn follow_report(&self, since_report: Duration) {
+    pub(crate) fn reschedule_after_report(&self, since_report: Duration) {
         let Some(left) = self.schedule.interval.checked_sub(since_report) else { return };
 
         let due = Instant::now() + left;
@@ -73,12 +73,12 @@ impl NextDue {
             self.set(due);
         }
         self.postponed_since.set(None);
-        self.replanned.notify_one();
+        self.rescheduled.notify_one();
     }
 
-    /// Completes after [`NextDue::follow_report`], because a sleep in progress doesn't see the new due time.
-    pub(crate) async fn replanned(&self) {
-        self.replanned.notified().await;
+    /// Completes after [`NextDue::reschedule_after_report`], because a sleep in progress doesn't see the new due time.
+    pub(crate) async fn rescheduled(&self) {
+        self.rescheduled.notified().await;
     }
 
     /// Sleeps until a postponed report can be retried. Never completes if there is none.
@@ -86,7 +86,7 @@ impl NextDue {
         let Some(postponed_since) = self.postponed_since.get() else { return pending().await };
 
         // Back off gradually while the server stays unavailable.
-        let next_try = Instant::now() + POSTPONED_PAUSE.max(postponed_since.elapsed() / 10);
+        let next_try = Instant::now() + MIN_POSTPONED_DELAY.max(postponed_since.elapsed() / 10);
 
         // A receiver must not get this report and the next one within an hour.
         if next_try + Schedule::SHORTEST_TO_REMOTE > self.due.get() {

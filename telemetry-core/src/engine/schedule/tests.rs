@@ -4,7 +4,7 @@ use std::cell::RefCell;
 
 use tokio::time::{Instant, advance, sleep, timeout};
 
-use super::next_due::POSTPONED_PAUSE;
+use super::next_due::MIN_POSTPONED_DELAY;
 use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ async fn report_times(
     let next_due = NextDue::from_now(&schedule);
     let times = RefCell::new(Vec::new());
 
-    let keep_schedule = async {
+    let run_schedule = async {
         loop {
             tokio::select! {
                 biased;
@@ -38,7 +38,7 @@ async fn report_times(
     };
     tokio::select! {
         biased;
-        () = keep_schedule => {}
+        () = run_schedule => {}
         () = during => {}
     }
     times.into_inner()
@@ -100,7 +100,7 @@ async fn postponed_report_is_retried_until_it_succeeds() {
 
     let times = report_times(Schedule::default(), postponed_twice, sleep(25 * HOUR)).await;
 
-    assert_eq!(times, [HOUR, HOUR + POSTPONED_PAUSE, HOUR + 2 * POSTPONED_PAUSE, 25 * HOUR]);
+    assert_eq!(times, [HOUR, HOUR + MIN_POSTPONED_DELAY, HOUR + 2 * MIN_POSTPONED_DELAY, 25 * HOUR]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -123,7 +123,7 @@ async fn reported_uptimes(head_start: Duration, lifetime: Duration) -> Vec<Durat
     let next_due = NextDue::from_now(&Schedule::default());
     let mut uptimes = Vec::new();
 
-    let keep_schedule = async {
+    let run_schedule = async {
         loop {
             next_due.reached().await;
             let uptime = Duration::from_secs((start.elapsed() + head_start).as_secs() % lifetime.as_secs());
@@ -133,7 +133,7 @@ async fn reported_uptimes(head_start: Duration, lifetime: Duration) -> Vec<Durat
             }
         }
     };
-    let _: Result<(), _> = timeout(10 * DAY, keep_schedule).await;
+    let _: Result<(), _> = timeout(10 * DAY, run_schedule).await;
     uptimes
 }
 
@@ -147,13 +147,13 @@ async fn a_server_is_reported_daily_but_never_in_its_first_hour() {
 /// Without the offset, servers that start together, later than their agents, would all report at once.
 #[tokio::test(start_paused = true)]
 async fn waiting_for_server_uptime_preserves_the_spread_offset() {
-    let share = 20 * MINUTE;
-    let next_due = NextDue::from_now(&Schedule { spread_share: share, ..Schedule::default() });
+    let offset = 20 * MINUTE;
+    let next_due = NextDue::from_now(&Schedule { spread_share: offset, ..Schedule::default() });
     let server_start = Instant::now() + 50 * MINUTE;
 
     next_due.reached().await;
     assert!(next_due.delay_for_server(server_start.elapsed()));
-    assert_eq!(next_due.get() - server_start, HOUR + share + SECOND);
+    assert_eq!(next_due.get() - server_start, HOUR + offset + SECOND);
 
     next_due.reached().await;
     assert!(!next_due.delay_for_server(HOUR), "a server that has restarted meanwhile only needs its first hour");
@@ -209,29 +209,29 @@ fn restart_resumes_the_interval_but_waits_at_least_an_hour() {
 #[test]
 fn spread_offset_is_applied_only_once() {
     let spread = Schedule::default().spread(HOUR, b"node-1");
-    let share = spread.spread_share;
+    let offset = spread.spread_share;
 
-    assert_eq!(spread.delay(), HOUR + share);
-    assert_eq!(spread.noticed(2 * DAY).resumed(DAY).delay(), share, "an overdue report waits for its share");
+    assert_eq!(spread.delay(), HOUR + offset);
+    assert_eq!(spread.noticed(2 * DAY).resumed(DAY).delay(), offset, "an overdue report waits for its share");
     assert_eq!(spread.noticed(DAY).resumed(HOUR).delay(), 23 * HOUR, "a continued interval has it already");
 }
 
 #[tokio::test(start_paused = true)]
 async fn elapsed_spread_offset_carries_over_across_restarts() {
-    let share = 130 * MINUTE;
-    let schedule = Schedule { spread_share: share, ..Schedule::default() }.resumed(2 * DAY);
+    let offset = 130 * MINUTE;
+    let schedule = Schedule { spread_share: offset, ..Schedule::default() }.resumed(2 * DAY);
 
     // Each run lasts two hours: one for the initial delay, and one towards the offset.
     let mut waited = Duration::ZERO;
     for expected_delay in [190 * MINUTE, 130 * MINUTE, 70 * MINUTE] {
-        let run = schedule.having_waited(waited);
+        let run = schedule.with_spread_waited(waited);
         assert_eq!(run.delay(), expected_delay);
 
         let next_due = NextDue::from_now(&run);
         advance(2 * HOUR).await;
         waited = next_due.spread_waited();
     }
-    assert_eq!(waited, share, "it does not grow further");
+    assert_eq!(waited, offset, "it does not grow further");
 }
 
 #[test]

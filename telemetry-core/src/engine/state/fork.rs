@@ -9,30 +9,30 @@ use std::process;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 /// The directories in use. Only `Builder::start` locks this, so telemetry's threads can't hold it during a fork.
-static USES: Mutex<Vec<Weak<Use>>> = Mutex::new(Vec::new());
+static CLAIMS: Mutex<Vec<Weak<ClaimEntry>>> = Mutex::new(Vec::new());
 
-struct Use {
+struct ClaimEntry {
     directory: PathBuf,
     process: u32,
 }
 
 /// Marks a directory as in use until dropped. A forked child never drops it, because the owning thread is gone.
 pub(super) struct Claim {
-    _use: Arc<Use>,
+    _entry: Arc<ClaimEntry>,
     is_inherited: bool,
 }
 
 impl Claim {
     pub(super) fn new(directory: &Path) -> Self {
-        let own = Arc::new(Use { directory: directory.to_owned(), process: process::id() });
+        let own = Arc::new(ClaimEntry { directory: directory.to_owned(), process: process::id() });
 
-        let mut uses = USES.lock().unwrap_or_else(PoisonError::into_inner);
-        uses.retain(|other| other.strong_count() > 0);
-        let mut others = uses.iter().filter_map(Weak::upgrade);
+        let mut claims = CLAIMS.lock().unwrap_or_else(PoisonError::into_inner);
+        claims.retain(|other| other.strong_count() > 0);
+        let mut others = claims.iter().filter_map(Weak::upgrade);
         let is_inherited = others.any(|other| other.directory == own.directory && other.process != own.process);
-        uses.push(Arc::downgrade(&own));
+        claims.push(Arc::downgrade(&own));
 
-        Self { _use: own, is_inherited }
+        Self { _entry: own, is_inherited }
     }
 
     /// Whether the parent process was using the directory when it forked this one.

@@ -20,7 +20,7 @@ const LAST_SAVE_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// Enough retries to give an exiting process one second to release the lock.
 const LOCK_RETRIES: usize = 10;
-const LOCK_PAUSE: Duration = Duration::from_millis(100);
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl Engine {
     /// Acquires the state, retrying briefly if another process holds the lock.
@@ -31,22 +31,22 @@ impl Engine {
             if !self.state.is_in_use() {
                 return;
             }
-            sleep(LOCK_PAUSE).await;
+            sleep(LOCK_RETRY_DELAY).await;
             self.take_over(self.lock_options()).await;
         }
     }
 
     /// Enables saving. The consent sources must have responded first, because an opt-out deletes saved state.
-    pub(super) fn become_keeper(&self) {
-        self.state.become_keeper();
-        self.forget_what_may_not_be_sent();
+    pub(super) fn become_writer(&self) {
+        self.state.become_writer();
+        self.discard_unsendable_data();
     }
 
     /// Saves the state every minute, and immediately when consent is withdrawn or former identifiers are removed.
-    pub(super) async fn keep_state(&self) {
+    pub(super) async fn autosave(&self) {
         loop {
             tokio::select! {
-                () = self.consent.withdrawn() => self.forget_withdrawn(),
+                () = self.consent.withdrawn() => self.apply_withdrawal(),
                 () = self.state.installation.former_removed() => {}
                 () = sleep(SAVE_INTERVAL), if self.state.has_directory() => {}
             }
@@ -58,7 +58,7 @@ impl Engine {
     ///
     /// Unlike a later call to `State::consent`, this returns `Granted` only if the counts and identifier are ready.
     pub(super) async fn save(&self) -> Consent {
-        if self.state.is_keeper() {
+        if self.state.is_writer() {
             self.take_over(self.lock_options()).await;
         }
 
@@ -71,8 +71,8 @@ impl Engine {
     ///
     /// Counters are statics that outlive the engine. If telemetry restarts in this process, it restores the saved
     /// counts, which would otherwise be counted twice.
-    pub(super) async fn save_at_end(&self) {
-        if !self.state.is_keeper() {
+    pub(super) async fn save_on_shutdown(&self) {
+        if !self.state.is_writer() {
             return;
         }
 
@@ -80,20 +80,20 @@ impl Engine {
             // A test may already have deleted its directory, so only create it if there are counts to save.
             let creates_directory = !self.state.counters.is_empty();
             self.take_over(LockOptions { creates_directory, ..self.lock_options() }).await;
-            self.forget_withdrawn();
+            self.apply_withdrawal();
             self.state.save(self.next_due.spread_waited(), &self.threads).await
         };
         for snapshot in timeout(LAST_SAVE_TIMEOUT, saving).await.unwrap_or_default() {
-            snapshot.leave_to_file();
+            snapshot.unload();
         }
 
         // Apply any withdrawal of consent even if the save timed out.
-        self.forget_withdrawn();
+        self.apply_withdrawal();
     }
 
     /// Discards the counts if the host has withdrawn consent since the last call, even if it was granted again.
-    pub(super) fn forget_withdrawn(&self) {
-        self.state.forget_unless_granted(self.consent.take_withdrawal());
+    pub(super) fn apply_withdrawal(&self) {
+        self.state.discard_unless_granted(self.consent.take_withdrawal());
     }
 
     /// Holds back the fields that an upgrade added, so that the operator can exclude them first.
@@ -113,21 +113,21 @@ impl Engine {
         let Some(acquired) = self.state.acquire(options, &self.threads).await else { return };
 
         if let Some(since_report) = acquired.since_new_report {
-            self.next_due.follow_report(since_report);
+            self.next_due.reschedule_after_report(since_report);
             self.hold_back_new_fields();
         }
         if !self.notice.is_missing() {
-            self.state.note_fields(&self.field_paths());
+            self.state.mark_fields_seen(&self.field_paths());
         }
-        if self.state.is_keeper() {
-            self.forget_what_may_not_be_sent();
+        if self.state.is_writer() {
+            self.discard_unsendable_data();
         }
     }
 
     /// Discards data that must not be sent. Counts may predate startup, and the file may predate an opt-out.
-    fn forget_what_may_not_be_sent(&self) {
-        self.state.counters.withhold_excluded(&self.present_exclusions());
-        self.state.forget_unless_granted(self.consent.for_earlier_use());
+    fn discard_unsendable_data(&self) {
+        self.state.counters.taint_excluded(&self.current_exclusions());
+        self.state.discard_unless_granted(self.consent.for_earlier_usage());
     }
 
     fn lock_options(&self) -> LockOptions {
