@@ -35,7 +35,7 @@ pub use crate::text::Line;
 pub enum LogEvent {
     /// The startup notice.
     Notice(Notice),
-    /// A problem that the operator or the vendor should fix. Each warning is logged once.
+    /// A problem that the operator or the vendor should fix. A persistent failure is logged once a week.
     Warning(Line),
     /// A report, before it is sent.
     Report(ReportEvent),
