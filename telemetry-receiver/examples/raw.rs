@@ -1,6 +1,6 @@
-//! What `cargo xtask bench receiver` compares the receiver with: it stores bodies as they come, as durably.
+//! The baseline for `cargo xtask bench receiver`: stores raw request bodies with the same durability as the receiver.
 //!
-//! `raw DATABASE` prints its address.
+//! Run it as `raw DATABASE`. It prints the URL that it listens on.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 
-/// The most bodies in one transaction.
+/// The maximum number of bodies per transaction.
 const BATCH: usize = 1_000;
 
 struct Job {
@@ -54,7 +54,7 @@ async fn take(State(jobs): State<Arc<mpsc::Sender<Job>>>, headers: HeaderMap, bo
     StatusCode::ACCEPTED
 }
 
-/// Ends with the first error.
+/// Stores queued bodies in batches, stopping at the first error.
 async fn store(pool: SqlitePool, mut waiting: mpsc::Receiver<Job>) -> sqlx::Result<()> {
     let mut jobs = Vec::with_capacity(BATCH);
     while waiting.recv_many(&mut jobs, BATCH).await > 0 {

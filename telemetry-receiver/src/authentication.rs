@@ -1,4 +1,4 @@
-//! HTTP authentication: senders show a token, and visitors of the dashboard a password.
+//! HTTP authentication: bearer tokens for senders, and a password for the dashboard.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,12 +16,12 @@ use crate::failure::Failure;
 use crate::files::live::Live;
 use crate::files::read_text;
 
-/// Secrets, of which any is accepted. They are compared by their hashes, so that timing reveals nothing about them.
+/// A list of accepted secrets. They are compared as hashes to prevent timing attacks.
 #[derive(Debug)]
 pub(crate) struct Secrets(Vec<[u8; 32]>);
 
 impl Secrets {
-    /// Reads a file with one secret a line.
+    /// Reads a file with one secret per line.
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text = read_text(path)?;
         let secrets: Vec<_> = text.lines().map(str::trim).filter(|line| !line.is_empty()).map(hash).collect();
@@ -38,12 +38,12 @@ impl Secrets {
         self.0.contains(&hash(secret))
     }
 
-    /// Whether a request has one of them as its Bearer token.
+    /// Returns `true` if the request's bearer token is one of the secrets.
     pub(crate) fn accept_token(&self, headers: &HeaderMap) -> bool {
         authorization(headers, "bearer").is_some_and(|token| self.accept(token))
     }
 
-    /// Whether a request has one of them as its password, with any user name.
+    /// Returns `true` if the request's Basic auth password is one of the secrets. The user name is ignored.
     fn accept_password(&self, headers: &HeaderMap) -> bool {
         let Some(encoded) = authorization(headers, "basic") else { return false };
         let Ok(credentials) = STANDARD.decode(encoded) else { return false };
@@ -58,13 +58,13 @@ fn hash(secret: impl AsRef<[u8]>) -> [u8; 32] {
     Sha256::digest(secret).into()
 }
 
-/// The credentials in the header `Authorization`, if it has this scheme.
+/// Returns the credentials from the `Authorization` header if it uses `scheme`.
 fn authorization<'a>(headers: &'a HeaderMap, scheme: &str) -> Option<&'a str> {
     let (given, credentials) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     given.eq_ignore_ascii_case(scheme).then(|| credentials.trim())
 }
 
-/// Lets only requests with a password pass.
+/// Middleware that responds with 401 unless the request has a valid password.
 pub(crate) async fn require_password(
     State(passwords): State<Arc<Live<Secrets>>>,
     request: Request,

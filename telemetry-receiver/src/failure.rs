@@ -1,11 +1,11 @@
-//! The errors that end a command.
+//! Fatal command errors.
 
 use std::error::Error;
 
-/// Why a command fails, in words for people: what happened and how to fix it.
+/// A user-facing error that explains what went wrong and how to fix it.
 pub(crate) type Failure = Box<dyn Error + Send + Sync>;
 
-/// A failure that may be gone at the next attempt, even if all options and files stay as they are.
+/// An error that may go away on retry, without any change to options or files.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Transient(pub(crate) String);

@@ -4,8 +4,8 @@ use crate::values::day::WEEK;
 
 /// The number of days for which an installation stays active after its last report, so that weekly reporters are counted.
 ///
-/// It can't differ from a week. The dashboard compares the same weekday, and relies on each window containing every
-/// weekday once. The stored totals of expired days were also counted with it, and can't be counted again.
+/// This must be exactly a week. The dashboard compares matching weekdays, and relies on each window containing every
+/// weekday once. The stored totals of expired days also used this window, and can't be recounted.
 pub(crate) const ACTIVE_DAYS: i64 = WEEK;
 
 /// The number of days for which reports are stored if `--retention` has never been set.
@@ -13,5 +13,5 @@ pub(crate) const ACTIVE_DAYS: i64 = WEEK;
 /// Filters need the reports, so this covers the dashboard's default period. Daily totals are kept indefinitely.
 pub(crate) const DEFAULT_RETENTION_DAYS: i64 = 90;
 
-/// The fewest installations about which a public dashboard shows anything. A smaller group could single one out.
+/// The minimum group size on a public dashboard. A smaller group could reveal an individual installation.
 pub(crate) const PUBLIC_MINIMUM: u64 = 10;

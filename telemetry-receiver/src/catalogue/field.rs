@@ -1,4 +1,4 @@
-//! One field of a catalogue.
+//! Field definitions and their types.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -9,77 +9,76 @@ use serde_json::Value;
 
 use crate::values::ranges::Scale;
 
-/// One declared field, as people write it.
+/// A field definition from a catalogue file.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Field {
-    /// Such as `cluster.nodeState`, `gossip.*` for any name, or `addons[].slug` for each object of a list.
+    /// The field's path, such as `cluster.nodeState`, `gossip.*` (any key) or `addons[].slug` (each array item).
     pub(crate) path: String,
     #[serde(rename = "type")]
     pub(crate) kind: Kind,
-    /// The allowed values, if its type has labels. Empty allows any.
+    /// The allowed values for label types. An empty list allows any value.
     #[serde(default)]
     pub(crate) labels: Vec<String>,
-    /// Its heading on the dashboard. Without one, the path is split into words.
+    /// The heading on the dashboard. Defaults to the path, split into words.
     pub(crate) title: Option<String>,
     #[serde(default)]
     pub(crate) meaning: String,
     pub(crate) unit: Option<String>,
-    /// A unit that only the dashboard uses. Downloads name their ranges by `unit`, and these names are released.
+    /// A display-only unit. It is separate from `unit`, which determines the stable bucket names in downloads.
     #[serde(rename = "pageUnit")]
     pub(crate) page_unit: Option<String>,
-    /// What the dashboard calls its values, by their stored form.
+    /// Display names for the dashboard, keyed by stored value.
     #[serde(default)]
     pub(crate) names: BTreeMap<String, String>,
-    /// Whether users switch it on, so that it can be listed as unused. `None` if the catalogue does not say.
+    /// Whether this is a feature that users enable, and so can be listed as unused. `None` if unspecified.
     #[serde(rename = "feature")]
     pub(crate) is_feature: Option<bool>,
-    /// Whether the dashboard shows it, which is the default.
+    /// Whether the dashboard shows a card for the field. Defaults to `true`.
     #[serde(rename = "card")]
     pub(crate) has_card: Option<bool>,
-    /// Whether it tells how large an installation is.
+    /// Whether the field measures the size of an installation.
     #[serde(default, rename = "size")]
     pub(crate) is_size: bool,
-    /// The rank of an identifier. 1 is the persistent identifier of the installation, and a higher rank connects its nodes
-    /// on one day. An identifier without a rank is that of a node.
+    /// The rank of an identifier. Rank 1 is the installation's persistent identifier, and higher ranks group its nodes
+    /// within a single day. An identifier without a rank identifies a node.
     #[serde(default, deserialize_with = "read_rank")]
     pub(crate) installation: Option<u64>,
-    /// Whether the values of a day's reports are added up. Otherwise the last report counts.
+    /// Whether values are summed over a day's reports. Otherwise the last report wins.
     #[serde(default)]
     pub(crate) accumulates: bool,
-    /// The value of a report that lacks the field, in its stored form.
+    /// The value to use when a report omits the field, in its stored form.
     pub(crate) default: Option<Value>,
-    /// Whether it has the product's release.
+    /// Whether the field holds the product's version.
     #[serde(default, rename = "release")]
     pub(crate) is_release: bool,
-    /// The crate that declares it.
+    /// The crate that declares the field.
     #[serde(rename = "crate")]
     pub(crate) origin: Option<String>,
-    /// Whether it is compiled into the receiver, as the fields of KurrentDB are.
+    /// Whether the field is compiled into the receiver, like the KurrentDB fields.
     #[serde(skip)]
     pub(crate) is_built_in: bool,
 }
 
 impl Field {
-    /// Whether senders can make up its values, because no list limits them.
+    /// Returns `true` if senders can send arbitrary strings, rather than values from a fixed list.
     pub(crate) fn is_open(&self) -> bool {
         matches!(self.kind, Kind::Version | Kind::Tag) || (self.kind.has_labels() && self.labels.is_empty())
     }
 
-    /// Whether a report can have several values.
+    /// Returns `true` if the field can have multiple values in one report.
     pub(crate) fn is_repeated(&self) -> bool {
         self.path.contains("[]") || self.path.contains('*') || matches!(self.kind, Kind::Labels)
     }
 
-    /// Whether the values that one report has for it are stored as a list. Flags, counts by label and counters are merged
-    /// into one value instead.
+    /// Returns `true` if a report's values for this field are stored as a list. Flags, per-label counts and counters
+    /// are merged into a single value instead.
     pub(crate) fn is_list(&self) -> bool {
         let is_merged = matches!(self.kind, Kind::Flag | Kind::Identifier | Kind::Counts | Kind::Map);
         self.is_repeated() && !self.accumulates && !is_merged
     }
 
-    /// Whether it is a *counter*: a number, or a number for each label, that says how often something happened since the
-    /// last report.
+    /// Returns `true` for a *counter*: the number of events since the last report, either in total or per label.
     pub(crate) fn is_counter(&self) -> bool {
         self.accumulates && (self.kind.scale().is_some() || self.kind == Kind::Counts)
     }
@@ -92,8 +91,8 @@ impl Field {
         is_inside(&self.path, &other.path) || is_inside(&other.path, &self.path)
     }
 
-    /// Takes over what an earlier declaration of the same path has and this one lacks. Catalogues of several releases
-    /// can be in use together, and each knows only its own labels.
+    /// Fills in missing properties from an earlier definition of the same path. Labels are merged, because catalogues
+    /// from several releases can be loaded together, each listing only its own.
     pub(super) fn inherit(&mut self, earlier: &Self) {
         // Another product can use the path of a built-in field for something else.
         let has_same_crate = self.origin.is_some() && self.origin == earlier.origin;
@@ -121,14 +120,14 @@ impl Field {
     }
 }
 
-/// The type of a field. docs/reference/catalogue.md says which values each takes.
+/// A field's type. See docs/reference/catalogue.md for the values that each type accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Kind {
     Flag,
     Count,
     Integer,
-    /// A fraction.
+    /// A floating-point number.
     Number,
     /// One value from a fixed list.
     Label,
@@ -142,15 +141,15 @@ pub(crate) enum Kind {
     Tag,
     #[serde(rename = "time span")]
     TimeSpan,
-    /// Anything. It is not stored, and senders are not told.
+    /// Any value. It is discarded without being reported to the sender as dropped.
     Ignored,
-    /// A label under any key, as in `gossip.*`. The keys are data, so only how often each label occurs is stored.
+    /// Labels under arbitrary keys, as in `gossip.*`. The keys are user data, so only a count per label is stored.
     #[serde(skip)]
     Map,
 }
 
 impl Kind {
-    /// The ranges in which its values are counted, if they are numbers.
+    /// Returns the histogram scale for a numeric type.
     pub(crate) fn scale(self) -> Option<Scale> {
         match self {
             Self::Count | Self::Integer => Some(Scale::Whole),
@@ -165,21 +164,21 @@ impl Kind {
     }
 }
 
-/// The fields that the receiver derives from the reports of an installation. No report has them, and no catalogue lists them.
+/// Returns the fields that the receiver computes for each installation. They appear in neither reports nor catalogues.
 pub(crate) fn derived_fields() -> &'static [Field] {
     static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
-        // A test shows that this file is valid.
+        // A test checks that this file parses.
         serde_json::from_str(include_str!("derived.json")).unwrap_or_default()
     });
     &FIELDS
 }
 
-/// The path of the label that a version belongs to: `os` for `osVersion`. The dashboard shows both together, as `Debian 12`.
+/// Returns the label path for a version field: `os` for `osVersion`. The dashboard shows them together as `Debian 12`.
 pub(crate) fn name_of(version: &str) -> Option<&str> {
     version.strip_suffix("Version")
 }
 
-/// Reads the key `installation`, in which `true` is the rank 1.
+/// Deserializes the `installation` key, where `true` means rank 1.
 fn read_rank<'de, D: Deserializer<'de>>(json: D) -> Result<Option<u64>, D::Error> {
     match Value::deserialize(json)? {
         Value::Bool(true) => Ok(Some(1)),

@@ -9,19 +9,19 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
 use telemetry_files::systemd;
 
-/// The variables that systemd gives to the service.
+/// The service's systemd environment file.
 const ENVIRONMENT_FILE: &str = "/etc/telemetry-receiver/telemetry-receiver.env";
 
-/// The directory that the service runs in.
+/// The service's working directory.
 const DIRECTORY: &str = "/var/lib/telemetry-receiver";
 
-/// Arguments such as `--retention=30d`, for the options that the service sets and the user has not.
+/// Returns arguments such as `--retention=30d` for options that the service sets and the user hasn't.
 ///
-/// There are none if the user has named a database, or can't read the service's environment file.
+/// The result is empty if the user specified a database or can't read the service's environment file.
 pub(super) fn missing_arguments(definition: &clap::Command, matches: &ArgMatches) -> Vec<OsString> {
     let Some((command, matches)) = matches.subcommand() else { return Vec::new() };
 
-    // This is an error for commands without a database, and true for `serve`, whose database has a default.
+    // `try_contains_id` fails for commands without `--database`, and returns `true` for `serve`, which has a default.
     let lacks_database = matches!(matches.try_contains_id("database"), Ok(false));
     if !lacks_database {
         return Vec::new();
@@ -41,7 +41,7 @@ fn arguments(environment_file: &str, options: &[&Arg]) -> Vec<OsString> {
     options.iter().filter_map(|option| argument(&variables, option)).map(OsString::from).collect()
 }
 
-/// The argument for one option, if the service gives its variable a value. Relative paths become absolute.
+/// Builds the argument for an option if the service sets its environment variable. Relative paths become absolute.
 fn argument(variables: &BTreeMap<String, String>, option: &Arg) -> Option<String> {
     let value = variables.get(option.get_env()?.to_str()?).filter(|value| !value.is_empty())?;
 
@@ -54,7 +54,7 @@ fn argument(variables: &BTreeMap<String, String>, option: &Arg) -> Option<String
     Some(format!("--{}={value}", option.get_long()?))
 }
 
-/// Completes a relative path. The URL of a database stays as it is.
+/// Resolves a relative path against the service's directory. Database URLs are left unchanged.
 fn in_service_directory(file: &str) -> String {
     if file.contains("://") { file.to_owned() } else { Path::new(DIRECTORY).join(file).display().to_string() }
 }

@@ -1,4 +1,4 @@
-//! Tells the user about invalid options and mistyped variables.
+//! Reports invalid options and misspelled environment variables.
 
 use std::io::{self, Write};
 use std::{env, process};
@@ -7,13 +7,13 @@ use clap::Arg;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use strsim::osa_distance;
 
-/// How the names of the receiver's variables begin.
+/// The prefix of the receiver's environment variables.
 const PREFIX: &str = "TELEMETRY_RECEIVER_";
 
-/// The most edits between a mistyped variable and its correct name.
+/// The maximum edit distance for a "did you mean" suggestion.
 const MAX_TYPOS: usize = 2;
 
-/// Prints the help after `--help` and without a command, and otherwise one line about the mistake.
+/// Exits after printing a one-line error, or the help text for `--help` or a missing subcommand.
 pub(super) fn exit(error: &clap::Error, definition: &clap::Command) -> ! {
     if !error.use_stderr() || error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         error.exit();
@@ -33,8 +33,7 @@ pub(super) fn warn_of_unknown_variables(definition: &clap::Command) {
     }
 }
 
-/// Turns an error of clap into one line. Clap writes a paragraph about the mistake, one with the right name if it knows
-/// that, and then the usage, which is left out here.
+/// Collapses a clap error into one line, keeping the message and any suggestion but dropping the usage text.
 fn one_line(error: &clap::Error, definition: &clap::Command) -> String {
     let text = error.render().to_string();
     let paragraphs: Vec<_> = text
@@ -44,7 +43,7 @@ fn one_line(error: &clap::Error, definition: &clap::Command) -> String {
         .collect();
     let line = paragraphs.join("; ").trim_start_matches("error: ").to_owned();
 
-    // Clap names the option even if its value came from a variable.
+    // Clap blames the flag even if the value came from an environment variable.
     if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
         && let Some(variable) = source_variable(option, definition)
     {
@@ -53,7 +52,7 @@ fn one_line(error: &clap::Error, definition: &clap::Command) -> String {
     line
 }
 
-/// The variable from which an option such as `--listen <ADDRESS>` got its value, if it got it from one.
+/// Returns the environment variable that supplied an option such as `--listen <ADDRESS>`, if any.
 fn source_variable<'a>(option: &str, definition: &'a clap::Command) -> Option<&'a str> {
     let flag = option.split(' ').next()?;
     let is_on_command_line = env::args().any(|argument| argument.split('=').next() == Some(flag));
@@ -69,8 +68,7 @@ fn all_options(definition: &clap::Command) -> impl Iterator<Item = &Arg> {
     definition.get_subcommands().flat_map(clap::Command::get_arguments)
 }
 
-/// The warning about a variable, with the name that was probably meant. `None` if the variable is known, or not meant for
-/// the receiver.
+/// Returns a warning, with a suggestion if possible, for an unknown variable that is meant for the receiver.
 fn warning(name: &str, known: &[&str]) -> Option<String> {
     let short_name = name.strip_prefix(PREFIX)?;
     if known.contains(&name) || is_set_by_kubernetes(name) {
@@ -78,7 +76,7 @@ fn warning(name: &str, known: &[&str]) -> Option<String> {
     }
 
     let mistyped = known.iter().find(|known| osa_distance(name, known) <= MAX_TYPOS);
-    // Such as TOKEN for TOKEN_FILE.
+    // Also match partial names, such as TOKEN for TOKEN_FILE.
     let shortened = known.iter().find(|known| known[PREFIX.len()..].split('_').any(|word| word == short_name));
     Some(match mistyped.or(shortened) {
         Some(meant) => format!("Ignoring unknown environment variable {name}: did you mean {meant}?"),
@@ -86,8 +84,7 @@ fn warning(name: &str, known: &[&str]) -> Option<String> {
     })
 }
 
-/// Whether a variable is one of those, such as `TELEMETRY_RECEIVER_PORT`, that Kubernetes sets for a service called
-/// `telemetry-receiver`.
+/// Detects variables like `TELEMETRY_RECEIVER_PORT`, which Kubernetes injects for a `telemetry-receiver` Service.
 fn is_set_by_kubernetes(name: &str) -> bool {
     name.contains("_SERVICE_HOST") || name.contains("_SERVICE_PORT") || name.split('_').any(|word| word == "PORT")
 }

@@ -1,4 +1,4 @@
-//! Reads the command line. An option that is not on it comes from its variable, or else from the installed service.
+//! Parses the command line. Options fall back to environment variables, then to the installed service's settings.
 
 mod installed;
 mod mistakes;
@@ -18,7 +18,7 @@ const VISIBLE_PASSWORD: &str = "passwords aren't allowed on the command line, wh
     Fix: set TELEMETRY_RECEIVER_DATABASE or PGPASSWORD instead";
 
 impl Command {
-    /// Ends the process if an option is invalid, or after `--help`. Warns of unknown variables.
+    /// Parses the command line, exiting on `--help` or an invalid option. Warns about unknown environment variables.
     pub(crate) fn read() -> Self {
         let definition = Self::command().mut_subcommands(|command| command.mut_args(adjust_variable));
 
@@ -39,21 +39,21 @@ impl Command {
             return Self::from_arg_matches(&matches);
         }
 
-        // They go after the names of the program and the command, so that clap checks them like any others.
+        // Insert the service's arguments after the subcommand, so that clap validates them like any others.
         let mut arguments: Vec<_> = env::args_os().collect();
         arguments.splice(2..2, from_service);
         Self::from_arg_matches(&definition.clone().try_get_matches_from(arguments)?)
     }
 }
 
-/// Lets an empty variable count as not set, and keeps the values of variables, such as a password, out of the help.
+/// Treats an empty environment variable as unset, and hides its value, which could be a password, from `--help`.
 fn adjust_variable(option: Arg) -> Arg {
     let is_empty = option.get_env().and_then(env::var_os).is_some_and(|value| value.is_empty());
     let option = if is_empty { option.env(Resettable::Reset) } else { option };
     option.hide_env_values(true)
 }
 
-/// Whether the command line, which all users of the machine can see, has a URL with a password.
+/// Returns `true` if the command line, which other users can see, contains a URL with a password.
 fn shows_password(options: &ArgMatches) -> bool {
     let given = options.ids().filter(|id| options.value_source(id.as_str()) == Some(ValueSource::CommandLine));
     let mut values = given.filter_map(|id| options.try_get_raw(id.as_str()).ok().flatten()).flatten();

@@ -1,19 +1,18 @@
-//! What commands print.
+//! Terminal output for commands.
 
 use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
-/// Prints a line.
 pub(crate) fn print(line: &str) -> io::Result<()> {
     finish(writeln!(io::stdout(), "{line}"))
 }
 
-/// Tells the user something that is not part of the output.
+/// Prints a line to standard error, ignoring write errors.
 pub(crate) fn note(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");
 }
 
-/// Explains an error of writing to standard output. A closed pipe, such as that of `head`, is no error.
+/// Adds context to an error from writing standard output. Ignores a broken pipe, as when piping to `head`.
 pub(crate) fn finish(written: io::Result<()>) -> io::Result<()> {
     match written {
         Err(cause) if cause.kind() != ErrorKind::BrokenPipe => {
@@ -23,13 +22,13 @@ pub(crate) fn finish(written: io::Result<()>) -> io::Result<()> {
     }
 }
 
-/// A number with its noun in the singular or plural: `1 report` or `2 reports`.
+/// Formats a count with a pluralized noun: `1 report` or `2 reports`.
 pub(crate) fn quantity(count: impl Display, noun: &str) -> String {
     let count = count.to_string();
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
 
-/// A line that changes while a command works. It is shown only if standard error is a terminal.
+/// A progress line that updates in place. It is shown only if standard error is a terminal.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
     pub(crate) is_shown: bool,

@@ -1,4 +1,4 @@
-//! Files that people name: text in any encoding, packed files, and new ones that appear when they are complete.
+//! File helpers: text decoding, archive detection and atomic file creation.
 
 pub(crate) mod live;
 
@@ -29,17 +29,17 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Failure> {
     Ok(text.into_owned())
 }
 
-/// The text of these bytes without a byte order mark. Invalid characters become `U+FFFD`.
+/// Decodes text, stripping any byte order mark. Invalid sequences become `U+FFFD`.
 pub(crate) fn decode_text(bytes: &[u8]) -> Cow<'_, str> {
     UTF_8.decode(bytes).0
 }
 
-/// The first bytes of a file that gzip has compressed.
+/// The gzip magic number.
 pub(crate) const GZIP: &[u8] = b"\x1f\x8b";
 
-/// A format of packed files that the receiver does not read.
+/// An unsupported archive or compression format.
 struct Packing {
-    /// Where in the file the signature is.
+    /// The signature's byte offset in the file.
     offset: usize,
     signature: &'static [u8],
     /// Why the file can't be read, and the fix.
@@ -66,14 +66,14 @@ const PACKINGS: [Packing; 5] = [
     Packing { offset: 257, signature: b"ustar", problem: "the file is a tar archive. Fix: extract it with tar" },
 ];
 
-/// How to unpack a file that begins with these bytes. `None` if it is not packed, or packed by gzip.
+/// Returns an error message if `start` belongs to an archive or compressed file other than gzip.
 pub(crate) fn packing_problem(start: &[u8]) -> Option<&'static str> {
     let has_signature =
         |packing: &&Packing| start.get(packing.offset..).is_some_and(|rest| rest.starts_with(packing.signature));
     PACKINGS.iter().find(has_signature).map(|packing| packing.problem)
 }
 
-/// A file that only this user can read. It has a temporary name until it is complete, and dropping it deletes it.
+/// A new file that only its owner can read. It has a temporary name until finished, and is deleted if dropped.
 pub(crate) struct NewFile {
     pub(crate) file: NamedTempFile,
     path: PathBuf,
@@ -86,7 +86,7 @@ impl NewFile {
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, "the file already exists"));
         }
 
-        // Such as `backup.sqlite.Xq3f9a.part`.
+        // The temporary name looks like `backup.sqlite.Xq3f9a.part`.
         let prefix = with_ending(Path::new(path.file_name().unwrap_or_default()), ".");
         let mut builder = tempfile::Builder::new();
         builder.prefix(&prefix).suffix(".part");
@@ -95,7 +95,7 @@ impl NewFile {
         Ok(Self { file, path: path.to_owned() })
     }
 
-    /// Writes the file to the disk, and gives it its name.
+    /// Syncs the file and moves it to its final path.
     pub(crate) fn finish(self) -> io::Result<()> {
         telemetry_files::sync(self.file.as_file())?;
         self.file.persist_noclobber(&self.path)?;
@@ -103,19 +103,19 @@ impl NewFile {
     }
 }
 
-/// The directory of a file, which is `.` for a bare name.
+/// Returns the parent directory, or `.` for a bare file name.
 pub(crate) fn directory(path: &Path) -> &Path {
     path.parent().filter(|path| !path.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// Appends to the name of a file, such as `-wal` to `telemetry.sqlite`.
+/// Appends a suffix to a file name, such as `-wal` to `telemetry.sqlite`.
 pub(crate) fn with_ending(path: &Path, ending: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(ending);
     name.into()
 }
 
-/// Whether a command is to use standard input or output instead of a file.
+/// Returns `true` if the path is `-`, meaning standard input or output.
 pub(crate) fn is_standard(path: &Path) -> bool {
     path == Path::new("-")
 }

@@ -1,4 +1,4 @@
-//! The responses that senders get instead of the usual one: refusals, and the file of `--answer`.
+//! Error responses, and the fixed response configured with `--answer`.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -63,7 +63,7 @@ impl IntoResponse for Refusal {
     }
 }
 
-/// The response that senders of another collector expect, such as the number of the newest release.
+/// The `--answer` response for senders written for another collector, such as the latest version number.
 pub(crate) struct FixedAnswer {
     text: Bytes,
     content_type: &'static str,
@@ -89,8 +89,7 @@ pub(super) fn with_header(mut response: Response, name: HeaderName, value: &str)
     response
 }
 
-/// Returns the value of `Retry-After`. It varies from 10 to 40, so that senders that were refused together don't return
-/// together. The clock is random enough for that.
+/// Returns a `Retry-After` of 10 to 40 seconds. The jitter spreads out retries, and the clock is random enough for it.
 fn seconds_until_retry() -> u32 {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     10 + now.subsec_micros() % 31

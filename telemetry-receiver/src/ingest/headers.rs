@@ -22,7 +22,7 @@ const SOURCE_PREFIX: &str = "urn:telemetry-product:";
 /// The product whose reports a database accepts: `--product`, or else the first one seen in a report.
 pub(crate) struct Product {
     store: Store,
-    /// The name of `--product`.
+    /// The value of `--product`.
     configured: Option<String>,
     /// The name in the database, once it is known. It never changes.
     stored: OnceCell<String>,
@@ -95,7 +95,7 @@ pub(super) fn idempotency_key(headers: &HeaderMap) -> Option<&[u8]> {
 fn named_product(headers: &HeaderMap) -> Option<String> {
     let encoded = headers.get("ce-source")?.to_str().ok()?.strip_prefix(SOURCE_PREFIX)?;
 
-    // The name is encoded for the URN, and CloudEvents encodes the URN again for its header. Some senders skip that.
+    // Decode twice: the name is encoded for the URN, and again for the CloudEvents header. Some senders encode once.
     let decoded_once = percent_decode_str(encoded).decode_utf8_lossy();
     let name = percent_decode_str(&decoded_once).decode_utf8_lossy();
     (!name.is_empty()).then(|| name.into_owned())

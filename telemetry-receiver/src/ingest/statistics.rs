@@ -9,19 +9,19 @@ use axum::http::StatusCode;
 /// event of a counter that did not exist before.
 const STATUSES: [u16; 10] = [200, 202, 400, 401, 408, 413, 415, 422, 429, 503];
 
-/// What became of the reports of a request, or of many requests.
+/// Report counts by outcome, for one request or summed over many.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Outcome {
     pub(crate) stored: u64,
-    /// Reports that were stored before.
+    /// Duplicates of reports that were already stored.
     pub(crate) repeated: u64,
-    /// Reports without a valid field, whose sender got the response of `--answer`.
+    /// Reports with no valid fields that received the `--answer` response.
     pub(crate) unknown: u64,
     /// Fields that were not stored.
     pub(crate) dropped: u64,
 }
 
-/// The counts since this process started, which all requests share.
+/// The request counts since startup, shared by all handlers.
 #[derive(Debug, Default)]
 pub(crate) struct Statistics(Mutex<RequestCounts>);
 
@@ -41,7 +41,7 @@ impl Statistics {
     }
 }
 
-/// The counts at one moment.
+/// A snapshot of the request counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RequestCounts {
     /// The number of responses with each status.
@@ -56,7 +56,7 @@ impl Default for RequestCounts {
 }
 
 impl RequestCounts {
-    /// Returns a line for the log with what happened since the earlier counts, or `None` if nothing did.
+    /// Returns a log line summarizing the activity since `earlier`, or `None` if there was none.
     pub(crate) fn describe_since(&self, earlier: &Self) -> Option<String> {
         if self == earlier {
             return None;

@@ -1,4 +1,4 @@
-//! `/metrics`, in the text format of Prometheus.
+//! Serves `/metrics` in the Prometheus text format.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ struct Stored {
     last_counted_day: Day,
     /// The number of active installations.
     installations: u64,
-    /// Those that first reported on the last complete day.
+    /// The number of installations that first reported on the last complete day.
     first_time: u64,
 }
 
@@ -93,7 +93,6 @@ fn render(requests: &RequestCounts, stored: &Stored) -> String {
     .concat()
 }
 
-/// Writes one metric.
 struct Metric {
     kind: &'static str,
     name: &'static str,

@@ -1,4 +1,4 @@
-//! What the receiver tells its operator: health checks, and a line in the log each minute.
+//! Health checks and the per-minute activity log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,17 +15,17 @@ use crate::ingest::writer::{Writer, with_deadline};
 
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// `/livez` says `ok` while the process works, and `/readyz` while reports can be stored.
+/// Builds the routes for `/livez`, which always succeeds, and `/readyz`, which succeeds if reports can be stored.
 pub(super) fn probes(writer: Writer) -> Router {
     liveness().merge(Router::new().route("/readyz", get(readiness)).with_state(writer))
 }
 
-/// `/livez` alone, which needs no database.
+/// Builds just the `/livez` route, which doesn't need the database.
 pub(super) fn liveness() -> Router {
     Router::new().route("/livez", get(async || "ok\n"))
 }
 
-/// Logs what has happened in each minute in which anything has.
+/// Logs a summary every minute, unless there were no requests.
 pub(super) async fn log_each_minute(statistics: Arc<Statistics>) {
     let mut logged = statistics.counts();
     loop {

@@ -1,4 +1,4 @@
-//! Connections of HTTP/1.1, with TLS or without it.
+//! An HTTP/1.1 server with optional TLS.
 
 use std::io;
 use std::net::SocketAddr;
@@ -23,49 +23,48 @@ use crate::failure::{Failure, Transient};
 use crate::files::live::Live;
 use crate::system;
 
-/// Time for a TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The most time from one request until the headers of the next one are complete.
+/// The keep-alive timeout, which also covers reading the next request's headers.
 ///
-/// It is longer than load balancers keep idle connections: most do for 60 seconds, and Google's for 600. If the receiver
-/// closed first, their next request could meet a closed connection.
+/// It must exceed the idle timeout of load balancers, typically 60 seconds but 600 for Google's. If the receiver closed
+/// first, they could send a request on a closed connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(620);
 
-/// The open files that the receiver asks for. systemd allows this many, and each address then takes 448 connections.
+/// The open file limit to request. This is systemd's default, and allows 448 connections per listener.
 const OPEN_FILES: u32 = 1024;
 
-/// The open files that are kept for the database and for everything else than connections.
+/// The file descriptors reserved for the database and everything other than connections.
 const OTHER_FILES: u32 = 128;
 
-/// An address takes this many connections even if the system allows hardly any open files.
+/// The lowest connection limit per listener, however low the open file limit is.
 const MIN_CONNECTIONS: u32 = 8;
 
-/// The largest headers, and how much of a body is read at once.
+/// The read buffer size, which also limits the size of request headers.
 const BUFFER_BYTES: usize = 16 * 1024;
 
-/// Time for requests that are under way when the receiver stops.
+/// The grace period for in-flight requests at shutdown.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The pause after a connection could not be accepted.
+/// The delay before retrying a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// An address that accepts connections.
+/// A listener with a connection limit.
 pub(crate) struct Server {
     listener: TcpListener,
     address: SocketAddr,
     tls: Option<Arc<Live<TlsAcceptor>>>,
-    /// The most connections at the same time. Others wait in the system's queue.
+    /// The maximum number of concurrent connections. Further ones wait in the listen backlog.
     most_connections: u32,
-    /// Each open connection has one permit.
+    /// Each open connection holds one permit.
     permits: Arc<Semaphore>,
-    /// Tells the connection that has waited longest that another one needs its permit.
+    /// Signals the oldest connection to close and free its permit.
     permit_needed: Arc<Notify>,
 }
 
 impl Server {
     pub(crate) async fn bind(address: SocketAddr, tls: Option<Arc<Live<TlsAcceptor>>>) -> Result<Self, Failure> {
-        // It is transient: the port may belong to a receiver that is stopping, and this machine may get the address later.
+        // Bind errors are transient: a previous receiver may still hold the port, or the IP may be assigned later.
         let failure =
             |cause| Transient(format!("can't listen on {address}: {cause}. Fix: use a different address or port"));
         let listener = TcpListener::bind(address).await.map_err(failure)?;
@@ -76,13 +75,13 @@ impl Server {
         Ok(Self { listener, address, tls, most_connections, permits, permit_needed: Arc::default() })
     }
 
-    /// The URL at which it listens, such as `http://127.0.0.1:8480`.
+    /// Returns the server's base URL, such as `http://127.0.0.1:8480`.
     pub(crate) fn url(&self) -> String {
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         format!("{scheme}://{}", self.address)
     }
 
-    /// Responds until told to stop, then finishes the requests that are under way.
+    /// Serves requests until stopped, then waits for in-flight requests to finish.
     pub(crate) async fn serve(self, router: Router, mut stopped: watch::Receiver<bool>) {
         tokio::select! {
             () = self.accept_connections(router, stopped.clone()) => {}
@@ -94,7 +93,7 @@ impl Server {
         let _ = time::timeout(STOP_TIMEOUT, self.permits.acquire_many(self.most_connections)).await;
     }
 
-    /// Starts a task for each new connection. When the future is dropped, these tasks go on, and the address stays open.
+    /// Spawns a task for each connection. Dropping the future leaves those tasks running and the listener open.
     pub(super) async fn accept_connections(&self, router: Router, stopped: watch::Receiver<bool>) {
         loop {
             if self.permits.available_permits() == 0 {
@@ -116,9 +115,9 @@ impl Server {
     }
 }
 
-/// Returns how many connections fit into the open files of this process. Each of the two addresses gets half.
+/// Derives a listener's connection limit from the open file limit, which the two listeners share equally.
 ///
-/// With more, idle connections could take all files. A new connection would then wait for them instead of closing one.
+/// With a higher limit, idle connections could use up the file descriptors and block new ones without being evicted.
 fn most_connections(address: SocketAddr) -> u32 {
     let files = system::allow_open_files(OPEN_FILES);
     let connections = (files.saturating_sub(OTHER_FILES) / 2).max(MIN_CONNECTIONS);
@@ -132,16 +131,16 @@ fn most_connections(address: SocketAddr) -> u32 {
     connections
 }
 
-/// Waits for the next connection, whatever errors come before it.
+/// Accepts the next connection, retrying on errors.
 async fn accept(listener: &TcpListener) -> TcpStream {
-    // The error can come back ten times a second.
+    // Log only once, because the error can recur ten times a second.
     static FIRST_ERROR: Once = Once::new();
 
     loop {
         match listener.accept().await {
             Ok((stream, _)) => return stream,
             Err(cause) if cause.kind() == io::ErrorKind::ConnectionAborted => {}
-            // An error such as too many open files is gone when other connections close.
+            // Errors such as "too many open files" clear up when other connections close.
             Err(cause) => {
                 FIRST_ERROR.call_once(|| tracing::warn!("Can't accept a connection, will keep retrying: {cause}"));
                 time::sleep(ACCEPT_PAUSE).await;
@@ -152,7 +151,7 @@ async fn accept(listener: &TcpListener) -> TcpStream {
 
 struct Connection {
     router: Router,
-    /// Whether its client has ever sent a request.
+    /// Whether the client has sent at least one request.
     has_request: AtomicBool,
     permit_needed: Arc<Notify>,
     stopped: watch::Receiver<bool>,
@@ -160,8 +159,8 @@ struct Connection {
 }
 
 impl Connection {
-    /// Makes the TLS handshake if there is a certificate, and then serves the connection. Errors are ignored, because clients
-    /// cause them when they close a connection or speak another protocol.
+    /// Performs the TLS handshake if enabled, then serves the connection. Errors are ignored, because they come from
+    /// clients that disconnect or use the wrong protocol.
     async fn open(self, stream: TcpStream, tls: Option<Arc<Live<TlsAcceptor>>>) {
         let _ = stream.set_nodelay(true);
         let Some(tls) = tls else { return self.serve(stream).await };
@@ -175,7 +174,7 @@ impl Connection {
         }
     }
 
-    /// Responds to requests until the client closes the connection, another one needs its permit, or the receiver stops.
+    /// Serves requests until the client disconnects, the connection is evicted, or the receiver stops.
     async fn serve(mut self, stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) {
         let router = TowerToHyperService::new(self.router);
         let has_request = &self.has_request;
@@ -191,7 +190,7 @@ impl Connection {
         tokio::select! {
             biased;
             _ = connection.as_mut() => return,
-            // Without any request, there is no response to finish.
+            // Close immediately if the client never sent a request.
             () = self.permit_needed.notified() => if !has_request.load(Relaxed) { return },
             _ = self.stopped.wait_for(|stopped| *stopped) => {}
         }

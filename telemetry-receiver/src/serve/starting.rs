@@ -1,6 +1,6 @@
-//! Responds to requests while the database is being opened. That can take minutes if its tables are upgraded.
+//! Responds to requests while the database is being opened, which can take minutes during a schema migration.
 //!
-//! Without a response at `/livez`, Kubernetes would end the process, and the upgrade would begin again for ever.
+//! If `/livez` didn't respond, Kubernetes would keep killing the process and the migration would never finish.
 
 use std::convert::Infallible;
 use std::future;
@@ -18,12 +18,12 @@ use super::server::Server;
 use crate::ingest::answer::Refusal;
 use crate::ingest::writer::NotStored;
 
-/// A normal start takes less time than this. Its first requests wait in the system's queue, and are not refused.
+/// The delay before responding with 503. A normal startup is faster, so early requests just wait in the backlog.
 const NORMAL_START: Duration = Duration::from_secs(2);
 
 const NOT_READY: &str = "the receiver is still opening its database, which takes longer after an upgrade; retry later";
 
-/// Says at `/livez` that the process works, and asks all other clients to come back, until the future is dropped.
+/// Responds with 200 on `/livez` and 503 on every other route, until the future is dropped.
 pub(super) async fn respond(
     for_reports: &Server,
     for_dashboard: &Server,
@@ -41,7 +41,7 @@ pub(super) async fn respond(
     future::pending().await
 }
 
-/// Tells the client to close its connection. A connection keeps its router, so it would be refused after the start, too.
+/// Adds `Connection: close`. A kept-alive connection would stay on this router and get 503s even after startup.
 async fn close_connection(mut response: Response) -> Response {
     response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
     response

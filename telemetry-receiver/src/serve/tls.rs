@@ -1,4 +1,4 @@
-//! The certificate with which both addresses speak TLS.
+//! Loads the TLS certificate for both listeners.
 
 use std::path::Path;
 use std::sync::Arc;

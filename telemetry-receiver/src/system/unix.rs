@@ -1,4 +1,4 @@
-//! Linux and macOS.
+//! The implementation for Linux and macOS.
 
 use std::fs::{File, Metadata};
 use std::io::IsTerminal;
@@ -16,37 +16,35 @@ use tokio::time;
 
 use crate::failure::Failure;
 
-/// Completes "run this command …" for a user who lacks rights.
+/// Completes the hint "run this command …" in permission errors.
 pub(crate) const WITH_ALL_RIGHTS: &str = "with sudo";
 
-/// The fix when a command can't run beside a receiver.
+/// The hint shown when a command requires the receiver to be stopped.
 pub(crate) const HOW_TO_STOP: &str = if cfg!(target_os = "linux") {
     "stop it first (for the service, run `systemctl stop telemetry-receiver`)"
 } else {
     "stop it first"
 };
 
-/// The variable that names the directory for temporary files.
+/// The environment variable that sets the temporary directory.
 pub(crate) const TEMPORARY_VARIABLE: &str = "TMPDIR";
 
-/// Whether standard error shows colours.
+/// Returns `true` if standard error supports ANSI colours.
 pub(crate) fn has_colours() -> bool {
     io::stderr().is_terminal()
 }
 
-/// The directory for large temporary files. `/tmp` is often in memory, so `/var/tmp` comes first.
+/// Returns the directory for large temporary files. Prefers `/var/tmp`, because `/tmp` is often in memory.
 pub(crate) fn temporary_directory() -> PathBuf {
     let on_disk = Path::new("/var/tmp");
     if env::var_os(TEMPORARY_VARIABLE).is_none() && on_disk.is_dir() { on_disk.to_owned() } else { env::temp_dir() }
 }
 
-/// Standard input, as a file.
 pub(crate) fn standard_input() -> io::Result<File> {
     Ok(io::stdin().as_fd().try_clone_to_owned()?.into())
 }
 
-/// Raises the limit of open files as far as needed and allowed, because a shell on macOS starts with 256. Returns how many
-/// of the wanted files the process may open.
+/// Raises the open file limit, which is only 256 on macOS. Returns how many of the `wanted` files may be opened.
 pub(crate) fn allow_open_files(wanted: u32) -> u32 {
     // `None` stands for no limit.
     let allowed = |limit: Option<u64>| limit.and_then(|limit| u32::try_from(limit).ok()).unwrap_or(wanted).min(wanted);
@@ -59,25 +57,23 @@ pub(crate) fn allow_open_files(wanted: u32) -> u32 {
     if current < highest && setrlimit(Resource::Nofile, raised).is_ok() { highest } else { current }
 }
 
-/// Opens the file whose lock keeps `restore` and the receivers of this key file apart.
+/// Opens the file that `restore` and running receivers lock to exclude each other.
 ///
-/// It is the key file itself, because receivers of earlier releases lock that. A lock keeps nobody from reading it.
+/// This is the key file itself, for compatibility with earlier releases. The lock is advisory, so reads still work.
 pub(crate) fn open_restore_lock(key_file: &Path) -> io::Result<File> {
     File::open(key_file)
 }
 
-/// Whether a file belongs to the user who has all rights.
 pub(crate) fn belongs_to_root(file: &Metadata) -> bool {
     file.uid() == 0
 }
 
-/// Gives a file the user and the group of another one. Does nothing unless this process runs as root, who alone can.
+/// Sets a file's owner and group to those of `model`. This requires root, and does nothing otherwise.
 pub(crate) fn give_to_owner_of(model: &Metadata, file: &File) -> io::Result<()> {
     if geteuid().is_root() { fchown(file, Some(model.uid()), Some(model.gid())) } else { Ok(()) }
 }
 
-/// What the system knows about a file, by which the receiver notices a change without reading it. It also differs after a
-/// change of the mode, or after one that restores the modification time.
+/// Metadata for detecting file changes without reading. Using ctime also catches `chmod` and a restored mtime.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct FileVersion {
     device: u64,
@@ -99,16 +95,15 @@ impl FileVersion {
     }
 }
 
-/// How long the receiver goes on after SIGTERM in Kubernetes, which sends that signal first, and only then stops routing
-/// requests here.
+/// How long to keep serving after SIGTERM in Kubernetes, which sends the signal before it stops routing traffic.
 const KUBERNETES_DELAY: Duration = Duration::from_secs(5);
 
-/// Catches the requests to stop from now on. The future completes when the receiver is to stop.
+/// Installs the signal handlers immediately, and returns a future that completes when the receiver should stop.
 pub(crate) fn catch_stop_signals() -> io::Result<impl Future<Output = ()>> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
 
-    // Unless they are caught, these end the process.
+    // Ignore SIGUSR1 and SIGUSR2, which would otherwise terminate the process.
     for ignored in [SignalKind::user_defined1(), SignalKind::user_defined2()] {
         drop(signal(ignored)?);
     }
@@ -125,7 +120,7 @@ pub(crate) fn catch_stop_signals() -> io::Result<impl Future<Output = ()>> {
     })
 }
 
-/// The request to read all files again: SIGHUP.
+/// A listener for SIGHUP, which triggers a reload of all watched files.
 pub(crate) struct ReloadSignal(Signal);
 
 impl ReloadSignal {
@@ -160,10 +155,10 @@ pub(crate) fn notify_ready() {
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn notify_ready() {}
 
-/// Makes the driver of PostgreSQL trust only the file in `sslrootcert`, as psql does.
+/// Makes the PostgreSQL driver trust only the CAs in `sslrootcert`, as psql does.
 ///
-/// The driver adds that file to the system's authorities, which it reads from the file in `SSL_CERT_FILE`. A running
-/// program can't change its variables safely, so it replaces itself with one in which that file is empty.
+/// The driver adds that file to the system CAs, which it loads from `SSL_CERT_FILE`. A running process can't safely
+/// modify its environment, so this re-executes the program with `SSL_CERT_FILE` pointing at an empty file.
 pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
     const NO_AUTHORITIES: &str = "/dev/null";
 

@@ -1,4 +1,4 @@
-//! Windows. `unix.rs` says what each item is for.
+//! The implementation for Windows. See `unix.rs` for documentation.
 
 use std::fs::{File, Metadata};
 use std::os::windows::fs::MetadataExt;
@@ -16,7 +16,7 @@ pub(crate) const HOW_TO_STOP: &str = "stop it first";
 
 pub(crate) const TEMPORARY_VARIABLE: &str = "TMP";
 
-/// The console of Windows Server would print the codes of the colours.
+/// Always `false`, because the Windows Server console would print ANSI escape codes literally.
 pub(crate) fn has_colours() -> bool {
     false
 }
@@ -29,12 +29,12 @@ pub(crate) fn standard_input() -> io::Result<File> {
     Ok(io::stdin().as_handle().try_clone_to_owned()?.into())
 }
 
-/// Windows has no such limit for sockets.
+/// Returns `wanted`, because Windows has no open file limit for sockets.
 pub(crate) fn allow_open_files(wanted: u32) -> u32 {
     wanted
 }
 
-/// It is an empty file beside the key file. Windows enforces locks, so nobody else could read a key file that is locked.
+/// Opens a separate lock file. Windows locks are mandatory, so locking the key file would block other readers.
 pub(crate) fn open_restore_lock(key_file: &Path) -> io::Result<File> {
     File::options().write(true).create(true).truncate(false).open(key_file.with_added_extension("lock"))
 }
@@ -43,7 +43,7 @@ pub(crate) fn belongs_to_root(_file: &Metadata) -> bool {
     false
 }
 
-/// A file inherits the access rights of its directory.
+/// Does nothing, because files inherit their directory's permissions.
 pub(crate) fn give_to_owner_of(_model: &Metadata, _file: &File) -> io::Result<()> {
     Ok(())
 }
@@ -60,7 +60,7 @@ impl FileVersion {
     }
 }
 
-/// The requests are Ctrl+C, Ctrl+Break, closing the console, and shutting the machine down.
+/// Listens for Ctrl+C, Ctrl+Break, console close and system shutdown.
 pub(crate) fn catch_stop_signals() -> io::Result<impl Future<Output = ()>> {
     let mut interrupt = ctrl_c()?;
     let mut break_key = ctrl_break()?;
@@ -77,7 +77,7 @@ pub(crate) fn catch_stop_signals() -> io::Result<impl Future<Output = ()>> {
     })
 }
 
-/// Windows has no such signal. The receiver finds changed files without it.
+/// A signal that never fires, since Windows has no SIGHUP. Changed files are still detected by polling.
 pub(crate) struct ReloadSignal;
 
 impl ReloadSignal {
@@ -92,7 +92,7 @@ impl ReloadSignal {
 
 pub(crate) fn notify_ready() {}
 
-/// A program can't replace itself here. Going on would trust more authorities than the operator named.
+/// Always fails: Windows has no `exec`, and continuing would trust more CAs than the operator specified.
 pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
     Err("sslrootcert can't be a file on Windows. Fix: set sslrootcert=system and point SSL_CERT_FILE at the file"
         .into())

@@ -4,7 +4,7 @@ fn read(parameters: &[(&str, &str)]) -> Result<Selection, String> {
     Selection::read(parameters.iter().copied(), &Catalogue::built_in().unwrap())
 }
 
-/// Those of these stored values that one parameter chooses.
+/// Returns the values in `stored` that match the filter `field=parameter`.
 fn chosen<'a>(field: &str, parameter: &str, stored: &[&'a str]) -> Vec<&'a str> {
     let selection = read(&[(field, parameter)]).unwrap();
     stored.iter().copied().filter(|value| selection.conditions()[0].accepts(field, value)).collect()
@@ -48,7 +48,7 @@ fn a_release_and_a_version_are_one_condition() {
     assert!(!selection.is_by_release());
 }
 
-/// Rows of the dashboard link to single values, and `erase` must delete no others.
+/// Dashboard rows link to exact values, and `erase` must not delete more than the row shows.
 #[test]
 fn of_other_versions_only_a_range_includes_patches() {
     let systems = |value| chosen("environment.osVersion", value, &["20.04", "22.04.1", "24.04.2", "24.10"]);
@@ -101,7 +101,7 @@ fn derived_fields_are_filters() {
 fn numbers_are_chosen_by_whole_ranges() {
     let field = "persistentSubscriptions.count";
 
-    // The stored values are the indexes of ranges. 4 is that of 5 to 8.
+    // The stored values are bucket indexes. Bucket 4 covers 5 to 8.
     assert_eq!(chosen(field, "1..8", &["0", "1", "4", "5", ""]), ["1", "4"]);
     for value in ["many", "", "8..1"] {
         assert!(read(&[(field, value)]).unwrap_err().contains("such as 0, 1..8"), "{value}");

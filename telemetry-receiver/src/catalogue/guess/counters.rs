@@ -1,10 +1,10 @@
-//! Finds the numbers that are likely to be counters, which tell how often something happened since the last report.
+//! Detects numeric fields that are probably counters, which count events since the last report.
 //!
-//! A counter needs `accumulates`, or the dashboard takes it for a size and shows wrong totals. The samples can't prove
-//! that a field is one, because the length of a queue goes up and down, too. So the command only names the candidates.
+//! A counter needs `accumulates`, or the dashboard treats it as a gauge and shows wrong totals. Samples can't prove
+//! that a field is a counter, because a queue length fluctuates too, so the command only lists candidates.
 //!
-//! The values decide if installations have reported several times: one that sends 31, 4 and 58 counts something, and one
-//! that sends 40, 41 and 41 tells its size. Otherwise, the name decides.
+//! If installations have reported more than once, the guess is based on the values: 31, 4, 58 looks like a counter,
+//! while 40, 41, 41 looks like a gauge. Otherwise it is based on the field name.
 
 use std::collections::HashMap;
 
@@ -12,10 +12,10 @@ use super::names::{self, PathWords};
 use super::survey::{INSTALLATIONS, SurveyedPath};
 use super::{Guess, GuessedField, patterns};
 
-/// An installation's numbers vary like those of a counter if the highest is at least this multiple of the lowest.
+/// The minimum ratio between an installation's highest and lowest value for the field to look like a counter.
 const MIN_SPREAD: f64 = 1.5;
 
-/// Whether a field is likely to be a counter. `report_counts` has the number of reports of each sender in its survey.
+/// Returns `true` if a field is probably a counter. `report_counts` holds the number of reports per sender.
 pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize, usize>) -> bool {
     let name = PathWords::new(&field.path);
     let has_counts = field.is_single() && matches!(field.guess, Guess::Count | Guess::Counts(_));
@@ -26,7 +26,7 @@ pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize,
         return false;
     }
 
-    // A single report shows no change, and neither does a counter that is always 0.
+    // Ignore senders that can't show any variation: those with a single report, or with only zeros.
     let mut spreads = spreads_by_sender(field.survey);
     spreads.retain(|sender, spread| report_counts.get(sender).is_some_and(|count| *count > 1) && spread.highest > 0.0);
     if spreads.len() < INSTALLATIONS {
@@ -37,13 +37,12 @@ pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize,
     varying * 2 > spreads.len()
 }
 
-/// The lowest and the highest number of one sender.
 struct Spread {
     lowest: f64,
     highest: f64,
 }
 
-/// The spread of each sender's numbers. Of counts by label, it takes those of the most common label.
+/// Returns each sender's lowest and highest value. For per-label counts, only the most common label is used.
 fn spreads_by_sender(survey: &SurveyedPath) -> HashMap<usize, Spread> {
     let survey = survey.inner.values().max_by_key(|label| label.senders.len()).unwrap_or(survey);
 
@@ -67,7 +66,7 @@ mod tests {
     use crate::catalogue::guess::find;
     use crate::catalogue::guess::tests::objects;
 
-    /// The likely counters of 12 servers that each send these reports.
+    /// Returns the likely counters when 12 servers each send `reports`.
     fn counters(reports: &[Value]) -> Vec<String> {
         let reports = objects(reports.to_vec());
         let survey = SurveyedPath::with_senders((0..12).flat_map(|server| reports.iter().map(move |r| (server, r))));

@@ -1,4 +1,4 @@
-//! Writes the line of a catalogue that describes a field.
+//! Formats catalogue entries.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{Guess, Reason, names};
 
-/// One field of a catalogue, as people would write it: on one line, with `path` and `type` first.
+/// A catalogue entry, formatted as if written by hand: on one line, with `path` and `type` first.
 #[derive(Clone, Debug)]
 pub(crate) struct Line {
     path: String,
@@ -16,8 +16,8 @@ pub(crate) struct Line {
 }
 
 impl Line {
-    /// Describes a field by what was guessed about it. A field that should not be stored gets the type `ignored`.
-    /// Without any line, its senders would be told again and again that it is unknown.
+    /// Creates the entry for a guessed field. Fields that shouldn't be stored get the type `ignored`, because without
+    /// an entry they would be reported to senders as unknown in every response.
     pub(crate) fn new(path: &str, guess: &Guess) -> Self {
         let of_type = |kind| Self::of_type(path, kind);
         let ignored = |reason: &str| of_type("ignored").with("meaning", format!("Not stored: {reason}."));
@@ -45,7 +45,6 @@ impl Line {
         }
     }
 
-    /// A line with only a path and a type.
     pub(crate) fn of_type(path: &str, kind: &'static str) -> Self {
         Self { path: path.to_owned(), kind, keys: Vec::new() }
     }
@@ -62,14 +61,14 @@ impl Line {
         self.keys.iter().any(|(known, _)| *known == key)
     }
 
-    /// Adds a key at the end, and removes an earlier value of it.
+    /// Appends a key, replacing any previous value.
     pub(crate) fn with(mut self, key: &'static str, value: impl Into<Value>) -> Self {
         self.keys.retain(|(known, _)| *known != key);
         self.keys.push((key, value.into()));
         self
     }
 
-    /// Adds the unit that the path ends with, if it has one.
+    /// Adds a `unit` key if the path has a unit suffix.
     fn with_unit(self) -> Self {
         match names::unit(&self.path) {
             Some(unit) => self.with("unit", unit),

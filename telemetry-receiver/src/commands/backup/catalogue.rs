@@ -1,4 +1,4 @@
-//! What `backup` and `restore` say about the catalogue, which is the third file beside the database and the key file.
+//! Reminders from `backup` and `restore` that the catalogue is needed as well as the database and key file.
 //!
 //! A receiver refuses to start without its key file. Without its catalogue it starts, and accepts reports, but keeps
 //! only their built-in fields.
@@ -20,7 +20,7 @@ pub(super) fn advice_for_backup(options: &CatalogueOptions, location: &Location)
     }
 }
 
-/// A catalogue that can't be read is no error here, because the database is restored already.
+/// Returns advice even if the catalogue can't be read, because the restore has already succeeded.
 pub(super) async fn advice_after_restore(options: &CatalogueOptions, location: &Location, key: &Key) -> String {
     let files = file_names(options, location);
     let fix = format!("to {files} or pass it with --catalogue");
@@ -29,7 +29,7 @@ pub(super) async fn advice_after_restore(options: &CatalogueOptions, location: &
         Err(cause) => format!("Check the catalogue before starting the receiver: {cause}"),
         Ok(Some(lost_fields)) => format!("{lost_fields}. Fix: copy the backup's catalogue {fix}"),
         Ok(None) if options.has_files(location) => format!("Start the receiver with the catalogue {files}"),
-        // The counts don't show a catalogue that had only identifiers and versions.
+        // A catalogue with only identifiers and versions can't be detected from the stored counts.
         Ok(None) => format!("If the receiver used a catalogue, copy it {fix}. {CONSEQUENCE}"),
     }
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::proposal::Proposal;
 use crate::commands::report_files::{Object, time};
 
-/// The lines of a file have the same form, so a few of them are enough.
+/// The lines of a file share one structure, so checking a few is enough.
 const CHECKED_LINES: usize = 20;
 
 /// Returns the field that `--report` should select, if most lines agree on one.
@@ -22,7 +22,7 @@ fn report_field_of<'a>(line: &'a Object, proposal: &Proposal) -> Option<&'a str>
     let [(name, _)] = objects[..] else { return None };
     let has_time = time::guess_field(line).is_some();
 
-    // With further fields, the line could also be a report with one section.
+    // If the line has other fields too, it could itself be a report with a single section.
     let is_inside = |path: &String| path.starts_with(&format!("{name}."));
     let has_identifier = proposal.installation.sure().is_some_and(|paths| paths.iter().all(is_inside));
     let has_version = proposal.release.sure().is_some_and(is_inside);
@@ -31,7 +31,7 @@ fn report_field_of<'a>(line: &'a Object, proposal: &Proposal) -> Option<&'a str>
     (has_time && is_whole_report).then_some(name)
 }
 
-/// A text column has its JSON inside a string.
+/// Returns `true` for an object, or for one serialized as a string, as exported from a text column.
 fn is_object(value: &Value) -> bool {
     value.is_object() || value.as_str().is_some_and(|text| text.starts_with('{'))
 }

@@ -1,6 +1,6 @@
 //! Looks for the likely retries that `import --skip-retries` would leave out.
 //!
-//! It sees all reports, because a random sample rarely contains both a report and its retry.
+//! This scans every report, because a random sample rarely contains both a report and its retry.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher;
@@ -9,7 +9,7 @@ use crate::catalogue::guess::installation::identify;
 use crate::commands::report_files::{Entry, Object, time};
 use crate::values::day::Day;
 
-/// The search starts afresh after this many reports, to limit its memory. A retry is usually close to its report.
+/// The hash set is cleared at this size to bound memory use. A retry usually follows soon after the original.
 const MAX_SEEN: usize = 500_000;
 
 /// The search ends after this many duplicates.
@@ -17,11 +17,11 @@ const MAX_DUPLICATES: usize = 1000;
 
 #[derive(Default)]
 pub(super) struct Retries {
-    /// The field with the time, by the number of the file. `catalogue` has no `--time`, so this is a guess.
+    /// The timestamp field, by file number. It is guessed, because `catalogue` has no `--time` option.
     time_fields: HashMap<usize, Option<String>>,
     /// A hash of each report's file, day and content.
     seen: HashSet<u64>,
-    /// They are kept whole, because the field that identifies their sender is not known yet.
+    /// The duplicate reports, kept in full because the identifier field isn't known yet.
     duplicates: Vec<Object>,
 }
 
@@ -41,7 +41,7 @@ impl Retries {
         }
     }
 
-    /// Returns whether a duplicate has one of these identifiers. Without one, equal reports can come from equal servers.
+    /// Returns `true` if any duplicate has an identifier. Anonymous duplicates could come from identical servers.
     pub(super) fn any(&self, identifiers: &[String]) -> bool {
         self.duplicates.iter().any(|report| identify(report, identifiers).is_some())
     }
@@ -56,7 +56,7 @@ impl Retries {
         let time_field = self.time_fields.entry(entry.file).or_insert_with(guess).as_ref()?;
         let day = Day::from(time::read(line.get(time_field)?)?);
 
-        // A retry arrives later, so the time of its line differs.
+        // Exclude the timestamp, because a retry arrives later than the original.
         let content: Vec<_> = report.iter().filter(|(name, _)| !is_whole_line || *name != time_field).collect();
         Some(self.seen.hasher().hash_one((entry.file, day, content)))
     }

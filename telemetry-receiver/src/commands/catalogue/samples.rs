@@ -1,4 +1,4 @@
-//! Reads the reports from which `catalogue` guesses.
+//! Reads sample reports for the `catalogue` command.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -12,13 +12,13 @@ use crate::commands::report_files::{Files, Format, Object};
 use crate::commands::terminal::note;
 use crate::failure::Failure;
 
-/// More reports would need much memory, and hardly show anything new.
+/// A larger sample would use a lot of memory and rarely reveal anything new.
 const MAX_REPORTS: usize = 10_000;
 
-/// The reports in the files, or a random choice of them.
+/// The reports in the input files, or a random sample of them.
 pub(super) struct Samples {
     pub(super) reports: Vec<Object>,
-    /// How many reports the files have.
+    /// The number of reports before sampling.
     pub(super) total: usize,
     /// The fields that are columns of a table.
     pub(super) columns: BTreeSet<String>,
@@ -26,12 +26,12 @@ pub(super) struct Samples {
 }
 
 impl Samples {
-    /// Reads the reports that were made with consent.
+    /// Reads the input files, skipping reports collected without consent.
     pub(super) fn read(options: &SampleOptions, known: &Catalogue) -> Result<Self, Failure> {
         let files = Files::open(&options.files, Format::Lines { time: None, report: options.report.clone() })?;
 
-        // The reports whose numbers have the lowest hashes are kept. That is a fair choice, and the same in each run.
-        // Every second report would not be: starts and heartbeats can take turns.
+        // Keep the reports whose indexes have the lowest hashes, which gives an unbiased, deterministic sample. Taking
+        // every nth report would be biased, because startup reports and heartbeats can alternate.
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let mut kept = BTreeMap::new();
         let mut total = 0;

@@ -1,8 +1,8 @@
-//! Gives keys to reports that came without one, so that those which the database has already are recognised.
+//! Assigns keys to imported reports that have no idempotency key, so that already stored ones are deduplicated.
 //!
-//! Such a report is known by its day and its content. But equal servers send equal reports, and each of them counts. So
-//! the first report with a content in a file is the same as the first one in the database or in another file, the
-//! second is the same as the second, and so on. If the database has two equal reports and a file has three, one is new.
+//! Such reports are matched by day and content. However, identical servers send identical reports, and each must be
+//! counted. The nth copy in a file therefore matches the nth copy in the database or in another file. For example, if
+//! the database has two copies of a report and a file has three, one is new.
 
 use std::collections::{HashMap, HashSet};
 
@@ -13,37 +13,37 @@ use crate::values::identifier::Key;
 /// A hash as a number, which needs less memory than its 32 hexadecimal digits.
 type Hash = u128;
 
-/// A report by its content, and by how many equal ones came before it in its file or in the database.
+/// Identifies a report by its content and the number of identical reports before it in the same file or database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Occurrence {
     content: Hash,
     equal_before: usize,
 }
 
-/// The reports of one day. Add those of the database first, and then those of the files, one file after the other.
+/// Deduplicates one day's reports. Add the stored reports first, then each file's reports in turn.
 #[derive(Debug, Default)]
 pub(super) struct EqualReports {
     keys: HashMap<Occurrence, Hash>,
     /// The number of the current file. 0 stands for the database.
     file: usize,
-    /// How many reports with each content the current file had so far.
+    /// The number of reports seen so far in the current file, by content hash.
     seen_in_file: HashMap<Hash, usize>,
-    /// The node and the content of each report that [`is_likely_retry`](Self::is_likely_retry) has looked at.
+    /// The node and content hashes that [`is_likely_retry`](Self::is_likely_retry) has seen.
     seen_of_nodes: HashSet<(Hash, Hash)>,
 }
 
 impl EqualReports {
-    /// Adds a report of the database.
+    /// Adds a report that is already in the database.
     pub(super) fn add_known(&mut self, content: &str, key: &str) {
         let occurrence = self.next_occurrence(content);
         self.mark_as_seen(occurrence);
         self.keys.insert(occurrence, read_hash(key));
     }
 
-    /// Whether the same node has sent this report before, without a key that would tell a retry from a new report.
+    /// Returns `true` if the report has no idempotency key and its node has already sent the same content.
     pub(super) fn is_likely_retry(&mut self, from_file: &FileReport) -> bool {
         let report = &from_file.report;
-        // Without an identifier, equal reports can come from equal servers.
+        // Without an identifier, identical reports could come from different servers.
         let has_identifier = report.node != report.key;
         if from_file.has_key || !has_identifier {
             return false;
@@ -53,13 +53,13 @@ impl EqualReports {
         !is_first
     }
 
-    /// Whether the database or an earlier file has this report, which came without a key.
+    /// Returns `true` if this keyless report is already in the database or an earlier file.
     pub(super) fn is_known(&mut self, from_file: &FileReport) -> bool {
         let occurrence = self.find_occurrence(from_file);
         self.keys.contains_key(&occurrence)
     }
 
-    /// Returns the report with the key of the same one in the database or an earlier file, or else with a new key.
+    /// Assigns a key to a keyless report, reusing the key of a match in the database or an earlier file.
     pub(super) fn with_key(&mut self, from_file: FileReport, key: &Key) -> NewReport {
         if from_file.has_key {
             return from_file.report;
@@ -69,14 +69,14 @@ impl EqualReports {
         let mut report = from_file.report;
         self.mark_as_seen(occurrence);
 
-        // The report's own key is the hash of its day and text, so equal reports need different ones.
+        // The default key is a hash of the day and body, so mix in the occurrence number for identical reports.
         let unused_key = || match occurrence.equal_before {
             0 => read_hash(&report.key),
             before => read_hash(&key.hash("body", &[report.key.as_bytes(), &(before + 1).to_be_bytes()])),
         };
         let new_key = format!("{:032x}", self.keys.entry(occurrence).or_insert_with(unused_key));
 
-        // Without an identifier, a report is its own node.
+        // A report without an identifier uses its key as the node ID, so keep the two in sync.
         if report.node == report.key {
             report.node.clone_from(&new_key);
         }
@@ -84,7 +84,7 @@ impl EqualReports {
         report
     }
 
-    /// Moves on to the report's file, and returns what the report is there. It can be known with or without its time.
+    /// Switches to the report's file and returns its occurrence there, matching with or without the timestamp field.
     fn find_occurrence(&mut self, from_file: &FileReport) -> Occurrence {
         if from_file.file != self.file {
             self.file = from_file.file;
@@ -101,7 +101,7 @@ impl EqualReports {
         occurrence
     }
 
-    /// What a report with this content would be, if it came next in the current file.
+    /// Returns the next occurrence of this content in the current file, without recording it.
     fn next_occurrence(&self, content: &str) -> Occurrence {
         let content = read_hash(content);
         Occurrence { content, equal_before: self.seen_in_file.get(&content).copied().unwrap_or_default() }
@@ -112,8 +112,7 @@ impl EqualReports {
     }
 }
 
-/// Reads the digits of a hash. Reports that early releases stored have no hash of their content. They get 0, which matches
-/// no report of a file.
+/// Parses a hex hash. Reports stored by early releases have no content hash and get 0, which never matches.
 fn read_hash(digits: &str) -> Hash {
     Hash::from_str_radix(digits, 16).unwrap_or_default()
 }

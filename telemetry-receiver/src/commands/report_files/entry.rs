@@ -1,4 +1,4 @@
-//! Finds the report and its time among the fields of a line.
+//! Extracts the report and its timestamp from an input line.
 
 use std::time::SystemTime;
 
@@ -13,20 +13,20 @@ pub(super) const NO_EXPORT: &str = "expected a line from `telemetry-agent export
 const NO_CONSENT_MARK: &str =
     "the export doesn't record which reports had consent. Fix: export it again with a newer telemetry-agent";
 
-/// The most names that a message lists.
+/// The maximum number of names listed in a message.
 const MAX_LISTED: usize = 30;
 
-/// The most characters of a name or a value that a message repeats.
+/// The maximum length of a name or value quoted in a message, in characters.
 const MAX_QUOTED: usize = 30;
 
-/// Where a line has its report and its time.
+/// Where to find the report and its timestamp in each line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Format {
     /// The lines that `telemetry-agent export` writes.
     Export,
-    /// Any objects, or the rows of a table.
+    /// Arbitrary JSON objects or table rows.
     Lines {
-        /// The path of the time. Samples for `catalogue` need none, and can be exports, too.
+        /// The path of the timestamp. `None` for the `catalogue` command, which also accepts agent exports.
         time: Option<String>,
         /// The path of the report. Without it, the whole line is the report.
         report: Option<String>,
@@ -36,20 +36,20 @@ pub(crate) enum Format {
 /// A report in a file.
 #[derive(Debug)]
 pub(crate) struct Entry {
-    /// The number of its file, from 1.
+    /// The 1-based number of the input file.
     pub(crate) file: usize,
-    /// Whether its line is a row with a cell for each column, rather than a JSON object.
+    /// Whether the entry came from a table row rather than a JSON object.
     pub(crate) has_cells: bool,
     pub(crate) time: SystemTime,
     pub(crate) has_consent: bool,
-    /// Its `Idempotency-Key`.
+    /// The report's `Idempotency-Key`.
     pub(crate) key: Option<String>,
     pub(crate) report: Value,
-    /// The name and value of the time, if it was taken out of the report. The sender or its collector may have added it.
+    /// The timestamp's key and value, if it was removed from the report. It may come from the sender or a collector.
     pub(crate) time_field: Option<(String, Value)>,
-    /// The report as it was sent, if the file has that.
+    /// The report's original text, if the file preserves it.
     pub(crate) text: Option<String>,
-    /// What its line has beside the report and the time.
+    /// The line's remaining fields, other than the report and the timestamp.
     pub(crate) others: Object,
 }
 
@@ -62,7 +62,7 @@ impl Format {
         }
     }
 
-    /// The report in a line. `None` for a line that is not meant to have one, such as the last line of an export.
+    /// Extracts a line's report. Returns `None` for non-report lines, such as an export's trailer.
     pub(super) fn entry(&self, mut line: Object) -> Result<Option<Entry>, String> {
         match self {
             Self::Export => Entry::from_export(&line),
@@ -96,11 +96,11 @@ impl Entry {
         }
     }
 
-    /// Reads a line of `telemetry-agent export`, or of a report history. `None` if the line is not meant to have a report.
+    /// Parses a line from `telemetry-agent export` or a report history. Returns `None` for non-report lines.
     fn from_export(line: &Object) -> Result<Option<Self>, String> {
         let text_of = |name| line.get(name).and_then(Value::as_str);
 
-        // The report history of a server also has notices and outcomes. An export ends with the hash of its last line.
+        // A report history also contains notices and outcomes, and an export ends with the hash of its last line.
         let is_other_event = line.contains_key("seal") && text_of("kind") != Some("report");
         let is_end = line.len() == 1 && line.contains_key("head");
         if is_other_event || is_end {
@@ -130,7 +130,7 @@ impl Entry {
             line.remove(path.split('.').next().unwrap_or_default());
         }
 
-        // A column of the type text has JSON inside of a JSON string.
+        // A text column exports its JSON as a string, which needs parsing again.
         let Value::String(text) = report else { return Ok(Self { others: line, ..Self::new(time, report) }) };
         match json::read(&text) {
             Ok(report) => Ok(Self { others: line, text: Some(text), ..Self::new(time, report) }),
@@ -139,7 +139,7 @@ impl Entry {
     }
 }
 
-/// Joins names for a message, which stays short however many and long they are.
+/// Joins names for a message, limiting both their number and their length.
 pub(super) fn list<'a>(names: impl Iterator<Item = &'a str>) -> String {
     names.take(MAX_LISTED).map(shorten).collect::<Vec<_>>().join(", ")
 }

@@ -1,4 +1,4 @@
-//! Whole files, as programs write them and people save them.
+//! Tests that read whole files exported from databases and spreadsheets.
 
 use std::io::Write;
 use std::time::SystemTime;
@@ -12,7 +12,7 @@ const MIDNIGHT: u64 = 1_736_467_200;
 
 const HOUR: u64 = 3600;
 
-/// The reports of a file as JSON, each with its time in seconds. A skipped line is an error.
+/// Returns each report in a file as its Unix time and JSON text. Fails if any line is skipped.
 fn read(bytes: &[u8], time: &str, report: Option<&str>) -> Result<Vec<(u64, String)>, String> {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(bytes).unwrap();
@@ -31,8 +31,7 @@ fn read(bytes: &[u8], time: &str, report: Option<&str>) -> Result<Vec<(u64, Stri
     skipped.map_err(|cause| cause.to_string())?.map_or(Ok(reports), Err)
 }
 
-/// A table with two rows. `TIME` stands for their times, and the other words in capitals for one report, escaped in
-/// different ways.
+/// Builds a two-row table. `TIME` expands to a timestamp, and the other placeholders to one report, variously escaped.
 fn table(header: &str, row: &str, footer: &str) -> String {
     let json = r#"{"version":"26.1","os":"a \"b\", c"}"#;
     let escaped = json.replace('\\', r"\\");
@@ -52,7 +51,7 @@ fn reports_of_table() -> Vec<(u64, String)> {
     [8, 9].map(|hour| (MIDNIGHT + hour * HOUR, r#"{"os":"a \"b\", c","version":"26.1"}"#.to_owned())).into()
 }
 
-/// The values of `name` in a table with the columns `at`, `name` and `size`, whose cells are written as given.
+/// Builds a table with the raw `cells` in its `name` column, and returns that column's parsed values.
 fn names(separator: char, line_end: &str, cells: &[&str]) -> Vec<String> {
     let rows = cells.iter().map(|cell| format!("2025-01-10{separator}{cell}{separator}7{line_end}"));
     let text = format!("at{separator}name{separator}size{line_end}{}", rows.collect::<String>());

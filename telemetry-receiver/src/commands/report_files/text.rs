@@ -1,4 +1,4 @@
-//! Turns a file into UTF-8 text, whether it is compressed or in another encoding.
+//! Decompresses a file and decodes it to UTF-8.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
@@ -10,10 +10,10 @@ use crate::files::{GZIP, packing_problem};
 
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// How many bytes at the start of a file are looked at to find its format.
+/// The number of leading bytes used to detect a file's format.
 const START_BYTES: u64 = 1 << 20;
 
-/// The first bytes of files that can't be read, and what to do with these files.
+/// The signatures of unsupported formats, with their error messages.
 const OTHER_FORMATS: [(&[u8], &str); 9] = [
     (b"PK\x03\x04", "the file is a workbook or zip archive. Fix: save the sheet as CSV or extract the archive"),
     (b"SQLite format 3\0", SQLITE),
@@ -61,17 +61,16 @@ pub(super) fn decode<'a>(file: impl Read + 'a) -> io::Result<impl BufRead + 'a> 
     Ok(BufReader::with_capacity(BUFFER_BYTES, decoder))
 }
 
-/// Returns the start of a stream, and the whole stream. It does not seek, because standard input can't.
+/// Returns a stream's first bytes and a reader for the whole stream. Avoids seeking, so it works on standard input.
 pub(super) fn peek<R: BufRead>(mut stream: R) -> io::Result<(Vec<u8>, impl BufRead + use<R>)> {
     let mut start = Vec::new();
     stream.by_ref().take(START_BYTES).read_to_end(&mut start)?;
     Ok((start.clone(), Cursor::new(start).chain(stream)))
 }
 
-/// Whether a text is in the encoding in which spreadsheets save CSV. Damaged UTF-8 would have at least one valid
-/// character beyond ASCII.
+/// Detects Windows-1252, which spreadsheets use for CSV. Corrupt UTF-8 would still have some valid non-ASCII text.
 fn is_windows_1252(start: &[u8]) -> bool {
-    // The last character can be cut off.
+    // The sample may end in the middle of a multi-byte character.
     let end = start.iter().rposition(u8::is_ascii).unwrap_or_default();
     let start = &start[..end];
 

@@ -1,4 +1,4 @@
-//! Reads the time of a report, as databases and spreadsheets write it.
+//! Parses report timestamps in the formats that databases and spreadsheets export.
 
 use std::ops::Range;
 use std::time::{Duration, SystemTime};
@@ -12,20 +12,20 @@ use serde_json::Value;
 use super::Object;
 use crate::values::day::Days;
 
-/// Forms of dates in which nobody confuses the day with the month. `01/02/2025` is not among them.
+/// Date formats with an unambiguous day and month, which rules out `01/02/2025`.
 const DATES: [&str; 8] =
     ["%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d", "%d.%m.%Y", "%d %b %Y", "%a, %d %b %Y", "%b %d, %Y", "%d-%b-%y"];
 
 const TIMES: [&str; 7] =
     ["%H:%M:%S%.f", "%H:%M", "%H:%M:%S%.f %z", "%H:%M:%S%.f %:z", "%I:%M:%S%.f %p", "%I:%M %p", "%I.%M.%S%.f %p"];
 
-/// The numbers by which spreadsheets know the days from 2000 to 2099. As seconds, they would all be in 1970.
+/// Spreadsheet serial dates for 2000 to 2099. As Unix timestamps, they would all fall in 1970.
 const SPREADSHEET_DAYS: Range<f64> = 36_526.0..73_051.0;
 
-/// The largest number that is read as seconds since 1970, which is in the year 5138. A larger one has a smaller unit.
+/// The largest Unix timestamp read as seconds (the year 5138). Larger values are milliseconds or finer.
 const MAX_SECONDS: f64 = 1e11;
 
-/// Reads a time. One without a time zone is in UTC.
+/// Parses a timestamp, assuming UTC if it has no time zone.
 pub(crate) fn read(value: &Value) -> Option<SystemTime> {
     let text = match value {
         Value::String(text) => text.trim(),
@@ -39,7 +39,7 @@ pub(crate) fn read(value: &Value) -> Option<SystemTime> {
     }
 }
 
-/// Guesses which field has the time of a line. Other times, such as that of the installation, are earlier.
+/// Guesses a line's timestamp field by picking the latest time. Others, such as the install date, are earlier.
 pub(crate) fn guess_field(line: &Object) -> Option<&str> {
     let possible_days = Days::of_reports();
     let times = line.iter().filter_map(|(name, value)| Some((read(value)?, name.as_str())));
@@ -50,7 +50,7 @@ fn from_iso_8601(text: &str) -> Option<Timestamp> {
     text.parse().ok().or_else(|| in_utc(text.parse().ok()?))
 }
 
-/// Reads one of the [`DATES`], which one of the [`TIMES`] may follow.
+/// Parses one of the [`DATES`] formats, optionally followed by one of the [`TIMES`] formats.
 fn from_other_form(text: &str) -> Option<Timestamp> {
     let text = text.trim_end_matches("UTC").trim_end_matches("GMT").trim_end();
     let (date, rest) = DATES.iter().find_map(|form| split_date(form, text))?;
@@ -68,10 +68,10 @@ fn from_other_form(text: &str) -> Option<Timestamp> {
     }
 }
 
-/// The date at the start of a text, and the rest of the text.
+/// Parses a date at the start of `text`, and returns it with the remaining text.
 fn split_date<'a>(form: &str, text: &'a str) -> Option<(Date, &'a str)> {
     let (date, length) = BrokenDownTime::parse_prefix(form, text).ok()?;
-    // `%Y` would also take the day in `10.1.2025`.
+    // Reject small years, because `%Y` would also match the day in `10.1.2025`.
     let date = date.to_date().ok().filter(|date| date.year() > 1000)?;
     Some((date, &text[length..]))
 }
@@ -123,7 +123,7 @@ mod tests {
         assert_eq!(read(&json!("2025-01-10")), Some(expected - Duration::from_secs(8 * 3600)));
     }
 
-    /// `10/01` can be in October or in January, and 45667 is a spreadsheet's own number for a day.
+    /// `10/01` could be in October or January, and 45667 is a spreadsheet serial date.
     #[test]
     fn unclear_times_are_refused() {
         let texts = ["10/01/2025", "1/10/2025 8:00 AM", "10-1-2025 8:00", "45667,333", "2025-01-10 08:00:00 CET", ""];

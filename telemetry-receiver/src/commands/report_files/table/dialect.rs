@@ -1,4 +1,4 @@
-//! How a program separates, quotes and escapes the cells of a table.
+//! Detects how a table's cells are separated, quoted and escaped.
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -9,39 +9,38 @@ use serde_json::Value;
 
 use crate::values::json;
 
-/// This many quoted cells are enough to show that a table has quoting.
+/// The number of quoted cells to check before concluding that a table uses quoting.
 const CHECKED_CELLS: usize = 200;
 
-/// How the cells of a table are written.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Dialect {
     separator: u8,
-    /// `None` if a quotation mark is a character like any other.
+    /// The quoting style, or `None` if quotes are ordinary characters.
     quoting: Option<Quoting>,
     /// Whether a carriage return without a line feed ends a row. In the output of `mysql`, it is part of a cell.
     ends_rows_with_return: bool,
-    /// Whether JSON stands in its cell without quotation marks around it.
+    /// Whether JSON cells are unquoted.
     has_bare_json: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Quoting {
     mark: u8,
-    /// What stands before the mark inside a cell. Without it, the mark is doubled.
+    /// The escape character for quotes inside a cell. If `None`, quotes are escaped by doubling.
     escape: Option<u8>,
 }
 
-/// The quoting of CSV.
+/// Standard CSV quoting.
 const DOUBLE_QUOTES: Quoting = Quoting { mark: b'"', escape: None };
 
 impl Dialect {
-    /// The dialect that the start of a table would have with each of the usual separators.
+    /// Infers one candidate dialect per common separator from the start of a table.
     pub(super) fn candidates(start: &str) -> [Self; 4] {
         let json_cell = JsonCell::first(start);
         let first_line = start.lines().next().unwrap_or_default();
 
         [b'\t', b'|', b';', b','].map(|separator| {
-            // With tabs or bars, `mysql` and `psql` quote nothing, not even the header. Spreadsheets quote as in CSV.
+            // With tabs or pipes, `mysql` and `psql` quote nothing, not even the header. Spreadsheets quote as in CSV.
             let can_be_unquoted = matches!(separator, b'\t' | b'|') && !has_quoted_cells(first_line, separator.into());
             let quoting = match json_cell {
                 Some(JsonCell::Quoted(quoting)) => Some(quoting),
@@ -59,7 +58,7 @@ impl Dialect {
         })
     }
 
-    /// Reads all rows, also the header. The last cell of a row can end with a carriage return.
+    /// Creates a reader for all rows, including the header. A row's last cell may keep a trailing carriage return.
     pub(super) fn reader<R: Read>(self, text: R) -> csv::Reader<R> {
         let mut builder = ReaderBuilder::new();
         builder.has_headers(false).flexible(true).delimiter(self.separator);
@@ -75,25 +74,25 @@ impl Dialect {
         builder.from_reader(text)
     }
 
-    /// The JSON text in a cell.
+    /// Returns a cell's JSON text, unescaping it if necessary.
     pub(super) fn json_text(self, cell: &str) -> Cow<'_, str> {
         if !self.has_bare_json || !cell.contains('\\') {
             return cell.into();
         }
 
-        // MySQL and PostgreSQL write a line feed as `\n`, and a backslash as `\\`. With `--raw` they don't, and then
-        // the result is no JSON.
+        // MySQL and PostgreSQL escape a line feed as `\n` and a backslash as `\\`, except with `--raw`. Unescaping raw
+        // output produces invalid JSON, so fall back to the original cell.
         let unescape = |part: &str| part.replace(r"\n", "\n").replace(r"\t", "\t").replace(r"\r", "\r");
         let unescaped = cell.split(r"\\").map(unescape).collect::<Vec<_>>().join(r"\");
         if json::read(&unescaped).is_ok() { unescaped.into() } else { cell.into() }
     }
 
-    /// The object or list in a cell, if it has one.
+    /// Parses a cell that contains a JSON object or array.
     pub(super) fn nested_value(self, cell: &str) -> Option<Value> {
         if cell.starts_with(['{', '[']) { json::read(&self.json_text(cell)).ok() } else { None }
     }
 
-    /// Replaces a decimal comma, as in `0,5`. `1,234` can also be a large number, unless semicolons separate the cells.
+    /// Converts a decimal comma, as in `0,5`. The ambiguous `1,234` is only converted in semicolon-separated files.
     pub(super) fn with_decimal_point(self, cell: &str) -> String {
         let has_decimal_comma = cell.split_once(',').is_some_and(|(whole, fraction)| {
             let is_number = whole.parse::<i64>().is_ok() && fraction.parse::<u64>().is_ok();
@@ -104,7 +103,7 @@ impl Dialect {
     }
 }
 
-/// How a JSON object stands in a table. It is full of quotation marks, so a program that ever quotes does it there.
+/// How a JSON cell is quoted. JSON is full of quotes, so any program that quotes cells will quote this one.
 #[derive(Clone, Copy, Debug)]
 enum JsonCell {
     Bare,
@@ -112,7 +111,7 @@ enum JsonCell {
 }
 
 impl JsonCell {
-    /// How the first object in the start of a table is written. `None` if there is no object.
+    /// Detects the quoting of the first JSON object in `start`, if there is one.
     fn first(start: &str) -> Option<Self> {
         start.match_indices('{').find_map(|(index, _)| {
             let before = start[..index].trim_end_matches('[');
@@ -133,7 +132,7 @@ impl JsonCell {
     }
 }
 
-/// Whether some cells begin with a quotation mark, and all of these are quoted as in CSV.
+/// Returns `true` if at least one cell starts with a quote, and all such cells use valid CSV quoting.
 fn has_quoted_cells(start: &str, separator: char) -> bool {
     let mut quoted_cells = 0;
     let mut end_of_last = 0;
@@ -159,7 +158,7 @@ fn has_quoted_cells(start: &str, separator: char) -> bool {
     quoted_cells > 0
 }
 
-/// The length of the quoted cell that a text begins with. `None` if its first character is a stray quotation mark.
+/// Returns the length of the quoted cell at the start of `text`, or `None` if the opening quote is a stray one.
 fn quoted_length(text: &str, separator: char) -> Option<usize> {
     let mut rest = &text[1..];
     loop {
@@ -176,8 +175,8 @@ fn quoted_length(text: &str, separator: char) -> Option<usize> {
 
 /// Whether what looks like a quoted cell is really several rows.
 ///
-/// Two stray marks in different rows look like one cell with all that is between them. Unlike in a real cell with line
-/// feeds, each of its lines is then a row with as many cells as the others.
+/// Two stray quotes in different rows look like one multi-line cell. Unlike with a real multi-line cell, every line
+/// then has the same number of separators.
 fn spans_whole_rows(text: &str, cell: Range<usize>, separator: char) -> bool {
     let start = text[..cell.start].rfind('\n').map_or(0, |index| index + 1);
     let end = text[cell.end..].find('\n').map_or(text.len(), |length| cell.end + length);
