@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn other_commands_use_the_options_of_the_service() {
+    fn import_inherits_options_from_the_service() {
         let environment_file = r#"
             #TELEMETRY_RECEIVER_KEY_FILE=commented
             TELEMETRY_RECEIVER_LISTEN=0.0.0.0:8480
@@ -98,13 +98,13 @@ mod tests {
     }
 
     #[test]
-    fn backslashes_escape_as_they_do_for_the_service() {
+    fn backslash_escapes_follow_systemd_rules() {
         let environment_file = r"TELEMETRY_RECEIVER_DATABASE=/srv/usage\ data.sqlite";
         assert_eq!(arguments_of_import(environment_file), ["--database=/srv/usage data.sqlite"]);
     }
 
     #[test]
-    fn a_url_is_no_path() {
+    fn database_url_is_not_resolved_as_a_path() {
         let environment_file = "TELEMETRY_RECEIVER_DATABASE=postgres://telemetry:a,b@db/telemetry";
         assert_eq!(arguments_of_import(environment_file), ["--database=postgres://telemetry:a,b@db/telemetry"]);
     }

@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_warning_names_the_variable_that_is_meant() {
+    fn unknown_variable_warning_suggests_a_similar_name() {
         assert_eq!(
             warning_of("LITSEN").unwrap(),
             "Ignoring unknown environment variable TELEMETRY_RECEIVER_LITSEN: did you mean TELEMETRY_RECEIVER_LISTEN?"
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn known_variables_and_those_of_others_get_no_warning() {
+    fn known_and_unrelated_variables_produce_no_warning() {
         for name in ["LISTEN", "PORT", "PORT_8480_TCP", "PORT_8480_TCP_ADDR", "SERVICE_HOST", "SERVICE_PORT_REPORTS"] {
             assert_eq!(warning_of(name), None, "{name}");
         }

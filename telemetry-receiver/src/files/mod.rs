@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_read_in_each_encoding() {
+    fn decodes_utf8_and_utf16() {
         let text = "{\"größe\": 1}\n";
         let with_mark = format!("\u{feff}{text}");
         let utf16_little_endian: Vec<u8> = with_mark.encode_utf16().flat_map(u16::to_le_bytes).collect();

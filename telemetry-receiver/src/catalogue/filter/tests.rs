@@ -11,7 +11,7 @@ fn chosen<'a>(field: &str, parameter: &str, stored: &[&'a str]) -> Vec<&'a str> 
 }
 
 #[test]
-fn one_or_two_numbers_mean_releases() {
+fn major_or_minor_version_selects_release_series() {
     let releases = ["", "9.0", "24.10", "25.0", "25.1", "26.0", "26.1", "260.1"];
 
     for (value, expected) in [
@@ -33,13 +33,13 @@ fn one_or_two_numbers_mean_releases() {
 }
 
 #[test]
-fn three_numbers_mean_one_version() {
+fn full_version_matches_exactly() {
     assert_eq!(chosen("version", "26.1.0", &["26.1.0", "26.1.1"]), ["26.1.0"]);
     assert!(!read(&[("version", "26.1.0")]).unwrap().is_by_release());
 }
 
 #[test]
-fn a_release_and_a_version_are_one_condition() {
+fn release_and_exact_version_merge_into_one_condition() {
     let selection = read(&[("version", "25.1"), ("version", "26.1.0")]).unwrap();
     let [condition] = selection.conditions() else { panic!("{selection:?}") };
 
@@ -50,7 +50,7 @@ fn a_release_and_a_version_are_one_condition() {
 
 /// Dashboard rows link to exact values, and `erase` must not delete more than the row shows.
 #[test]
-fn of_other_versions_only_a_range_includes_patches() {
+fn os_version_matches_exactly_unless_given_as_a_range() {
     let systems = |value| chosen("environment.osVersion", value, &["20.04", "22.04.1", "24.04.2", "24.10"]);
 
     assert_eq!(systems("22.04..24.04"), ["22.04.1", "24.04.2"]);
@@ -60,7 +60,7 @@ fn of_other_versions_only_a_range_includes_patches() {
 }
 
 #[test]
-fn the_oldest_node_is_chosen_by_its_release_or_version() {
+fn oldest_node_filter_accepts_releases_and_versions() {
     let oldest = |value| chosen(OLDEST, value, &["24.10.4", "v25.0.1", "25.0.2", "25.1.0"]);
 
     assert_eq!(oldest("..25.0"), ["24.10.4", "v25.0.1", "25.0.2"]);
@@ -69,7 +69,7 @@ fn the_oldest_node_is_chosen_by_its_release_or_version() {
 }
 
 #[test]
-fn left_names_another_filter() {
+fn left_parameter_parses_and_validates_its_nested_filter() {
     let catalogue = Catalogue::built_in().unwrap();
     let system = read(&[("environment.os", "Debian"), ("environment.osVersion", "1:12")]).unwrap();
     let mut selection = Selection::default();
@@ -82,7 +82,7 @@ fn left_names_another_filter() {
 }
 
 #[test]
-fn inverting_a_system_drops_its_version() {
+fn inverting_os_condition_drops_os_version_condition() {
     let selection = read(&[("environment.os", "Debian"), ("environment.osVersion", "12")]).unwrap();
     let inverted = |index: usize| selection.inverted(&selection.conditions()[index]).unwrap().to_string();
 
@@ -91,14 +91,14 @@ fn inverting_a_system_drops_its_version() {
 }
 
 #[test]
-fn derived_fields_are_filters() {
+fn derived_fields_can_be_used_in_filters() {
     for (name, value) in [("_reports", "3.."), ("_nodes", "2.."), ("_oldest", "..25.0"), ("_mixed", "true")] {
         assert_eq!(read(&[(name, value)]).unwrap().to_string(), format!("{name}={value}"));
     }
 }
 
 #[test]
-fn numbers_are_chosen_by_whole_ranges() {
+fn numeric_filters_match_histogram_buckets() {
     let field = "persistentSubscriptions.count";
 
     // The stored values are bucket indexes. Bucket 4 covers 5 to 8.
@@ -109,14 +109,14 @@ fn numbers_are_chosen_by_whole_ranges() {
 }
 
 #[test]
-fn a_field_that_is_given_twice_is_one_condition() {
+fn repeated_parameters_merge_into_one_condition() {
     let selection = read(&[("environment.os", "Debian"), ("version", "26.1"), ("environment.os", "Ubuntu")]).unwrap();
 
     assert_eq!(selection.to_string(), "environment.os=Debian&environment.os=Ubuntu&version=26.1");
 }
 
 #[test]
-fn a_link_replaces_or_removes_a_field_with_its_version() {
+fn set_replaces_conditions_and_remove_also_drops_the_version() {
     let mut selection =
         read(&[("environment.os", "Debian"), ("version", "26.1"), ("environment.os", "Ubuntu")]).unwrap();
     let link = read(&[("environment.os", "Red Hat Enterprise Linux"), ("environment.osVersion", "9.4")]).unwrap();
@@ -134,7 +134,7 @@ fn a_link_replaces_or_removes_a_field_with_its_version() {
 }
 
 #[test]
-fn an_error_about_a_range_names_the_nearest_ones() {
+fn misaligned_range_error_suggests_nearest_buckets() {
     let error = |value| read(&[("persistentSubscriptions.count", value)]).unwrap_err();
 
     assert!(error("7").ends_with("(expected whole histogram buckets, such as 5..8)"), "{}", error("7"));
@@ -143,7 +143,7 @@ fn an_error_about_a_range_names_the_nearest_ones() {
 }
 
 #[test]
-fn a_range_with_a_patch_number_is_exact() {
+fn range_with_patch_number_compares_full_versions() {
     let versions = ["3.9.0", "3.10.0", "3.10.1", "4.0.7", "4.1.0"];
     assert_eq!(chosen("version", "3.10.1..4.0", &versions), ["3.10.1", "4.0.7"]);
     assert_eq!(chosen("version", "..3.10.0", &versions), ["3.9.0", "3.10.0"]);
@@ -155,7 +155,7 @@ fn a_range_with_a_patch_number_is_exact() {
 }
 
 #[test]
-fn week_has_a_condition_for_each_counter() {
+fn week_parameter_creates_one_condition_per_counter() {
     let mut catalogue = Catalogue::default();
     let counters = r#"[
         {"path": "a:b", "type": "count", "accumulates": true},

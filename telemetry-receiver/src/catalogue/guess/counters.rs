@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_go_up_and_down_are_counters_whatever_their_name() {
+    fn fluctuating_values_are_detected_as_counters_regardless_of_name() {
         let found = counters(&[
             json!({ "mail": 31, "users": 40, "maxErrors": 5, "status": { "200": 70, "404": 2 } }),
             json!({ "mail": 4, "users": 41, "maxErrors": 5, "status": { "200": 9, "404": 0 } }),
@@ -86,14 +86,14 @@ mod tests {
     }
 
     #[test]
-    fn measurements_and_numbers_of_a_fixed_period_are_no_counters() {
+    fn measurements_and_windowed_counts_are_not_counters() {
         let report = |number: u32| json!({ "p95_ms": number, "load": format!("{number}%"), "loginsLast30Days": number, "requests_total": number });
 
         assert_eq!(counters(&[report(3), report(90)]), [""; 0]);
     }
 
     #[test]
-    fn the_name_decides_if_each_installation_reported_once() {
+    fn counter_detection_falls_back_to_names_without_repeat_reports() {
         let found = counters(&[json!({ "syncErrors": 1, "jobsFailed": 2, "mail": { "sent": 7 }, "users": 40 })]);
 
         assert_eq!(found, ["jobsFailed", "syncErrors", "mail.sent"]);

@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_reports_are_known_as_often_as_the_receiver_or_a_file_has_them() {
+    fn identical_reports_are_matched_one_to_one_across_database_and_files() {
         let directory = tempfile::tempdir().unwrap();
         let key = Key::read_or_create(&directory.path().join("key")).unwrap();
         let [content, content_with_time, known_key, other_known_key, own_key] =

@@ -65,7 +65,7 @@ fn names(separator: char, line_end: &str, cells: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn tables_are_read_as_programs_write_them() {
+fn reads_psql_mysql_and_spreadsheet_exports() {
     for (program, header, row, footer) in [
         ("psql --csv", "id,at,body\n", "1,TIME,\"DOUBLED\"\n", ""),
         ("psql", " id | at | body \n----+----+------\n", "  1 | TIME | JSON\n", "(2 rows)\n"),
@@ -91,21 +91,21 @@ fn tables_are_read_as_programs_write_them() {
 }
 
 #[test]
-fn columns_without_names_are_given_by_number() {
+fn headerless_columns_are_selected_by_number() {
     let text = table("", "\\N\tTIME\tESCAPED\n", "");
 
     assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(reports_of_table()));
 }
 
 #[test]
-fn a_file_without_a_header_can_begin_with_a_stray_quotation_mark() {
+fn headerless_file_can_start_with_a_stray_quote() {
     let text = table("", "\"big\tTIME\tESCAPED\n", "");
 
     assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(reports_of_table()));
 }
 
 #[test]
-fn joined_files_can_have_different_columns() {
+fn concatenated_files_can_have_different_columns() {
     let first = table("\u{feff}AT,Body\n", "TIME,\"DOUBLED\"\n", "");
     let second = table("\u{feff}\"Body\",id,AT\n", "\"DOUBLED\",7,TIME\n", "");
 
@@ -120,7 +120,7 @@ fn an_empty_file_has_no_reports() {
 }
 
 #[test]
-fn databases_quote_nothing_and_end_rows_with_a_line_feed() {
+fn unquoted_tables_preserve_quotes_and_carriage_returns() {
     for cells in [
         &["\"north", "south", "west\"", "east"][..],
         &["\"north\" hall", "\"south\"", "19\" rack"],
@@ -133,7 +133,7 @@ fn databases_quote_nothing_and_end_rows_with_a_line_feed() {
 }
 
 #[test]
-fn a_stray_quotation_mark_can_come_late_in_a_file() {
+fn stray_quote_late_in_a_file_is_preserved() {
     let long_name = "north".repeat(1000);
     let mut cells = vec![long_name.as_str(); 250];
     cells.extend(["\"south", "west"]);
@@ -142,24 +142,24 @@ fn a_stray_quotation_mark_can_come_late_in_a_file() {
 }
 
 #[test]
-fn spreadsheets_quote_cells_between_tabs() {
+fn tab_separated_files_support_csv_quoting() {
     let cells = ["north", "\"19\"\" rack\"", "\"two\nlines\"", "\"a\ttab\""];
 
     assert_eq!(names('\t', "\r\n", &cells), ["north", "19\" rack", "two\nlines", "a\ttab"]);
 }
 
 #[test]
-fn a_quoted_cell_can_have_both_a_tab_and_a_line_feed() {
+fn quoted_cell_can_contain_a_tab_and_a_newline() {
     assert_eq!(names('\t', "\n", &["north", "\"a\tb\nc\""]), ["north", "a\tb\nc"]);
 }
 
 #[test]
-fn a_file_without_line_feeds_ends_rows_with_a_carriage_return() {
+fn carriage_return_line_endings_are_supported() {
     assert_eq!(names('\t', "\r", &["north", "south"]), ["north", "south"]);
 }
 
 #[test]
-fn cells_are_read_as_people_save_them() {
+fn escapes_headings_encodings_and_decimal_commas_are_normalized() {
     for (table, report, expected) in [
         (&b"at\tbody\n2025-01-10\t{\"path\":\"C:\\\\\\\\data\"}\n"[..], Some("body"), r#"{"path":"C:\\data"}"#),
         (b"at,version,os,plugins\n2025-01-10,26.1,,\"[\"\"a\"\"]\"\n", None, r#"{"plugins":["a"],"version":"26.1"}"#),
@@ -172,7 +172,7 @@ fn cells_are_read_as_people_save_them() {
 }
 
 #[test]
-fn mistakes_are_explained() {
+fn malformed_files_produce_descriptive_errors() {
     for (text, expected) in [
         ("id,time,body\n1,2,\"{\"\"a\"\":1,\"\"b\"\":2}\"\n", "(found id, time, body)"),
         (
@@ -193,14 +193,14 @@ fn mistakes_are_explained() {
 }
 
 #[test]
-fn an_unknown_compression_is_named() {
+fn zstd_file_is_rejected_with_a_decompression_hint() {
     let message = read(b"\x28\xb5\x2f\xfd123", "at", None).unwrap_err();
 
     assert!(message.ends_with("the file is compressed with zstd. Fix: decompress it with unzstd"), "{message}");
 }
 
 #[test]
-fn the_expanded_format_of_psql_is_recognized() {
+fn psql_expanded_format_is_rejected_with_a_hint() {
     let error = read(b"-[ RECORD 1 ]----\nat | 2025-01-10 08:00:00\nid | a\n", "at", None).unwrap_err();
 
     assert!(error.ends_with("the file is in psql's expanded format. Fix: export it with `psql --csv`"), "{error}");

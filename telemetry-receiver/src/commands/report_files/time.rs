@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_as_databases_write_them() {
+    fn parses_common_timestamp_formats() {
         let expected = SystemTime::UNIX_EPOCH + Duration::from_secs(1_736_496_000);
         for value in [
             json!("2025-01-10T08:00:00Z"),
@@ -125,7 +125,7 @@ mod tests {
 
     /// `10/01` could be in October or January, and 45667 is a spreadsheet serial date.
     #[test]
-    fn unclear_times_are_refused() {
+    fn ambiguous_or_invalid_timestamps_are_rejected() {
         let texts = ["10/01/2025", "1/10/2025 8:00 AM", "10-1-2025 8:00", "45667,333", "2025-01-10 08:00:00 CET", ""];
         let others = [json!(45_667.333), json!(null), json!({ "0": "2025-01-10" }), json!(-1)];
 
