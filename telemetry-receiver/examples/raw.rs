@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 
 /// The maximum number of bodies per transaction.
-const BATCH: usize = 1_000;
+const MAX_BATCH: usize = 1_000;
 
 struct Job {
     key: String,
@@ -34,18 +34,18 @@ async fn main() -> Result<(), Box<dyn Error>> {
         .synchronous(SqliteSynchronous::Full);
     let pool = SqlitePool::connect_with(options).await?;
     sqlx::query("CREATE TABLE body (key TEXT PRIMARY KEY, body BLOB NOT NULL)").execute(&pool).await?;
-    let (jobs, waiting) = mpsc::channel(BATCH);
-    tokio::spawn(store(pool, waiting));
+    let (jobs, queue) = mpsc::channel(MAX_BATCH);
+    tokio::spawn(store(pool, queue));
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     #[expect(clippy::print_stdout, reason = "the caller reads it")]
     {
         println!("http://{}/v1/reports", listener.local_addr()?);
     }
-    let router = Router::new().route("/v1/reports", post(take)).with_state(Arc::new(jobs));
+    let router = Router::new().route("/v1/reports", post(accept_body)).with_state(Arc::new(jobs));
     Ok(axum::serve(listener, router).await?)
 }
 
-async fn take(State(jobs): State<Arc<mpsc::Sender<Job>>>, headers: HeaderMap, body: Bytes) -> StatusCode {
+async fn accept_body(State(jobs): State<Arc<mpsc::Sender<Job>>>, headers: HeaderMap, body: Bytes) -> StatusCode {
     let key = headers.get("idempotency-key").and_then(|key| key.to_str().ok()).unwrap_or_default().to_owned();
     let (stored, is_stored) = oneshot::channel();
     if jobs.send(Job { key, body, stored }).await.is_err() || is_stored.await.is_err() {
@@ -55,9 +55,9 @@ async fn take(State(jobs): State<Arc<mpsc::Sender<Job>>>, headers: HeaderMap, bo
 }
 
 /// Stores queued bodies in batches, stopping at the first error.
-async fn store(pool: SqlitePool, mut waiting: mpsc::Receiver<Job>) -> sqlx::Result<()> {
-    let mut jobs = Vec::with_capacity(BATCH);
-    while waiting.recv_many(&mut jobs, BATCH).await > 0 {
+async fn store(pool: SqlitePool, mut queue: mpsc::Receiver<Job>) -> sqlx::Result<()> {
+    let mut jobs = Vec::with_capacity(MAX_BATCH);
+    while queue.recv_many(&mut jobs, MAX_BATCH).await > 0 {
         let mut transaction = pool.begin().await?;
         for job in &jobs {
             let insert = sqlx::query("INSERT INTO body (key, body) VALUES ($1, $2) ON CONFLICT DO NOTHING");

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
     use crate::cli::options::Command;
 
-    fn arguments_of_import(environment_file: &str) -> Vec<OsString> {
+    fn import_arguments(environment_file: &str) -> Vec<OsString> {
         let command = Command::command();
         let options: Vec<_> = command.find_subcommand("import").unwrap().get_arguments().collect();
         arguments(environment_file, &options)
@@ -88,24 +88,24 @@ mod tests {
             "--retention=30d",
             "--database=/var/lib/telemetry-receiver/reports.sqlite",
         ];
-        assert_eq!(arguments_of_import(environment_file), expected);
+        assert_eq!(import_arguments(environment_file), expected);
     }
 
     #[test]
     fn a_later_empty_assignment_unsets_an_option() {
         let environment_file = "TELEMETRY_RECEIVER_RETENTION=30d\nTELEMETRY_RECEIVER_RETENTION=";
-        assert_eq!(arguments_of_import(environment_file), [""; 0]);
+        assert_eq!(import_arguments(environment_file), [""; 0]);
     }
 
     #[test]
     fn backslash_escapes_follow_systemd_rules() {
         let environment_file = r"TELEMETRY_RECEIVER_DATABASE=/srv/usage\ data.sqlite";
-        assert_eq!(arguments_of_import(environment_file), ["--database=/srv/usage data.sqlite"]);
+        assert_eq!(import_arguments(environment_file), ["--database=/srv/usage data.sqlite"]);
     }
 
     #[test]
     fn database_url_is_not_resolved_as_a_path() {
         let environment_file = "TELEMETRY_RECEIVER_DATABASE=postgres://telemetry:a,b@db/telemetry";
-        assert_eq!(arguments_of_import(environment_file), ["--database=postgres://telemetry:a,b@db/telemetry"]);
+        assert_eq!(import_arguments(environment_file), ["--database=postgres://telemetry:a,b@db/telemetry"]);
     }
 }

@@ -20,10 +20,10 @@ pub(super) fn exit(error: &clap::Error, definition: &clap::Command) -> ! {
     }
 
     let _ = writeln!(io::stderr(), "telemetry-receiver: {}", one_line(error, definition));
-    process::exit(crate::FAILED.into());
+    process::exit(crate::EXIT_FATAL.into());
 }
 
-pub(super) fn warn_of_unknown_variables(definition: &clap::Command) {
+pub(super) fn warn_about_unknown_variables(definition: &clap::Command) {
     let known: Vec<_> = all_options(definition).filter_map(|option| option.get_env()?.to_str()).collect();
 
     for (name, _) in env::vars_os() {
@@ -79,7 +79,7 @@ fn warning(name: &str, known: &[&str]) -> Option<String> {
     // Also match partial names, such as TOKEN for TOKEN_FILE.
     let shortened = known.iter().find(|known| known[PREFIX.len()..].split('_').any(|word| word == short_name));
     Some(match mistyped.or(shortened) {
-        Some(meant) => format!("Ignoring unknown environment variable {name}: did you mean {meant}?"),
+        Some(suggestion) => format!("Ignoring unknown environment variable {name}: did you mean {suggestion}?"),
         None => format!("Ignoring unknown environment variable {name}"),
     })
 }
@@ -93,27 +93,27 @@ fn is_set_by_kubernetes(name: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn warning_of(short_name: &str) -> Option<String> {
+    fn warning_for(short_name: &str) -> Option<String> {
         warning(&format!("{PREFIX}{short_name}"), &["TELEMETRY_RECEIVER_LISTEN", "TELEMETRY_RECEIVER_TOKEN_FILE"])
     }
 
     #[test]
     fn unknown_variable_warning_suggests_a_similar_name() {
         assert_eq!(
-            warning_of("LITSEN").unwrap(),
+            warning_for("LITSEN").unwrap(),
             "Ignoring unknown environment variable TELEMETRY_RECEIVER_LITSEN: did you mean TELEMETRY_RECEIVER_LISTEN?"
         );
         assert_eq!(
-            warning_of("TOKEN").unwrap(),
+            warning_for("TOKEN").unwrap(),
             "Ignoring unknown environment variable TELEMETRY_RECEIVER_TOKEN: did you mean TELEMETRY_RECEIVER_TOKEN_FILE?"
         );
-        assert_eq!(warning_of("COLOUR").unwrap(), "Ignoring unknown environment variable TELEMETRY_RECEIVER_COLOUR");
+        assert_eq!(warning_for("COLOUR").unwrap(), "Ignoring unknown environment variable TELEMETRY_RECEIVER_COLOUR");
     }
 
     #[test]
     fn known_and_unrelated_variables_produce_no_warning() {
         for name in ["LISTEN", "PORT", "PORT_8480_TCP", "PORT_8480_TCP_ADDR", "SERVICE_HOST", "SERVICE_PORT_REPORTS"] {
-            assert_eq!(warning_of(name), None, "{name}");
+            assert_eq!(warning_for(name), None, "{name}");
         }
         assert_eq!(warning("TELEMETRY_AGENT_TOKEN", &[]), None);
     }

@@ -23,14 +23,14 @@ impl Command {
         let definition = Self::command().mut_subcommands(|command| command.mut_args(adjust_variable));
 
         let command = Self::parse_with(&definition).unwrap_or_else(|error| mistakes::exit(&error, &definition));
-        mistakes::warn_of_unknown_variables(&definition);
+        mistakes::warn_about_unknown_variables(&definition);
         command
     }
 
     /// Parses the command line, and then again with the options that the installed service adds.
     fn parse_with(definition: &clap::Command) -> Result<Self, clap::Error> {
         let matches = definition.clone().try_get_matches()?;
-        if matches.subcommand().is_some_and(|(_, options)| shows_password(options)) {
+        if matches.subcommand().is_some_and(|(_, options)| exposes_password(options)) {
             return Err(definition.clone().error(ErrorKind::InvalidValue, VISIBLE_PASSWORD));
         }
 
@@ -54,7 +54,7 @@ fn adjust_variable(option: Arg) -> Arg {
 }
 
 /// Returns `true` if the command line, which other users can see, contains a URL with a password.
-fn shows_password(options: &ArgMatches) -> bool {
+fn exposes_password(options: &ArgMatches) -> bool {
     let given = options.ids().filter(|id| options.value_source(id.as_str()) == Some(ValueSource::CommandLine));
     let mut values = given.filter_map(|id| options.try_get_raw(id.as_str()).ok().flatten()).flatten();
     values.any(|value| has_password(&value.to_string_lossy()))

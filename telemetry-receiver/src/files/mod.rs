@@ -38,7 +38,7 @@ pub(crate) fn decode_text(bytes: &[u8]) -> Cow<'_, str> {
 pub(crate) const GZIP: &[u8] = b"\x1f\x8b";
 
 /// An unsupported archive or compression format.
-struct Packing {
+struct ArchiveFormat {
     /// The signature's byte offset in the file.
     offset: usize,
     signature: &'static [u8],
@@ -46,31 +46,35 @@ struct Packing {
     problem: &'static str,
 }
 
-const PACKINGS: [Packing; 5] = [
-    Packing {
+const ARCHIVE_FORMATS: [ArchiveFormat; 5] = [
+    ArchiveFormat {
         offset: 0,
         signature: b"\x28\xb5\x2f\xfd",
         problem: "the file is compressed with zstd. Fix: decompress it with unzstd",
     },
-    Packing {
+    ArchiveFormat {
         offset: 0,
         signature: b"\xfd7zXZ\0",
         problem: "the file is compressed with xz. Fix: decompress it with unxz",
     },
-    Packing {
+    ArchiveFormat {
         offset: 0,
         signature: b"BZh",
         problem: "the file is compressed with bzip2. Fix: decompress it with bunzip2",
     },
-    Packing { offset: 0, signature: b"PK\x03\x04", problem: "the file is a zip archive. Fix: extract it with unzip" },
-    Packing { offset: 257, signature: b"ustar", problem: "the file is a tar archive. Fix: extract it with tar" },
+    ArchiveFormat {
+        offset: 0,
+        signature: b"PK\x03\x04",
+        problem: "the file is a zip archive. Fix: extract it with unzip",
+    },
+    ArchiveFormat { offset: 257, signature: b"ustar", problem: "the file is a tar archive. Fix: extract it with tar" },
 ];
 
 /// Returns an error message if `start` belongs to an archive or compressed file other than gzip.
-pub(crate) fn packing_problem(start: &[u8]) -> Option<&'static str> {
+pub(crate) fn archive_problem(start: &[u8]) -> Option<&'static str> {
     let has_signature =
-        |packing: &&Packing| start.get(packing.offset..).is_some_and(|rest| rest.starts_with(packing.signature));
-    PACKINGS.iter().find(has_signature).map(|packing| packing.problem)
+        |format: &&ArchiveFormat| start.get(format.offset..).is_some_and(|rest| rest.starts_with(format.signature));
+    ARCHIVE_FORMATS.iter().find(has_signature).map(|format| format.problem)
 }
 
 /// A new file that only its owner can read. It has a temporary name until finished, and is deleted if dropped.

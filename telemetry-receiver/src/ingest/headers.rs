@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-use super::answer::Refusal;
+use super::response::Refusal;
 use super::writer::NotStored;
 use crate::catalogue::COUNTRY;
 use crate::store::database::error::{StoreError, UNAVAILABLE};
@@ -47,24 +47,24 @@ impl Product {
 
     /// Rejects a report from another product. If the database has no product yet, this one is stored.
     pub(crate) async fn check(&self, headers: &HeaderMap) -> Result<(), Refusal> {
-        let Some(named) = named_product(headers) else { return Ok(()) };
-        let first = self.configured.as_deref().unwrap_or(&named);
+        let Some(reported) = reported_product(headers) else { return Ok(()) };
+        let first = self.configured.as_deref().unwrap_or(&reported);
 
         // Unboxed, this large future would slow down every request, although only the first needs it.
         let read_or_insert = || Box::pin(self.store.setting_or_insert(PRODUCT, first));
-        let own = self.stored.get_or_try_init(read_or_insert).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?;
-        require_same(own, &named)
+        let expected = self.stored.get_or_try_init(read_or_insert).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?;
+        require_same(expected, &reported)
     }
 
     /// Does the same as [`check`](Self::check), but stores nothing.
     pub(super) async fn would_accept(&self, headers: &HeaderMap) -> Result<(), Refusal> {
-        let Some(named) = named_product(headers) else { return Ok(()) };
+        let Some(reported) = reported_product(headers) else { return Ok(()) };
 
-        let own = match self.stored.get().or(self.configured.as_ref()) {
+        let expected = match self.stored.get().or(self.configured.as_ref()) {
             Some(name) => Some(name.clone()),
             None => self.store.setting(PRODUCT).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?,
         };
-        own.map_or(Ok(()), |own| require_same(&own, &named))
+        expected.map_or(Ok(()), |expected| require_same(&expected, &reported))
     }
 }
 
@@ -92,7 +92,7 @@ pub(super) fn idempotency_key(headers: &HeaderMap) -> Option<&[u8]> {
 }
 
 /// Returns the product in the `ce-source` header.
-fn named_product(headers: &HeaderMap) -> Option<String> {
+fn reported_product(headers: &HeaderMap) -> Option<String> {
     let encoded = headers.get("ce-source")?.to_str().ok()?.strip_prefix(SOURCE_PREFIX)?;
 
     // Decode twice: the name is encoded for the URN, and again for the CloudEvents header. Some senders encode once.
@@ -101,10 +101,13 @@ fn named_product(headers: &HeaderMap) -> Option<String> {
     (!name.is_empty()).then(|| name.into_owned())
 }
 
-fn require_same(own: &str, named: &str) -> Result<(), Refusal> {
-    if own == named {
+fn require_same(expected: &str, reported: &str) -> Result<(), Refusal> {
+    if expected == reported {
         Ok(())
     } else {
-        Err(Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, format!("this receiver only accepts reports from {own}")))
+        Err(Refusal::new(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            format!("this receiver only accepts reports from {expected}"),
+        ))
     }
 }

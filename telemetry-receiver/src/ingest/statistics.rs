@@ -72,9 +72,9 @@ impl RequestCounts {
         }
 
         for (status, count) in self.responses.range(400..) {
-            let refused = count - earlier.responses.get(status).unwrap_or(&0);
-            if refused > 0 {
-                line += &format!(", {refused} rejected with HTTP {status}");
+            let rejected = count - earlier.responses.get(status).unwrap_or(&0);
+            if rejected > 0 {
+                line += &format!(", {rejected} rejected with HTTP {status}");
             }
         }
 

@@ -35,7 +35,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(620);
 const OPEN_FILES: u32 = 1024;
 
 /// The file descriptors reserved for the database and everything other than connections.
-const OTHER_FILES: u32 = 128;
+const RESERVED_FILES: u32 = 128;
 
 /// The lowest connection limit per listener, however low the open file limit is.
 const MIN_CONNECTIONS: u32 = 8;
@@ -55,7 +55,7 @@ pub(crate) struct Server {
     address: SocketAddr,
     tls: Option<Arc<Live<TlsAcceptor>>>,
     /// The maximum number of concurrent connections. Further ones wait in the listen backlog.
-    most_connections: u32,
+    max_connections: u32,
     /// Each open connection holds one permit.
     permits: Arc<Semaphore>,
     /// Signals the oldest connection to close and free its permit.
@@ -70,9 +70,9 @@ impl Server {
         let listener = TcpListener::bind(address).await.map_err(failure)?;
         let address = listener.local_addr().map_err(failure)?;
 
-        let most_connections = most_connections(address);
-        let permits = Arc::new(Semaphore::new(most_connections as usize));
-        Ok(Self { listener, address, tls, most_connections, permits, permit_needed: Arc::default() })
+        let max_connections = max_connections(address);
+        let permits = Arc::new(Semaphore::new(max_connections as usize));
+        Ok(Self { listener, address, tls, max_connections, permits, permit_needed: Arc::default() })
     }
 
     /// Returns the server's base URL, such as `http://127.0.0.1:8480`.
@@ -90,7 +90,7 @@ impl Server {
         drop(self.listener);
 
         // All permits are free when the last connection has closed.
-        let _ = time::timeout(STOP_TIMEOUT, self.permits.acquire_many(self.most_connections)).await;
+        let _ = time::timeout(STOP_TIMEOUT, self.permits.acquire_many(self.max_connections)).await;
     }
 
     /// Spawns a task for each connection. Dropping the future leaves those tasks running and the listener open.
@@ -118,9 +118,9 @@ impl Server {
 /// Derives a listener's connection limit from the open file limit, which the two listeners share equally.
 ///
 /// With a higher limit, idle connections could use up the file descriptors and block new ones without being evicted.
-fn most_connections(address: SocketAddr) -> u32 {
+fn max_connections(address: SocketAddr) -> u32 {
     let files = system::allow_open_files(OPEN_FILES);
-    let connections = (files.saturating_sub(OTHER_FILES) / 2).max(MIN_CONNECTIONS);
+    let connections = (files.saturating_sub(RESERVED_FILES) / 2).max(MIN_CONNECTIONS);
 
     if files < OPEN_FILES {
         tracing::warn!(

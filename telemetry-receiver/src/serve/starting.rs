@@ -15,7 +15,7 @@ use tokio::time;
 
 use super::monitoring;
 use super::server::Server;
-use crate::ingest::answer::Refusal;
+use crate::ingest::response::Refusal;
 use crate::ingest::writer::NotStored;
 
 /// The delay before responding with 503. A normal startup is faster, so early requests just wait in the backlog.

@@ -17,7 +17,7 @@ use tokio::time;
 use crate::failure::Failure;
 
 /// Completes the hint "run this command …" in permission errors.
-pub(crate) const WITH_ALL_RIGHTS: &str = "with sudo";
+pub(crate) const AS_ADMINISTRATOR: &str = "with sudo";
 
 /// The hint shown when a command requires the receiver to be stopped.
 pub(crate) const HOW_TO_STOP: &str = if cfg!(target_os = "linux") {
@@ -160,14 +160,14 @@ pub(crate) fn notify_ready() {}
 /// The driver adds that file to the system CAs, which it loads from `SSL_CERT_FILE`. A running process can't safely
 /// modify its environment, so this re-executes the program with `SSL_CERT_FILE` pointing at an empty file.
 pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
-    const NO_AUTHORITIES: &str = "/dev/null";
+    const EMPTY_CA_FILE: &str = "/dev/null";
 
-    if env::var_os("SSL_CERT_FILE").is_some_and(|file| file == NO_AUTHORITIES) {
+    if env::var_os("SSL_CERT_FILE").is_some_and(|file| file == EMPTY_CA_FILE) {
         return Ok(());
     }
 
     let mut command = Command::new(env::current_exe()?);
-    command.args(env::args_os().skip(1)).env("SSL_CERT_FILE", NO_AUTHORITIES).env_remove("SSL_CERT_DIR");
+    command.args(env::args_os().skip(1)).env("SSL_CERT_FILE", EMPTY_CA_FILE).env_remove("SSL_CERT_DIR");
     let cause = command.exec();
 
     let problem = "can't restart the process to apply sslrootcert";

@@ -10,7 +10,7 @@ use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
 
 use crate::failure::Failure;
 
-pub(crate) const WITH_ALL_RIGHTS: &str = "as an administrator";
+pub(crate) const AS_ADMINISTRATOR: &str = "as an administrator";
 
 pub(crate) const HOW_TO_STOP: &str = "stop it first";
 

@@ -5,7 +5,7 @@ fn read(parameters: &[(&str, &str)]) -> Result<Selection, String> {
 }
 
 /// Returns the values in `stored` that match the filter `field=parameter`.
-fn chosen<'a>(field: &str, parameter: &str, stored: &[&'a str]) -> Vec<&'a str> {
+fn matching<'a>(field: &str, parameter: &str, stored: &[&'a str]) -> Vec<&'a str> {
     let selection = read(&[(field, parameter)]).unwrap();
     stored.iter().copied().filter(|value| selection.conditions()[0].accepts(field, value)).collect()
 }
@@ -34,7 +34,7 @@ fn major_or_minor_version_selects_release_series() {
 
 #[test]
 fn full_version_matches_exactly() {
-    assert_eq!(chosen("version", "26.1.0", &["26.1.0", "26.1.1"]), ["26.1.0"]);
+    assert_eq!(matching("version", "26.1.0", &["26.1.0", "26.1.1"]), ["26.1.0"]);
     assert!(!read(&[("version", "26.1.0")]).unwrap().is_by_release());
 }
 
@@ -51,17 +51,17 @@ fn release_and_exact_version_merge_into_one_condition() {
 /// Dashboard rows link to exact values, and `erase` must not delete more than the row shows.
 #[test]
 fn os_version_matches_exactly_unless_given_as_a_range() {
-    let systems = |value| chosen("environment.osVersion", value, &["20.04", "22.04.1", "24.04.2", "24.10"]);
+    let os_versions = |value| matching("environment.osVersion", value, &["20.04", "22.04.1", "24.04.2", "24.10"]);
 
-    assert_eq!(systems("22.04..24.04"), ["22.04.1", "24.04.2"]);
-    assert_eq!(systems("24..24"), ["24.04.2", "24.10"]);
-    assert_eq!(systems("22.04"), [""; 0]);
-    assert_eq!(systems("20.04"), ["20.04"]);
+    assert_eq!(os_versions("22.04..24.04"), ["22.04.1", "24.04.2"]);
+    assert_eq!(os_versions("24..24"), ["24.04.2", "24.10"]);
+    assert_eq!(os_versions("22.04"), [""; 0]);
+    assert_eq!(os_versions("20.04"), ["20.04"]);
 }
 
 #[test]
 fn oldest_node_filter_accepts_releases_and_versions() {
-    let oldest = |value| chosen(OLDEST, value, &["24.10.4", "v25.0.1", "25.0.2", "25.1.0"]);
+    let oldest = |value| matching(OLDEST, value, &["24.10.4", "v25.0.1", "25.0.2", "25.1.0"]);
 
     assert_eq!(oldest("..25.0"), ["24.10.4", "v25.0.1", "25.0.2"]);
     assert_eq!(oldest("25.0"), ["v25.0.1", "25.0.2"]);
@@ -102,7 +102,7 @@ fn numeric_filters_match_histogram_buckets() {
     let field = "persistentSubscriptions.count";
 
     // The stored values are bucket indexes. Bucket 4 covers 5 to 8.
-    assert_eq!(chosen(field, "1..8", &["0", "1", "4", "5", ""]), ["1", "4"]);
+    assert_eq!(matching(field, "1..8", &["0", "1", "4", "5", ""]), ["1", "4"]);
     for value in ["many", "", "8..1"] {
         assert!(read(&[(field, value)]).unwrap_err().contains("such as 0, 1..8"), "{value}");
     }
@@ -145,8 +145,8 @@ fn misaligned_range_error_suggests_nearest_buckets() {
 #[test]
 fn range_with_patch_number_compares_full_versions() {
     let versions = ["3.9.0", "3.10.0", "3.10.1", "4.0.7", "4.1.0"];
-    assert_eq!(chosen("version", "3.10.1..4.0", &versions), ["3.10.1", "4.0.7"]);
-    assert_eq!(chosen("version", "..3.10.0", &versions), ["3.9.0", "3.10.0"]);
+    assert_eq!(matching("version", "3.10.1..4.0", &versions), ["3.10.1", "4.0.7"]);
+    assert_eq!(matching("version", "..3.10.0", &versions), ["3.9.0", "3.10.0"]);
 
     let selection = read(&[("version", "3.10.1..4.0")]).unwrap();
     assert_eq!(selection.to_string(), "version=3.10.1..4.0");

@@ -13,7 +13,7 @@ use super::survey::{INSTALLATIONS, SurveyedPath};
 use super::{Guess, GuessedField, patterns};
 
 /// The minimum ratio between an installation's highest and lowest value for the field to look like a counter.
-const MIN_SPREAD: f64 = 1.5;
+const MIN_RATIO: f64 = 1.5;
 
 /// Returns `true` if a field is probably a counter. `report_counts` holds the number of reports per sender.
 pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize, usize>) -> bool {
@@ -27,35 +27,35 @@ pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize,
     }
 
     // Ignore senders that can't show any variation: those with a single report, or with only zeros.
-    let mut spreads = spreads_by_sender(field.survey);
-    spreads.retain(|sender, spread| report_counts.get(sender).is_some_and(|count| *count > 1) && spread.highest > 0.0);
-    if spreads.len() < INSTALLATIONS {
-        return name.names_events();
+    let mut ranges = ranges_by_sender(field.survey);
+    ranges.retain(|sender, range| report_counts.get(sender).is_some_and(|count| *count > 1) && range.highest > 0.0);
+    if ranges.len() < INSTALLATIONS {
+        return name.is_event_name();
     }
 
-    let varying = spreads.values().filter(|spread| spread.highest >= spread.lowest * MIN_SPREAD).count();
-    varying * 2 > spreads.len()
+    let varying = ranges.values().filter(|range| range.highest >= range.lowest * MIN_RATIO).count();
+    varying * 2 > ranges.len()
 }
 
-struct Spread {
+struct ValueRange {
     lowest: f64,
     highest: f64,
 }
 
 /// Returns each sender's lowest and highest value. For per-label counts, only the most common label is used.
-fn spreads_by_sender(survey: &SurveyedPath) -> HashMap<usize, Spread> {
+fn ranges_by_sender(survey: &SurveyedPath) -> HashMap<usize, ValueRange> {
     let survey = survey.inner.values().max_by_key(|label| label.senders.len()).unwrap_or(survey);
 
-    let mut spreads = HashMap::new();
+    let mut ranges = HashMap::new();
     for (text, senders) in &survey.values {
         let Some(number) = patterns::number(text) else { continue };
         for sender in senders {
-            let spread = spreads.entry(*sender).or_insert(Spread { lowest: number, highest: number });
-            spread.lowest = spread.lowest.min(number);
-            spread.highest = spread.highest.max(number);
+            let range = ranges.entry(*sender).or_insert(ValueRange { lowest: number, highest: number });
+            range.lowest = range.lowest.min(number);
+            range.highest = range.highest.max(number);
         }
     }
-    spreads
+    ranges
 }
 
 #[cfg(test)]

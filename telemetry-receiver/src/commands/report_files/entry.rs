@@ -7,10 +7,10 @@ use serde_json::Value;
 use super::{Object, time};
 use crate::values::json;
 
-pub(super) const NO_EXPORT: &str = "expected a line from `telemetry-agent export`. \
+pub(super) const NOT_AN_EXPORT: &str = "expected a line from `telemetry-agent export`. \
     Fix: for other files, specify the timestamp field, such as --time received_at";
 
-const NO_CONSENT_MARK: &str =
+const MISSING_CONSENT: &str =
     "the export doesn't record which reports had consent. Fix: export it again with a newer telemetry-agent";
 
 /// The maximum number of names listed in a message.
@@ -107,10 +107,10 @@ impl Entry {
             return Ok(None);
         }
 
-        let text = text_of("text").ok_or(NO_EXPORT)?;
-        let time = line.get("time").and_then(time::read).ok_or(NO_EXPORT)?;
+        let text = text_of("text").ok_or(NOT_AN_EXPORT)?;
+        let time = line.get("time").and_then(time::read).ok_or(NOT_AN_EXPORT)?;
         Ok(Some(Self {
-            has_consent: line.get("consent").and_then(Value::as_bool).ok_or(NO_CONSENT_MARK)?,
+            has_consent: line.get("consent").and_then(Value::as_bool).ok_or(MISSING_CONSENT)?,
             key: text_of("idempotencyKey").filter(|key| !key.is_empty()).map(str::to_owned),
             text: Some(text.to_owned()),
             ..Self::new(time, json::read(text).unwrap_or_default())

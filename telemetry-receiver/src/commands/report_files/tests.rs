@@ -47,7 +47,7 @@ fn table(header: &str, row: &str, footer: &str) -> String {
 }
 
 /// What [`read`] should find in a [`table`].
-fn reports_of_table() -> Vec<(u64, String)> {
+fn expected_reports() -> Vec<(u64, String)> {
     [8, 9].map(|hour| (MIDNIGHT + hour * HOUR, r#"{"os":"a \"b\", c","version":"26.1"}"#.to_owned())).into()
 }
 
@@ -86,7 +86,7 @@ fn reads_psql_mysql_and_spreadsheet_exports() {
         ("a spreadsheet, with tabs", "at\tbody\r\n", "TIME\t\"DOUBLED\"\r\n", ""),
     ] {
         let text = table(header, row, footer);
-        assert_eq!(read(text.as_bytes(), "at", Some("body")), Ok(reports_of_table()), "{program}: {text}");
+        assert_eq!(read(text.as_bytes(), "at", Some("body")), Ok(expected_reports()), "{program}: {text}");
     }
 }
 
@@ -94,14 +94,14 @@ fn reads_psql_mysql_and_spreadsheet_exports() {
 fn headerless_columns_are_selected_by_number() {
     let text = table("", "\\N\tTIME\tESCAPED\n", "");
 
-    assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(reports_of_table()));
+    assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(expected_reports()));
 }
 
 #[test]
 fn headerless_file_can_start_with_a_stray_quote() {
     let text = table("", "\"big\tTIME\tESCAPED\n", "");
 
-    assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(reports_of_table()));
+    assert_eq!(read(text.as_bytes(), "2", Some("3")), Ok(expected_reports()));
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn concatenated_files_can_have_different_columns() {
 
     let reports = read((first + &second).as_bytes(), "at", Some("body"));
 
-    assert_eq!(reports, Ok([reports_of_table(), reports_of_table()].concat()));
+    assert_eq!(reports, Ok([expected_reports(), expected_reports()].concat()));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use encoding_rs::{UTF_8, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 
-use crate::files::{GZIP, packing_problem};
+use crate::files::{GZIP, archive_problem};
 
 const BUFFER_BYTES: usize = 64 << 10;
 
@@ -14,7 +14,7 @@ const BUFFER_BYTES: usize = 64 << 10;
 const START_BYTES: u64 = 1 << 20;
 
 /// The signatures of unsupported formats, with their error messages.
-const OTHER_FORMATS: [(&[u8], &str); 9] = [
+const UNSUPPORTED_FORMATS: [(&[u8], &str); 9] = [
     (b"PK\x03\x04", "the file is a workbook or zip archive. Fix: save the sheet as CSV or extract the archive"),
     (b"SQLite format 3\0", SQLITE),
     (b"PRAGMA foreign_keys", SQLITE),
@@ -40,15 +40,16 @@ const DUMP: &str = "the file is a database dump. \
 /// Reads a file as text. Invalid characters become `U+FFFD`.
 pub(super) fn decode<'a>(file: impl Read + 'a) -> io::Result<impl BufRead + 'a> {
     let (start, file) = peek(BufReader::with_capacity(BUFFER_BYTES, file))?;
-    let unpacked: Box<dyn BufRead> = if start.starts_with(GZIP) {
+    let decompressed: Box<dyn BufRead> = if start.starts_with(GZIP) {
         Box::new(BufReader::with_capacity(BUFFER_BYTES, MultiGzDecoder::new(file)))
     } else {
         Box::new(file)
     };
 
-    let (start, unpacked) = peek(unpacked)?;
-    let other_format = OTHER_FORMATS.iter().find(|(bytes, _)| start.starts_with(bytes)).map(|(_, problem)| *problem);
-    if let Some(problem) = other_format.or_else(|| packing_problem(&start)) {
+    let (start, decompressed) = peek(decompressed)?;
+    let other_format =
+        UNSUPPORTED_FORMATS.iter().find(|(bytes, _)| start.starts_with(bytes)).map(|(_, problem)| *problem);
+    if let Some(problem) = other_format.or_else(|| archive_problem(&start)) {
         return Err(io::Error::other(problem));
     }
 
@@ -57,7 +58,7 @@ pub(super) fn decode<'a>(file: impl Read + 'a) -> io::Result<impl BufRead + 'a> 
     let decoder = DecodeReaderBytesBuilder::new()
         .encoding(Some(encoding))
         .bom_override(true)
-        .build_with_buffer(unpacked, vec![0; BUFFER_BYTES])?;
+        .build_with_buffer(decompressed, vec![0; BUFFER_BYTES])?;
     Ok(BufReader::with_capacity(BUFFER_BYTES, decoder))
 }
 

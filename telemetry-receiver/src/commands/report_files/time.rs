@@ -33,7 +33,7 @@ pub(crate) fn read(value: &Value) -> Option<SystemTime> {
         _ => return None,
     };
 
-    match from_iso_8601(text).or_else(|| from_other_form(text)) {
+    match from_iso_8601(text).or_else(|| from_other_format(text)) {
         Some(time) => Some(time.into()),
         None => from_number(text.replace(',', ".").parse().ok()?),
     }
@@ -51,16 +51,16 @@ fn from_iso_8601(text: &str) -> Option<Timestamp> {
 }
 
 /// Parses one of the [`DATES`] formats, optionally followed by one of the [`TIMES`] formats.
-fn from_other_form(text: &str) -> Option<Timestamp> {
+fn from_other_format(text: &str) -> Option<Timestamp> {
     let text = text.trim_end_matches("UTC").trim_end_matches("GMT").trim_end();
-    let (date, rest) = DATES.iter().find_map(|form| split_date(form, text))?;
+    let (date, rest) = DATES.iter().find_map(|format| split_date(format, text))?;
 
     let rest = rest.trim_start_matches(['T', ' ', ',']);
     if rest.is_empty() {
         return in_utc(date.into());
     }
 
-    let time = TIMES.iter().find_map(|form| BrokenDownTime::parse(form, rest).ok())?;
+    let time = TIMES.iter().find_map(|format| BrokenDownTime::parse(format, rest).ok())?;
     let local = date.to_datetime(time.to_time().ok()?);
     match time.offset() {
         Some(offset) => offset.to_timestamp(local).ok(),
@@ -69,8 +69,8 @@ fn from_other_form(text: &str) -> Option<Timestamp> {
 }
 
 /// Parses a date at the start of `text`, and returns it with the remaining text.
-fn split_date<'a>(form: &str, text: &'a str) -> Option<(Date, &'a str)> {
-    let (date, length) = BrokenDownTime::parse_prefix(form, text).ok()?;
+fn split_date<'a>(format: &str, text: &'a str) -> Option<(Date, &'a str)> {
+    let (date, length) = BrokenDownTime::parse_prefix(format, text).ok()?;
     // Reject small years, because `%Y` would also match the day in `10.1.2025`.
     let date = date.to_date().ok().filter(|date| date.year() > 1000)?;
     Some((date, &text[length..]))

@@ -17,22 +17,22 @@ type Hash = u128;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Occurrence {
     content: Hash,
-    equal_before: usize,
+    earlier_copies: usize,
 }
 
 /// Deduplicates one day's reports. Add the stored reports first, then each file's reports in turn.
 #[derive(Debug, Default)]
-pub(super) struct EqualReports {
+pub(super) struct Deduplicator {
     keys: HashMap<Occurrence, Hash>,
     /// The number of the current file. 0 stands for the database.
     file: usize,
     /// The number of reports seen so far in the current file, by content hash.
     seen_in_file: HashMap<Hash, usize>,
     /// The node and content hashes that [`is_likely_retry`](Self::is_likely_retry) has seen.
-    seen_of_nodes: HashSet<(Hash, Hash)>,
+    seen_by_node: HashSet<(Hash, Hash)>,
 }
 
-impl EqualReports {
+impl Deduplicator {
     /// Adds a report that is already in the database.
     pub(super) fn add_known(&mut self, content: &str, key: &str) {
         let occurrence = self.next_occurrence(content);
@@ -49,7 +49,7 @@ impl EqualReports {
             return false;
         }
 
-        let is_first = self.seen_of_nodes.insert((read_hash(&report.node), read_hash(&report.content)));
+        let is_first = self.seen_by_node.insert((read_hash(&report.node), read_hash(&report.content)));
         !is_first
     }
 
@@ -70,7 +70,7 @@ impl EqualReports {
         self.mark_as_seen(occurrence);
 
         // The default key is a hash of the day and body, so mix in the occurrence number for identical reports.
-        let unused_key = || match occurrence.equal_before {
+        let unused_key = || match occurrence.earlier_copies {
             0 => read_hash(&report.key),
             before => read_hash(&key.hash("body", &[report.key.as_bytes(), &(before + 1).to_be_bytes()])),
         };
@@ -104,11 +104,11 @@ impl EqualReports {
     /// Returns the next occurrence of this content in the current file, without recording it.
     fn next_occurrence(&self, content: &str) -> Occurrence {
         let content = read_hash(content);
-        Occurrence { content, equal_before: self.seen_in_file.get(&content).copied().unwrap_or_default() }
+        Occurrence { content, earlier_copies: self.seen_in_file.get(&content).copied().unwrap_or_default() }
     }
 
     fn mark_as_seen(&mut self, occurrence: Occurrence) {
-        self.seen_in_file.insert(occurrence.content, occurrence.equal_before + 1);
+        self.seen_in_file.insert(occurrence.content, occurrence.earlier_copies + 1);
     }
 }
 
@@ -127,15 +127,15 @@ mod tests {
         let key = Key::read_or_create(&directory.path().join("key")).unwrap();
         let [content, content_with_time, known_key, other_known_key, own_key] =
             ["a", "b", "c", "d", "f"].map(|digit| digit.repeat(32));
-        let mut equal = EqualReports::default();
-        equal.add_known(&content, &known_key);
-        equal.add_known(&content_with_time, &other_known_key);
+        let mut deduplicator = Deduplicator::default();
+        deduplicator.add_known(&content, &known_key);
+        deduplicator.add_known(&content_with_time, &other_known_key);
 
         let mut keys_in_file = |file, reports| -> Vec<String> {
             let report = NewReport { content: content.clone(), key: own_key.clone(), ..NewReport::default() };
             let report =
                 FileReport { report, has_key: false, file, content_with_time: Some(content_with_time.clone()) };
-            (0..reports).map(|_| equal.with_key(report.clone(), &key).key).collect()
+            (0..reports).map(|_| deduplicator.with_key(report.clone(), &key).key).collect()
         };
         let first = keys_in_file(1, 4);
         let second = keys_in_file(2, 5);

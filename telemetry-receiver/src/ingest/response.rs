@@ -64,12 +64,12 @@ impl IntoResponse for Refusal {
 }
 
 /// The `--answer` response for senders written for another collector, such as the latest version number.
-pub(crate) struct FixedAnswer {
+pub(crate) struct FixedResponse {
     text: Bytes,
     content_type: &'static str,
 }
 
-impl FixedAnswer {
+impl FixedResponse {
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
         let text = read_text(path)?;
         let is_json = serde_json::from_str::<Value>(&text).is_ok();
