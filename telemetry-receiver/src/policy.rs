@@ -2,7 +2,7 @@
 
 use crate::values::day::WEEK;
 
-/// The number of days for which an installation stays active after its last report, so that weekly reporters are counted.
+/// The number of days an installation stays active after its last report, so that weekly reporters are counted.
 ///
 /// This must be exactly a week. The dashboard compares matching weekdays, and relies on each window containing every
 /// weekday once. The stored totals of expired days also used this window, and can't be recounted.

@@ -19,7 +19,7 @@ const MIN_RATIO: f64 = 1.5;
 pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize, usize>) -> bool {
     let name = PathWords::new(&field.path);
     let has_counts = field.is_single() && matches!(field.guess, Guess::Count | Guess::Counts(_));
-    // Latencies and percentages vary, too, but their sum means nothing.
+    // Latencies and percentages fluctuate too, but summing them is meaningless.
     let can_be_added = matches!(names::unit(&field.path), None | Some("bytes"))
         && !field.survey.texts().any(|text| text.ends_with('%'));
     if !has_counts || !can_be_added || name.has_own_period() {

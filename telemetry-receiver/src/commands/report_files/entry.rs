@@ -33,7 +33,6 @@ pub(crate) enum Format {
     },
 }
 
-/// A report in a file.
 #[derive(Debug)]
 pub(crate) struct Entry {
     /// The 1-based number of the input file.
@@ -150,7 +149,7 @@ fn find_time(line: &Object, path: &str) -> Result<SystemTime, String> {
     time::read(value).ok_or_else(|| format!("expected {expected} in {path}, found {}", shorten(&value.to_string())))
 }
 
-/// The value at a path such as `body` or `request.body`.
+/// Looks up a path such as `body` or `request.body`.
 fn find<'a>(line: &'a Object, path: &str) -> Result<&'a Value, String> {
     json::find(line, path).ok_or_else(|| {
         let help = "put one object on each line, and use dots for nested fields, such as request.time";

@@ -46,7 +46,7 @@ fn table(header: &str, row: &str, footer: &str) -> String {
         .replace("ESCAPED", &escaped)
 }
 
-/// What [`read`] should find in a [`table`].
+/// Returns the reports that [`read`] should find in a [`table`].
 fn expected_reports() -> Vec<(u64, String)> {
     [8, 9].map(|hour| (MIDNIGHT + hour * HOUR, r#"{"os":"a \"b\", c","version":"26.1"}"#.to_owned())).into()
 }

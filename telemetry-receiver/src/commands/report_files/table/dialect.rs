@@ -173,7 +173,7 @@ fn quoted_length(text: &str, separator: char) -> Option<usize> {
     ends_cell.then_some(text.len() - rest.len())
 }
 
-/// Whether what looks like a quoted cell is really several rows.
+/// Returns `true` if an apparently quoted cell is really several rows.
 ///
 /// Two stray quotes in different rows look like one multi-line cell. Unlike with a real multi-line cell, every line
 /// then has the same number of separators.
