@@ -160,7 +160,7 @@ fn hyphen_means_stdin_or_stdout() {
 }
 
 #[test]
-fn interrupted_backup_leaves_no_partial_file_at_the_destination() {
+fn killed_backup_leaves_no_partial_file_at_the_destination() {
     let receiver = killed_receiver(3);
     interrupt(|strace| {
         remove_files(&receiver, "new.sqlite");
@@ -174,7 +174,7 @@ fn interrupted_backup_leaves_no_partial_file_at_the_destination() {
 
 /// Wherever `restore` is killed, the database still opens, and either it or the `.replaced` file has all reports.
 #[test]
-fn an_interrupted_restore_loses_nothing() {
+fn killed_restore_loses_nothing() {
     let receiver = killed_receiver(3);
     let files = ["telemetry.sqlite", "telemetry.sqlite-wal"].map(|name| (name, fs::read(receiver.path(name)).unwrap()));
     interrupt(|strace| {
@@ -194,7 +194,7 @@ fn an_interrupted_restore_loses_nothing() {
 }
 
 #[test]
-fn an_interrupted_import_can_be_repeated() {
+fn killed_import_can_be_repeated() {
     let receiver = killed_receiver(0);
     let lines = [1, 2, 3, 4, 5].map(|days| format!("{}\n", exported(&report(1, 1, "26.1.0"), days, days.into())));
     fs::write(receiver.path("export"), lines.concat()).unwrap();
@@ -209,7 +209,7 @@ fn an_interrupted_import_can_be_repeated() {
 
 /// `hash` triggers only the backup and the schema migration. The store's unit tests interrupt the later steps.
 #[test]
-fn interrupted_upgrade_loses_nothing_and_leaves_one_complete_backup() {
+fn killed_upgrade_loses_nothing_and_leaves_one_complete_backup() {
     let receiver = killed_receiver(0);
     fs::write(receiver.path("telemetry.key"), include_str!("../data/database-583a358.key")).unwrap();
 
