@@ -12,7 +12,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use sha2::{Digest, Sha256};
 
-use crate::failure::Failure;
+use crate::failure::BoxError;
 use crate::files::live::Live;
 use crate::files::read_text;
 
@@ -22,7 +22,7 @@ pub(crate) struct Secrets(Vec<[u8; 32]>);
 
 impl Secrets {
     /// Reads a file with one secret per line.
-    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
+    pub(crate) fn read(path: &Path) -> Result<Self, BoxError> {
         let text = read_text(path)?;
         let secrets: Vec<_> = text.lines().map(str::trim).filter(|line| !line.is_empty()).map(hash).collect();
 

@@ -174,7 +174,7 @@ pub(crate) fn derived_fields() -> &'static [Field] {
 }
 
 /// Returns the label path for a version field: `os` for `osVersion`. The dashboard shows them together as `Debian 12`.
-pub(crate) fn name_of(version: &str) -> Option<&str> {
+pub(crate) fn label_path_of(version: &str) -> Option<&str> {
     version.strip_suffix("Version")
 }
 

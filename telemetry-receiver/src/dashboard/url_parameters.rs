@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::catalogue::Catalogue;
-use crate::catalogue::filter::{AGAINST, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, WENT_BACK, is_ignored};
+use crate::catalogue::filter::{AGAINST, DOWNGRADED, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, is_ignored};
 use crate::values::day::{Day, WEEK};
 
 /// The selectable periods. Pages trim them to whole weeks, but downloads don't.
@@ -78,7 +78,7 @@ impl UrlParameters {
     /// Returns whether the filter can be evaluated on an installation's first active day, as "Retention" requires. That
     /// rules out filters that depend on later events, on a whole week, or on the sizes of other installations.
     pub(super) fn selects_by_first_values(&self) -> bool {
-        let needs_more = [NEWCOMERS, GONE, LEFT, WENT_BACK, LARGEST].iter().any(|group| self.selection.has(group));
+        let needs_more = [NEWCOMERS, GONE, LEFT, DOWNGRADED, LARGEST].iter().any(|group| self.selection.has(group));
         !needs_more && !self.selection.has_week()
     }
 

@@ -11,13 +11,13 @@ use std::{fs, io};
 use encoding_rs::UTF_8;
 use tempfile::NamedTempFile;
 
-use crate::failure::Failure;
+use crate::failure::BoxError;
 use crate::system::{TEMPORARY_VARIABLE, temporary_directory};
 
 /// Reads a text file: UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it.
-pub(crate) fn read_text(path: &Path) -> Result<String, Failure> {
-    let unreadable = |cause: &dyn Display| Failure::from(format!("can't read {}: {cause}", path.display()));
-    if is_standard(path) {
+pub(crate) fn read_text(path: &Path) -> Result<String, BoxError> {
+    let unreadable = |cause: &dyn Display| BoxError::from(format!("can't read {}: {cause}", path.display()));
+    if is_stdio(path) {
         return Err(unreadable(&"standard input isn't supported here (use ./- for a file named -)"));
     }
 
@@ -91,7 +91,7 @@ impl NewFile {
         }
 
         // The temporary name looks like `backup.sqlite.Xq3f9a.part`.
-        let prefix = with_ending(Path::new(path.file_name().unwrap_or_default()), ".");
+        let prefix = with_suffix(Path::new(path.file_name().unwrap_or_default()), ".");
         let mut builder = tempfile::Builder::new();
         builder.prefix(&prefix).suffix(".part");
 
@@ -113,14 +113,14 @@ pub(crate) fn directory(path: &Path) -> &Path {
 }
 
 /// Appends a suffix to a file name, such as `-wal` to `telemetry.sqlite`.
-pub(crate) fn with_ending(path: &Path, ending: &str) -> PathBuf {
+pub(crate) fn with_suffix(path: &Path, ending: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(ending);
     name.into()
 }
 
 /// Returns `true` if the path is `-`, meaning standard input or output.
-pub(crate) fn is_standard(path: &Path) -> bool {
+pub(crate) fn is_stdio(path: &Path) -> bool {
     path == Path::new("-")
 }
 

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::writer::NotStored;
 use crate::catalogue::value::Dropped;
-use crate::failure::Failure;
+use crate::failure::BoxError;
 use crate::files::read_text;
 
 /// Why a request was rejected.
@@ -70,7 +70,7 @@ pub(crate) struct FixedResponse {
 }
 
 impl FixedResponse {
-    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
+    pub(crate) fn read(path: &Path) -> Result<Self, BoxError> {
         let text = read_text(path)?;
         let is_json = serde_json::from_str::<Value>(&text).is_ok();
         let content_type = if is_json { "application/json" } else { "text/plain; charset=utf-8" };

@@ -19,7 +19,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time;
 use tokio_rustls::TlsAcceptor;
 
-use crate::failure::{Failure, Transient};
+use crate::failure::{BoxError, Transient};
 use crate::files::live::Live;
 use crate::system;
 
@@ -63,7 +63,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub(crate) async fn bind(address: SocketAddr, tls: Option<Arc<Live<TlsAcceptor>>>) -> Result<Self, Failure> {
+    pub(crate) async fn bind(address: SocketAddr, tls: Option<Arc<Live<TlsAcceptor>>>) -> Result<Self, BoxError> {
         // Bind errors are transient: a previous receiver may still hold the port, or the IP may be assigned later.
         let failure =
             |cause| Transient(format!("can't listen on {address}: {cause}. Fix: use a different address or port"));

@@ -9,11 +9,11 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{self, ServerConfig};
 
-use crate::failure::Failure;
+use crate::failure::BoxError;
 use crate::files::read_text;
 
 /// Reads a certificate and its key from PEM files, and checks that they belong together.
-pub(super) fn read_acceptor(certificate_file: &Path, key_file: &Path) -> Result<TlsAcceptor, Failure> {
+pub(super) fn read_acceptor(certificate_file: &Path, key_file: &Path) -> Result<TlsAcceptor, BoxError> {
     let chain_text = read_text(certificate_file)?;
     let key_text = read_text(key_file)?;
     let certificate_file = certificate_file.display();

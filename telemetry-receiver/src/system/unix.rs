@@ -14,7 +14,7 @@ use rustix::process::{Resource, Rlimit, geteuid, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time;
 
-use crate::failure::Failure;
+use crate::failure::BoxError;
 
 /// Completes the hint "run this command …" in permission errors.
 pub(crate) const AS_ADMINISTRATOR: &str = "with sudo";
@@ -69,7 +69,7 @@ pub(crate) fn belongs_to_root(file: &Metadata) -> bool {
 }
 
 /// Sets a file's owner and group to those of `model`. This requires root, and does nothing otherwise.
-pub(crate) fn give_to_owner_of(model: &Metadata, file: &File) -> io::Result<()> {
+pub(crate) fn copy_ownership(model: &Metadata, file: &File) -> io::Result<()> {
     if geteuid().is_root() { fchown(file, Some(model.uid()), Some(model.gid())) } else { Ok(()) }
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn notify_ready() {}
 ///
 /// The driver adds that file to the system CAs, which it loads from `SSL_CERT_FILE`. A running process can't safely
 /// modify its environment, so this re-executes the program with `SSL_CERT_FILE` pointing at an empty file.
-pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
+pub(crate) fn trust_only_given_ca() -> Result<(), BoxError> {
     const EMPTY_CA_FILE: &str = "/dev/null";
 
     if env::var_os("SSL_CERT_FILE").is_some_and(|file| file == EMPTY_CA_FILE) {

@@ -8,7 +8,7 @@ use std::{env, future, io};
 
 use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
 
-use crate::failure::Failure;
+use crate::failure::BoxError;
 
 pub(crate) const AS_ADMINISTRATOR: &str = "as an administrator";
 
@@ -44,7 +44,7 @@ pub(crate) fn belongs_to_root(_file: &Metadata) -> bool {
 }
 
 /// Does nothing, because files inherit their directory's permissions.
-pub(crate) fn give_to_owner_of(_model: &Metadata, _file: &File) -> io::Result<()> {
+pub(crate) fn copy_ownership(_model: &Metadata, _file: &File) -> io::Result<()> {
     Ok(())
 }
 
@@ -93,7 +93,7 @@ impl ReloadSignal {
 pub(crate) fn notify_ready() {}
 
 /// Always fails: Windows has no `exec`, and continuing would trust more CAs than the operator specified.
-pub(crate) fn trust_only_given_authority() -> Result<(), Failure> {
+pub(crate) fn trust_only_given_ca() -> Result<(), BoxError> {
     Err("sslrootcert can't be a file on Windows. Fix: set sslrootcert=system and point SSL_CERT_FILE at the file"
         .into())
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use sha2::Sha256;
 use telemetry_core::{Identifier, hex};
 
-use crate::failure::Failure;
+use crate::failure::BoxError;
 use crate::files::{NewFile, directory, read_text};
 
 /// The maximum length of an identifier, in characters.
@@ -66,7 +66,7 @@ pub(crate) fn installation(text: &str) -> Result<String, &'static str> {
 pub(crate) struct Key(Hmac<Sha256>);
 
 impl Key {
-    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
+    pub(crate) fn read(path: &Path) -> Result<Self, BoxError> {
         let text =
             read_text(path).map_err(|cause| format!("{cause}. Fix: set --key-file to this database's key file"))?;
 
@@ -79,7 +79,7 @@ impl Key {
         Ok(Self(Hmac::new_from_slice(secret.as_bytes()).unwrap_or_else(|_| unreachable!())))
     }
 
-    pub(crate) fn read_or_create(path: &Path) -> Result<Self, Failure> {
+    pub(crate) fn read_or_create(path: &Path) -> Result<Self, BoxError> {
         match create_key_file(path) {
             Err(cause) if cause.kind() != ErrorKind::AlreadyExists => {
                 let help = "Fix: make sure that its directory exists and is writable";

@@ -9,7 +9,7 @@
 use std::collections::HashMap;
 
 use super::names::{self, PathWords};
-use super::survey::{INSTALLATIONS, SurveyedPath};
+use super::survey::{MIN_INSTALLATIONS, SurveyedPath};
 use super::{Guess, GuessedField, patterns};
 
 /// The minimum ratio between an installation's highest and lowest value for the field to look like a counter.
@@ -29,7 +29,7 @@ pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize,
     // Ignore senders that can't show any variation: those with a single report, or with only zeros.
     let mut ranges = ranges_by_sender(field.survey);
     ranges.retain(|sender, range| report_counts.get(sender).is_some_and(|count| *count > 1) && range.highest > 0.0);
-    if ranges.len() < INSTALLATIONS {
+    if ranges.len() < MIN_INSTALLATIONS {
         return name.is_event_name();
     }
 

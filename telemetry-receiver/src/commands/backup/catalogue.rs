@@ -4,7 +4,7 @@
 //! only their built-in fields.
 
 use crate::cli::options::CatalogueOptions;
-use crate::failure::Failure;
+use crate::failure::BoxError;
 use crate::store::database::{Location, Store};
 use crate::store::health::LostFields;
 use crate::values::day::Day;
@@ -38,7 +38,7 @@ async fn find_lost_fields(
     options: &CatalogueOptions,
     location: &Location,
     key: &Key,
-) -> Result<Option<LostFields>, Failure> {
+) -> Result<Option<LostFields>, BoxError> {
     let catalogue = options.read(location)?;
 
     let store = Store::open(location, key).await?;

@@ -10,7 +10,7 @@ use crate::catalogue::Catalogue;
 use crate::cli::options::SampleOptions;
 use crate::commands::report_files::{Files, Format, Object};
 use crate::commands::terminal::note;
-use crate::failure::Failure;
+use crate::failure::BoxError;
 
 /// A larger sample would use a lot of memory and rarely reveal anything new.
 const MAX_REPORTS: usize = 10_000;
@@ -27,7 +27,7 @@ pub(super) struct Samples {
 
 impl Samples {
     /// Reads the input files, skipping reports collected without consent.
-    pub(super) fn read(options: &SampleOptions, known: &Catalogue) -> Result<Self, Failure> {
+    pub(super) fn read(options: &SampleOptions, known: &Catalogue) -> Result<Self, BoxError> {
         let files = Files::open(&options.files, Format::Lines { time: None, report: options.report.clone() })?;
 
         // Keep the reports whose indexes have the lowest hashes, which gives an unbiased, deterministic sample. Taking

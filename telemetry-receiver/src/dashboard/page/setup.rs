@@ -71,7 +71,7 @@ impl NewFields {
         let unknown = query.unknown_fields().await?;
 
         let mut fields: Vec<_> =
-            unknown.known().filter(|(path, _)| query.catalogue.describes(path).is_none()).collect();
+            unknown.known().filter(|(path, _)| query.catalogue.matching_field(path).is_none()).collect();
         fields.sort_unstable();
         let mut lines: Vec<_> = fields.into_iter().map(|(path, kind)| Line::new(path, kind)).collect();
         lines.sort_by_key(Line::is_ignored);

@@ -62,7 +62,7 @@ impl Transaction {
 
         let Some((amount, others)) = sets.values(&amount_field(path)).next() else { return Ok(None) };
         let amount = read_amount(amount)?;
-        let overflows = sets.holders(&overflows_field(path)).into_owned();
+        let overflows = sets.installations(&overflows_field(path)).into_owned();
         Ok(Some(StoredSum { overflows, amount, others: others.clone(), sets }))
     }
 

@@ -48,8 +48,8 @@ impl Churn {
 
         let joined = persistent(&now.installations) - &before.installations;
         let left = persistent(&before.installations) - &now.installations;
-        let arrived = &joined - &*before.sets.holders(ACTIVE);
-        let gone = &left - &*now.sets.holders(ACTIVE);
+        let arrived = &joined - &*before.sets.installations(ACTIVE);
+        let gone = &left - &*now.sets.installations(ACTIVE);
         let new = arrived.and_cardinality(&query.newcomers_after(start).await?);
 
         let continuing = &joined - &arrived;
@@ -93,7 +93,7 @@ impl Newcomers {
 /// Keeps the installations that report every field used by the conditions.
 fn with_all_fields(sets: &Sets, conditions: &[Condition], mut installations: Bitmap) -> Bitmap {
     for field in conditions.iter().flat_map(Condition::fields) {
-        installations &= &*sets.holders(field);
+        installations &= &*sets.installations(field);
     }
     installations
 }

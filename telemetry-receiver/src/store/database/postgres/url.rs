@@ -10,7 +10,7 @@ use percent_encoding::percent_decode_str;
 use sqlx::ConnectOptions;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
-use crate::failure::Failure;
+use crate::failure::BoxError;
 use crate::system;
 
 const SUPPORTED_PARAMETERS: [&str; 13] = [
@@ -55,7 +55,7 @@ impl fmt::Debug for Servers {
 }
 
 impl Servers {
-    pub(crate) fn read(url: &str) -> Result<Self, Failure> {
+    pub(crate) fn read(url: &str) -> Result<Self, BoxError> {
         let (base, query) = url.split_once('?').unwrap_or((url, ""));
         let parameters = known_parameters(query);
 
@@ -67,7 +67,7 @@ impl Servers {
         let ca = file_parameter(&parameters, "sslrootcert", "PGSSLROOTCERT");
         if let Some(path) = ca.as_ref().filter(|path| *path != SYSTEM_CA) {
             check_file("sslrootcert", path)?;
-            system::trust_only_given_authority()?;
+            system::trust_only_given_ca()?;
         }
 
         // `sqlx` doesn't expose `hostaddr`, so if it is set, the host name would be misleading.
@@ -185,7 +185,7 @@ fn file_parameter(parameters: &[Parameter<'_>], name: &str, variable: &str) -> O
 }
 
 /// Checks up front that a certificate or key is readable. At connect time, a missing file would look like an outage.
-fn check_file(name: &str, path: &str) -> Result<(), Failure> {
+fn check_file(name: &str, path: &str) -> Result<(), BoxError> {
     // The driver also accepts PEM text instead of a path.
     if path.starts_with("-----BEGIN") {
         return Ok(());

@@ -178,7 +178,7 @@ async fn old_sets(transaction: &mut Transaction, day: Day) -> sqlx::Result<Sets>
     }
 
     // At this point, `.active` contains only the absent installations.
-    let returning = &*sets.holders(ALL) - &*sets.holders(FIRST);
+    let returning = &*sets.installations(ALL) - &*sets.installations(FIRST);
     sets.add(ACTIVE, "", returning);
     Ok(sets)
 }

@@ -306,7 +306,7 @@ async fn reimport_after_upgrade_keeps_the_latest_node_values() {
         let known = stored_reports(&store, DAY).await.unwrap();
         let earlier = in_file(earlier_key, 3600, "25.1", "Debian");
         let later = in_file(later_key, 7200, "26.0", "Fedora");
-        backfill::run(&store, &[(&earlier, &known.standing(&earlier)), (&later, &known.standing(&later))])
+        backfill::run(&store, &[(&earlier, &known.position(&earlier)), (&later, &known.position(&later))])
             .await
             .unwrap();
 
