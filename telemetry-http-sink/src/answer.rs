@@ -1,4 +1,4 @@
-//! What a response means for the report: taken, refused, or worth another attempt.
+//! Classifies the endpoint's response as accepted, rejected or retryable.
 
 use std::error::Error;
 use std::time::{Duration, SystemTime};
@@ -13,26 +13,25 @@ use url::Url;
 
 use crate::remarks::Remarks;
 
-/// The dashboard of a `telemetry-receiver` has this header in every response.
+/// The header that identifies responses from a `telemetry-receiver` dashboard.
 pub(crate) const DASHBOARD: &str = "telemetry-dashboard";
 
-/// The SHA-256 of the body that the receiver got.
+/// The header in which the receiver returns the SHA-256 of the request body.
 const RECEIPT: HeaderName = HeaderName::from_static("telemetry-receipt");
 
-/// How long the body of a response may take after its head.
+/// The time allowed for the response body once the headers have arrived.
 const BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long the whole response may take. The core cancels an attempt after 10 s, which would lose a status that has arrived.
+/// Stops reading the body before the core cancels the attempt at 10 s, which would discard the received status.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(9);
 
-/// Whether a request is the first with its idempotency key.
+/// Whether a request is a report's first attempt, or a retry with the same idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Attempt {
     First,
     Retry,
 }
 
-/// The parts of a response that matter.
 #[derive(Debug)]
 pub(crate) struct Answer {
     status: StatusCode,
@@ -40,7 +39,7 @@ pub(crate) struct Answer {
     remarks: Remarks,
 }
 
-/// The request that a response belongs to.
+/// The details of a request that are needed to interpret its response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AnsweredRequest<'a> {
     pub(crate) url: &'a Url,
@@ -50,7 +49,7 @@ pub(crate) struct AnsweredRequest<'a> {
 }
 
 impl Answer {
-    /// Reads the response to a request. The status counts even if the body is endless or invalid.
+    /// Reads a response. A body that is invalid or never ends is ignored, so the status is still usable.
     pub(crate) async fn read<B>(response: Response<B>, started: Instant) -> Self
     where
         B: Body<Error: Into<Box<dyn Error + Send + Sync>>>,
@@ -66,7 +65,7 @@ impl Answer {
         self.status == StatusCode::BAD_REQUEST
     }
 
-    /// Decides what the status means. The core tries again only after [`DeliverError::Busy`].
+    /// Maps the response to a delivery result. Of these errors, the core retries only [`DeliverError::Busy`].
     pub(crate) fn verdict(&self, request: AnsweredRequest<'_>) -> Result<Receipt, DeliverError> {
         let status = self.status.as_u16();
         let headers = &self.headers;
@@ -88,7 +87,7 @@ impl Answer {
         }
     }
 
-    /// The end of the message with the fix, unless the receiver gave a reason. No message shows the endpoint's query and headers.
+    /// Returns the suggested fix, if any, to append to the error message. It never includes the URL's query or headers.
     fn fix(&self, request: AnsweredRequest<'_>) -> String {
         let status = self.status.as_u16();
 
@@ -116,7 +115,7 @@ fn receipt(text: &str, headers: &HeaderMap) -> Receipt {
     }
 }
 
-/// Reads `sha256=` and 64 hexadecimal digits. Other values and repeated headers are ignored.
+/// Parses the receipt header: `sha256=` and 64 hex digits. Malformed or repeated headers are ignored.
 fn confirmed_sha256(headers: &HeaderMap) -> Option<[u8; 32]> {
     let mut values = headers.get_all(RECEIPT).iter();
     let value = values.next()?;
@@ -127,7 +126,7 @@ fn confirmed_sha256(headers: &HeaderMap) -> Option<[u8; 32]> {
     hex::decode(value.to_str().ok()?.strip_prefix("sha256=")?)
 }
 
-/// A redirect is an error. It names the new host or path, so that the operator can decide.
+/// Builds the error message for a redirect. It shows the target, so the operator can decide whether to trust it.
 fn redirection(text: &str, headers: &HeaderMap, request: &Url) -> Line {
     let target = headers.get(LOCATION).and_then(|location| request.join(location.to_str().ok()?).ok());
 
@@ -144,12 +143,12 @@ fn redirection(text: &str, headers: &HeaderMap, request: &Url) -> Line {
     ))
 }
 
-/// Returns the longest wait, if there are several headers.
+/// Returns the `Retry-After` delay, or the longest one if the header is repeated.
 fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     headers.get_all(RETRY_AFTER).iter().filter_map(wait).max()
 }
 
-/// Reads seconds or a date in the future. Other values are ignored.
+/// Parses a `Retry-After` value: a number of seconds or a future date.
 fn wait(value: &HeaderValue) -> Option<Duration> {
     let text = value.to_str().ok()?.trim();
 

@@ -1,4 +1,4 @@
-//! Checks an endpoint without a report: `reach` connects, and `ask` sends a request that a `telemetry-receiver` answers.
+//! Checks an endpoint without sending a report: `reach` only connects, and `ask` sends a `GET` request.
 
 use std::future::poll_fn;
 use std::io;
@@ -23,7 +23,7 @@ use crate::failure::{Failure, Step};
 use crate::proxy::HttpProxy;
 use crate::transport::Response;
 
-/// The stack of the checking thread, in bytes. The default would depend on the host's `RUST_MIN_STACK`.
+/// The check thread's stack size in bytes. The default would depend on the host's `RUST_MIN_STACK`.
 const STACK_SIZE: usize = 2 << 20;
 
 /// The result of a successful [`HttpEndpoint::reach`].
@@ -81,7 +81,6 @@ impl ReachError {
 }
 
 impl Failure {
-    /// Translates the failure into the result of a check.
     fn into_reach_error(self, endpoint: &HttpEndpoint) -> ReachError {
         let text = Line::new(self.explanation);
         let error = match self.step {
@@ -151,7 +150,7 @@ impl HttpEndpoint {
     }
 }
 
-/// Runs a future on a thread with a runtime. The caller's thread can belong to another runtime, in which this one would panic.
+/// Runs a future on a dedicated thread, because `block_on` panics if the caller is already inside a runtime.
 fn on_own_thread<T: Send + 'static, F: Future<Output = T>>(work: impl FnOnce() -> F + Send + 'static) -> io::Result<T> {
     let builder = thread::Builder::new().name("telemetry reach".to_owned()).stack_size(STACK_SIZE);
     let thread = builder.spawn(move || {
@@ -173,7 +172,7 @@ impl Connector {
         }
 
         let mut stream = self.stream(deadline).await?;
-        // An error while closing the connection changes nothing.
+        // The check has already succeeded, so ignore shutdown errors.
         let _ = timeout_at(deadline, poll_fn(|cx| Pin::new(&mut stream).poll_shutdown(cx))).await;
 
         Ok(match &self.tls {
@@ -184,10 +183,10 @@ impl Connector {
     }
 }
 
-/// A `telemetry-receiver` has this header in every response.
+/// The header that identifies responses from a `telemetry-receiver`.
 const RECEIVER: &str = "telemetry-receiver";
 
-/// How long [`HttpEndpoint::ask`] waits for each response, including its connection.
+/// The timeout for each request of [`HttpEndpoint::ask`], including the time to connect.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How the endpoint would respond to a report.
@@ -230,7 +229,7 @@ impl HttpEndpoint {
         self.ask_with(client).map_err(|failure| failure.into_reach_error(self))
     }
 
-    /// Returns a client whose requests name this product.
+    /// Returns a client that sends `product` in the `ce-source` header.
     fn client_of(&self, product: &str) -> Result<Client, Explanation> {
         let mut client = Client::new(self)?;
         let source = HeaderValue::from_str(&encoded(&source(product))).map_err(Explanation::without_fix)?;
@@ -257,13 +256,13 @@ impl Client {
             return Ok(answer);
         }
 
-        // A receiver takes reports at any path, but answers this question only at its own.
+        // A receiver accepts reports on any path, but handles this `GET` only on `/v1/reports`.
         let mut own_url = self.endpoint().url.clone();
         own_url.set_path("/v1/reports");
         own_url.set_query(None);
 
         match self.ask_at(own_url).await? {
-            // A proxy in front of it sends this path to the dashboard, which says nothing about the endpoint's path.
+            // A reverse proxy routes `/v1/reports` to the dashboard, but the configured path may still be correct.
             ReceiverAnswer::Dashboard => Ok(ReceiverAnswer::Unknown),
             answer => Ok(answer),
         }
@@ -273,7 +272,7 @@ impl Client {
         let answer = match timeout(RESPONSE_TIMEOUT, self.get(url)).await {
             Ok(Ok(response)) => receiver_answer(&response),
             Ok(Err(failure)) if failure.step != Step::Request => return Err(failure),
-            // It accepts connections, and may take reports although it does not answer this request.
+            // The server is reachable, and may accept reports even though it didn't respond to the `GET`.
             Ok(Err(_)) | Err(_) => ReceiverAnswer::Unknown,
         };
 

@@ -1,4 +1,4 @@
-//! Builds the requests to an endpoint, and hands them to its transport.
+//! Builds the requests for an endpoint and passes them to the transport.
 
 use hyper::Method;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
@@ -16,7 +16,7 @@ use crate::transport::{self, Request, Response};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
-/// Sends the requests of one report or one check.
+/// An HTTP client that lives for one report or one connection check.
 pub(crate) struct Client {
     pub(crate) connector: Connector,
     pub(crate) headers: HeaderMap,
@@ -36,7 +36,6 @@ impl Client {
         &self.connector.endpoint
     }
 
-    /// Posts a report, and reads the response.
     pub(crate) async fn post(&self, event: &CloudEvent<'_>) -> Result<Answer, Failure> {
         let started = Instant::now();
         let headers = self.headers_of(event).map_err(|error| self.connector.failure(Step::Request, &error))?;

@@ -1,14 +1,14 @@
-//! A report as an event of CloudEvents, whose attributes are headers.
+//! Encodes a report as a binary-mode CloudEvent, with its attributes in HTTP headers.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use telemetry_core::{Delivery, Identifier, Remote};
 
-/// Other characters than these are percent-encoded in a URN.
+/// The characters to percent-encode in a URN: everything except letters, digits and `-._~`.
 const IN_URN: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(crate) const SOURCE: &str = "ce-source";
 
-/// The headers of an event, except `Content-Type`.
+/// The CloudEvents headers, apart from `Content-Type`.
 pub(crate) const EVENT_HEADERS: [&str; 5] = ["ce-specversion", "ce-type", SOURCE, "ce-id", "ce-dataschema"];
 
 /// One report as an event. Only `data` and `id` differ between machines with the same product and schema.
@@ -42,12 +42,12 @@ impl<'a> CloudEvent<'a> {
     }
 }
 
-/// The value of `ce-source`, before [`encoded`].
+/// Returns the `ce-source` value, not yet escaped for use in a header.
 pub(crate) fn source(product: &str) -> String {
     format!("urn:telemetry-product:{}", utf8_percent_encode(product, IN_URN))
 }
 
-/// Escapes percent signs, because receivers of CloudEvents decode header values once.
+/// Escapes percent signs, because CloudEvents receivers percent-decode header values.
 pub(crate) fn encoded(value: &str) -> String {
     value.replace('%', "%25")
 }

@@ -1,4 +1,4 @@
-//! The way to an endpoint: its addresses, its proxy and its TLS.
+//! Connects to an endpoint: DNS lookup, TCP, proxy tunnel and TLS handshake.
 
 use std::error::Error;
 use std::io;
@@ -17,16 +17,15 @@ use crate::endpoint::{CONNECT_TIMEOUT, HttpEndpoint};
 use crate::failure::{Failure, Step};
 use crate::proxy::open_tunnel;
 
-/// The addresses that a lookup finds.
 pub(crate) type Found = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
 
 /// Connects to one endpoint, for one report or one check.
 pub(crate) struct Connector {
     pub(crate) endpoint: HttpEndpoint,
-    /// The TLS of both transports. It is absent for `http`, and with a client of the host.
+    /// The TLS settings for either transport. `None` for `http` URLs, or if the host supplies its own client.
     pub(crate) tls: Option<Tls>,
     pub(crate) timeout: Duration,
-    /// Resolves a name. Tests replace it.
+    /// The DNS resolver, which tests replace with a stub.
     pub(crate) lookup: fn(String) -> Found,
 }
 
@@ -56,7 +55,7 @@ impl Connector {
         })
     }
 
-    /// The deadline for a connection that begins now. All steps of connecting share it.
+    /// Returns the deadline for a connection that starts now. It covers every step from DNS to the TLS handshake.
     pub(crate) fn deadline(&self) -> Instant {
         Instant::now() + self.timeout
     }
@@ -72,7 +71,7 @@ impl Connector {
 
         match &self.tls {
             Some(tls) => self.step(Step::Handshake, deadline, tls.over(stream)).await,
-            // Nothing meant for `https` may ever leave without encryption.
+            // Never fall back to plaintext for an `https` endpoint.
             None if self.endpoint.is_encrypted() => Err(self.failure(
                 Step::Handshake,
                 &io::Error::other("TLS is available only through the application's HTTP client"),
@@ -88,13 +87,13 @@ impl Connector {
         Ok(Box::new(stream))
     }
 
-    /// Finds the addresses of the endpoint, or of its proxy.
+    /// Resolves the proxy's host name if a proxy is in use, and the endpoint's otherwise.
     pub(crate) async fn addresses(&self, deadline: Instant) -> Result<Vec<SocketAddr>, Failure> {
         let url = self.endpoint.proxy_in_use().map_or(&self.endpoint.url, |proxy| proxy.url());
         self.step(Step::Lookup, deadline, tcp::resolve(url, self.lookup)).await
     }
 
-    /// Whether the server speaks TLS although the endpoint begins with `http`.
+    /// Returns `true` if the server speaks TLS even though the URL's scheme is `http`.
     pub(crate) async fn speaks_tls(&self) -> bool {
         if self.endpoint.is_encrypted() {
             return false;
@@ -107,7 +106,6 @@ impl Connector {
         }
     }
 
-    /// Whether the server has asked for a client certificate.
     pub(crate) fn wants_certificate(&self) -> bool {
         self.tls.as_ref().is_some_and(Tls::wants_client_certificate)
     }
@@ -116,7 +114,7 @@ impl Connector {
         Failure::new(step, error, self.tls.as_ref())
     }
 
-    /// Runs one step of connecting.
+    /// Runs `work` with a deadline, and attributes any error to `step`.
     async fn step<T>(
         &self,
         step: Step,
@@ -128,7 +126,7 @@ impl Connector {
     }
 }
 
-/// Trusts the CA file, or else the default authorities.
+/// Creates a TLS client that trusts the CA file if one is set, and the default roots otherwise.
 fn tls(endpoint: &HttpEndpoint) -> Result<Tls, Explanation> {
     let roots = match &endpoint.ca_file {
         Some(path) => roots(path)?,
@@ -137,10 +135,10 @@ fn tls(endpoint: &HttpEndpoint) -> Result<Tls, Explanation> {
     Ok(Tls::new(&endpoint.url, roots)?)
 }
 
-/// The roots of the system, or else the bundled ones.
+/// Returns the system's roots, falling back to the bundled Mozilla roots.
 ///
-/// The bundle is only for a system without any roots. An operator who has removed an authority, or who names other roots
-/// in a variable, must not get it back.
+/// The fallback applies only if no roots are installed. It must not restore trust in a CA that the operator has removed
+/// from the store, or excluded with `SSL_CERT_FILE` or `SSL_CERT_DIR`.
 fn default_roots() -> Result<Arc<RootCertStore>, RootsError> {
     let roots = roots_of_system();
 

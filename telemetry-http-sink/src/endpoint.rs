@@ -1,4 +1,4 @@
-//! The URL of the endpoint, and how to connect to it.
+//! The endpoint's URL and connection settings.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -78,7 +78,7 @@ impl HttpEndpoint {
     /// If the text is not a valid endpoint URL. The error never includes any part of the URL.
     pub fn parse(text: &str) -> Result<Self, ParseEndpointError> {
         let text = text::trim(text);
-        // The parser would silently remove line ends and tabs, and so turn a broken URL into another one.
+        // `Url::parse` silently strips newlines and tabs, which could turn a malformed URL into the wrong one.
         if text.chars().any(|character| character.is_ascii_control() || character == ' ') {
             return Err(ParseEndpointError::Blank);
         }
@@ -116,7 +116,7 @@ impl HttpEndpoint {
     pub fn proxy(mut self, proxy: HttpProxy) -> Self {
         self.proxy = Some(proxy);
 
-        // `reqwest` drops the status with which a proxy refuses a tunnel, and the advice depends on that status.
+        // Use `hyper`, because `reqwest` hides the status of a failed `CONNECT`, which determines the suggested fix.
         if self.proxy_in_use().is_some() && !self.http_client.is_of_host() {
             self.http_client = HttpClient::Hyper;
         }
@@ -143,7 +143,7 @@ impl HttpEndpoint {
     pub fn client(mut self, builder: reqwest::ClientBuilder) -> Self {
         use telemetry_http_client::LOOPBACK;
 
-        // A report without encryption has to stay on this machine, whatever proxy and resolver the host has set.
+        // An unencrypted report must stay on this machine, regardless of the host's proxy and resolver.
         let builder =
             if self.is_encrypted() { builder } else { builder.no_proxy().resolve_to_addrs("localhost", &LOOPBACK) };
         self.http_client = HttpClient::OfHost(HostClient::new(builder, CONNECT_TIMEOUT));
@@ -169,12 +169,12 @@ impl HttpEndpoint {
         self.url.scheme() == "https"
     }
 
-    /// Whether the sink does TLS itself, and not a client of the host.
+    /// Returns `true` if the sink handles TLS itself, rather than leaving it to the host's client.
     pub(crate) fn needs_own_tls(&self) -> bool {
         self.is_encrypted() && !self.http_client.is_of_host()
     }
 
-    /// Checks that the host's client, if there is one, could be built and fits the other settings.
+    /// Checks that the host's client, if any, was built successfully and doesn't conflict with other settings.
     #[cfg(feature = "reqwest")]
     pub(crate) fn check_host_client(&self) -> Result<(), telemetry_http_client::Explanation> {
         use telemetry_http_client::Explanation;
@@ -225,14 +225,14 @@ pub enum ParseEndpointError {
     Credentials,
 }
 
-/// The text, because `main` and `unwrap` show errors with `Debug`.
+/// Matches `Display`, because `main` and `unwrap` print errors with `Debug`.
 impl fmt::Debug for ParseEndpointError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
 }
 
-/// How long a connection may take, also without a client of the host: lookup, proxy and TLS handshake together.
+/// The total time allowed for the DNS lookup, TCP, proxy tunnel and TLS handshake. It applies to every client.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Why a request got no response, and how to fix that.
+//! Explains why a request got no response, and suggests a fix.
 
 use std::error::Error;
 use std::io;
@@ -8,7 +8,7 @@ use telemetry_http_client::{Explanation, Tls, cause};
 
 use crate::proxy::HttpProxy;
 
-/// An attempt without a response.
+/// A request that failed before a response arrived.
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) step: Step,
@@ -16,34 +16,34 @@ pub(crate) struct Failure {
     pub(crate) can_retry: bool,
 }
 
-/// The steps of an attempt, in their order.
+/// The steps of a request, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Finds the addresses of a name.
+    /// Resolving the host name.
     Lookup,
-    /// Connects to the endpoint, or to its proxy.
+    /// Opening a TCP connection to the endpoint or its proxy.
     Connect,
-    /// Lets the proxy connect to the endpoint.
+    /// Opening a `CONNECT` tunnel through the proxy.
     Tunnel,
-    /// Agrees on TLS.
+    /// Performing the TLS handshake.
     Handshake,
-    /// Checks the endpoint's certificate.
+    /// Verifying the endpoint's certificate.
     Certificate,
-    /// Sends the request, and waits for the status.
+    /// Sending the request and waiting for the status.
     Request,
 }
 
 impl Failure {
-    /// Finds the reason in an error and its causes, because `reqwest` returns nothing else.
+    /// Classifies an error by inspecting its source chain, which is the only detail that `reqwest` exposes.
     ///
-    /// `tls` knows more about its handshake. A client of the host has none.
+    /// `tls` allows more precise handshake errors. It is `None` if the host supplies its own client.
     pub(crate) fn new(step: Step, error: &(dyn Error + 'static), tls: Option<&Tls>) -> Self {
         if let Some(tls_error) = cause::find::<rustls::Error>(error) {
             return Self::of_tls(step, tls_error, tls);
         }
 
         let explanation = if let Some(refusal) = cause::find::<Explanation>(error) {
-            // The proxy has refused a tunnel.
+            // The proxy rejected the `CONNECT` request.
             refusal.clone()
         } else if step == Step::Request && tls.is_some_and(Tls::wants_client_certificate) {
             // With TLS 1.3, a server rejects a missing client certificate only after the handshake, by closing the connection.
@@ -55,7 +55,7 @@ impl Failure {
         Self { step, explanation, can_retry: !is_permanent(error) }
     }
 
-    /// Returns the explanation, with the proxy that the attempt used.
+    /// Returns the explanation, prefixed with the proxy's URL if one was used.
     pub(crate) fn explanation_through(&self, proxy: Option<&HttpProxy>) -> Explanation {
         let mut explanation = self.explanation.clone();
         if let Some(proxy) = proxy {
@@ -64,14 +64,13 @@ impl Failure {
         explanation
     }
 
-    /// Translates the failure into the result of a delivery. `proxy` is the one that the attempt used.
     pub(crate) fn into_deliver_error(self, proxy: Option<&HttpProxy>) -> DeliverError {
         let text = Line::new(self.explanation_through(proxy));
 
         if !self.can_retry {
             DeliverError::Refused(text)
         } else if self.step == Step::Request {
-            // The receiver may have got the report.
+            // The report may have reached the receiver.
             DeliverError::Unanswered(text)
         } else {
             DeliverError::Unreachable(text)
@@ -85,7 +84,7 @@ impl Failure {
             None => Explanation::of_tls(error),
         };
 
-        // An invalid certificate or another protocol won't change within a minute.
+        // Don't retry: a bad certificate or a protocol mismatch won't be fixed within a minute.
         Self { step, explanation, can_retry: false }
     }
 }
@@ -102,7 +101,7 @@ fn with_fix(step: Step, cause: &str) -> Explanation {
     }
 }
 
-/// Describes an error other than one of TLS.
+/// Describes a non-TLS error.
 fn describe(error: &(dyn Error + 'static)) -> String {
     const CLOSED: &str = "the server closed the connection";
 
@@ -126,12 +125,12 @@ fn describe(error: &(dyn Error + 'static)) -> String {
     cause::chain(error).last().map(ToString::to_string).unwrap_or_default()
 }
 
-/// Whether the server breaks the protocol, or a proxy refuses a tunnel.
+/// Returns `true` if retrying is pointless: the server violated the protocol, or the proxy denied the tunnel.
 fn is_permanent(error: &(dyn Error + 'static)) -> bool {
     cause::find::<hyper::Error>(error).is_some_and(hyper::Error::is_parse) || is_io(error, io::ErrorKind::InvalidData)
 }
 
 fn is_io(error: &(dyn Error + 'static), kind: io::ErrorKind) -> bool {
-    // `reqwest` wraps the error of a handshake in a second `io::Error`, which has another kind.
+    // Search the whole chain, because `reqwest` wraps handshake errors in an `io::Error` of a different kind.
     cause::chain(error).filter_map(|cause| cause.downcast_ref::<io::Error>()).any(|error| error.kind() == kind)
 }

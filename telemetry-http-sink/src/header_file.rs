@@ -1,4 +1,4 @@
-//! The file with further headers for each report, such as a token.
+//! Parses the header file, which adds request headers such as an authorization token.
 
 use std::path::Path;
 
@@ -8,10 +8,10 @@ use telemetry_http_client::file;
 
 use crate::cloud_event::EVENT_HEADERS;
 
-/// The largest file, in bytes. Servers accept fewer headers.
+/// The file size limit in bytes, which is well above what servers accept in headers.
 const MAX_FILE_SIZE: u64 = 1024 * 1024;
 
-/// Headers that the sink or HTTP itself sets. CloudEvents adds others.
+/// Headers that the file can't set, because the sink or HTTP itself controls them. See also [`EVENT_HEADERS`].
 const RESERVED: [&str; 17] = [
     "accept", "accept-encoding", "connection", "content-encoding", "content-length", "content-type", "expect", "host",
     "idempotency-key", "keep-alive", "proxy-authorization", "proxy-connection", "te", "trailer", "transfer-encoding",
@@ -22,7 +22,7 @@ const RESERVED: [&str; 17] = [
 ///
 /// # Errors
 ///
-/// If the file is unreadable or invalid. The error shows no values.
+/// If the file is unreadable or invalid. The error never includes header values.
 pub(crate) fn read(path: &Path) -> Result<HeaderMap, OpenError> {
     let name = path.display();
     let text = file::read(path, MAX_FILE_SIZE)
@@ -30,7 +30,6 @@ pub(crate) fn read(path: &Path) -> Result<HeaderMap, OpenError> {
     parse(&text).map_err(|error| OpenError::new(format_args!("invalid header file {name}: {error}")))
 }
 
-/// Why a header file is invalid.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum HeaderFileError {
     #[error("expected at least one header, such as `Authorization: Bearer TOKEN`")]
@@ -73,7 +72,7 @@ fn parse_line(line: &str) -> Option<(HeaderName, HeaderValue)> {
 
     let name = name.trim_end().parse().ok()?;
     let mut value = HeaderValue::from_str(value).ok()?;
-    // `Debug` then hides the value.
+    // Keep the value out of `Debug` output.
     value.set_sensitive(true);
     Some((name, value))
 }

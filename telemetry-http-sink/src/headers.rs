@@ -1,4 +1,4 @@
-//! The headers of a report: those of the sink, of CloudEvents, and of the header file.
+//! Combines the sink's own request headers with the CloudEvents headers and the header file.
 
 use hyper::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT};
 use telemetry_core::OpenError;
@@ -8,7 +8,7 @@ use crate::endpoint::HttpEndpoint;
 use crate::header_file;
 use crate::proxy::AGENT;
 
-/// The headers of the sink. CloudEvents adds [`EVENT_HEADERS`].
+/// The headers that the sink sets in addition to [`EVENT_HEADERS`].
 const SINK_HEADERS: [&str; 3] = ["content-type", "user-agent", "idempotency-key"];
 
 impl HttpEndpoint {
@@ -34,7 +34,7 @@ impl HttpEndpoint {
     }
 }
 
-/// Returns the headers that are the same in all attempts.
+/// Returns the headers that every request shares.
 pub(crate) fn common_headers(endpoint: &HttpEndpoint) -> Result<HeaderMap, OpenError> {
     let mut headers = endpoint.headers_from_file()?;
     headers.extend([

@@ -1,12 +1,11 @@
-//! Which HTTP client carries the requests to an endpoint. The module `transport` sends with it.
+//! The choice of HTTP client for an endpoint. The `transport` module does the actual sending.
 
 #[cfg(feature = "reqwest")]
 use crate::reqwest_client::HostClient;
 
-/// The HTTP client of an endpoint.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum HttpClient {
-    /// Needs no Cargo feature of `reqwest`, so it leaves the host's own clients as they are.
+    /// Plain `hyper`, which needs no `reqwest` features and so can't affect the host's own clients.
     Hyper,
     /// A `reqwest` client that the sink builds, with the same addresses and TLS configuration as for `hyper`.
     #[cfg(feature = "own-reqwest")]

@@ -122,7 +122,7 @@ impl RemoteSink for HttpSink {
     }
 
     fn obstacle(cx: &SinkContext) -> Option<Line> {
-        // A new client reads the certificates and the headers, but makes no connection.
+        // Creating a client loads the certificates and the header file, but doesn't connect.
         Client::new(cx.setting()?).err().map(Line::new)
     }
 
@@ -131,7 +131,7 @@ impl RemoteSink for HttpSink {
         let attempt = mem::replace(&mut self.attempt, Attempt::Retry);
         let answer = self.client.post(&CloudEvent::new(&delivery)).await;
 
-        // Servers with TLS answer a request without it with status 400, or close the connection.
+        // A TLS server responds to a plaintext request with 400, or closes the connection.
         let may_need_tls = match &answer {
             Ok(answer) => answer.is_bad_request(),
             Err(failure) => failure.step == Step::Request,
@@ -166,7 +166,7 @@ impl fmt::Debug for HttpSink {
     }
 }
 
-/// The examples of the README compile.
+/// Compiles the README's examples.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -1,4 +1,4 @@
-//! An HTTP proxy, and the tunnel through it. The proxy sees only encrypted bytes of what passes.
+//! HTTP proxy settings and `CONNECT` tunnelling. The proxy sees only the tunnel's encrypted bytes.
 
 use std::{fmt, io};
 
@@ -89,7 +89,7 @@ pub enum ParseProxyError {
     Path,
 }
 
-/// The `User-Agent` of each request, also to a proxy.
+/// The `User-Agent` for every request, including `CONNECT` requests to a proxy.
 pub(crate) const AGENT: HeaderValue =
     HeaderValue::from_static(concat!(env!("CARGO_PKG_NAME"), "/", env!("CARGO_PKG_VERSION")));
 
@@ -111,13 +111,13 @@ pub(crate) async fn open_tunnel(
     Ok(Box::new(TokioIo::new(tunnel)))
 }
 
-/// Says why a proxy opens no tunnel. A retry can help only if the proxy can't reach the endpoint, which it answers with 5xx.
+/// Builds the error for a failed `CONNECT`. Only 408, 429 and 5xx (the proxy can't reach the endpoint) are retryable.
 fn refusal(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
     let target = host_and_port(target);
     let can_retry = status.is_server_error() || matches!(status.as_u16(), 408 | 429);
 
     let (cause, fix) = match status.as_u16() {
-        // Tinyproxy answers 401.
+        // Tinyproxy responds with 401 instead of 407.
         401 | 407 if has_credentials(proxy.url()) => {
             ("rejected the credentials".to_owned(), "correct the user name and password in the proxy URL")
         }
@@ -127,7 +127,7 @@ fn refusal(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
         _ => (format!("refused to open a tunnel to {target}"), "check that the proxy URL points to an HTTP proxy"),
     };
 
-    // `Failure::new` takes `InvalidData` to mean that another attempt is useless.
+    // `Failure::new` treats `InvalidData` as a permanent error.
     let kind = if can_retry { io::ErrorKind::Other } else { io::ErrorKind::InvalidData };
     io::Error::new(kind, Explanation::new(format_args!("the proxy {cause} (HTTP {})", status.as_u16()), fix))
 }

@@ -1,4 +1,4 @@
-//! What a receiver says about a report in the body of its response.
+//! Parses the error message and the dropped fields from a receiver's response body.
 
 use std::error::Error;
 use std::fmt;
@@ -11,29 +11,29 @@ use serde_json::Value;
 use telemetry_core::Line;
 use tokio::time::{Instant, timeout_at};
 
-/// The largest body that is read, in bytes.
+/// The response body limit in bytes.
 const MAX_BODY_SIZE: usize = 64 * 1024;
 
-/// The number of dropped fields that a message names.
+/// The maximum number of dropped fields to list in a message.
 const MAX_NAMED: usize = 5;
 
-/// The longest error of a receiver, in characters, so that a message keeps its end.
+/// The receiver's error is truncated to this many characters, to leave room for the rest of the log message.
 const MAX_ERROR_LENGTH: usize = 200;
 
-/// The longest name and the longest reason of a dropped field.
+/// The maximum length of a dropped field's name, and of its reason.
 const MAX_NAME_LENGTH: usize = 80;
 
 /// The body of a response, such as `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`.
 #[derive(Debug, Default)]
 pub(crate) struct Remarks {
     error: Option<String>,
-    /// The first dropped fields, each with the reason.
+    /// The first few dropped fields, formatted as `name: reason`.
     dropped: Vec<String>,
     dropped_count: u64,
 }
 
 impl Remarks {
-    /// Reads a JSON body. There are no remarks in any other body, nor in one that is too large or too slow.
+    /// Reads a JSON body. Returns the empty default if the body isn't JSON, is too large or times out.
     pub(crate) async fn read<B>(response: Response<B>, deadline: Instant) -> Self
     where
         B: Body<Error: Into<Box<dyn Error + Send + Sync>>>,
@@ -49,7 +49,6 @@ impl Remarks {
         }
     }
 
-    /// Whether the receiver has given a reason of its own.
     pub(crate) fn has_error(&self) -> bool {
         self.error.is_some()
     }
@@ -66,7 +65,7 @@ impl Remarks {
     }
 }
 
-/// What follows the status in a message, such as `: no valid field (the receiver dropped 1 field: users: not a count)`.
+/// Formats the text after the status, such as `: no valid field (the receiver dropped 1 field: users: not a count)`.
 impl fmt::Display for Remarks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(error) = &self.error {
@@ -99,7 +98,7 @@ fn dropped_field(entry: &Value) -> Option<String> {
     }
 }
 
-/// A text from outside, as printable ASCII on one line.
+/// Escapes an untrusted string to one line of printable ASCII, and truncates it.
 fn printable(value: &Value, longest: usize) -> Option<String> {
     let text = Line::new(value.as_str()?);
     Some(text.as_str().chars().take(longest).collect())

@@ -1,4 +1,4 @@
-//! Builds `reqwest` clients that keep the sink's limits.
+//! Builds `reqwest` clients that follow the sink's rules for redirects, retries and timeouts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,8 +6,8 @@ use std::time::Duration;
 use reqwest::{Client, ClientBuilder, redirect, retry};
 use telemetry_http_client::cause;
 
-/// The host's client, with its proxy, certificates and tracing, or why it can't be built. The error waits for the first report,
-/// so that it does not stop the host's start.
+/// The host's client (with its proxy, certificates and tracing), or the error from building it. The error is deferred
+/// until the client is used, so that it can't prevent the host from starting.
 #[derive(Clone)]
 pub(crate) struct HostClient(Arc<Result<Client, UnbuiltClient>>);
 
@@ -35,7 +35,7 @@ impl PartialEq for HostClient {
 
 impl Eq for HostClient {}
 
-/// These limits are promised for every report, so they overrule the host's settings.
+/// Builds a client with the settings that the sink guarantees for every report, overriding the host's.
 pub(crate) fn build_with_limits(builder: ClientBuilder, connect_timeout: Duration) -> reqwest::Result<Client> {
     builder
         .redirect(redirect::Policy::none())

@@ -1,4 +1,4 @@
-//! Checks the connection to an endpoint without a request.
+//! Tests for `HttpEndpoint::reach`, which checks the connection without sending a request.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::time::Duration;
@@ -30,7 +30,7 @@ fn an_unreachable_server_is_an_error() {
     for (url, expected) in [
         (closed.url(), refused.as_str()),
         (encrypted(closed.url()), refused.as_str()),
-        // No resolver is asked for a name whose first label is longer than 63 letters.
+        // A label longer than 63 characters is invalid, so the lookup fails without a DNS query.
         (format!("https://{}.invalid/v1", "a".repeat(64)), "can't resolve the host name ("),
         (encrypted(plain.url()), "the server doesn't use TLS on this port"),
     ] {

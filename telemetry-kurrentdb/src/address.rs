@@ -19,9 +19,9 @@ pub struct NodeAddress {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Transport {
-    /// A URL without user and password.
+    /// A URL with its credentials removed.
     Url(Url),
-    /// A Unix socket. The node grants all rights to its clients.
+    /// A Unix socket, over which the node grants full access.
     Socket(PathBuf),
 }
 
@@ -37,7 +37,7 @@ impl NodeAddress {
     pub fn parse(text: &str) -> Result<Self, NodeAddressError> {
         let text = text::http_address(text);
 
-        // The URL parser removes these characters, which can result in another address.
+        // `Url::parse` silently strips such characters, which could change the address.
         if text.contains(|character: char| character.is_control() || character.is_whitespace()) {
             return Err(NodeAddressError::Unreadable);
         }
@@ -105,7 +105,6 @@ impl NodeAddress {
         matches!(&self.transport, Transport::Url(url) if url.scheme() == "https")
     }
 
-    /// Returns `true` if the address refers to the local machine.
     pub(crate) fn is_on_this_machine(&self) -> bool {
         let Transport::Url(url) = &self.transport else { return true };
         match url.host() {
@@ -117,7 +116,7 @@ impl NodeAddress {
     }
 }
 
-/// Removes user and password from the address, so that no message shows them.
+/// Moves the credentials out of the URL, so that they never appear in messages.
 fn take_credentials(url: &mut Url) -> Result<Option<Credentials>, NodeAddressError> {
     let decoded = |text: &str| percent_decode_str(text).decode_utf8().map(String::from);
     let user = decoded(url.username()).map_err(|_| NodeAddressError::Credentials)?;

@@ -1,8 +1,8 @@
 //! The HTTP client for one report.
 //!
-//! It spares a healthy node and still reads a busy one in time. Requests share two connections and wait for their turn.
-//! Once a response takes longer than a second, the waiting ends, and each request gets its own connection.
-//! The gRPC call waits for its turn, too, but it needs HTTP/2 and therefore a further connection.
+//! It limits the load on a healthy node, but still reads a slow one before the deadline. Requests normally queue for
+//! two shared connections. Once a response takes longer than a second, each request gets its own connection instead.
+//! The gRPC call joins the same queue, but opens a separate HTTP/2 connection.
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,13 +22,12 @@ use crate::connect_error::ConnectError;
 use crate::connection::Route;
 use crate::endpoint::{Endpoint, EndpointError, INFO};
 
-/// The number of concurrent requests to a node that is not slow.
+/// The maximum number of concurrent requests, until the node turns out to be slow.
 const MAX_CONNECTIONS: usize = 2;
 
 /// The body of an error response is read up to this size, so that its connection can be reused.
 const MAX_ERROR_BYTES: usize = 64 * 1024;
 
-/// Requests the endpoints of a node for one report.
 pub(crate) struct Client {
     route: Result<Route, ConnectError>,
     timeouts: Timeouts,
@@ -39,18 +38,18 @@ pub(crate) struct Client {
     idle: Mutex<Vec<Connection>>,
     /// Whether any request has succeeded.
     has_responded: AtomicBool,
-    /// The error after which nothing else is requested.
+    /// Once set, all further requests fail with this error without being sent.
     fatal_error: OnceLock<EndpointError>,
 }
 
-/// Time limits for reading a node. Tests use others than [`Timeouts::DEFAULT`].
+/// The timeouts for querying a node. Only tests override [`Timeouts::DEFAULT`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timeouts {
     /// The limit for one response, including the TLS handshake.
     pub(crate) response: Duration,
-    /// The limit for all requests of a report. It must end before the providers' deadline of 10 s.
+    /// The limit for all of a report's requests combined. It must be below the providers' 10 s deadline.
     pub(crate) total: Duration,
-    /// After a response that takes longer than this, requests no longer wait for each other.
+    /// If a response takes longer than this, the concurrency limit is lifted.
     pub(crate) slow: Duration,
 }
 
@@ -105,24 +104,24 @@ impl Client {
     fn is_fatal(&self, endpoint: &Endpoint, error: &EndpointError) -> bool {
         match error {
             EndpointError::LoginNeeded | EndpointError::WrongCredentials => true,
-            // `/info` is the first request, but it is repeated after each list.
+            // Only the initial `/info` request is fatal, not the later ones that confirm leadership.
             EndpointError::Connect(_) => endpoint.is(&INFO) && !self.has_responded.load(Ordering::Relaxed),
             _ => false,
         }
     }
 
-    /// Requests an endpoint in its protocol.
+    /// Requests an endpoint over HTTP/1.1 or gRPC, as appropriate.
     async fn request(&self, endpoint: &Endpoint, route: &Route) -> Result<Response, EndpointError> {
         #[cfg(feature = "database")]
         if endpoint.is(&crate::endpoint::FIRST_EPOCH_BY_GRPC) {
-            // The state of HTTP/2 is large, and would otherwise be part of the future of each request.
+            // Box the large HTTP/2 future, so that it doesn't inflate the future of every other request.
             return Box::pin(crate::grpc::first_epoch(route, self.deadline())).await;
         }
 
         self.get_with_retry(endpoint, route).await
     }
 
-    /// Tries a second time if the connection breaks, as it does when the node has just closed an idle one.
+    /// Retries once if the connection drops, which happens when the node has just closed an idle connection.
     async fn get_with_retry(&self, endpoint: &Endpoint, route: &Route) -> Result<Response, EndpointError> {
         let mut result = self.send(endpoint, route, self.take_idle().await).await;
         if matches!(result, Err(EndpointError::Connect(ConnectError::BrokenOff))) {
@@ -135,7 +134,7 @@ impl Client {
         }
     }
 
-    /// Sends a request over an idle connection or a new one, which can then take the next request.
+    /// Sends a request over `idle` or a new connection, and returns the connection to the pool afterwards.
     async fn send(
         &self,
         endpoint: &Endpoint,
@@ -159,19 +158,19 @@ impl Client {
                 self.idle().push(connection);
             }
 
-            // An error status says more than a body that is too large.
+            // Check the status first, because it is more informative than an oversized error body.
             status?;
             Ok(Response { body: body?, date: date(&response) })
         };
         timeout_at(deadline, exchange).await.unwrap_or(Err(EndpointError::Late))
     }
 
-    /// Looks for a more precise cause after `/info` has failed: another server can be in front of the node.
+    /// Refines the error from a failed `/info` request, which may come from a proxy in front of the node.
     async fn diagnose(&self, route: &Route, error: EndpointError) -> EndpointError {
         match error {
-            // Nodes respond to this request without a login.
+            // `/info` needs no authentication, so a 401 must come from a proxy.
             EndpointError::Status(401) => EndpointError::LoginNeeded,
-            // This is how a port with TLS treats plain HTTP. Web servers respond with status 400.
+            // These are the symptoms of sending plain HTTP to a TLS port. Web servers respond with 400.
             EndpointError::Status(400) | EndpointError::Connect(ConnectError::BrokenOff | ConnectError::NotHttp)
                 if route.is_encrypted(self.deadline()).await =>
             {
@@ -211,7 +210,7 @@ fn check_status(response: &hyper::Response<Incoming>, route: &Route) -> Result<(
 
     match response.status().as_u16() {
         200..=299 => Ok(()),
-        // A node sends this header after wrong credentials, but not after missing rights.
+        // A node sends `WWW-Authenticate` for wrong credentials, but not for insufficient permissions.
         401 if route.has_credentials() && has_header(WWW_AUTHENTICATE) => Err(EndpointError::WrongCredentials),
         503 if has_header(RETRY_AFTER) => Err(EndpointError::Starting),
         status => Err(EndpointError::Status(status)),

@@ -113,7 +113,7 @@ impl Error for ConnectError {}
 const MAX_SHOWN: usize = 120;
 
 impl ConnectError {
-    /// Returns why the node's fields are absent. This is a constant text, so it lacks the details of `Display`.
+    /// Returns the reason for omitting the node's fields. It is a static string, without the details in `Display`.
     #[expect(deprecated, reason = "released names stay")]
     pub(crate) fn cause(&self) -> CollectError {
         use CollectError::{Invalid, Unauthenticated, Unavailable};

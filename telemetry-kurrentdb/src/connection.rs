@@ -1,4 +1,4 @@
-//! Connections to a node: by a Unix socket, TCP or TLS, and never through a proxy.
+//! Connects to a node over a Unix socket, TCP or TLS, never through a proxy.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -17,17 +17,16 @@ use crate::connect_error::{ConnectError, shown};
 use crate::credentials::{Authority, Credentials};
 use crate::metadata_service::is_service_address;
 
-/// How to connect to a node, and as which user.
+/// The transport, TLS settings and credentials for connecting to a node.
 ///
-/// Each report has its own route, because the password and the certificates can change in between.
+/// It is rebuilt for each report, to pick up rotated passwords and certificates.
 pub(crate) struct Route {
     transport: Transport,
     tls: Option<NodeTls>,
-    /// The headers of each request.
+    /// The headers sent with every request.
     headers: HeaderMap,
 }
 
-/// TLS to a node.
 struct NodeTls {
     tls: Tls,
     /// The CA file, if one is set.
@@ -71,13 +70,13 @@ impl Route {
         self.headers.contains_key(AUTHORIZATION)
     }
 
-    /// Connects to the first address that accepts.
+    /// Opens an HTTP/1.1 connection, trying each of the node's addresses in turn.
     pub(crate) async fn connect(&self, deadline: Instant) -> Result<Connection, ConnectError> {
         let stream = self.open(self.tls.as_ref(), deadline).await?;
         Connection::over(stream).await.map_err(|_| ConnectError::BrokenOff)
     }
 
-    /// Whether the node speaks TLS although its address begins with `http`. Any certificate counts, and no request is sent.
+    /// Returns `true` if the node speaks TLS, with any certificate, despite its `http` URL. No request is sent.
     pub(crate) async fn is_encrypted(&self, deadline: Instant) -> bool {
         let (Transport::Url(url), None) = (&self.transport, &self.tls) else { return false };
         match tcp(url, deadline).await {
@@ -101,13 +100,13 @@ impl Route {
 
 #[cfg(feature = "database")]
 impl Route {
-    /// Opens a stream on which the node expects HTTP/2. With TLS, the handshake has to name that protocol.
+    /// Opens a stream for HTTP/2. Over TLS, the protocol has to be negotiated with ALPN.
     pub(crate) async fn connect_for_http2(&self, deadline: Instant) -> Result<Box<dyn Stream>, ConnectError> {
         let tls = self.tls.as_ref().map(|NodeTls { tls, file }| NodeTls { tls: tls.for_http2(), file: file.clone() });
         self.open(tls.as_ref(), deadline).await
     }
 
-    /// Builds the head of a `POST` in HTTP/2, which has the host in its URL instead of a header.
+    /// Builds an HTTP/2 `POST` request, which carries the host in its URI instead of a `Host` header.
     pub(crate) fn http2_post(&self, path: &'static str) -> hyper::http::Result<hyper::Request<()>> {
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         let url = hyper::Uri::builder().scheme(scheme).authority(self.headers[HOST].as_bytes()).path_and_query(path);
@@ -126,7 +125,7 @@ async fn tcp(url: &Url, deadline: Instant) -> Result<Box<dyn Stream>, ConnectErr
     Ok(Box::new(stream))
 }
 
-/// Returns the addresses of the host. If one of them is a cloud's metadata service, nothing connects to any of them.
+/// Resolves the URL's host. Fails if any of its addresses belongs to a cloud metadata service.
 async fn resolve(url: &Url) -> Result<Vec<SocketAddr>, ConnectError> {
     let addresses = tcp::resolve(url, tcp::lookup).await.map_err(|error| ConnectError::NameNotFound(shown(&error)))?;
 
@@ -181,7 +180,7 @@ async fn socket(path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
     Ok(Box::new(stream))
 }
 
-/// [`NodeAddress::parse`] refuses sockets on these systems.
+/// Never reached, because [`NodeAddress::parse`] rejects sockets on non-Unix platforms.
 #[cfg(not(unix))]
 async fn socket(_path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
     Err(ConnectError::NoSocket)
@@ -191,7 +190,7 @@ async fn socket(_path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
 mod tests {
     use super::*;
 
-    /// Only resolves the address, and connects to nothing.
+    /// This test only resolves addresses, and never connects.
     #[test]
     fn a_name_does_not_lead_to_a_metadata_service() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();

@@ -1,4 +1,4 @@
-//! The user, the password and the CA file for a node.
+//! The credentials and the CA file for connecting to a node.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,11 +16,10 @@ pub struct Credentials {
     password: Password,
 }
 
-/// Where a password comes from.
 #[derive(Clone, PartialEq, Eq)]
 enum Password {
     Known(String),
-    /// Each report reads the file again, because the password can change.
+    /// A file that is reread for each report, so that the password can be rotated.
     File(PathBuf),
 }
 

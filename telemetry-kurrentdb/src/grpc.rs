@@ -1,12 +1,12 @@
 //! Reads the first event of the stream `$epoch-information` over gRPC, for nodes without AtomPub.
 //!
-//! This is one call with a fixed request, so it needs no generated client. It uses `h2` directly, because Cargo would turn
-//! on the feature `http2` of `hyper` for the whole program.
+//! This is one call with a fixed request, so it needs no generated client. It uses `h2` directly, because enabling
+//! `hyper`'s `http2` feature would affect the whole program.
 //!
-//! A node refuses a call with headers only. Otherwise it sends its messages, and then the status in trailers. Each message
-//! has a prefix of five bytes: one that says whether it is compressed, and four with its length.
+//! A node rejects a call with a headers-only response. Otherwise, it sends its messages, followed by the status in
+//! trailers. Each message has a five-byte prefix: a compression flag and a four-byte length.
 //!
-//! A node or a proxy that restarts can break a call off, so the call is retried once.
+//! A restarting node or proxy can interrupt the call, so it is retried once.
 
 mod messages;
 
@@ -31,15 +31,15 @@ use crate::endpoint::{EndpointError, FIRST_EPOCH_BY_GRPC};
 
 const STREAM: &str = "$epoch-information";
 
-/// The limit for the headers of a response, and for its body. The event has less than 400 bytes.
+/// The size limit for the response headers, and for the body. The event itself is under 400 bytes.
 const MAX_BYTES: u32 = 64 * 1024;
 
-/// The limit of concurrent streams until the server's first frame replaces it. No server sets this number.
+/// A sentinel stream limit that no server uses. If it changes, the server's `SETTINGS` frame has arrived.
 const BEFORE_SETTINGS: usize = usize::MAX - 1;
 
 const NOT_COMPRESSED: u8 = 0;
 
-/// What a node says with `grpc-status`.
+/// The status codes in the `grpc-status` header.
 const OK: u8 = 0;
 const PERMISSION_DENIED: u8 = 7;
 const UNIMPLEMENTED: u8 = 12;
@@ -56,11 +56,11 @@ const CUT_SHORT: CollectError = Unavailable("the gRPC response was truncated; ch
 const TOO_LARGE: CollectError = Invalid("the gRPC response is larger than 64 KiB; connect to the node directly");
 const UNEXPECTED: CollectError = Invalid("the gRPC response doesn't contain an epoch; connect to the node directly");
 
-/// Returns the data of the event, which is the same JSON as AtomPub gives. The call has its own connection.
+/// Returns the event's data, which is the same JSON that AtomPub returns. The call opens its own connection.
 pub(crate) async fn first_epoch(route: &Route, deadline: Instant) -> Result<Response, EndpointError> {
     let body = timeout_at(deadline, call_with_retry(route, deadline)).await.map_err(|_| LATE)??;
 
-    // This is the response for a stream whose events were all removed.
+    // An empty body means that all of the stream's events were deleted.
     if body.is_empty() {
         return Err(EndpointError::NoEpoch);
     }
@@ -77,7 +77,7 @@ pub(crate) async fn first_epoch(route: &Route, deadline: Instant) -> Result<Resp
 
 /// Returns the body of a successful response.
 async fn call_with_retry(route: &Route, deadline: Instant) -> Result<Vec<u8>, EndpointError> {
-    // The retry may meet a node that restarts behind a port proxy, so it has to know what the first call has shown.
+    // Shared by both attempts, so that a node restarting behind a TCP proxy isn't misreported as lacking HTTP/2.
     let mut speaks_http2 = false;
 
     let mut result = connect_and_call(route, deadline, &mut speaks_http2).await;
@@ -89,7 +89,7 @@ async fn call_with_retry(route: &Route, deadline: Instant) -> Result<Vec<u8>, En
 
 async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut bool) -> Result<Vec<u8>, Failure> {
     let stream = route.connect_for_http2(deadline).await.map_err(|error| match error {
-        // A server without HTTP/2 can end the TLS handshake if the client offers nothing else.
+        // A server without HTTP/2 may abort the TLS handshake, because ALPN offers only `h2`.
         ConnectError::HandshakeRefused(_) if !*speaks_http2 => Failure::lasting(NO_GRPC),
         ConnectError::BrokenOff => Failure::transient(error),
         error => Failure::lasting(error),
@@ -98,24 +98,24 @@ async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut b
     call_over(stream, route, speaks_http2).await
 }
 
-/// Makes one call. Sets `speaks_http2` once the server has shown that it does.
+/// Makes one call, and sets `speaks_http2` if the server sends its HTTP/2 settings.
 async fn call_over(stream: Box<dyn Stream>, route: &Route, speaks_http2: &mut bool) -> Result<Vec<u8>, Failure> {
     let mut builder = h2::client::Builder::new();
     builder.enable_push(false).max_header_list_size(MAX_BYTES).initial_max_send_streams(BEFORE_SETTINGS);
     let (sender, mut connection) = builder.handshake(stream).await.map_err(|_| Failure::transient(BROKEN_OFF))?;
 
-    // The connection is no task of its own, so that it closes with this future, whatever the other side does.
+    // Poll the connection here instead of spawning it, so that dropping this future always closes it.
     let mut calling = pin!(call(route, sender));
     let early_result = tokio::select! {
         result = &mut calling => Some(result),
         _ = &mut connection => None,
     };
 
-    // A server that knows only HTTP/1.1 responds in that protocol, or closes the connection. It never sends settings.
+    // An HTTP/1.1-only server never sends `SETTINGS`: it responds in HTTP/1.1 or closes the connection.
     *speaks_http2 |= connection.max_concurrent_send_streams() != BEFORE_SETTINGS;
 
-    // If the connection has ended first, the call still gets what has arrived, and then the error. After a failed write,
-    // `h2` passes that error on only when the connection is dropped.
+    // If the connection ended first, let the call read the buffered data and then the error. Drop the connection before
+    // that, because `h2` doesn't propagate a write error until then.
     drop(connection);
     let result = match early_result {
         Some(result) => result,
@@ -145,7 +145,7 @@ async fn call(route: &Route, sender: SendRequest<Bytes>) -> Result<Vec<u8>, Fail
     Ok(body)
 }
 
-/// Sends the request with its one message, and waits for the headers of the response.
+/// Sends the request with its single message, and waits for the response headers.
 async fn send(
     sender: SendRequest<Bytes>,
     request: hyper::Request<()>,
@@ -159,7 +159,7 @@ async fn send(
     response.await
 }
 
-/// A node responds to each call with status 200, so any other is from a proxy.
+/// Checks the HTTP status. A node always responds to gRPC calls with 200, so any other status is from a proxy.
 fn check_http_status(status: StatusCode) -> Result<(), Failure> {
     let status = status.as_u16();
     let of_proxy = || {
@@ -181,7 +181,7 @@ fn grpc_status(headers: &HeaderMap) -> Option<u8> {
     headers.get("grpc-status")?.to_str().ok()?.parse().ok()
 }
 
-/// The header `grpc-message` would say more, but no text of the node may reach a log.
+/// Maps a gRPC status to an error. `grpc-message` is ignored, because text from the node must never be logged.
 fn check_grpc_status(status: u8) -> Result<(), EndpointError> {
     let cause = match status {
         OK => return Ok(()),
@@ -204,7 +204,7 @@ async fn read_body(stream: &mut RecvStream) -> Result<Vec<u8>, Failure> {
             return Err(Failure::lasting(TOO_LARGE));
         }
 
-        // Without this, a larger response would stall instead of reaching the limit.
+        // Reopen the flow-control window, or an oversized response would stall instead of hitting the limit.
         stream.flow_control().release_capacity(data.len()).map_err(|_| Failure::transient(CUT_SHORT))?;
     }
     Ok(body)
@@ -219,10 +219,9 @@ fn first_message(body: &[u8]) -> Result<&[u8], CollectError> {
     rest.get(..u32::from_be_bytes(length) as usize).ok_or(CUT_SHORT)
 }
 
-/// A call that failed.
 struct Failure {
     error: EndpointError,
-    /// Whether a second call may succeed.
+    /// Whether a retry may succeed.
     is_transient: bool,
 }
 
@@ -239,7 +238,7 @@ impl Failure {
         if error.reason() == Some(Reason::HTTP_1_1_REQUIRED) {
             Self::lasting(NO_GRPC)
         } else if error.is_library() {
-            // `h2` itself has ended the call, because the server broke the protocol or a limit.
+            // `h2` aborted the call because the server violated the protocol or exceeded a limit.
             Self::lasting(UNEXPECTED)
         } else {
             // The server sent `GOAWAY`, reset the stream, or closed the connection.
@@ -264,10 +263,10 @@ mod tests {
     use super::*;
     use crate::address::NodeAddress;
 
-    /// The bytes with which a client begins HTTP/2.
+    /// The length of the HTTP/2 client connection preface.
     const PREFACE_LENGTH: usize = 24;
 
-    /// With a socket, chance decides whether a read or a write notices the reset first. Here, only a write can.
+    /// On a real socket, either a read or a write may see the reset first. In-memory pipes force it to be the write.
     #[tokio::test]
     async fn a_failed_write_ends_the_call() {
         let route = Route::new(&NodeAddress::parse("http://127.0.0.1:2113").unwrap(), None, None).unwrap();

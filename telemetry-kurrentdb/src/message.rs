@@ -31,7 +31,7 @@ pub enum NodeMessage {
 }
 
 impl NodeMessage {
-    /// Returns what the message is about. A host gets one message on each subject.
+    /// Returns the deduplication key. The host receives only one message per subject.
     pub(crate) fn subject(&self) -> &'static str {
         match self {
             Self::Refused { path, .. } => path,
@@ -79,7 +79,7 @@ const FIRST_SUPPORTED: [u32; 2] = [20, 10];
 const FIRST_UNSUPPORTED: [u32; 1] = [27];
 const SUPPORTED_IN_WORDS: &str = "20.10 to 26.2";
 
-/// How many characters of an unknown value a message shows.
+/// The maximum number of characters of an unrecognized value to show in a message.
 const MAX_SHOWN: usize = 64;
 
 impl Unrecognized {
@@ -91,13 +91,13 @@ impl Unrecognized {
         Self::Version(shortened(text))
     }
 
-    /// Returns `None` if this release is supported.
+    /// Returns `None` if this version is supported.
     pub(crate) fn release(version: &Version) -> Option<Self> {
         let is_supported = version.is_at_least(&FIRST_SUPPORTED) && !version.is_at_least(&FIRST_UNSUPPORTED);
         if is_supported { None } else { Some(Self::Release(version.clone())) }
     }
 
-    /// Returns the kind. There is one message per kind, even if a node keeps returning new values.
+    /// Returns the deduplication key, so that a node that keeps returning new values causes only one message.
     fn kind(&self) -> &'static str {
         match self {
             Self::State(_) => "state",

@@ -1,6 +1,6 @@
-//! Recognizes the metadata services of clouds.
+//! Detects cloud metadata services.
 //!
-//! Such a service gives the machine's credentials to any client, so a wrong or forged node URL must never lead there.
+//! They hand out the machine's credentials to any client, so a wrong or forged node URL must never reach one.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -11,11 +11,11 @@ const NAMES: [&str; 6] = [
     "instance-data.ec2.internal",
 ];
 
-/// Alibaba, Oracle and Azure. The addresses of other clouds are link-local.
+/// The metadata addresses of Alibaba, Oracle and Azure. Other clouds use link-local addresses.
 const IPV4_ADDRESSES: [Ipv4Addr; 3] =
     [Ipv4Addr::new(100, 100, 100, 200), Ipv4Addr::new(192, 0, 0, 192), Ipv4Addr::new(168, 63, 129, 16)];
 
-/// Amazon and Google.
+/// The IPv6 metadata addresses of AWS and Google Cloud.
 const IPV6_ADDRESSES: [Ipv6Addr; 2] =
     [Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254), Ipv6Addr::new(0xfd20, 0xce, 0, 0, 0, 0, 0, 0x254)];
 
@@ -23,7 +23,7 @@ const IPV6_ADDRESSES: [Ipv6Addr; 2] =
 const IPV4_PREFIXES: [[u16; 6]; 4] =
     [[0, 0, 0, 0, 0, 0xffff], [0; 6], [0, 0, 0, 0, 0xffff, 0], [0x64, 0xff9b, 0, 0, 0, 0]];
 
-/// Whether the host of a URL is a metadata service. A name can also resolve to one, so check its addresses as well.
+/// Returns `true` if the URL's host is a metadata service. Callers must also check the addresses it resolves to.
 pub(crate) fn is_service_url(url: &Url) -> bool {
     match url.host() {
         Some(Host::Domain(name)) => is_service_name(name),
@@ -33,7 +33,7 @@ pub(crate) fn is_service_url(url: &Url) -> bool {
     }
 }
 
-/// Whether this can be the address of a metadata service, in any notation.
+/// Returns `true` if the address may belong to a metadata service, including IPv4 addresses embedded in IPv6.
 pub(crate) fn is_service_address(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => address.is_link_local() || IPV4_ADDRESSES.contains(&address),
@@ -49,10 +49,9 @@ fn is_service_name(name: &str) -> bool {
     NAMES.iter().any(|known| name.trim_end_matches('.').eq_ignore_ascii_case(known))
 }
 
-/// Returns the IPv4 address inside an IPv6 address.
 fn embedded_ipv4(address: Ipv6Addr) -> Option<Ipv4Addr> {
     let (high, low) = match address.segments() {
-        // 6to4 (`2002::/16`) has it right after the prefix, and local NAT64 (`64:ff9b:1::/48`) at the end.
+        // The IPv4 address follows the prefix in 6to4 (`2002::/16`), and comes last in local NAT64 (`64:ff9b:1::/48`).
         [0x2002, high, low, ..] | [0x64, 0xff9b, 1, .., high, low] => (high, low),
         [prefix @ .., high, low] if IPV4_PREFIXES.contains(&prefix) => (high, low),
         _ => return None,

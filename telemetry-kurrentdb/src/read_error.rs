@@ -1,4 +1,4 @@
-//! Why a node can't be read at all.
+//! Errors that make the whole node unreadable.
 
 use crate::connect_error::ConnectError;
 use crate::endpoint::EndpointError;
@@ -32,7 +32,7 @@ pub enum ReadError {
     Invalid,
 }
 
-/// Says what a status of `/info` means. A node can be busy or fail, but most other statuses come from another server.
+/// Returns a hint for an `/info` status. Most 3xx and 4xx statuses suggest that the server isn't a node.
 fn hint(status: u16) -> &'static str {
     match status {
         401 => "; a proxy in front of the node requires credentials",

@@ -1,7 +1,7 @@
-//! Serves the requests of sections.
+//! Implements [`Source`] for a real node.
 //!
-//! A report requests `/info` first and each other path once, however many sections ask for it. Along the way, the node
-//! records the result of each path, and tells the host what its operator should know.
+//! A report requests `/info` first and every other path once, however many sections need it. This module also records
+//! each path's result, and sends operator messages to the host.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -25,12 +25,12 @@ const INVALID_PATH: CollectError = CollectError::Invalid(
     "the section requested an invalid path; expected a percent-encoded path, such as /streams/%24all",
 );
 
-/// Some releases never write this stream, so waiting for an election would not help.
+/// Some versions never write the epoch stream, so this message doesn't suggest waiting for an election.
 #[cfg(feature = "database")]
 const NO_EPOCH_STREAM: CollectError =
     CollectError::NotThere("the node has no $epoch-information stream, so its database has no identifier");
 
-/// A response, or why the fields that need it are absent.
+/// A response, or the reason for omitting the fields that depend on it.
 type Fetched = Result<Arc<Response>, CollectError>;
 
 impl Source for Node {
@@ -38,7 +38,7 @@ impl Source for Node {
         Box::pin(async move {
             let session = cx.once(async || self.begin_session()).await;
 
-            // `/info` goes first and alone. If it shows that the password is wrong, the client sends nothing else.
+            // All other requests wait for `/info`, so that a wrong password is sent only once.
             if request.path == INFO.path && request.is_cached {
                 return self.fetch_path(cx, &session, request).await;
             }
@@ -69,14 +69,14 @@ impl Source for Node {
     }
 }
 
-/// The connections and the responses of one report. The report's context owns it, so both end with the report.
+/// The connections and cached responses for one report. They are dropped with the report's context.
 struct Session {
     client: Client,
     responses: Mutex<BTreeMap<&'static str, Arc<OnceCell<Fetched>>>>,
 }
 
 impl Session {
-    /// Returns the place for the response of a path. The first section to ask fills it, and the others wait.
+    /// Returns the cache slot for a path. The first section to request it fills the slot, and the others wait.
     fn response(&self, path: &'static str) -> Arc<OnceCell<Fetched>> {
         let mut responses = self.responses.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(responses.entry(path).or_default())
@@ -89,8 +89,8 @@ impl Node {
         Session { client: self.client(), responses: Mutex::default() }
     }
 
-    /// Reads the event over AtomPub if the node has that, because it needs no further connection and passes every proxy.
-    /// Otherwise gRPC gives the same JSON, so the section does not have to know the protocol.
+    /// Fetches the first epoch over AtomPub if available, because that needs no extra connection and works through any
+    /// proxy. The gRPC fallback returns the same JSON, so the section doesn't need to know the protocol.
     async fn fetch_first_epoch(
         &self,
         cx: &Context,
@@ -109,7 +109,7 @@ impl Node {
         self.fetch_path(cx, session, Request { path: FIRST_EPOCH_BY_GRPC.path, ..request }).await
     }
 
-    /// Tells the host if the node refuses the request.
+    /// Fetches a path, and notifies the host if access is denied.
     async fn fetch_path(&self, cx: &Context, session: &Session, request: Request) -> Fetched {
         let fetched = if request.is_cached {
             self.fetch_cached(cx, session, request).await
@@ -125,7 +125,7 @@ impl Node {
     }
 
     async fn fetch_cached(&self, cx: &Context, session: &Session, request: Request) -> Fetched {
-        // This finding stays if the report is made before the response arrives.
+        // Record a timeout up front, in case the report is finished before the response arrives.
         let late = Endpoint::at(request.path).cause(&EndpointError::Late);
         self.findings.record(request, Found::Not(late));
 
@@ -138,7 +138,7 @@ impl Node {
     async fn fetch_uncached(&self, cx: &Context, session: &Session, request: Request) -> Fetched {
         let fetched = self.send(cx, &session.client, request).await;
 
-        // If a repeated request fails, the fields from the first response are still in the report.
+        // Keep any earlier result: even if this request fails, the report still has the first response's fields.
         self.findings.record_if_first(request, Found::of(&fetched));
         fetched
     }
@@ -167,7 +167,7 @@ impl Node {
         }
     }
 
-    /// Requests an endpoint, and tells the host about unknown values in the responses that describe the node itself.
+    /// Requests an endpoint, and notifies the host of unrecognized values in `/info` and `/gossip`.
     async fn get_and_inspect(&self, client: &Client, endpoint: &Endpoint) -> Result<Response, EndpointError> {
         let response = client.get(endpoint).await?;
 
@@ -185,7 +185,7 @@ impl Node {
         self.notify_of_unrecognized(info.version.as_ref().and_then(Unrecognized::release));
         self.notify_of_unrecognized(info.unknown_state.as_deref().map(Unrecognized::state));
 
-        // A user at a socket has a message of its own.
+        // Credentials on a Unix socket are already covered by `SocketNeedsNoUser`.
         let is_at_url = matches!(self.address().transport(), Transport::Url(_));
         if info.insecure == Some(true) && self.has_user() && is_at_url {
             self.notify_once(&NodeMessage::InsecureNeedsNoUser);
@@ -200,21 +200,21 @@ impl Node {
         }
     }
 
-    /// Whether the node is the leader, or has caught up with one. It then has all epochs that were ever written.
+    /// Returns `true` if the node is the leader or has caught up with it, and therefore has every epoch.
     #[cfg(feature = "database")]
     async fn has_leader(&self, cx: &Context) -> bool {
         let state = self.reader(cx).state().await;
         matches!(state, Ok(NodeState::Leader | NodeState::Follower | NodeState::Clone | NodeState::ReadOnlyReplica))
     }
 
-    /// Whether the node's options say that an endpoint is switched off.
+    /// Returns `true` if the node's options confirm that the endpoint is disabled.
     async fn is_off(&self, cx: &Context, switch: Switch) -> bool {
         let Ok(options) = self.reader(cx).get::<Options>(OPTIONS.path).await else { return false };
         options.get(switch.option).is_some_and(|value| value.trim().eq_ignore_ascii_case(switch.value_when_off))
     }
 }
 
-/// Whether a request can have this path. Without the slash, it could be a URL with another host.
+/// Returns `true` for a valid request path. Requiring a leading slash rules out absolute URLs to other hosts.
 fn is_valid_path(path: &str) -> bool {
     path.starts_with('/') && path.parse::<hyper::Uri>().is_ok()
 }

@@ -1,10 +1,10 @@
-//! `has_crate` knows the same sections as the manifest.
+//! Checks that `has_crate` stays in sync with `Cargo.toml`.
 
 use telemetry_providers::has_crate;
 
 #[test]
 fn each_section_of_the_manifest_is_known() {
-    // A dependency has the crate's name as its key, or in `package = "…"`.
+    // The crate name is either the dependency's key or the value of `package = "…"`.
     let sections = include_str!("../Cargo.toml").lines().filter(|line| line.contains("optional = true"));
     let names: Vec<_> = sections
         .filter_map(|line| line.split([' ', '"']).find(|word| word.starts_with("telemetry-provider-")))

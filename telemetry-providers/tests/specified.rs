@@ -1,4 +1,4 @@
-//! Compares reports with KurrentDB's own messages, byte for byte.
+//! Compares reports byte for byte with KurrentDB's built-in telemetry.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::fmt::Debug;
@@ -27,7 +27,7 @@ fn with<S: Section + Clone + Send + Sync>(host: Builder, section: S) -> Builder 
     host.supply(async move |_cx| Ok(section.clone()))
 }
 
-/// Returns a host with the values of the server in the specified message.
+/// Returns a host that supplies the values in the reference report (the `specified` recording).
 fn specified_server() -> Builder {
     let node: Identifier = "81e9ca2a-8acc-41ed-b9d0-65a652b36801".parse().unwrap();
 
@@ -83,7 +83,7 @@ fn reports_equal_the_specified_message() {
     assert_eq!(without_added_fields(report.text()), specified);
 }
 
-/// The server of the specified message does not have these fields.
+/// The reference report is from 23.10, which doesn't have these fields.
 #[test]
 fn newer_servers_report_more_fields() {
     let release = Release { tag: read("ee-v25.0.0"), edition: Edition::Enterprise.into(), ..Release::default() };

@@ -14,7 +14,7 @@ pub fn find<'a, E: Error + 'static>(error: &'a (dyn Error + 'static)) -> Option<
     chain(error).find_map(|error| error.downcast_ref())
 }
 
-/// Like `Error::source`, which for an `io::Error` would skip the error that it wraps.
+/// Like `Error::source`, but doesn't skip the error that an `io::Error` wraps.
 fn direct_cause<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a (dyn Error + 'static)> {
     let wrapped = error.downcast_ref().and_then(io::Error::get_ref);
     wrapped.map(|wrapped| wrapped as &'a (dyn Error + 'static)).or_else(|| error.source())

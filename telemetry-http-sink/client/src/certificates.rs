@@ -1,4 +1,4 @@
-//! The certificates of trusted authorities in a file.
+//! Loads CA certificates from a PEM file.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use crate::explanations::Explanation;
 use crate::file;
 use crate::text::{self, TextError};
 
-/// The largest file, in bytes. The bundle of a system has about 200 KiB.
+/// The file size limit in bytes. A typical system CA bundle is about 200 KiB.
 const MAX_FILE_SIZE: u64 = 1024 * 1024;
 
 /// The reason why there are no root certificates. Convert it to an [`Explanation`] for the fix.
@@ -116,7 +116,7 @@ impl RootsError {
 pub fn roots_of_file(path: &Path) -> Result<Arc<RootCertStore>, RootsError> {
     let bytes = read_bytes(path)?;
 
-    // Certificates in another format must not get lost beside others.
+    // Reject a file that mixes formats, so that none of its certificates are silently ignored.
     if let Some(format) = CertificateFormat::find_in_pem(&bytes) {
         return Err(RootsError::OtherFormat(format));
     }
@@ -134,7 +134,7 @@ pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, RootsError> {
     file::read_bytes(path, MAX_FILE_SIZE).map_err(RootsError::Unreadable)
 }
 
-/// Says what a file has instead of certificates in PEM form.
+/// Returns an error that describes what the file contains instead of PEM certificates.
 pub(crate) fn without_certificates(file: &[u8]) -> RootsError {
     if let Some(format) = CertificateFormat::find(file) {
         RootsError::OtherFormat(format)
@@ -171,7 +171,7 @@ pub enum CertificateFormat {
 
 const BEGIN: &str = "-----BEGIN ";
 
-/// Other contents of PEM files: the end of their `BEGIN` lines, and their names.
+/// PEM blocks that aren't certificates: the suffix of the `BEGIN` line, and a description for error messages.
 const OTHER_CONTENTS: [(&str, &str); 4] = [
     ("PRIVATE KEY-----", "a private key"),
     ("PUBLIC KEY-----", "a public key"),
@@ -179,9 +179,9 @@ const OTHER_CONTENTS: [(&str, &str); 4] = [
     ("X509 CRL-----", "a revocation list"),
 ];
 
-/// Returns the certificates in order. An unreadable one is `None`.
+/// Parses the file's certificates in order, with `None` for each damaged one.
 ///
-/// Text around the certificates can have any encoding. `cat` of files without a final line end puts two certificates on one line.
+/// Tolerates non-UTF-8 text around them, and two on one line (from `cat` of files without a trailing newline).
 pub(crate) fn certificates(file: &[u8]) -> Vec<Option<CertificateDer<'static>>> {
     let text = String::from_utf8_lossy(file);
     let is_certificate = |block: &&str| block.strip_prefix("X509 ").unwrap_or(block).starts_with("CERTIFICATE-----");
@@ -195,14 +195,14 @@ fn parse_certificate(block: &str) -> Option<CertificateDer<'static>> {
     as_written.or_else(|_| CertificateDer::from_pem_slice(repaired(block).as_bytes())).ok()
 }
 
-/// Some tools write line ends as `\n`, or none at all.
+/// Restores the line breaks in a PEM block. Some tools write them as a literal `\n`, or drop them.
 fn repaired(block: &str) -> String {
     let block =
         block.replace("\\n", "\n").replace("X509 CERTIFICATE", "CERTIFICATE").replace("-----END ", "\n-----END ");
     block.replacen("CERTIFICATE-----", "CERTIFICATE-----\n", 1)
 }
 
-/// Names the content of a PEM file without certificates, if it is known.
+/// Describes the first recognized PEM block that isn't a certificate, such as "a private key".
 fn other_content(file: &[u8]) -> Option<&'static str> {
     let text = String::from_utf8_lossy(file);
 
@@ -216,7 +216,7 @@ fn other_content(file: &[u8]) -> Option<&'static str> {
 }
 
 impl CertificateFormat {
-    /// Finds certificates in another format in a PEM file.
+    /// Detects PEM blocks that hold certificates in an unsupported format, such as PKCS#7.
     fn find_in_pem(file: &[u8]) -> Option<Self> {
         let has = |label: &str| String::from_utf8_lossy(file).contains(&format!("{BEGIN}{label}-----"));
 
@@ -229,12 +229,12 @@ impl CertificateFormat {
         }
     }
 
-    /// Finds the format of a file without certificates in PEM form.
+    /// Detects the format of a file that has no PEM certificates.
     fn find(file: &[u8]) -> Option<Self> {
         match file {
             [0xfe, 0xed, 0xfe, 0xed, ..] => Some(Self::Java),
-            // Binary formats are a DER sequence (0x30), whose first element tells them apart. A length above 0x80 says how many
-            // further bytes the length has.
+            // The other binary formats are DER sequences (0x30) that differ in their first element. If the length byte
+            // is above 0x80, its low bits give the number of length bytes that follow.
             [0x30, length, rest @ ..] => {
                 let length_bytes = if *length > 0x80 { usize::from(length & 0x7f) } else { 0 };
                 match rest.get(length_bytes..)? {
@@ -244,14 +244,14 @@ impl CertificateFormat {
                     _ => None,
                 }
             }
-            // The beginnings of `-----BEGIN` and of a certificate in base64.
+            // In base64, `-----BEGIN` starts with `LS0tLS`, and a DER certificate starts with `MII`.
             [b'L', b'S', b'0', b't', b'L', b'S', ..] => Some(Self::EncodedPem),
             [b'M', b'I', b'I', ..] => Some(Self::EncodedDer),
             _ => Self::find_in_pem(file),
         }
     }
 
-    /// The name of the format, and the command that converts a file to PEM.
+    /// Returns the format's name and the command that converts it to PEM.
     fn conversion(self) -> Conversion {
         let (format, command) = match self {
             Self::Der => ("a DER certificate", "openssl x509 -inform der -in FILE -out ca.pem"),
@@ -269,7 +269,7 @@ impl CertificateFormat {
 
 struct Conversion {
     format: &'static str,
-    /// `FILE` stands for the path.
+    /// A shell command, with `FILE` as a placeholder for the path.
     command: &'static str,
 }
 
@@ -279,7 +279,7 @@ mod tests {
 
     use super::*;
 
-    /// The number of certificates, or what is wrong with the file.
+    /// Loads `content` as a CA file, and returns the number of certificates or the error message.
     fn found(content: &[u8]) -> Result<usize, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), content).unwrap();
@@ -287,7 +287,6 @@ mod tests {
         roots_of_file(file.path()).map(|roots| roots.len()).map_err(problem)
     }
 
-    /// Two authorities.
     fn pem() -> [String; 2] {
         [(); 2].map(|()| fs::read_to_string(telemetry_testkit::Authority::new().unwrap().file()).unwrap())
     }

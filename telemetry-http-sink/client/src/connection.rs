@@ -14,8 +14,8 @@ use hyper::ext::on_informational;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The most headers of a response. Proxies can add many, and `hyper` fails with more than 100 by default. It reserves 64 bytes for
-/// each, in every response.
+/// The maximum number of response headers. Proxies can add many, and `hyper`'s default limit is only 100. It allocates
+/// 64 bytes per allowed header for every response.
 #[doc(hidden)]
 pub const MOST_HEADERS: usize = 512;
 
@@ -24,7 +24,7 @@ pub type Request = hyper::Request<Full<Bytes>>;
 
 /// The byte stream underneath HTTP: TCP, a Unix socket, TLS or a tunnel.
 ///
-/// Functions take it in a box, so that a program contains HTTP and TLS only once.
+/// Functions take it boxed, so that the HTTP and TLS code isn't monomorphized for each stream type.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
@@ -47,7 +47,7 @@ impl Connection {
         let stream = TokioIo::new(LimitedStream { stream, interim_responses: interim_responses.clone() });
         let (sender, connection) = http1::Builder::new().max_headers(MOST_HEADERS).handshake(stream).await?;
 
-        // Nobody needs the result of this task: its errors also reach the call that waits for a response.
+        // The task's result can be ignored, because `send` returns the same errors.
         tokio::spawn(connection.with_upgrades());
         Ok(Self { sender, interim_responses })
     }
@@ -73,10 +73,10 @@ impl Connection {
     }
 }
 
-/// The most interim responses, such as `103 Early Hints`, before a response.
+/// The maximum number of interim responses, such as `103 Early Hints`, before the final one.
 const MAX_INTERIM_RESPONSES: usize = 50;
 
-/// Fails after too many interim responses. `hyper` ignores them, and would read them without end.
+/// A stream that fails after too many interim responses, which `hyper` would otherwise keep skipping forever.
 struct LimitedStream {
     stream: Box<dyn Stream>,
     interim_responses: Arc<AtomicUsize>,

@@ -1,25 +1,24 @@
-//! Chooses the cryptography for TLS, without changing that of the program around this crate.
+//! Selects the `rustls` crypto provider without affecting the rest of the program.
 //!
-//! `rustls` comes with two implementations, each behind a Cargo feature. With both features on, its default configurations
-//! panic, and a feature that one crate turns on is on for the whole program. So this crate turns on neither, and uses what
-//! the program has.
+//! `rustls` ships two providers, each behind a Cargo feature. Its default configurations panic if both are enabled, and
+//! Cargo unifies features across the program. So this crate enables neither, and uses whichever is available.
 
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
 
-/// Installs the provider that telemetry uses as the default of the whole program, unless the program has one.
+/// Installs telemetry's crypto provider as the process-wide default, unless one is already installed.
 ///
 /// It is for `telemetry-agent` only. A library must leave this choice to its host.
 #[doc(hidden)]
 pub fn install_provider() {
     if let Some(provider) = provider() {
-        // This fails if a provider is installed already, which then stays.
+        // An error means that a provider is already installed, which is fine.
         let _ = CryptoProvider::clone(&provider).install_default();
     }
 }
 
-/// Returns the provider that the program installed, else the one in its `rustls`, else Graviola if this processor supports it.
+/// Returns the installed provider, falling back to the one built into `rustls`, then to Graviola on supported CPUs.
 pub(crate) fn provider() -> Option<Arc<CryptoProvider>> {
     if let Some(installed) = CryptoProvider::get_default() {
         return Some(Arc::clone(installed));
@@ -29,8 +28,8 @@ pub(crate) fn provider() -> Option<Arc<CryptoProvider>> {
 
 /// Returns the provider that the program's `rustls` was built with.
 ///
-/// A crate can't ask for the features of another one. But `rustls::crypto` has the modules `aws_lc_rs` and `ring` only if their
-/// features are on, and the glob import then shadows the substitutes below, which return `None`.
+/// A crate can't query another crate's features. But `rustls::crypto` has the `aws_lc_rs` and `ring` modules only if
+/// their features are enabled, and the glob import then shadows the stubs below, which return `None`.
 #[allow(unused_imports, deprecated, clippy::useless_conversion, reason = "depends on the features of `rustls`")]
 fn built_in() -> Option<CryptoProvider> {
     use rustls::crypto::*;

@@ -1,11 +1,11 @@
-//! Why a connection or its TLS handshake failed, in words for an operator.
+//! Operator-facing explanations for connection and TLS handshake errors.
 
 use std::error::Error;
 use std::fmt;
 
 use rustls::{AlertDescription, CertificateError, PeerIncompatible};
 
-/// The beginning of each explanation for a certificate from an unknown authority.
+/// The prefix of every explanation for a certificate from an unknown CA.
 pub const UNKNOWN_AUTHORITY: &str = "the certificate is not signed by a trusted authority";
 
 /// The text of [`Explanation::client_certificate`].
@@ -63,7 +63,7 @@ impl Explanation {
                 PeerIncompatible::ServerDoesNotSupportTls12Or13
                 | PeerIncompatible::ServerTlsVersionIsDisabledByOurConfig,
             ) => Self::new("the server supports neither TLS 1.2 nor TLS 1.3", "enable one of them on the server"),
-            // Servers send this alert without a common cipher, and if clients don't support the key of the certificate.
+            // Servers send this alert if there is no shared cipher, or the client doesn't support their key type.
             rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) | rustls::Error::PeerIncompatible(_) => {
                 Self::new(
                     "the server offers no supported cipher or key type (expected ECDHE with an RSA, P-256 or P-384 key)",
@@ -108,7 +108,7 @@ impl Explanation {
                 "the certificate's signature algorithm is not supported (expected SHA-256 with an RSA, P-256 or P-384 key)",
                 REISSUE,
             ),
-            // An error of `rustls-webpki`, which `rustls` does not export.
+            // `rustls` doesn't re-export this `rustls-webpki` error, so match on its `Debug` output.
             Cause::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
                 Self::new("the certificate is a CA certificate (expected basicConstraints=CA:FALSE)", REISSUE)
             }
@@ -136,11 +136,11 @@ pub fn explain(error: &rustls::Error) -> String {
     Explanation::of_tls(error).to_string()
 }
 
-/// Returns `true` if the certificate names a trusted authority, but was signed with another key. This happens after an authority was created
-/// again under the same name.
+/// Returns `true` if the certificate's issuer has the name of a trusted CA, but a different key. This happens when a CA
+/// is recreated under the same name.
 #[must_use]
 pub fn is_other_authority(error: &CertificateError) -> bool {
-    /// 1.2.840.10045 in DER: the object identifiers of ECDSA and of its keys begin with it.
+    /// The DER encoding of 1.2.840.10045, the OID prefix shared by ECDSA signatures and keys.
     const ELLIPTIC_CURVES: &[u8] = b"\x2a\x86\x48\xce\x3d";
     let is_elliptic = |algorithm: &[u8]| algorithm.windows(ELLIPTIC_CURVES.len()).any(|part| part == ELLIPTIC_CURVES);
 

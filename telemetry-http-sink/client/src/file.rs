@@ -32,7 +32,7 @@ pub fn read_value(path: &Path, largest: u64) -> io::Result<String> {
 pub fn read_bytes(path: &Path, largest: u64) -> io::Result<Vec<u8>> {
     let file = open(path, largest)?;
 
-    // Without room for the whole file, it would be read in many small steps.
+    // Preallocate to avoid many small reads.
     let mut bytes = Vec::with_capacity(file.metadata()?.len() as usize + 1);
 
     // The file may have grown since its size was checked.
@@ -62,7 +62,7 @@ pub fn is_exposed(_path: &Path) -> bool {
     false
 }
 
-/// Opens a file of at most `largest` bytes. It can grow later.
+/// Opens a file of at most `largest` bytes. The file may still grow after this check.
 ///
 /// # Errors
 ///
@@ -85,7 +85,7 @@ fn check_size(bytes: u64, largest: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// Formats a size that is a whole number of bytes, KiB, MiB or GiB.
+/// Formats a size in the largest unit that divides it evenly, such as `4 KiB`.
 fn size(bytes: u64) -> String {
     const UNITS: [(u64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
 
@@ -119,7 +119,7 @@ mod tests {
         assert_eq!(read(&gone, 4096).unwrap_err().kind(), io::ErrorKind::NotFound);
     }
 
-    /// Windows would fill the disk with this file.
+    /// Unix only: on Windows, the file wouldn't be sparse and would fill the disk.
     #[cfg(unix)]
     #[test]
     fn a_file_that_is_larger_than_memory_is_not_read() {

@@ -1,4 +1,4 @@
-//! HTTP connections for usage telemetry: names, certificates, TLS and HTTP/1.1.
+//! HTTP connections for usage telemetry: DNS, certificates, TLS and HTTP/1.1.
 //!
 //! Connections go directly to the given server. This crate never follows redirects, reads proxy settings from the
 //! environment, or retries.

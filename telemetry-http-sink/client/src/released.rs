@@ -1,4 +1,4 @@
-//! Deprecated functions, for programs that build a client of `reqwest` with them.
+//! Deprecated helpers for building a `reqwest` client, kept for backward compatibility.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use rustls::{ClientConfig, RootCertStore};
 use crate::tcp::LOOPBACK;
 use crate::tls::TlsError;
 
-/// Builds a client with this TLS. `connect_timeout` covers the lookup, the proxy and the TLS handshake.
+/// Creates a client builder with this TLS configuration. `connect_timeout` covers DNS, the proxy and the handshake.
 #[deprecated = "use `Connection`, which needs no `reqwest`"]
 pub fn client(tls: ClientConfig, connect_timeout: Duration) -> ClientBuilder {
     Client::builder()
@@ -23,11 +23,11 @@ pub fn client(tls: ClientConfig, connect_timeout: Duration) -> ClientBuilder {
         .tls_backend_preconfigured(tls)
 }
 
-/// TLS that trusts these roots, and checks each certificate by them.
+/// Creates a TLS configuration that verifies certificates against these roots.
 ///
 /// # Errors
 ///
-/// If this program has no usable cryptography for TLS.
+/// If the program has no usable crypto provider.
 #[deprecated = "use `Tls`"]
 pub fn tls(roots: Arc<RootCertStore>) -> Result<ClientConfig, rustls::Error> {
     crate::tls::config(roots).map_err(|error| match error {

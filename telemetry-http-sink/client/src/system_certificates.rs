@@ -1,4 +1,4 @@
-//! The certificates of the authorities that this system trusts.
+//! Loads and caches the system's root certificates.
 
 use std::env;
 use std::ffi::OsString;
@@ -13,10 +13,10 @@ use webpki::anchor_from_trusted_cert;
 
 use crate::certificates::{RootsError, certificates, read_bytes, without_certificates};
 
-/// The variable that names a file to trust instead of the system's roots.
+/// The environment variable for a CA file that replaces the system's roots.
 const FILE_VARIABLE: &str = "SSL_CERT_FILE";
 
-/// The variable that names directories to trust instead of the system's roots.
+/// The environment variable for CA directories that replace the system's roots.
 const DIRECTORY_VARIABLE: &str = "SSL_CERT_DIR";
 
 /// Returns the system's root certificates, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`.
@@ -35,15 +35,15 @@ pub fn roots_of_system() -> Result<Arc<RootCertStore>, RootsError> {
     current(&mut LAST.lock().unwrap_or_else(PoisonError::into_inner), places)
 }
 
-/// The values of the two variables. Without either, the system's own places count.
+/// The values of `SSL_CERT_FILE` and `SSL_CERT_DIR`. If neither is set, the system's default locations are used.
 #[derive(PartialEq, Eq)]
 struct Places {
     file: Option<PathBuf>,
-    /// A list, like `PATH`.
+    /// A list of directories in the same format as `PATH`.
     directories: Option<OsString>,
 }
 
-/// Returns the last roots, or reads them again.
+/// Returns the cached roots, reloading them first if they are stale.
 fn current(last: &mut Option<Roots>, places: Places) -> Result<Arc<RootCertStore>, RootsError> {
     let roots = match last.take().filter(|last| last.are_current(&places)) {
         Some(roots) => roots,
@@ -52,15 +52,15 @@ fn current(last: &mut Option<Roots>, places: Places) -> Result<Arc<RootCertStore
     Ok(Arc::clone(&last.insert(roots).store))
 }
 
-/// Decoded roots, and the files that they are from.
+/// Parsed root certificates, and the files that they were loaded from.
 struct Roots {
     store: Arc<RootCertStore>,
     places: Places,
-    /// Also the directories, which change with each new and each removed file. Empty if changes can't be seen.
+    /// Includes directories, to detect added and removed files. Empty if changes can't be detected reliably.
     files: Vec<(PathBuf, Option<Version>)>,
 }
 
-/// What shows that a file was changed or replaced.
+/// The metadata used to detect that a file was modified or replaced.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Version {
     modified: SystemTime,
@@ -68,7 +68,7 @@ struct Version {
     size: u64,
 }
 
-/// Some file systems have times of whole seconds. A later change could have the same time.
+/// Newer files aren't cached: with one-second timestamps, a second write could leave the mtime unchanged.
 const SMALLEST_AGE: Duration = Duration::from_secs(2);
 
 impl Roots {
@@ -76,7 +76,7 @@ impl Roots {
         let now = SystemTime::now();
         let paths = files(&places);
 
-        // The versions are taken before the files are read, so that a change in between counts as a later one.
+        // Read the metadata before the contents, so that a write in between invalidates the cache.
         let mut files: Vec<_> = paths.iter().map(|path| (path.clone(), version(path))).collect();
         let is_old = |version: &Version| now.duration_since(version.modified).is_ok_and(|age| age >= SMALLEST_AGE);
         if !files.iter().filter_map(|(_, version)| version.as_ref()).all(is_old) {
@@ -91,7 +91,7 @@ impl Roots {
             return false;
         }
 
-        // Another client of the same report holds the roots, and has just looked at the files.
+        // Another client for the same report is still using these roots, so the files were checked moments ago.
         if Arc::strong_count(&self.store) > 1 {
             return true;
         }
@@ -105,14 +105,14 @@ fn version(path: &Path) -> Option<Version> {
     Some(Version { modified: file.modified().ok()?, created: file.created().ok(), size: file.len() })
 }
 
-/// The files with certificates, and their directories.
+/// Lists the certificate files, followed by their directories.
 fn files(Places { file, directories }: &Places) -> Vec<PathBuf> {
     let (file, directories) = match (file, directories) {
         #[cfg(all(unix, not(target_os = "macos")))]
         (None, None) => {
             let mut found = openssl_probe::probe();
 
-            // The probe takes a path that this user can't search for a missing one.
+            // `openssl_probe` treats an inaccessible directory as missing, which would hide the permission error.
             let usual = Path::new("/etc/ssl/certs");
             if usual.try_exists().is_err() {
                 found.cert_dir.push(usual.to_owned());
@@ -127,12 +127,12 @@ fn files(Places { file, directories }: &Places) -> Vec<PathBuf> {
     file.into_iter().chain(entries).chain(directories.iter().cloned()).collect()
 }
 
-/// Whether this is a link to a file of the same directory. OpenSSL needs one for each certificate.
+/// Returns `true` for a symlink within one directory, such as the hash link that OpenSSL needs per certificate.
 fn is_second_name(path: &Path) -> bool {
     fs::read_link(path).is_ok_and(|file| file.components().count() == 1)
 }
 
-/// Decodes the roots. One usable certificate is enough, because systems have some that are not.
+/// Loads the roots. One usable certificate is enough, because system stores often include unusable ones.
 fn load(places: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError> {
     if places.file.is_none() && places.directories.is_none() {
         return load_system(files);
@@ -142,7 +142,7 @@ fn load(places: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError>
     let mut problem_of_file = None;
     for path in files {
         let result = read_bytes(path).and_then(|file| add_file(&mut roots, &file));
-        // Directories can have other files, too, so only the file in the variable can be at fault.
+        // Report errors only for `SSL_CERT_FILE`, because directories may contain unrelated files.
         if places.file.as_ref() == Some(path) {
             problem_of_file = result.err();
         }
@@ -151,12 +151,12 @@ fn load(places: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError>
     if roots.is_empty() { Err(why_empty(places, problem_of_file)) } else { Ok(roots) }
 }
 
-/// Decodes the system's own files. `rustls-native-certs` reads the same ones, but it takes an empty variable for a path.
+/// Loads the system's CA files. `rustls-native-certs` reads the same ones, but treats an empty variable as a path.
 ///
-/// [`RootsError::NotInstalled`] lets a caller trust other roots instead. So a file that yields no roots is an error of its own.
+/// Callers may fall back to other roots on [`RootsError::NotInstalled`], so an unusable file is a different error.
 #[cfg(all(unix, not(target_os = "macos")))]
 fn load_system(paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
-    /// In bytes. A company can add any number of authorities to the system's bundle.
+    /// The bundle size limit in bytes. It is generous, because companies add their own CAs to the system's bundle.
     const MAX_BUNDLE_SIZE: u64 = 64 * 1024 * 1024;
 
     let mut roots = RootCertStore::empty();
@@ -167,11 +167,11 @@ fn load_system(paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
         } else {
             let file = crate::file::read_bytes(path, MAX_BUNDLE_SIZE).map_err(RootsError::Unreadable);
             match file.and_then(|file| add_file(&mut roots, &file)) {
-                // This matters only if no roots are found.
+                // Reported only if no roots are found at all, which means that this file's certificates are damaged.
                 Ok(()) => Some(RootsError::Damaged { number: 1 }),
-                // Removing the package of certificates can leave links behind.
+                // Uninstalling the `ca-certificates` package can leave dangling symlinks.
                 Err(RootsError::Unreadable(error)) if error.kind() == std::io::ErrorKind::NotFound => None,
-                // Directories can have other files, too, such as a README.
+                // Ignore unrelated files, such as a README.
                 Err(RootsError::Invalid) if path.extension().is_none_or(|end| end != "crt" && end != "pem") => None,
                 Err(error) => Some(error),
             }
@@ -185,7 +185,7 @@ fn load_system(paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
     if roots.is_empty() { Err(first_problem.unwrap_or(RootsError::NotInstalled)) } else { Ok(roots) }
 }
 
-/// Asks the system's store, which has no files.
+/// Loads the roots from the platform's native certificate store.
 #[cfg(any(not(unix), target_os = "macos"))]
 fn load_system(_paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
     let found = rustls_native_certs::load_native_certs();
@@ -198,7 +198,7 @@ fn load_system(_paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
         return Ok(roots);
     }
 
-    // A variable that is set here is empty. `load_native_certs` took it for a path, and never asked the system.
+    // A variable that is set here must be empty. `load_native_certs` treated it as a path and skipped the store.
     if let Some(variable) = [FILE_VARIABLE, DIRECTORY_VARIABLE].into_iter().find(|name| env::var_os(name).is_some()) {
         return Err(RootsError::EmptyVariable(variable));
     }
@@ -235,7 +235,7 @@ fn add_file(roots: &mut RootCertStore, file: &[u8]) -> Result<(), RootsError> {
     Ok(())
 }
 
-/// Systems have most certificates in several files, and some that `rustls` does not support.
+/// Adds a root, skipping duplicates and certificates that `rustls` doesn't support. System stores contain both.
 fn add(roots: &mut RootCertStore, certificate: &CertificateDer<'_>) {
     let Ok(root) = anchor_from_trusted_cert(certificate) else { return };
     if !roots.roots.contains(&root) {
@@ -251,7 +251,6 @@ mod tests {
         super::load(places, &files(places))
     }
 
-    /// Writes a new authority to a file.
     #[cfg(unix)]
     fn write_authority(path: &Path) {
         fs::copy(telemetry_testkit::Authority::new().unwrap().file(), path).unwrap();
@@ -264,7 +263,7 @@ mod tests {
         let [one, other] = ["one.pem", "other.pem"].map(|name| temp.path().join(name));
         let places = || Places { file: None, directories: Some(temp.path().into()) };
 
-        // Reads the roots. Then makes their files old, so that they stay in memory until the next change.
+        // Loads the roots, then backdates their files so that they stay cached until the next change.
         let mut last = None;
         let mut check = |expected: usize| {
             let roots = current(&mut last, places()).unwrap().roots.clone();
@@ -298,7 +297,7 @@ mod tests {
         }
     }
 
-    /// Compares the error for a variable that names this path.
+    /// Asserts the error message when `variable` points to `path`.
     #[cfg(unix)]
     #[track_caller]
     fn check(variable: &str, path: &Path, expected: &str) {
@@ -354,7 +353,7 @@ mod tests {
         write_authority(&bundle);
         assert_eq!(load().unwrap().len(), 1);
 
-        // Not even root can read a link to itself.
+        // A symlink loop is unreadable even for root.
         fs::remove_file(&bundle).unwrap();
         std::os::unix::fs::symlink(&bundle, &bundle).unwrap();
         assert!(is_reported(), "the bundle is unreadable");

@@ -12,8 +12,8 @@ use url::{Host, Url};
 
 use crate::Stream;
 
-/// The addresses of `localhost`. No resolver is asked, because a wrong answer would send data meant for this machine elsewhere.
-/// Port 0 stands for the port of the URL.
+/// The addresses of `localhost`. They are hard-coded, because a wrong DNS response could send local traffic to another
+/// machine. Port 0 is a placeholder for the URL's port.
 pub const LOOPBACK: [SocketAddr; 2] =
     [SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0), SocketAddr::new(IpAddr::V6(Ipv6Addr::LOCALHOST), 0)];
 
@@ -51,7 +51,7 @@ where
 pub async fn lookup(name: String) -> io::Result<Vec<IpAddr>> {
     match tokio::net::lookup_host((name, 0)).await {
         Ok(found) => Ok(found.map(|address| address.ip()).collect()),
-        // The standard library adds words that repeat what failed.
+        // Strip the standard library's prefix, because callers already say that the lookup failed.
         Err(error) => {
             Err(io::Error::other(error.to_string().trim_start_matches("failed to lookup address information: ")))
         }
@@ -101,7 +101,7 @@ pub fn without_sigpipe(stream: Box<dyn Stream>) -> Box<dyn Stream> {
     Box::new(Unvectored(stream))
 }
 
-/// Leaves out `poll_write_vectored`, whose default makes a plain write.
+/// A stream wrapper that doesn't forward `poll_write_vectored`, so vectored writes fall back to plain ones.
 struct Unvectored(Box<dyn Stream>);
 
 impl AsyncRead for Unvectored {
@@ -126,7 +126,7 @@ impl AsyncWrite for Unvectored {
 
 async fn open(address: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect(address).await?;
-    // A request is one small packet, which would otherwise wait for more.
+    // Disable Nagle's algorithm, which would delay a small request.
     stream.set_nodelay(true)?;
     Ok(stream)
 }
@@ -139,10 +139,10 @@ mod tests {
 
     use super::*;
 
-    /// The time for each address. Windows tries again after a refusal, and reports it only after two seconds.
+    /// The connect timeout per address. Windows retries a refused connection for two seconds before it fails.
     const SHARE: Duration = Duration::from_secs(if cfg!(windows) { 5 } else { 1 });
 
-    /// Returns the URL that accepts, or why the first one does not.
+    /// Returns the first URL that accepts a connection, or the first URL's error.
     fn connected(urls: &[String]) -> Result<String, io::ErrorKind> {
         let addresses: Vec<_> = urls.iter().map(|url| url.trim_start_matches("http://").parse().unwrap()).collect();
         let deadline = Instant::now() + SHARE * u32::try_from(urls.len()).unwrap();

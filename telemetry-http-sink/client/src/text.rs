@@ -64,7 +64,7 @@ pub fn trim(text: &str) -> &str {
 }
 
 fn decode(bytes: &[u8]) -> Result<&str, TextError> {
-    // Without a byte order mark, every other byte of ASCII text is zero.
+    // Detect UTF-16 by its byte order mark, or by the zero byte in each ASCII character.
     if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] | [_, 0, ..]) {
         return Err(TextError::Utf16);
     }

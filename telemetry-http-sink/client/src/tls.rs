@@ -1,4 +1,4 @@
-//! TLS to one host.
+//! A TLS client for a single host.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::{cause, cryptography, tcp};
 /// Graviola. This crate therefore doesn't enable any provider feature of `rustls`, and installs nothing.
 pub struct Tls {
     config: Arc<ClientConfig>,
-    /// `None` if the URL has no host that a certificate can name.
+    /// The name to verify the certificate against, or `None` if the URL's host isn't a valid server name.
     name: Option<ServerName<'static>>,
     requests: Arc<CertificateRequests>,
 }
@@ -74,7 +74,7 @@ impl Tls {
         Ok(Self { config: Arc::new(config), name: server_name(url).ok(), requests })
     }
 
-    /// Returns the same TLS with a handshake that asks for HTTP/2. It is for the gRPC call of `telemetry-kurrentdb` only.
+    /// Returns a copy that negotiates HTTP/2 through ALPN. It is only for the gRPC call in `telemetry-kurrentdb`.
     #[doc(hidden)]
     #[must_use]
     pub fn for_http2(&self) -> Self {
@@ -136,15 +136,15 @@ impl Tls {
 
 /// Returns `true` if the server at the other end of the stream uses TLS, with any certificate. No request is sent.
 pub async fn speaks_tls(url: &Url, stream: Box<dyn Stream>, deadline: Instant) -> bool {
-    // Without roots no certificate is valid, so each handshake ends with an error.
+    // With an empty root store, every handshake fails.
     let Ok(tls) = Tls::new(url, Arc::new(RootCertStore::empty())) else { return false };
     let Ok(Err(error)) = timeout_at(deadline, tls.over(stream)).await else { return false };
 
-    // A server with another protocol causes an invalid message. Any other error of TLS shows that the server speaks it.
+    // A non-TLS server causes `InvalidMessage`. Any other `rustls` error means that the server speaks TLS.
     cause::find::<rustls::Error>(&error).is_some_and(|error| !matches!(error, rustls::Error::InvalidMessage(_)))
 }
 
-/// Notes that a server asks for a client certificate, and sends none.
+/// Records whether the server requested a client certificate. It never provides one.
 #[derive(Debug, Default)]
 struct CertificateRequests(AtomicBool);
 

@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
 
-/// Set in the host only, which is a child process. Its value is the receiver's address.
+/// The environment variable that passes the receiver's address to the child process. It is unset in the parent.
 const RECEIVER: &str = "TELEMETRY_TEST_RECEIVER";
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -54,11 +54,11 @@ async fn host(receiver: SocketAddr) {
     let request = hyper::Request::post("/").header("host", "localhost").body(Full::from("{}")).unwrap();
     assert!(connection.send(request).await.is_err());
 
-    // The connection's task writes once more, to close TLS.
+    // Let the connection task write its TLS `close_notify` to the reset socket.
     yield_now().await;
 }
 
-/// Forwards one connection to the collector, and resets it when the collector has the request.
+/// Proxies one connection to the collector, and resets it once the request has arrived.
 async fn reset_after_request(listener: TcpListener, collector: Collector) {
     let (mut client, _) = listener.accept().await.unwrap();
     let mut server = TcpStream::connect(collector.url().trim_start_matches("https://")).await.unwrap();

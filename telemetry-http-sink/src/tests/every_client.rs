@@ -1,4 +1,4 @@
-//! Statuses, redirects and time limits mean the same with both clients of the sink, and with a client of the host.
+//! Tests that statuses, redirects and timeouts are handled alike by both built-in clients and a host-supplied one.
 
 use telemetry_testkit::{Answer, Authority, Collector, Listener, Step, hostile};
 
@@ -22,7 +22,7 @@ const CLIENTS: &[ClientKind] = &[
 ];
 
 impl ClientKind {
-    /// An endpoint that is reached with this client, and trusts a new authority.
+    /// Returns an endpoint that uses this client and trusts only `ca`.
     fn to(self, url: &str, authority: &Authority) -> HttpEndpoint {
         match self {
             Self::Hyper => endpoint_with(HttpClient::Hyper, url).ca_file(authority.file()),
@@ -30,7 +30,7 @@ impl ClientKind {
             Self::OwnReqwest => HttpEndpoint::parse(url).unwrap().ca_file(authority.file()),
             #[cfg(feature = "reqwest")]
             Self::OfHost => {
-                // `reqwest` leaves the choice of the cryptography to the host.
+                // `reqwest` requires the host to install a crypto provider.
                 let _ = rustls::crypto::ring::default_provider().install_default();
                 let root = reqwest::Certificate::from_pem(&std::fs::read(authority.file()).unwrap()).unwrap();
                 HttpEndpoint::parse(url).unwrap().client(reqwest::Client::builder().no_proxy().tls_certs_only([root]))
@@ -64,7 +64,7 @@ fn statuses_mean_the_same() {
         }
     }
 
-    // Retries are up to the core, which counts them and waits in between.
+    // No client retries by itself. The core handles retries, with their limit and backoff.
     assert_eq!(collector.received().len(), CLIENTS.len() * cases.len());
 }
 
@@ -94,7 +94,7 @@ fn no_redirect_is_followed() {
 #[test]
 fn connecting_has_a_time_limit() {
     let authority = Authority::new().unwrap();
-    // It accepts connections, but never takes part in a TLS handshake.
+    // This listener accepts connections, but never responds to the TLS handshake.
     let silent = Listener::start().unwrap();
 
     for client in CLIENTS {

@@ -1,4 +1,4 @@
-//! A host that makes one report.
+//! A minimal host application for sending test reports.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ struct Sales {
     licence_count: u64,
 }
 
-/// The longest wait for a report, on a busy machine.
+/// Generous, so that tests pass on a busy machine.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) fn host(endpoint: HttpEndpoint, transcript: &Transcript) -> Builder {
@@ -29,14 +29,13 @@ pub(super) fn host(endpoint: HttpEndpoint, transcript: &Transcript) -> Builder {
         .sink::<HttpSink>()
 }
 
-/// What became of a report.
 pub(super) struct Reported {
     pub(super) outcome: String,
-    /// The text of the report in the log.
+    /// The report text as it was logged.
     pub(super) logged: String,
 }
 
-/// Makes one report, without waits between attempts.
+/// Sends one report, with no backoff between attempts.
 pub(super) fn report(endpoint: HttpEndpoint) -> Reported {
     let transcript = Transcript::new();
     let telemetry = without_waits(host(endpoint, &transcript)).start();

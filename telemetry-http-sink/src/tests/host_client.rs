@@ -1,4 +1,4 @@
-//! Reports through a client of the host.
+//! Tests for sending through a `reqwest` client that the host supplies.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use super::host::report;
 use crate::{HttpEndpoint, HttpProxy, Reached, ReceiverAnswer};
 
 fn endpoint(url: &str, builder: reqwest::ClientBuilder) -> HttpEndpoint {
-    // `reqwest` leaves the choice of the cryptography to the host.
+    // `reqwest` requires the host to install a crypto provider.
     let _ = rustls::crypto::ring::default_provider().install_default();
     HttpEndpoint::parse(url).unwrap().client(builder)
 }
@@ -25,7 +25,7 @@ fn the_hosts_client_sends_the_same_report() {
     let [mut own_request, mut hosts_request] = <[_; 2]>::try_from(collector.received()).unwrap();
     assert_eq!(String::from_utf8(hosts_request.body).unwrap(), by_host.logged);
 
-    // Each report has its own key.
+    // Ignore the idempotency key, which differs for each report.
     for headers in [&mut own_request.headers, &mut hosts_request.headers] {
         headers.retain(|(name, _)| !matches!(name.as_str(), "idempotency-key" | "ce-id"));
         headers.sort();

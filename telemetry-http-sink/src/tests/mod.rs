@@ -1,5 +1,5 @@
-//! Tests of the sink over real sockets. `cargo test --workspace` runs them with both transports, because the agent turns on
-//! the feature `own-reqwest`.
+//! Tests the sink over real sockets. `cargo test --workspace` covers both transports, because the agent enables the
+//! `own-reqwest` feature.
 #![allow(clippy::duplicate_mod, reason = "each transport has its own copy of the same tests")]
 
 mod every_client;
@@ -44,17 +44,16 @@ use crate::{Explanation, HttpEndpoint, HttpSink};
 
 const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
 
-/// For steps that succeed. It is shorter than the 30 s after which the system itself gives up a connection.
+/// The timeout for steps that should finish. It is below the operating system's own 30 s connect timeout.
 const LONG_TIMEOUT: Duration = Duration::from_secs(20);
-/// For steps that never finish. The test waits that long.
+/// The timeout for steps that are expected to hang. It is short, because the test has to wait for it.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The time limits of an attempt.
 #[derive(Clone, Copy)]
 struct Deadlines {
-    /// For the connection. The sink enforces it.
+    /// The connect timeout, which the sink enforces.
     connection: Duration,
-    /// For the whole attempt. The core enforces it.
+    /// The timeout for the whole attempt, which the core enforces in production.
     attempt: Duration,
 }
 
@@ -64,10 +63,10 @@ const SHORT_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: 
 
 const NOT_HTTP: &str = "the response is not valid HTTP/1.1, or its headers are too large";
 
-/// How to fix a failed connection.
+/// The fix that is suggested when a connection fails.
 const START: &str = ". Fix: start the server, open the firewall or correct the URL";
 
-/// The result of an attempt that the core cancels.
+/// What [`attempt`] returns if the whole attempt times out, as when the core cancels it.
 const CUT_OFF: &str = "cut off";
 
 fn endpoint_with(transport: HttpClient, url: &str) -> HttpEndpoint {
@@ -117,7 +116,7 @@ fn attempt_by(client: Result<Client, Explanation>, deadline: Duration, body: &st
     }
 }
 
-/// The same kind of runtime as in telemetry's own thread.
+/// Creates a single-threaded runtime, like the one on the telemetry thread.
 fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().unwrap()
 }

@@ -1,4 +1,4 @@
-//! The log warns at the start if sending would fail without any connection.
+//! Tests the startup warning for configuration problems that can be detected without connecting.
 
 use std::fs;
 
@@ -22,7 +22,7 @@ fn a_missing_ca_file_is_a_warning_and_can_be_added_before_the_first_report() {
     let ca_file = directory.path().join("ca.pem");
     let endpoint = HttpEndpoint::parse(&collector.url()).unwrap().ca_file(&ca_file);
 
-    // Telemetry answers a preview only after it has logged the startup warnings.
+    // Wait for a preview, which completes only after the startup warnings have been logged.
     let transcript = Transcript::new();
     let telemetry = host(endpoint, &transcript).start();
     telemetry.preview().wait(LONG_TIMEOUT).unwrap().unwrap();

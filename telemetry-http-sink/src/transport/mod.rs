@@ -1,7 +1,7 @@
-//! The two HTTP clients that can carry a request: `reqwest`, and plain `hyper`.
+//! The two HTTP transports: `reqwest` and plain `hyper`.
 //!
-//! Both send the same request once, follow no redirect, and keep no connection open. Everything else, such as the headers and
-//! the meaning of a response, is outside this module.
+//! Both send the same request exactly once, without following redirects or pooling connections. Building the headers
+//! and interpreting the response happen outside this module.
 
 mod with_hyper;
 #[cfg(feature = "own-reqwest")]
@@ -22,7 +22,6 @@ use crate::connector::Connector;
 use crate::failure::Failure;
 use crate::http_client::HttpClient;
 
-/// A request to the endpoint's server.
 pub(crate) struct Request {
     pub(crate) method: Method,
     pub(crate) url: Url,

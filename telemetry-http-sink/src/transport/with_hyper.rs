@@ -1,4 +1,4 @@
-//! Sends a request with `hyper`, over a connection of the sink.
+//! Sends a request with `hyper`, over a connection that the sink opens itself.
 
 use http_body_util::Full;
 use hyper::Response;
@@ -20,7 +20,7 @@ pub(super) async fn send(connector: &Connector, request: Request) -> Result<Resp
     connection.send(request).await.map_err(|error| connector.failure(Step::Request, &error))
 }
 
-/// `hyper` sends a request as it is, so the URL has to be split into the path and the header `Host`.
+/// Splits the URL into a path and a `Host` header, because `hyper`'s low-level client sends the request verbatim.
 fn for_hyper(Request { method, url, headers, body }: Request) -> hyper::http::Result<telemetry_http_client::Request> {
     let path = &url[Position::BeforePath..Position::AfterQuery];
     let host = &url[Position::BeforeHost..Position::AfterPort];

@@ -1,7 +1,7 @@
 //! Sends a request with a `reqwest` client that the sink builds for it.
 //!
-//! Other crates of the program can turn on any feature of `reqwest`. So this client turns off each behaviour that a feature
-//! would add, and the endpoint gets the same request in every build.
+//! Other crates in the program can enable any `reqwest` feature, such as compression. This client explicitly disables
+//! those behaviours, so that every build sends the same request.
 
 use std::any::Any;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ use crate::reqwest_client::build_with_limits;
 pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response, Failure> {
     let tls = match &connector.tls {
         Some(tls) => Some(tls.config()),
-        // Without a configuration, `reqwest` needs the certificates of the system even for `http`.
+        // Without a TLS configuration, `reqwest` requires the system's certificates even for `http`.
         None => Tls::new(&connector.endpoint.url, RootCertStore::empty().into()).ok().map(|tls| tls.config()),
     };
     send_with_tls(tls, connector, request).await
@@ -27,10 +27,10 @@ pub(super) async fn send(connector: &Connector, request: Request) -> Result<Resp
 
 /// Falls back to `hyper` if the client can't be built.
 ///
-/// `reqwest` accepts only the configuration of its own version of `rustls`, and may change that version in any release. A
-/// custom agent has its own lock file, and must still send then.
+/// `reqwest` accepts a TLS configuration only from the `rustls` version that it uses, which can change in any release.
+/// A custom agent has its own lock file, and must keep sending even if the versions differ.
 async fn send_with_tls(tls: Option<impl Any>, connector: &Connector, request: Request) -> Result<Response, Failure> {
-    // The sink resolves the name itself. `reqwest` would look up `localhost`, and report a silent resolver as a silent server.
+    // Resolve here: `reqwest` would query DNS for `localhost`, and report a DNS timeout as a connect timeout.
     let deadline = connector.deadline();
     let addresses = connector.addresses(deadline).await?;
 

@@ -1,4 +1,4 @@
-//! Sends a request with a `reqwest` client: that of the host, or the sink's own.
+//! Sends a request with a `reqwest` client, either the host's or the sink's own.
 
 use std::io;
 
@@ -15,7 +15,7 @@ pub(super) async fn send(client: &Client, connector: &Connector, request: Reques
 
     match client.request(method, url).headers(headers).body(body).send().await {
         Ok(response) => Ok(Response::from(response)),
-        // `reqwest` has its own type for a timeout, which `Failure` would not recognize.
+        // Convert to an `io::Error`, because `Failure` doesn't recognize `reqwest`'s own timeout type.
         Err(error) if error.is_timeout() => {
             Err(connector.failure(failed_step(&error), &io::Error::from(io::ErrorKind::TimedOut)))
         }
@@ -29,7 +29,7 @@ fn failed_step(error: &reqwest::Error) -> Step {
     } else if !error.is_connect() {
         Step::Request
     } else if cause::find::<rustls::Error>(error).is_some() {
-        // To `reqwest`, TCP and the TLS handshake are one step.
+        // `reqwest` reports both TCP and TLS failures as connect errors.
         Step::Handshake
     } else {
         Step::Connect

@@ -1,4 +1,4 @@
-//! What a section implements, and the provider that it registers.
+//! The [`FromNode`] trait, and the generic provider for sections that implement it.
 
 use std::marker::PhantomData;
 

@@ -1,4 +1,4 @@
-//! The setting through which a host hands its node to the sections.
+//! The setting that gives providers access to the host's node.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -53,7 +53,7 @@ impl fmt::Debug for NodeSetting {
 }
 
 struct TestNode {
-    /// The responses of each path. The first is the current one.
+    /// The queued responses for each path, with the current one at the front.
     by_path: Mutex<BTreeMap<&'static str, VecDeque<Arc<Response>>>>,
 }
 

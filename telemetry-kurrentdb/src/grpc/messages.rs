@@ -1,4 +1,4 @@
-//! The messages of the call `Streams/Read`, with only the fields that reading one event needs. Decoding skips all others.
+//! The protobuf messages for `Streams/Read`, with only the fields needed to read one event. Decoding skips the rest.
 
 use prost::Message;
 
@@ -9,7 +9,7 @@ pub(super) struct ReadRequest {
 }
 
 impl ReadRequest {
-    /// Asks for one event from the start of a stream.
+    /// Creates a request for the stream's first event.
     pub(super) fn first_event_of(stream: &str) -> Self {
         let identifier = StreamIdentifier { name: stream.into() };
         let stream = StreamOptions { identifier, start: Empty {} };
@@ -18,7 +18,7 @@ impl ReadRequest {
     }
 }
 
-/// A node refuses a request that lacks one of these fields.
+/// The read options. A node rejects the request if any of these fields is missing.
 #[derive(Message)]
 struct Options {
     #[prost(message, required, tag = "1")]
@@ -51,11 +51,11 @@ struct UuidOption {
     as_text: Empty,
 }
 
-/// A message that says something by being present.
+/// A marker message: only its presence matters.
 #[derive(Message)]
 pub(super) struct Empty {}
 
-/// It has one of its two fields.
+/// A protobuf `oneof`: either the event or a "stream not found" marker.
 #[derive(Message)]
 pub(super) struct ReadResponse {
     #[prost(message, optional, tag = "1")]
@@ -65,7 +65,6 @@ pub(super) struct ReadResponse {
 }
 
 impl ReadResponse {
-    /// Returns the data of the event, or `None` if the response has no event.
     pub(super) fn into_data(self) -> Option<Vec<u8>> {
         Some(self.event?.recorded?.data)
     }

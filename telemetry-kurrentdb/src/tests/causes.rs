@@ -1,4 +1,4 @@
-//! Why a node can't be read: each cause is precise, and suggests a fix.
+//! Tests the error messages for a node that can't be read.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use super::*;
 
 const OTHER_AUTHORITY: &str = "the node's certificate is not signed by a CA in the CA file";
 
-/// Asserts that a node can't be read. Its fields are absent with `cause`, and its error is `detailed`.
+/// Asserts that the node's fields are omitted with `cause`, and that its read error displays as `detailed`.
 #[track_caller]
 fn check_unreadable(node: Node, cause: &str, detailed: &str) {
     let node = Arc::new(node);
@@ -101,7 +101,7 @@ fn the_wrong_scheme_is_named() {
     let with_tls = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
     check_unreadable(at(&with_tls.url().replace("https", "http")), use_https, use_https);
 
-    // A web server in front of the node responds to plain HTTP, and then refuses the handshake with an alert.
+    // Simulate a TLS reverse proxy: it responds to plain HTTP with 400, and to the TLS probe with an alert.
     let bad_request = b"HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n".to_vec();
     let alert = vec![21, 3, 3, 0, 2, 2, 40];
     let web_server = Listener::scripted(vec![
@@ -136,7 +136,7 @@ fn missing_nodes_have_precise_causes() {
     let refused = "the connection to the node was refused";
     check_unreadable(at(&ReservedPort::new().unwrap().url()), refused, "connection refused");
 
-    // No resolver is asked for a name whose first label is longer than 63 letters.
+    // A label longer than 63 characters is invalid, so the lookup fails without a DNS query.
     let unknown = report(at(&format!("http://{}.invalid:1", "a".repeat(64))));
     check(&unknown, &[("version", "absent: can't resolve the node's host name")]);
 }

@@ -1,4 +1,4 @@
-//! The first epoch of a node without AtomPub, with the responses that real nodes gave over gRPC.
+//! Tests reading the first epoch over gRPC, using responses recorded from real nodes.
 
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,7 +12,7 @@ use super::*;
 
 const FIELD: &str = "database.firstEpochId";
 
-/// The value in the own report of [`default_node`].
+/// The `firstEpochId` that the built-in telemetry of [`default_node`] reported.
 const OWN_ID: &str = "\"2be19932-4e99-4674-8b7e-a8694c54b46e\"";
 
 const REFUSED: &str = "absent: access denied to /event_store.client.streams.Streams/Read, which requires a user in \
@@ -29,7 +29,7 @@ fn default_node() -> NodeBuilder {
     SimulatedNode::recorded("25.0/defaults")
 }
 
-/// Asserts the value of the field, and that the fields which are read before and after it are there.
+/// Asserts the value of `firstEpochId`, and that the fields read before and after it are unaffected.
 #[track_caller]
 fn check_field(report: &Report, expected: &str) {
     let others =
@@ -52,7 +52,7 @@ fn failed(status: &str) -> Answer {
     Answer::status(200).with_header("grpc-status", status).with_header("grpc-message", "text of the node")
 }
 
-/// A response whose event has this data, of less than 120 bytes.
+/// Builds a gRPC response with one event. `data` must be under 120 bytes.
 fn event(data: &str) -> Answer {
     let field = |key: u8, value: &[u8]| [&[key, u8::try_from(value.len()).unwrap()], value].concat();
     let message = field(0x0a, &field(0x0a, &field(0x42, data.as_bytes())));
@@ -60,7 +60,7 @@ fn event(data: &str) -> Answer {
     successful([&[0, 0, 0, 0, u8::try_from(message.len()).unwrap()], message.as_slice()].concat())
 }
 
-/// Starts the node with users and TLS, and makes a report as its administrator.
+/// Starts the node with authentication and TLS, and collects a report as its administrator.
 fn report_encrypted(node: NodeBuilder) -> Report {
     let authority = Authority::new().unwrap();
     let node = node.secured().encrypted(authority.certificate(Flaw::None).unwrap()).start().unwrap();
@@ -166,13 +166,13 @@ fn a_proxy_without_http2_is_named() {
     check_field(&report_of(default_node().without_http2()), NO_GRPC);
     check_field(&report_encrypted(default_node().without_http2()), NO_GRPC);
 
-    // A proxy that speaks HTTP/1.1 to the node passes on its status 426 or 505.
+    // A proxy that speaks HTTP/1.1 to the node forwards the node's 426 or 505.
     for answer in [Answer::status(426), Answer::status(505), Answer::status(404), failed("12")] {
         check_answer(answer, NO_GRPC);
     }
 }
 
-/// The responses that mean that another call may succeed, each with the cause if it fails, too.
+/// Returns the retryable responses, each with the expected error if the retry also fails.
 fn transient_failures() -> Vec<(Answer, String)> {
     let interruptions = [Interruption::GoAway, Interruption::RefusedStream, Interruption::Close];
     let interrupted = interruptions.map(|interruption| (Answer::interrupted(interruption), BROKEN_OFF.to_owned()));
@@ -202,8 +202,8 @@ fn a_second_transient_failure_is_the_cause() {
     }
 }
 
-/// Starts a port proxy in front of this node, and returns its URL. After the first connection with HTTP/2, it closes each
-/// further one at once, as if the node were restarting.
+/// Starts a TCP proxy in front of the node, and returns its URL. It forwards the first HTTP/2 connection and
+/// immediately closes later ones, as if the node were restarting.
 fn proxy_of_restarting(node: &SimulatedNode) -> String {
     let node = node.url().replace("http://", "");
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -211,7 +211,7 @@ fn proxy_of_restarting(node: &SimulatedNode) -> String {
 
     let has_had_call = Arc::new(AtomicBool::new(false));
     let forward = move |client: TcpStream| -> io::Result<()> {
-        // A connection with HTTP/2 begins with `PRI`, and all other requests with `GET`.
+        // HTTP/2 connections start with `PRI`, and all others with `GET`.
         let mut first_byte = [0];
         client.peek(&mut first_byte)?;
         if first_byte == *b"P" && has_had_call.swap(true, Ordering::Relaxed) {
@@ -277,7 +277,7 @@ fn only_a_node_without_a_leader_is_told_to_wait_for_one() {
         ("catchingup", NO_EPOCH),
         ("readonlyleaderless", NO_EPOCH),
     ] {
-        // The second response is that for a stream whose events were all removed.
+        // The empty response is what a node returns if all of the stream's events were deleted.
         for answer in [not_found.clone(), successful([])] {
             let info = Answer::json(format!(r#"{{"esVersion": "21.6.0.0", "state": "{state}"}}"#));
             let report = report_of(default_node().answering("/info", info).answering(READ_STREAM, answer));

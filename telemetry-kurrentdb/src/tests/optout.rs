@@ -1,4 +1,4 @@
-//! The node's own opt-out.
+//! Tests how the node's opt-out setting determines consent.
 
 use telemetry_core::{Consent, Context, EnvVars};
 use telemetry_testkit::{Authority, Flaw, ReservedPort};
@@ -17,7 +17,7 @@ const UNKNOWN_FOR_NOW: Consent = Consent::unknown_for_now(
     "since the node's opt-out setting can't be read yet; the report will be collected as soon as it can",
 );
 
-/// Returns the consent of a host that honours the opt-out of this node.
+/// Returns the consent for a host that honours this node's opt-out.
 fn consent(node: Node) -> Consent {
     let node = Arc::new(node);
     let host = supply(Telemetry::builder(PRODUCT).env_vars(EnvVars::from([("DO_NOT_TRACK", "0")])).discover(), &node);
@@ -28,9 +28,9 @@ fn consent(node: Node) -> Consent {
 #[test]
 fn only_readable_options_grant_consent() {
     for (answer, expected) in [
-        // Old releases have no opt-out in their list.
+        // Older versions don't have the opt-out option.
         (Answer::json("[]"), Consent::Granted),
-        // A proxy can hide the list.
+        // A proxy may block `/info/options`.
         (Answer::status(404), HIDDEN),
         (Answer::status(401), DENIED),
         (Answer::status(403), DENIED),

@@ -1,4 +1,4 @@
-//! A node at a Unix socket, and which values of this machine describe a node.
+//! Tests for local nodes: Unix sockets, and which locally read values are reported for the node.
 
 use std::fs;
 use std::process::Command;
@@ -28,7 +28,7 @@ fn a_socket_grants_all_rights_without_a_user() {
     check(&report(at(&address)), &[("version", "absent: the connection to the node was refused")]);
 }
 
-/// Lets a process run on one core only. `None` is this thread. Returns the number of cores before.
+/// Pins a process (or this thread, for `None`) to one core, and returns its previous core count.
 fn limit_to_one_core(process: Option<Pid>) -> u32 {
     let all = sched_getaffinity(process).unwrap();
     let first = (0..CpuSet::MAX_CPU).find(|core| all.is_set(*core)).unwrap();
@@ -44,7 +44,7 @@ fn limit_to_one_core(process: Option<Pid>) -> u32 {
 fn limits_of_this_process_are_not_those_of_the_node() {
     let node = SimulatedNode::release(Release::V25_0, ClusterState::Leader).start().unwrap();
 
-    // The report's threads inherit the limit of this one.
+    // The threads that collect the report inherit this thread's affinity.
     let all = limit_to_one_core(None);
 
     let cores = value(&report(at(&node.url())), "environment.coreCount");
@@ -59,11 +59,11 @@ fn an_unknown_core_count_has_the_cause_of_the_unreadable_statistics() {
     let cores = value(&report(at(&node.url())), "environment.coreCount");
 
     let refused = "absent: access denied to /stats?group=false, which requires an authenticated user";
-    // Outside of containers, this machine's cores count.
+    // Outside a container, the provider falls back to the machine's core count.
     assert!(cores == refused || cores.parse::<u32>().is_ok(), "{cores}");
 }
 
-/// When a process started, as the system counts it.
+/// Returns a process's start time according to the kernel.
 fn start_of(process: u32) -> SystemTime {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap();
     // The start is field 22, in clock ticks since boot. The name in parentheses is field 2.
@@ -90,7 +90,7 @@ fn the_core_count_is_the_limit_of_the_nodes_process() {
 #[test]
 fn a_node_shares_this_machine_by_its_address_or_as_its_operator_says() {
     let node = SimulatedNode::release(Release::V25_0, ClusterState::Leader).start().unwrap();
-    // This address reaches the node without looking like this machine, as the name of a container does.
+    // Like a container's host name, 0.0.0.0 reaches the node but isn't recognized as local.
     let elsewhere = || at(&node.url().replace("127.0.0.1", "0.0.0.0"));
     let processor = |node| value(&report(node), "environment.processorArchitecture");
 

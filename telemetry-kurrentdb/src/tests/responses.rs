@@ -34,7 +34,7 @@ fn each_response_has_its_own_cause() {
         (STATS, Answer::json("{}"), "environment.totalDiskSpace", no_drive),
         (STATS, Answer::json("{}"), "environment.totalMemory", "absent: not reported by the node"),
         (STATS, Answer::json(r#"{"sys-totalMem": 15165537484}"#), "environment.totalMemory", "15165537484"),
-        // The clock of this machine can differ from the node's.
+        // Uptime uses the node's `Date` header, because the local clock may be skewed.
         (STATS, started.with_header("date", "Fri, 01 Jan 2016 00:01:11 GMT"), "uptime", "\"00:01:11\""),
         (
             "/info",

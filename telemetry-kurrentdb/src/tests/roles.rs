@@ -1,4 +1,4 @@
-//! Leaders, followers, and nodes that are neither. The section crates test the details of their own fields.
+//! Tests for leaders, followers and nodes in other states. The provider crates test their own fields in detail.
 
 use telemetry_testkit::{ClusterState, Release};
 

@@ -1,4 +1,4 @@
-//! Sections of third parties that read the node beside the built-in ones.
+//! Tests for third-party sections that query the node alongside the built-in ones.
 
 use telemetry_core::{CollectError, Context, Provider, Section};
 use telemetry_node_reader::NodeReader;
@@ -16,7 +16,7 @@ struct Acme {
     count: u64,
 }
 
-/// Counts the list of numbers at this path.
+/// A provider that reports the length of the number array at this path.
 struct CountNumbersAt(&'static str);
 
 impl Provider for CountNumbersAt {
@@ -35,7 +35,7 @@ fn report_with(provider: impl Provider, node: &Arc<Node>) -> Report {
     supply(host, node).preview().unwrap().into_report()
 }
 
-/// Some fields of the built-in sections, which no other section may disturb.
+/// A sample of built-in fields, which a third-party section must not affect.
 const BUILT_IN: [(&str, &str); 3] =
     [("version", "\"23.10.0.0\""), ("persistentSubscriptions.count", "2"), ("projections.totalCount", "6")];
 
@@ -113,7 +113,7 @@ fn a_missing_right_names_the_section() {
     assert!(messages.try_iter().any(|message| message == refused));
 }
 
-/// Counts 1 if the built-in section `cluster` names a leader.
+/// A provider that reports 1 if the built-in `cluster` section has a leader, and 0 otherwise.
 struct CountLeaders;
 
 impl Provider for CountLeaders {
@@ -142,7 +142,7 @@ fn without_a_node_such_a_section_gets_the_cause() {
     check(&host.preview().unwrap().into_report(), &[("acme", "absent: there is no node")]);
 }
 
-/// Asks for `/info` a second time, and then counts the list at `/numbers`.
+/// A provider that requests `/info` a second time, and then reports the length of `/numbers`.
 struct CountNumbersAfterInfo;
 
 impl Provider for CountNumbersAfterInfo {
@@ -161,7 +161,7 @@ impl Provider for CountNumbersAfterInfo {
 
 #[test]
 fn a_connection_that_breaks_at_a_second_read_of_info_ends_no_other_request() {
-    // HTTP has no such status, so the node closes the connection.
+    // Status 0 is invalid, which makes the simulated node drop the connection.
     let info = vec![Answer::json(r#"{"esVersion": "23.10.0.0", "state": "follower"}"#), Answer::status(0)];
     let simulated = loaded().answering("/info", info).answering("/numbers", Answer::json("[1, 2]")).start().unwrap();
 

@@ -1,10 +1,10 @@
-//! Differences between releases. The section crates test which of their fields a release has.
+//! Tests for differences between node versions. The provider crates test which fields each version has.
 
 use telemetry_core::CollectError;
 
 use super::*;
 
-/// Makes a report on a leader whose `/info` has this JSON value as its version.
+/// Collects a report from a leader whose `/info` returns this JSON value as its version.
 fn report_with_version(version: &str) -> Report {
     let info = Answer::json(format!(r#"{{"esVersion": {version}, "state": "leader"}}"#));
     report_of(SimulatedNode::recorded("25.0/cluster-leader").answering("/info", info))

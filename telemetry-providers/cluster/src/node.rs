@@ -10,7 +10,7 @@ impl FromNode for Cluster {
         let gossip = node.get::<Members>("/gossip").await;
         let state = node.state().await;
 
-        // Without gossip, the section still has the node's state, if `/info` names it.
+        // If gossip fails, the section can still report the node's state from `/info`.
         let members = gossip.as_ref().map_err(|cause| *cause);
         if let (Err(cause), Err(_)) = (members, state) {
             return Err(cause);
@@ -32,7 +32,7 @@ const NO_LEADER_ID: CollectError = CollectError::Invalid("the leader's identifie
 const NO_OWN_ENTRY: CollectError = CollectError::Invalid("can't identify this node in the gossip response");
 const NO_NODE_ID: CollectError = CollectError::Invalid("this node's identifier is not a random UUID");
 
-/// A cluster normally has one live leader. It has none during an election, and sometimes two right after it.
+/// Returns the ID of the only live leader. There is none during an election, and sometimes two just after it.
 fn leader_id(members: &Members) -> Result<Identifier, CollectError> {
     let leads = |member: &&Member| member.is_alive && member.state == Some(NodeState::Leader);
     let leaders: Vec<&Member> = members.all.iter().filter(leads).collect();
@@ -70,7 +70,7 @@ mod tests {
         collect_in(host, &NodeProvider::default())
     }
 
-    /// Reads a follower whose gossip lists these members.
+    /// Collects the section from a follower whose gossip lists these members.
     fn with_members(members: &[Value]) -> Cluster {
         let gossip = json!({"members": members, "serverIp": "10.0.0.1", "serverPort": 2113});
         read(&[FOLLOWER, ("/gossip", &gossip.to_string())]).unwrap()

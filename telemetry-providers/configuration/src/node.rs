@@ -1,4 +1,4 @@
-//! Reads the section from a node's options. A user who may not read them still learns `insecure` from `/info`.
+//! Reads the section from a node's options. If access to them is denied, `insecure` is still read from `/info`.
 
 use telemetry_core::{CollectError, Reading};
 use telemetry_node_reader::{FromNode, Info, NodeReader, Options};
@@ -39,14 +39,14 @@ impl FromNode for Configuration {
     }
 }
 
-/// What a node says about its configuration. At least one of the two responses is there.
+/// The `/info/options` and `/info` responses. At least one of the two requests succeeded.
 struct Responses {
     options: Result<Options, CollectError>,
     info: Option<Info>,
 }
 
 impl Responses {
-    /// Returns the value of an option as the node lists it.
+    /// Parses an option's value from `/info/options`.
     fn option<T>(&self, name: &str, parse: fn(&str) -> Result<T, CollectError>) -> Reading<T> {
         match &self.options {
             Ok(options) => options.get(name).and_then(|text| parse(&text).ok()).ok_or(INVALID_VALUE).into(),
@@ -54,7 +54,7 @@ impl Responses {
         }
     }
 
-    /// This is the only value that `/info` can replace. Its other features also change with `--dev`.
+    /// Reads `Insecure`, falling back to `/info`. Other options can't, because `--dev` changes their `/info` values.
     fn insecure(&self) -> Reading<bool> {
         let in_info = self.info.as_ref().and_then(|info| info.insecure);
 
@@ -64,7 +64,7 @@ impl Responses {
         }
     }
 
-    /// Release 23.10 lists the default of an option that was set in another spelling. `/info` has the real value.
+    /// Prefers the value in `/info`, because 23.10 lists an option's default if it was set with a different spelling.
     fn atom_pub(&self) -> Reading<bool> {
         let listed = self.option("EnableAtomPubOverHttp", read_flag);
         let running = self.info_unless_dev().and_then(|info| info.atom_pub);
@@ -75,7 +75,7 @@ impl Responses {
         }
     }
 
-    /// Like [`atom_pub`](Self::atom_pub), but `/info` only says whether any projections run, so it can't correct the list.
+    /// Omits the value if `/info` contradicts it. `/info` only shows whether any projections run, so it can't fix it.
     fn run_projections(&self) -> Reading<RunProjections> {
         let listed = self.option("RunProjections", RunProjections::read);
         let lists_any = listed.value().map(|listed| *listed != RunProjections::None);
@@ -95,7 +95,7 @@ impl Responses {
         }
     }
 
-    /// Keeps a value from this release on. A node of an unknown release may not have the option, so it is omitted.
+    /// Returns `value` for version `first` and later. It is omitted for unknown versions, which may lack the option.
     fn since<T>(&self, first: &[u32], value: Reading<T>) -> Reading<T> {
         match self.is_at_least(first) {
             Some(true) => value,
@@ -103,7 +103,7 @@ impl Responses {
         }
     }
 
-    /// Keeps a value before this release. A node of an unknown release reports the option if it has it.
+    /// Returns `value` for versions before `first_without`. For unknown versions, it is reported if present.
     fn before<T>(&self, first_without: &[u32], value: Reading<T>) -> Reading<T> {
         match self.is_at_least(first_without) {
             Some(true) => Reading::NotApplicable,
@@ -112,7 +112,7 @@ impl Responses {
         }
     }
 
-    /// Returns `None` if the node's release is unknown.
+    /// Returns `None` if the node's version is unknown.
     fn is_at_least(&self, release: &[u32]) -> Option<bool> {
         let version = self.info.as_ref()?.version.as_ref()?;
         Some(version.is_at_least(release))
@@ -138,7 +138,7 @@ mod tests {
         read(&[("/info", &info.to_string()), ("/info/options", &list.to_string())]).unwrap()
     }
 
-    /// Reads a node that lists the options of all releases.
+    /// Collects the section from a node of this version that lists both old and new options.
     fn of_release(version: &str) -> Configuration {
         let options = [
             ("ClusterSize", "3"),

@@ -1,11 +1,11 @@
-//! Reads the section from a node. Each field comes from another path, and can be absent by itself.
+//! Reads the section from a node. Each field comes from a different endpoint, and can fail independently.
 
 use telemetry_core::{CollectError, Identifier};
 use telemetry_node_reader::{FromNode, Members, NodeReader, Object, Options};
 
 use crate::{DEFAULT_CHUNK_SIZE, Database, active_chunk, epoch};
 
-/// Earlier releases list the option `ChunkSize`, but ignore it.
+/// Earlier versions list the `ChunkSize` option, but ignore it.
 const FIRST_WITH_SIZED_CHUNKS: [u32; 2] = [24, 6];
 
 const NO_ELECTION: CollectError = CollectError::NotThere("the node hasn't taken part in an election yet");

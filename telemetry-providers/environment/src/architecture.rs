@@ -1,4 +1,4 @@
-//! Processor architectures, with the names that KurrentDB's own reports have for them.
+//! CPU architectures, named as in KurrentDB's built-in telemetry.
 
 use telemetry_core::Label;
 

@@ -1,6 +1,6 @@
-//! The control groups of a process, in versions 1 and 2: its limits of memory and processor time.
+//! Reads a process's memory and CPU limits from cgroups v1 and v2.
 //!
-//! `/proc/PID/cgroup` names the groups of a process, and each group is a directory below `/sys/fs/cgroup`:
+//! `/proc/PID/cgroup` lists a process's cgroups, each of which is a directory under `/sys/fs/cgroup`:
 //!
 //! | version | line in the list | file with the memory limit |
 //! |---|---|---|
@@ -16,7 +16,7 @@ use telemetry_core::CollectError;
 
 use crate::file;
 
-/// The control groups of a process, listed once, in the tree under a root.
+/// A snapshot of a process's cgroup membership. All paths are resolved under `root`.
 #[derive(Clone, Debug)]
 pub(crate) struct Cgroups {
     root: PathBuf,
@@ -24,16 +24,16 @@ pub(crate) struct Cgroups {
     listed: Option<String>,
 }
 
-/// The longest list, in bytes: a path of 4 KiB for each controller.
+/// The size limit for `/proc/PID/cgroup`, which allows a 4 KiB path for each controller.
 const LIST_LIMIT: usize = 64 * 1024;
 
-/// The longest path in Linux, in bytes.
+/// Linux's `PATH_MAX`.
 const PATH_LIMIT: usize = 4096;
 
-/// A kind of limit.
+/// A cgroup controller, such as `memory` or `cpu`.
 struct Controller {
     name: &'static str,
-    /// The directories in which version 1 can have it.
+    /// The controller's possible cgroup v1 mount points, relative to `/sys/fs/cgroup`.
     mounts: &'static [&'static str],
 }
 
@@ -41,16 +41,16 @@ const MEMORY: Controller = Controller { name: "memory", mounts: &["memory"] };
 const CPU: Controller = Controller { name: "cpu", mounts: &["cpu", "cpu,cpuacct"] };
 
 impl Cgroups {
-    /// The groups of this process.
+    /// Reads the current process's cgroups.
     pub(crate) fn new(root: &Path) -> Self {
         Self::for_process(root, "self")
     }
 
-    /// The groups of the process with this name below `proc`.
+    /// Reads the cgroups of `process`, which is a PID or `self`.
     pub(crate) fn for_process(root: &Path, process: &str) -> Self {
         let bytes = file::read(&root.join("proc").join(process).join("cgroup"), LIST_LIMIT);
 
-        // A process is always in a group, so an empty list is an unreadable one.
+        // Every process belongs to a cgroup, so treat an empty file as unreadable.
         let listed = bytes.filter(|bytes| !bytes.is_empty());
         Self { root: root.to_owned(), listed: listed.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()) }
     }
@@ -66,7 +66,7 @@ impl Cgroups {
         self.read_up_the_tree(&place, file).iter().filter_map(|limit| number(&limit.text)).collect()
     }
 
-    /// Returns the CPU quotas of the process's group and all its parents, in cores. A part of a core counts as one.
+    /// Returns the CPU quotas of the process's group and all its parents, rounded up to whole cores.
     pub(crate) fn core_limits(&self) -> Vec<u32> {
         let Some(place) = self.place(&CPU) else { return Vec::new() };
 
@@ -76,7 +76,7 @@ impl Cgroups {
         }
     }
 
-    /// Whether Kubernetes made a group, according to its name.
+    /// Returns `true` if a cgroup's name shows that Kubernetes created it.
     pub(crate) fn are_of_kubernetes(&self) -> Result<bool, CollectError> {
         match &self.listed {
             Some(listed) => Ok(listed.contains("kubepods")),
@@ -102,13 +102,13 @@ impl Cgroups {
             return Some(Place { version: Version::One, mounts: controller.mounts, group: line.group });
         }
 
-        // Beside version 1, which has the other lines, version 2 is usually mounted one level down.
+        // In hybrid mode, where the other lines are v1 hierarchies, v2 is usually mounted at `unified`.
         let line = lines.iter().find(|line| line.controllers.is_empty())?;
         let mounts: &[&str] = if lines.len() > 1 { &["unified", ""] } else { &[""] };
         Some(Place { version: Version::Two, mounts, group: line.group })
     }
 
-    /// Reads a file in the group and in each of its parents, below the first mount that has any.
+    /// Reads `file_name` in the cgroup and each of its ancestors, using the first mount point where it is found.
     ///
     /// In a container, the mount is often the group itself, so only the topmost directory exists.
     fn read_up_the_tree(&self, place: &Place<'_>, file_name: &str) -> Vec<LimitFile> {
@@ -131,10 +131,10 @@ impl Cgroups {
     }
 }
 
-/// Where the limits of a process are, for one controller.
+/// The location of a process's cgroup for one controller.
 struct Place<'a> {
     version: Version,
-    /// The directories below `/sys/fs/cgroup` in which the groups can be.
+    /// The candidate mount points, relative to `/sys/fs/cgroup`.
     mounts: &'static [&'static str],
     group: &'a str,
 }
@@ -153,7 +153,7 @@ impl<'a> Line<'a> {
     }
 }
 
-/// A file of a group, such as `memory.max`.
+/// A cgroup limit file, such as `memory.max`.
 struct LimitFile {
     path: PathBuf,
     text: String,
@@ -171,7 +171,7 @@ enum Version {
     Two,
 }
 
-/// Returns the path of the group below the mount. A group outside of the view of this process becomes the mount itself.
+/// Returns the cgroup's path relative to the mount point, or an empty path if it is outside our cgroup namespace.
 fn below(group: &str) -> PathBuf {
     if group.len() > PATH_LIMIT || is_outside(group) {
         return PathBuf::new();
@@ -179,7 +179,7 @@ fn below(group: &str) -> PathBuf {
     Path::new(group).components().filter(|component| matches!(component, Component::Normal(_))).collect()
 }
 
-/// Whether the group is outside of the view of this process.
+/// Returns `true` if the cgroup is outside this process's cgroup namespace, which the kernel shows with `..`.
 fn is_outside(group: &str) -> bool {
     Path::new(group).components().any(|component| component == Component::ParentDir)
 }
@@ -189,20 +189,20 @@ fn number(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }
 
-/// Version 1 has the quota and its period in two files.
+/// Parses a cgroup v1 CPU limit, whose quota and period are in separate files.
 fn cores_in_v1(quota_file: &LimitFile) -> Option<u32> {
     let quota = number(&quota_file.text)?;
     let period = file::read_small(&quota_file.path.with_file_name("cpu.cfs_period_us"))?;
     cores(quota, number(&period)?)
 }
 
-/// Version 2 has both in one line, such as `150000 100000`.
+/// Parses a cgroup v2 CPU limit, whose quota and period are on one line, such as `150000 100000`.
 fn cores_in_v2(limit_file: &LimitFile) -> Option<u32> {
     let (quota, period) = limit_file.text.split_once(' ')?;
     cores(number(quota)?, number(period)?)
 }
 
-/// Converts a quota of processor time per period to cores, and rounds up.
+/// Converts a CPU quota and period to cores, rounding up.
 fn cores(quota: u64, period: u64) -> Option<u32> {
     if quota == 0 || period == 0 {
         return None;
@@ -210,6 +210,6 @@ fn cores(quota: u64, period: u64) -> Option<u32> {
     Some(u32::try_from(quota.div_ceil(period)).unwrap_or(u32::MAX))
 }
 
-// Some of their file names are invalid on Windows, which has no control groups.
+// Some fixture file names are invalid on Windows, which has no cgroups anyway.
 #[cfg(all(test, unix))]
 mod tests;

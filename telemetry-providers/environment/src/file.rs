@@ -4,22 +4,22 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-/// Files in `/proc` have the size 0, so their size can't tell how much to allocate.
+/// Files in `/proc` report a size of 0, so the buffer can't be sized from their metadata.
 const INITIAL_CAPACITY: usize = 4096;
 
-/// Small files are shorter than this, in bytes.
+/// The buffer size for [`read_small`]. Files must be shorter than this.
 const SMALL_BYTES: usize = 128;
 
 /// Returns the whole file, or `None` if it is longer than `limit`. A pipe without a writer is empty.
 pub(crate) fn read(path: &Path, limit: usize) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(INITIAL_CAPACITY.min(limit) + 1);
 
-    // One byte more than the limit shows that the file is too long.
+    // Read one extra byte to detect a file that exceeds the limit.
     open(path)?.take(u64::try_from(limit).ok()? + 1).read_to_end(&mut bytes).ok()?;
     (bytes.len() <= limit).then_some(bytes)
 }
 
-/// Returns the text of a small file in `/proc` or `/sys`, which one read returns completely.
+/// Reads a small `/proc` or `/sys` file, for which a single `read` call returns the whole content.
 pub(crate) fn read_small(path: &Path) -> Option<String> {
     let mut bytes = [0; SMALL_BYTES];
     let length = open(path)?.read(&mut bytes).ok()?;
@@ -31,7 +31,7 @@ pub(crate) fn read_small(path: &Path) -> Option<String> {
     String::from_utf8(bytes[..length].to_vec()).ok()
 }
 
-/// Opens the file without waiting for a pipe's writer. A terminal does not become the process's own.
+/// Opens a file without blocking on a FIFO or acquiring a controlling terminal.
 #[cfg(unix)]
 fn open(path: &Path) -> Option<File> {
     use rustix::fs::{Mode, OFlags};
@@ -45,12 +45,11 @@ fn open(path: &Path) -> Option<File> {
     File::open(path).ok()
 }
 
-/// Small trees of files.
 #[cfg(test)]
 pub(crate) mod fixture {
     use tempfile::TempDir;
 
-    /// A directory with these files in it, each a path and its text.
+    /// Creates a temporary directory from pairs of paths and file contents.
     pub(crate) fn tree(files: &[(&str, &str)]) -> TempDir {
         let root = tempfile::tempdir().unwrap();
         for (path, text) in files {
@@ -61,7 +60,7 @@ pub(crate) mod fixture {
         root
     }
 
-    /// Makes a file of the tree 100 MB long, without using so much disk.
+    /// Extends a file to 100 MB. It is sparse, so it uses no extra disk space.
     #[cfg(target_os = "linux")]
     pub(crate) fn grow(root: &TempDir, path: &str) {
         std::fs::File::options().append(true).open(root.path().join(path)).unwrap().set_len(100_000_000).unwrap();

@@ -110,13 +110,13 @@ impl OperatingSystem {
     }
 }
 
-/// Returns the version of a system other than Linux.
+/// Returns the OS version on platforms other than Linux.
 pub(crate) fn version() -> Result<Version, CollectError> {
     let version = System::os_version().ok_or(NO_SYSTEM_VERSION)?;
     if cfg!(windows) { windows_version(&version) } else { parse_version(&version) }
 }
 
-/// Converts text such as `10 (19045)`. Windows 11 and its servers also have the version 10.0.
+/// Converts `10 (19045)` to `10.0.19045`. Windows 11 and the matching server editions are also version 10.0.
 fn windows_version(text: &str) -> Result<Version, CollectError> {
     match text.strip_suffix(')').and_then(|text| text.split_once(" (")) {
         Some(("10" | "11", build)) => parse_version(&format!("10.0.{build}")),

@@ -1,4 +1,4 @@
-//! Reads the distribution of Linux and its version from the file `os-release`, which has the syntax of a shell script.
+//! Reads the Linux distribution and its version from `os-release`, which uses shell syntax.
 
 use std::path::Path;
 
@@ -7,12 +7,12 @@ use telemetry_core::{CollectError, Version};
 use crate::file;
 use crate::operating_system::{OperatingSystem, parse_version};
 
-/// An administrator's own file comes first.
+/// The paths in order of precedence: the administrator's file overrides the vendor's.
 const PLACES: [&str; 2] = ["etc/os-release", "usr/lib/os-release"];
 
 const MAX_BYTES: usize = 64 * 1024;
 
-/// The values that a report can have.
+/// The `os-release` values that are reported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OsRelease {
     pub(crate) system: OperatingSystem,
@@ -20,7 +20,7 @@ pub(crate) struct OsRelease {
 }
 
 impl OsRelease {
-    /// Reads the first file that exists below a root.
+    /// Parses the first readable `os-release` file under `root`.
     pub(crate) fn under(root: &Path) -> Self {
         match PLACES.iter().find_map(|place| file::read(&root.join(place), MAX_BYTES)) {
             Some(bytes) => Self::parse(&String::from_utf8_lossy(&bytes)),
@@ -31,7 +31,7 @@ impl OsRelease {
     fn parse(text: &str) -> Self {
         let system = OperatingSystem::of_distribution(&value(text, "ID").unwrap_or_default());
 
-        // A report would show the version of an unnamed distribution as the version of Linux.
+        // Omit an unrecognized distribution's version, which would look like a Linux kernel version.
         let version = if system == OperatingSystem::Linux {
             Err(UNNAMED)
         } else {
@@ -45,7 +45,7 @@ const UNREAD: CollectError = CollectError::Unavailable("can't read the os-releas
 const UNNAMED: CollectError = CollectError::NotThere("unrecognized Linux distribution");
 const NO_VERSION: CollectError = CollectError::NotThere("the os-release file contains no version");
 
-/// Returns the value of a variable as a shell reads it: the last assignment counts.
+/// Returns a variable's value. As in a shell, the last assignment wins.
 fn value(text: &str, name: &str) -> Option<String> {
     let mut values = text.lines().filter_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix('='));
     unquoted(values.next_back()?)

@@ -1,18 +1,18 @@
-//! Recognizes another process of this machine, by the files in `/proc`. On other systems, no process is recognized.
+//! Identifies another local process through `/proc`. On platforms other than Linux, no process ever matches.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use crate::file;
 
-/// Linux counts a start time in steps of 10 ms, and the one that .NET returns is a few milliseconds late.
+/// Linux records start times with 10 ms resolution, and .NET reports them a few milliseconds late.
 const START_TOLERANCE: Duration = Duration::from_millis(100);
 
 const MAX_MOUNTS_BYTES: usize = 1024 * 1024;
 
-/// Whether the process with this number started at this time, and is not this process itself.
+/// Returns `true` if the process with this PID started at `started`, and isn't the current process.
 ///
-/// Each container counts its processes from 1, so the number alone can mean another process.
+/// PIDs aren't unique across containers, so the PID alone could match an unrelated process.
 pub(crate) fn is_started_at(root: &Path, process: u32, started: SystemTime) -> bool {
     if process == std::process::id() {
         return false;
@@ -29,20 +29,20 @@ pub(crate) fn shares_root(root: &Path, process: u32) -> bool {
     own.is_some() && own == root_mount(root, &process.to_string())
 }
 
-/// What is mounted at `/`.
+/// The file system mounted at `/`.
 #[derive(PartialEq, Eq)]
 struct Mount {
     device: String,
-    /// The directory on that device.
+    /// The directory within the device that forms the mount's root.
     directory: String,
 }
 
-/// Reads the mounts of a process. A line looks like `28 1 254:0 / / rw - ext4 /dev/vda rw`.
+/// Finds a process's root mount in `mountinfo`, whose lines look like `28 1 254:0 / / rw - ext4 /dev/vda rw`.
 fn root_mount(root: &Path, process: &str) -> Option<Mount> {
     let mounts = file::read(&root.join("proc").join(process).join("mountinfo"), MAX_MOUNTS_BYTES)?;
     let mounts = String::from_utf8(mounts).ok()?;
 
-    // A later mount covers an earlier one.
+    // Search backwards, because later mounts shadow earlier ones.
     mounts.lines().rev().find_map(|line| match line.split(' ').collect::<Vec<_>>()[..] {
         [_id, _parent, device, directory, "/", ..] => {
             Some(Mount { device: device.to_owned(), directory: directory.to_owned() })
@@ -75,11 +75,11 @@ pub(crate) mod linux {
             SystemTime::now().checked_sub(since_boot)
         };
 
-        // A pause between reading the two clocks makes an estimate too late, so the earliest is the best.
+        // Being preempted between the two clock reads makes an estimate too late, so use the earliest of three.
         (0..3).filter_map(|_| estimate()).min()
     }
 
-    /// Reads field 22 of `/proc/PID/stat`, which counts clock ticks.
+    /// Parses field 22 of `/proc/PID/stat`: the start time in clock ticks since boot.
     pub(super) fn start_after_boot(stat: &[u8]) -> Option<Duration> {
         // Field 2 is a name in parentheses, which can itself contain spaces and parentheses.
         let name_end = stat.iter().rposition(|byte| *byte == b')')?;

@@ -1,4 +1,4 @@
-//! What a process can use: processor cores, memory, and the file system of its data.
+//! Measures the CPU cores, memory and disk space available to a process.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -16,14 +16,14 @@ pub(crate) fn available_cores() -> Option<u32> {
     affinity().or_else(available_parallelism)
 }
 
-/// Returns the number of cores in the CPU affinity of the process with this name below `proc`.
+/// Returns the number of cores in the CPU affinity mask of the process with this PID.
 pub(crate) fn available_cores_to(root: &Path, process: &str) -> Option<u32> {
     let status = file::read(&root.join("proc").join(process).join("status"), MAX_FILE_BYTES)?;
     let status = String::from_utf8_lossy(&status);
     count(status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"))?)
 }
 
-/// Returns the number of all cores of the machine.
+/// Returns the machine's total number of online cores.
 #[cfg(target_os = "linux")]
 pub(crate) fn online_cores(root: &Path) -> Option<u32> {
     let list = file::read(&root.join("sys/devices/system/cpu/online"), MAX_FILE_BYTES)?;
@@ -35,7 +35,7 @@ pub(crate) fn online_cores(_root: &Path) -> Option<u32> {
     available_parallelism()
 }
 
-/// Counts the cores of a list such as `0-3,8`.
+/// Counts the cores in a CPU list such as `0-3,8`.
 fn count(list: &str) -> Option<u32> {
     let mut total: u32 = 0;
 
@@ -54,7 +54,7 @@ pub(crate) fn limited_cores(cores: u32, limits: impl IntoIterator<Item = u32>) -
     limits.into_iter().fold(cores, u32::min)
 }
 
-/// Asks Linux directly. The standard library would read the control groups again, and round half a core down.
+/// Reads the affinity mask directly. The standard library would reread the cgroups and round fractional quotas down.
 #[cfg(target_os = "linux")]
 fn affinity() -> Option<u32> {
     let cores = rustix::thread::sched_getaffinity(None).ok()?.count();
@@ -66,7 +66,7 @@ fn affinity() -> Option<u32> {
     None
 }
 
-/// The fallback for other systems, and for machines with more cores than a CPU set of Linux can hold.
+/// The fallback for non-Linux platforms, and for machines with more cores than fit in a `cpu_set_t`.
 fn available_parallelism() -> Option<u32> {
     let cores = std::thread::available_parallelism().ok()?;
     Some(u32::try_from(cores.get()).unwrap_or(u32::MAX))
@@ -74,23 +74,23 @@ fn available_parallelism() -> Option<u32> {
 
 /// Returns the machine's memory in bytes.
 pub(crate) fn total_memory() -> Option<u64> {
-    // Never list processes with `sysinfo`: on Linux, that raises this process's limit of open files.
+    // Never list processes with `sysinfo`: on Linux, that raises this process's open file limit.
     let mut system = System::new();
     system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
     Some(system.total_memory()).filter(|bytes| *bytes > 0)
 }
 
-/// The smallest of `machine` and `limits`. A limit of zero means no limit.
+/// Returns the smallest of `machine` and `limits`. A limit of zero means no limit.
 pub(crate) fn limited_memory(machine: u64, limits: impl IntoIterator<Item = u64>) -> u64 {
     limits.into_iter().filter(|limit| *limit > 0).fold(machine, u64::min)
 }
 
-/// Bounds the wait for the file system, which can be on a network and not answer.
+/// The timeout for measuring the data directory, which may be on an unresponsive network file system.
 const DATA_DIR_TIMEOUT: Duration = Duration::from_secs(1);
 
 const NO_RESPONSE: CollectError = CollectError::Unavailable("timed out accessing the data directory");
 
-/// Returns the size of the file system with `path`, in bytes.
+/// Returns the size in bytes of the file system that contains `path`.
 pub(crate) async fn disk_size(cx: &Context, path: &Path) -> Result<u64, CollectError> {
     let is_created_at_start = cx.setting().is_some_and(|CreatedAtStart(directory)| directory == path);
     let path = path.to_owned();
@@ -102,12 +102,12 @@ pub(crate) async fn disk_size(cx: &Context, path: &Path) -> Result<u64, CollectE
     cx.blocking(DATA_DIR_TIMEOUT, measure, NO_RESPONSE).await?
 }
 
-/// Returns `path` if it exists, or else the parent on whose file system it will be created.
+/// Returns `path` if it exists, or else its nearest existing ancestor, which is where it will be created.
 fn nearest_existing(path: &Path) -> PathBuf {
     // Without the dot, the last ancestor of a relative path would be empty instead of the working directory.
     let path = Path::new(".").join(path);
 
-    // A broken link ends the search, because its target may be on another file system.
+    // Stop at a dangling symlink, because its target may be on a different file system.
     let is_missing = |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
     path.ancestors().find(|ancestor| !is_missing(ancestor)).unwrap_or(&path).to_owned()
 }
@@ -119,7 +119,7 @@ fn file_system_size(path: &Path) -> Result<u64, CollectError> {
     bytes.filter(|bytes| *bytes > 0).ok_or(NO_SIZE)
 }
 
-/// `sysinfo` would list all disks, and leave out network drives.
+/// Uses `fs4`, because `sysinfo` would enumerate every disk and still miss network drives.
 #[cfg(not(unix))]
 fn file_system_size(path: &Path) -> Result<u64, CollectError> {
     let path = path.canonicalize().map_err(|_| UNREAD)?;
@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn there_are_as_many_as_the_standard_library_sees_or_more() {
-        // The standard library also uses the quota.
+        // The standard library's count can be lower, because it also applies the cgroup quota.
         assert!(available_cores() >= available_parallelism());
         assert!(available_parallelism() > Some(0));
     }

@@ -21,7 +21,7 @@ impl FromNode for Gossip {
 
         let mut known = Vec::new();
         for member in members.all {
-            // A later release may have more states. Such a member is left out, and the operator gets a message.
+            // Skip members in unknown states, which newer versions may add. The client notifies the operator.
             let Some(state) = member.state else { continue };
             known.push((member.id.ok_or(INVALID_ID)?, state));
         }

@@ -72,7 +72,7 @@ struct Readme;
 mod tests {
     use super::*;
 
-    /// The names of the states for which this is true.
+    /// Returns the names of the states that match the predicate, separated by spaces.
     fn states(are: fn(NodeState) -> bool) -> String {
         let states: Vec<_> = NodeState::ALL.iter().filter(|state| are(**state)).map(|state| state.name()).collect();
         states.join(" ")

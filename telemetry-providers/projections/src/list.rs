@@ -1,7 +1,6 @@
 //! Parses the response of `/projections/continuous`.
 //!
-//! The list can have 8 MiB. It is counted one projection at a time, so that neither its names nor a copy of it stay in
-//! memory.
+//! The list can be up to 8 MiB, so it is counted one entry at a time, without copying it or retaining any names.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,11 +12,11 @@ use telemetry_node_reader::Object;
 
 use crate::{Projection, Projections};
 
-/// The states of a projection that is not loaded yet. It is still unknown whether it will run.
+/// The states in which a projection is still loading, and may or may not end up running.
 const LOADING_STATES: [&str; 7] =
     ["Creating", "Loading", "Loaded", "Preparing", "Prepared", "Starting", "LoadingStopped"];
 
-/// What a leader's list of projections says.
+/// A summary of the leader's projection list.
 #[derive(Default)]
 pub(crate) struct List {
     pub(crate) counts: Projections,
@@ -58,7 +57,7 @@ impl<'de> Visitor<'de> for ListVisitor {
     }
 }
 
-/// A status is a state, and sometimes details after a slash, as in `Prepared/Initial`.
+/// Checks the state in a projection's status, ignoring any details after a slash, as in `Prepared/Initial`.
 fn is_loading(projection: Projection<'_>) -> bool {
     let state = projection.status.split('/').next().unwrap_or_default();
     LOADING_STATES.contains(&state) && !projection.is_running()

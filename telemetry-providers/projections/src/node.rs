@@ -11,13 +11,13 @@ use crate::list::List;
 
 const PATH: &str = "/projections/continuous";
 
-/// Every node that runs projections has this many of its own.
+/// The number of built-in projections on every node that runs projections.
 const STANDARD_PROJECTIONS: u64 = 5;
 
 /// How long a new leader gets to load its projections.
 const LOADING_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The pause between two requests while it loads them.
+/// The delay between requests while the leader is loading its projections.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const STILL_LOADING: CollectError = CollectError::Unavailable("the node is still loading its projections");
@@ -28,7 +28,7 @@ impl FromNode for Projections {
         match node.get_from_leader(PATH).await {
             Ok(Some(list)) => count_when_loaded(node, list).await,
             Ok(None) if runs_projections(node).await? == Some(true) => Ok(Self::elsewhere()),
-            // With the projections subsystem off, neither a follower nor a leader has the section.
+            // If the projections subsystem is disabled, the section doesn't apply to followers or leaders.
             Ok(None) => Err(CollectError::NotApplicable),
             Err(CollectError::NotThere(_)) if runs_projections(node).await? == Some(false) => {
                 Err(CollectError::NotApplicable)
@@ -38,15 +38,15 @@ impl FromNode for Projections {
     }
 }
 
-/// Returns `None` if the node does not say it.
+/// Returns whether projections are enabled, or `None` if `/info` doesn't say.
 async fn runs_projections(node: NodeReader<'_>) -> Result<Option<bool>, CollectError> {
     let info: Info = node.get("/info").await?;
     Ok(info.projections)
 }
 
-/// Reads the list again until it is complete. After an election, a new leader adds its projections one by one.
+/// Polls the list until it is complete. After an election, a new leader adds its projections one by one.
 ///
-/// If the time runs out, the last list that was not empty counts.
+/// On timeout, the last non-empty list is used.
 async fn count_when_loaded(node: NodeReader<'_>, mut list: List) -> Result<Projections, CollectError> {
     let deadline = Instant::now() + LOADING_TIMEOUT;
 
@@ -97,7 +97,7 @@ mod tests {
         collect_in(Telemetry::builder(PRODUCT).setting(NodeSetting::answering(responses)), &WithoutWaiting)
     }
 
-    /// Reads a leader that returns these lists, one after the other.
+    /// Collects the section from a leader that returns these lists in sequence.
     fn read_leader(lists: &[String]) -> Result<Projections, CollectError> {
         let mut responses = vec![("/info", r#"{"state": "leader"}"#)];
         responses.extend(lists.iter().map(|list| (PATH, list.as_str())));

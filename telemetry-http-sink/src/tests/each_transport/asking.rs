@@ -1,4 +1,4 @@
-//! The `GET` request of a check.
+//! Tests for `HttpEndpoint::ask`, which probes an endpoint with a `GET` request.
 
 use telemetry_testkit::{Authority, Flaw};
 

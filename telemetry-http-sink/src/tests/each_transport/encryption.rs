@@ -1,4 +1,4 @@
-//! Collectors with an invalid certificate or without TLS.
+//! Tests for certificate validation and failed TLS handshakes.
 
 use std::fs;
 
@@ -10,7 +10,7 @@ use crate::Reached;
 const UNKNOWN: &str = "refused: the certificate is not signed by a trusted authority. Fix: add your private CA to the \
                        endpoint's CA file, or configure the server to send its full chain";
 
-/// Sends a report to a collector. The sink trusts this authority.
+/// Sends a report to `collector` while trusting only `ca`, and asserts the result.
 #[track_caller]
 fn check_trusting(authority: &Authority, collector: &Collector, expected: &str) {
     let before = collector.received().len();

@@ -1,4 +1,4 @@
-//! Environment variables affect only the trusted certificates. Child processes run with these variables.
+//! Tests that environment variables affect only which certificates are trusted. Each test sets them in a child process.
 
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Lines, Write};
@@ -10,12 +10,12 @@ use telemetry_testkit::{Authority, Collector, Flaw, Listener};
 use super::endpoint;
 use crate::tests::host::report;
 
-/// Begins each line of the child's answers.
+/// Marks the lines of the child's stdout that contain an outcome.
 const PREFIX: &str = "the child says: ";
-/// Set in the child only.
+/// An environment variable that is set only in the child process.
 const CHILD: &str = "TELEMETRY_TEST_CHILD";
 
-/// A child process of this test program. It sends a report to each endpoint that it reads from its input.
+/// A child process running this test binary. It sends a report to each URL that it reads from stdin.
 struct Reporter {
     child: Child,
     stdin: ChildStdin,
@@ -24,7 +24,7 @@ struct Reporter {
 
 impl Reporter {
     fn with<'a>(variables: impl IntoIterator<Item = (&'a str, OsString)>) -> Self {
-        // The name of a test lacks that of its crate.
+        // Test names don't include the crate name, so strip it from the module path.
         let (_crate, test) = concat!(module_path!(), "::child_process").split_once("::").unwrap();
 
         let mut command = Command::new(env::current_exe().unwrap());
@@ -47,7 +47,7 @@ impl Reporter {
 
 impl Drop for Reporter {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The child may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -1,4 +1,4 @@
-//! Tests that run once for each transport. Those in this file make one attempt, with faulty collectors and connections.
+//! Tests that run once per transport. This file covers single attempts against faulty servers and connections.
 
 mod asking;
 mod encryption;
@@ -22,18 +22,18 @@ fn endpoint(url: &str) -> HttpEndpoint {
     endpoint_with(TRANSPORT, url)
 }
 
-/// The result of a handshake that breaks off for this cause. `reqwest` does not say whether TCP or TLS failed.
+/// Returns the expected message for an aborted handshake. `reqwest` can't tell TCP and TLS failures apart.
 fn broken_handshake(cause: &str) -> String {
     let fix = if TRANSPORT == HttpClient::Hyper { ". Fix: check the server's log" } else { START };
     format!("unreachable: {cause}{fix}")
 }
 
-/// Whether the listener got the report without encryption.
+/// Returns `true` if the listener received the report in plaintext.
 fn has_received_the_report(listener: &Listener) -> bool {
     listener.first_bytes().iter().any(|bytes| String::from_utf8_lossy(bytes).contains("uptime"))
 }
 
-/// Sends a report to a listener that takes these steps, over one connection.
+/// Sends a report to a scripted listener. Asserts the result, and that only one connection was opened.
 #[track_caller]
 fn check(steps: Vec<Step>, expected: &str) {
     let script = format!("{steps:?}");
@@ -53,7 +53,7 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
     const ENDLESS_INTERIM: &str = "refused: the server sent too many interim responses (HTTP 1xx)";
     let check_peer = |peer: HostilePeer| {
         let expected = match peer.expected {
-            // `reqwest` does not show interim responses, so only the deadline ends them.
+            // Only the `hyper` transport can count interim responses. With `reqwest`, the attempt times out.
             _ if peer.name == "endless interim answers" && TRANSPORT == HttpClient::Hyper => ENDLESS_INTERIM.to_owned(),
             Expected::Answered => "sent: HTTP 200".to_owned(),
             Expected::Invalid(_) => format!("refused: {NOT_HTTP}"),
@@ -61,7 +61,7 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
             // Under Wine, a reset looks like a close.
             Expected::Reset if cfg!(windows) => "unanswered: ".to_owned(),
             Expected::Reset => format!("unanswered: {}", system_errors::connection_reset()),
-            // The system can notice a reset before it reports the connection, which is then unreachable.
+            // Matches "unanswered" or "unreachable", because the reset can arrive before `connect` returns.
             Expected::Lost => "un".to_owned(),
             Expected::Unanswered => CUT_OFF.to_owned(),
         };
@@ -147,7 +147,7 @@ fn a_failed_lookup_can_be_retried() {
     for (url, lookup, connect_timeout, expected) in [
         ("https://telemetry.example.com:1", silent, SHORT_TIMEOUT, unresolved("timed out")),
         ("https://telemetry.example.com:1", unknown, LONG_TIMEOUT, unresolved("no such name")),
-        // No resolver is asked for this name.
+        // `localhost` bypasses the resolver.
         (&localhost, silent, LONG_TIMEOUT, format!("{}{START}", system_errors::connection_refused())),
     ] {
         let authority = telemetry_testkit::Authority::new().unwrap();
@@ -175,7 +175,7 @@ fn an_unusable_address_of_the_other_family_does_not_hide_a_refusal() {
     let result = attempt_by(Ok(client), LONG_TIMEOUT, BODY);
     assert!(result.starts_with("unreachable: ") && result.ends_with(START), "{result}");
 
-    // `reqwest` keeps the error that came last.
+    // `reqwest` reports the last address's error rather than the first's.
     if TRANSPORT == HttpClient::Hyper {
         assert_eq!(result, format!("unreachable: {}{START}", system_errors::connection_refused()));
     }

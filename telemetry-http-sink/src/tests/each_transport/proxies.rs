@@ -14,7 +14,7 @@ fn encrypted() -> (Authority, Collector) {
     (authority, collector)
 }
 
-/// Sends a report through a proxy that takes these steps, and checks what the proxy receives.
+/// Sends a report through a scripted proxy, and asserts the result and what the proxy received.
 #[track_caller]
 fn check(steps: Vec<Step>, deadlines: Deadlines, expected: &str) {
     let (authority, collector) = encrypted();
@@ -31,7 +31,7 @@ fn check(steps: Vec<Step>, deadlines: Deadlines, expected: &str) {
     assert!(!has_received_the_report(&proxy), "{expected}");
     assert_eq!(collector.connections(), 0, "{expected}");
 
-    // What follows the blank line is for the endpoint, and encrypted.
+    // Compare only the `CONNECT` request. Anything after it is TLS traffic for the endpoint.
     let request = String::from_utf8_lossy(&proxy.first_bytes().concat()).into_owned();
     let expected_request =
         format!("CONNECT {collector_address} HTTP/1.1\r\nhost: {collector_address}\r\n{USER_AGENT}\r\n{USER}\r\n\r\n");
@@ -39,7 +39,7 @@ fn check(steps: Vec<Step>, deadlines: Deadlines, expected: &str) {
 }
 
 const USER_AGENT: &str = concat!("user-agent: telemetry-http-sink/", env!("CARGO_PKG_VERSION"));
-/// In base64 it is `acme:s3cret@home`.
+/// The credentials are `acme:s3cret@home` in base64.
 const USER: &str = "proxy-authorization: Basic YWNtZTpzM2NyZXRAaG9tZQ==";
 
 #[test]

@@ -1,4 +1,4 @@
-//! Reports of a host.
+//! End-to-end tests that send reports through the engine.
 
 use std::fs;
 
@@ -14,7 +14,7 @@ fn the_logged_text_is_sent_as_an_event() {
     let headers = tempfile::NamedTempFile::new().unwrap();
     fs::write(&headers, "Authorization: Bearer s3cret\nX-Fleet: north\n").unwrap();
 
-    // The output of `sha256sum` for the report of this host.
+    // The SHA-256 of the test host's report, computed with `sha256sum`.
     let hash = "81bba7a5945591efe14095befcb0051383b9ead75eb1956f369b3fa6ef82e26c";
     let receipt = format!("sha256={hash}");
     collector.answering_with(vec![Answer::status(202).with_header("telemetry-receipt", &receipt)]);
@@ -36,7 +36,7 @@ fn the_logged_text_is_sent_as_an_event() {
         ("idempotency-key", key),
         ("ce-specversion", "1.0"),
         ("ce-type", "telemetry.report"),
-        // The HTTP binding of CloudEvents decodes header values.
+        // Encoded twice, because CloudEvents receivers percent-decode header values.
         ("ce-source", "urn:telemetry-product:Acme%2520Server"),
         ("ce-id", key),
         ("ce-dataschema", &schema),
@@ -49,7 +49,7 @@ fn the_logged_text_is_sent_as_an_event() {
     }
 
     assert_eq!(endpoint.header_names().unwrap(), expected.map(|(name, _)| name));
-    // HTTP itself needs three more.
+    // The other three are `Accept`, `Content-Length` and `Host`.
     assert_eq!(request.headers.len(), expected.len() + 3, "{:?}", request.headers);
 }
 
@@ -72,7 +72,7 @@ fn an_outcome_has_the_reason_and_the_dropped_fields() {
     }
 }
 
-/// The first attempt reached the receiver, which is still processing it.
+/// On a retry, 409 means that the receiver is still processing the first attempt.
 #[test]
 fn a_conflict_is_a_reason_to_wait_after_the_first_attempt_only() {
     // After a reset, the sink uses another connection to find out whether the port speaks TLS.

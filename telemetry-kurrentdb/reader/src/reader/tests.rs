@@ -75,7 +75,7 @@ fn the_error_for_a_wrong_type_has_its_position_but_does_not_quote_the_response()
     assert_eq!(jobs(host(&[LEADER, names])), Err(cause));
 }
 
-/// Returns the error for a response that is not a `Duration`, which is a struct with the fields `secs` and `nanos`.
+/// Returns the error from parsing `response` as a `Duration`, a struct with the fields `secs` and `nanos`.
 fn error_for(response: &str) -> String {
     let error = serde_json::from_str::<Duration>(response).unwrap_err();
     why_unparsed("/stats", &error).to_string()
@@ -120,7 +120,7 @@ impl FromNode for Age {
     }
 }
 
-/// A node that names this start time, and whose clock stands at 2023-11-14T22:14:31Z.
+/// A mock node that reports this start time, with its clock fixed at 2023-11-14T22:14:31Z.
 struct StartedAt(&'static str);
 
 impl Source for StartedAt {

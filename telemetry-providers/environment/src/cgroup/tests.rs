@@ -1,15 +1,14 @@
-//! Control groups as trees of files.
+//! Tests cgroup parsing against fake `/proc` and `/sys` trees.
 
 use super::*;
 use crate::file::fixture::tree;
 
-/// Reads something from a process with these groups and files.
+/// Calls `read` on a fake file system with these files, and with `groups` as `/proc/self/cgroup`.
 fn read<T>(groups: &str, files: &[(&str, &str)], read: impl Fn(&Cgroups) -> T) -> T {
     let root = tree(&[files, &[("proc/self/cgroup", groups)]].concat());
     read(&Cgroups::new(root.path()))
 }
 
-/// Checks the memory limits of a process with these groups and files.
 #[track_caller]
 fn check(groups: &str, files: &[(&str, &str)], expected: &[u64]) {
     assert_eq!(read(groups, files, Cgroups::memory_limits), expected, "{groups:?} {files:?}");
@@ -49,13 +48,13 @@ fn the_version_with_the_controller_counts() {
     check("4:cpuset:/a\n1:name=systemd:/b\n0::/b\n", &[beside_v1], &[200]);
     check("0::/b\n1:name=systemd:/b\n", &[v2], &[100]);
 
-    // Without version 1, `unified` is just the name of a group.
+    // Outside hybrid mode, `unified` is an ordinary cgroup name.
     check("0::/b\n", &[v2, beside_v1], &[100]);
 }
 
 #[test]
 fn groups_outside_the_view_have_the_limits_of_the_mount() {
-    // Such as a container's group, which is mounted in place of its parent.
+    // In a container, the container's own cgroup is mounted at the root of the hierarchy.
     check("4:memory:/docker/0123\n", &[("sys/fs/cgroup/memory/memory.limit_in_bytes", "300\n")], &[300]);
 
     let mount = ("sys/fs/cgroup/memory.max", "300\n");
@@ -83,7 +82,6 @@ fn invalid_limits_and_lists_are_ignored() {
     }
 }
 
-/// Checks the limits in cores of a process with these groups and files.
 #[track_caller]
 fn check_cores(groups: &str, files: &[(&str, &str)], expected: &[u32]) {
     assert_eq!(read(groups, files, Cgroups::core_limits), expected, "{groups:?} {files:?}");

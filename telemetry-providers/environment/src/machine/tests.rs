@@ -1,10 +1,10 @@
-//! Machines as trees of files.
+//! Tests [`Machine`] against fake root file systems.
 
 use super::*;
 use crate::file::fixture::tree;
 
 const HOST: (&str, &str) = ("proc/self/cgroup", "0::/system.slice/server.service\n");
-/// The file in a separate cgroup namespace, as container engines create it with version 2.
+/// `/proc/self/cgroup` in a private cgroup namespace, which container runtimes create under cgroup v2.
 const PRIVATE: (&str, &str) = ("proc/self/cgroup", "0::/\n");
 const NO_VARIABLES: Variables = Variables { dotnet_running_in_container: false, kubernetes_service_host: false };
 const DOTNET: Variables = Variables { dotnet_running_in_container: true, ..NO_VARIABLES };
@@ -13,7 +13,6 @@ const SERVICE_ACCOUNT: &str = "var/run/secrets/kubernetes.io/serviceaccount";
 #[cfg(target_os = "linux")]
 const UNREAD: CollectError = CollectError::Unavailable("can't read /proc/self/cgroup");
 
-/// Where a process seems to run.
 #[derive(Debug, PartialEq)]
 struct Place {
     is_container: Result<bool, CollectError>,
@@ -35,7 +34,7 @@ fn check(variables: Variables, files: &[(&str, &str)], expected: &Place) {
 
 #[test]
 fn hosts_have_no_marks() {
-    // Among them a host with a container engine, and the engine's own process.
+    // These include a container runtime's own processes, which run on the host.
     for groups in [
         HOST.1,
         "4:memory:/user.slice\n1:name=systemd:/\n0::/\n",
@@ -84,7 +83,7 @@ fn engines_and_images_set_variables() {
     assert!(!counts("AWS_EXECUTION_ENV", "EC2"));
 }
 
-/// containerd alone leaves no mark.
+/// Plain containerd leaves no marker file.
 #[test]
 #[cfg(target_os = "linux")]
 fn without_a_mark_only_the_first_process_namespace_is_a_host() {
@@ -141,7 +140,7 @@ fn large_files_are_read_up_to_a_limit() {
     assert!(machine.cores().unwrap() > 0);
 }
 
-/// Checks the memory and the cores of a process with these limits. `None` means that the machine is the limit.
+/// Asserts the memory and cores available under these cgroup files. `None` expects the unrestricted value.
 #[track_caller]
 fn check_limits(groups: &str, files: &[(&str, &str)], memory: Option<u64>, cores: Option<u32>) {
     let root = tree(&[files, &[("proc/self/cgroup", groups)]].concat());
@@ -175,7 +174,7 @@ fn without_limits_the_machine_counts() {
     }
 }
 
-/// The cores of a process beside this one, which started 5 s after the machine and may run on the cores 2 to 5.
+/// Calls `Machine::cores_of` on a fixture in which PID 77 started 5 s after boot and is pinned to cores 2 to 5.
 #[cfg(target_os = "linux")]
 fn cores_of(process: u32, group: &str, quota: &str) -> Result<u32, CollectError> {
     let root = tree(&[
@@ -203,13 +202,13 @@ fn the_limits_of_another_process_are_its_own() {
     assert_eq!(cores_of(77, "0::/server\n", "max 100000\n"), Ok(4));
     assert_eq!(cores_of(78, "0::/server\n", "max 100000\n"), Err(UNSEEN));
 
-    // The groups of other containers can't be seen.
+    // Other containers' cgroups aren't visible.
     for group in ["0::/../server\n", "0::/elsewhere\n", "4:cpu:/docker/b\n", ""] {
         assert_eq!(cores_of(77, group, "max 100000\n"), Err(UNSEEN), "{group:?}");
     }
 }
 
-/// Whether a process with these mounts has the system of this one.
+/// Returns `true` if a process with this `mountinfo` is detected as sharing our root file system.
 #[cfg(target_os = "linux")]
 fn shares_system(mounts: &str) -> bool {
     let own = "22 28 0:21 / /proc rw - proc proc rw\n28 1 0:52 / / rw - overlay overlay rw\n";
