@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn every_status_has_a_meaning() {
+    fn status_codes_map_to_delivery_results() {
         for status in (100..300).chain(400..=999) {
             let expected = match status {
                 200..=299 => format!("ok: HTTP {status}"),
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_redirect_is_an_error_that_names_the_new_host() {
+    fn redirect_error_shows_the_target_without_secrets() {
         let locations: [(&[u8], &str); 7] = [
             (b"https://b.example/x?s3cret", "https://b.example"),
             (b"http://user:s3cret@b.example:8080/x", "http://b.example:8080"),
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_receipt_has_one_hash_in_one_form() {
+    fn receipt_requires_a_single_well_formed_sha256_header() {
         const NAME: &str = "telemetry-receipt";
         const FORM: &[u8] = b"sha256=000102030405060708090a0b0c0d0e0f101112131415161718191A1B1C1D1E1F";
         let hash = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn retry_after_is_seconds_or_a_date_in_the_future() {
+    fn retry_after_accepts_seconds_or_a_future_date() {
         const NAME: &str = "retry-after";
         check(503, &[(NAME, b" 007 ")], "busy for 7 s");
         check(503, &[(NAME, b"99999999999999999999999")], &format!("busy for {} s", u64::MAX));

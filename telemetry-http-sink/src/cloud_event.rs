@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_can_contain_any_product_name() {
+    fn product_name_is_percent_encoded_in_ce_source() {
         check_source("KurrentDB", "KurrentDB");
         check_source("acme-server_2.0~beta", "acme-server_2.0~beta");
         check_source("Acme Server", "Acme%20Server");

@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_https_or_on_this_machine() {
+    fn plain_http_is_allowed_only_for_loopback() {
         check(" https://telemetry.example.com/v1\r\n", Ok("https://telemetry.example.com:443"));
         check("https://192.0.2.7:8443", Ok("https://192.0.2.7:8443"));
         check("http://localhost:9999/v1", Ok("http://localhost:9999"));
@@ -258,14 +258,14 @@ mod tests {
     }
 
     #[test]
-    fn main_says_what_is_wrong_with_an_address() {
+    fn parse_error_is_readable_when_returned_from_main() {
         let main =
             || -> Result<(), Box<dyn std::error::Error>> { Ok(HttpEndpoint::parse("htps://a.example").map(drop)?) };
         assert!(format!("{:?}", main().unwrap_err()).starts_with("expected a URL that starts with https://"));
     }
 
     #[test]
-    fn other_addresses_are_errors() {
+    fn invalid_endpoint_urls_are_rejected() {
         for text in ["", "telemetry.example.com/v1", "telemetry.example.com:80", "file:///etc/passwd"] {
             check(text, Err(ParseEndpointError::Scheme));
         }

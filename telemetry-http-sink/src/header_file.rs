@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_a_name_and_a_value() {
+    fn header_lines_are_parsed_and_comments_skipped() {
         check_file("Authorization: Bearer s3cret", Ok("authorization: Bearer s3cret\n"));
         check_file("X-Key:s3cret\r\n\r\nX-Other: a:b \r\n", Ok("x-key: s3cret\nx-other: a:b\n"));
         check_file("X-Key: a\nx-key: b\n", Ok("x-key: a\nx-key: b\n"));
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn other_lines_are_errors_that_hide_the_value() {
+    fn invalid_header_files_are_rejected_without_leaking_values() {
         check_file("", Err(HeaderFileError::Empty));
         check_file(" \n\n", Err(HeaderFileError::Empty));
         check_file("# X-Key: s3cret\n", Err(HeaderFileError::Empty));
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn headers_of_the_sink_are_errors() {
+    fn reserved_headers_are_rejected() {
         for name in ["content-length", "content-type", "host", "idempotency-key", "user-agent", "ce-id", "ce-source"] {
             check_file(&format!("{}: s3cret", name.to_uppercase()), Err(HeaderFileError::Reserved { line: 1, name }));
         }

@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proxy_is_host_and_port() {
+    fn proxy_url_is_displayed_without_credentials() {
         check("proxy.example.com:3128\r\n", Ok("http://proxy.example.com:3128"));
         check("http://proxy.example.com:3128", Ok("http://proxy.example.com:3128"));
         check("http://proxy.example.com/", Ok("http://proxy.example.com:80"));
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn other_addresses_are_errors() {
+    fn invalid_proxy_urls_are_rejected() {
         check("", Err(ParseProxyError::Unreadable(UrlError(ParseError::RelativeUrlWithoutBase))));
         check("https://acme:s3cret@proxy.example.com", Err(ParseProxyError::Scheme));
         check("socks5://proxy.example.com", Err(ParseProxyError::Scheme));

@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_dropped_fields_are_named() {
+    fn message_lists_at_most_five_dropped_fields() {
         assert_eq!(shown(r#"{"dropped": [], "droppedCount": 0}"#), "");
 
         let one = r#"{"dropped": [{"field": "acme.users", "reason": "not in the catalogue"}], "droppedCount": 1}"#;
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_is_short_and_on_one_line() {
+    fn receiver_error_is_escaped_and_truncated() {
         let with_controls = r#"{"error": "too\nbad\u001b", "droppedCount": 7}"#;
         assert_eq!(shown(with_controls), r": too\nbad\u{1b} (the receiver dropped 7 fields)");
 
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn other_bodies_have_no_remarks() {
+    fn unrecognized_bodies_are_ignored() {
         for body in ["", "<html>", "7", "[]", r#"{"error": {"code": 7}}"#, r#"{"dropped": 7}"#, r#"{"dropped": [7]"#] {
             assert_eq!(shown(body), "", "{body}");
         }

@@ -12,7 +12,7 @@ fn reach(url: &str) -> Result<Reached, ReachError> {
 }
 
 #[test]
-fn a_check_sends_no_request() {
+fn reach_connects_without_sending_a_request() {
     let listener = Listener::start().unwrap();
     assert_eq!(reach(&listener.url()).unwrap(), Reached::Unencrypted);
     listener.wait_for(1, Duration::from_secs(30)).unwrap();
@@ -20,7 +20,7 @@ fn a_check_sends_no_request() {
 }
 
 #[test]
-fn an_unreachable_server_is_an_error() {
+fn reach_reports_connection_dns_and_tls_errors() {
     let closed = ReservedPort::new().unwrap();
     let plain = Step::Send(b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec());
     let plain = Listener::scripted(vec![Step::ReadSome, plain]).unwrap();
@@ -40,7 +40,7 @@ fn an_unreachable_server_is_an_error() {
 }
 
 #[test]
-fn the_check_trusts_the_same_authority_as_a_report() {
+fn reach_uses_the_configured_ca_and_header_files() {
     let known = Authority::new().unwrap();
     let other = Authority::new().unwrap();
     let collector = Collector::encrypted(known.certificate(Flaw::None).unwrap()).unwrap();
@@ -63,7 +63,7 @@ fn the_check_trusts_the_same_authority_as_a_report() {
 }
 
 #[test]
-fn a_proxy_gets_no_request() {
+fn reach_connects_to_the_proxy_without_opening_a_tunnel() {
     let authority = Authority::new().unwrap();
     let proxy = Listener::start().unwrap();
     let closed = ReservedPort::new().unwrap();
@@ -82,7 +82,7 @@ fn a_proxy_gets_no_request() {
 }
 
 #[test]
-fn a_diagnosis_keeps_the_cause_and_the_fix_apart() {
+fn diagnose_returns_the_cause_and_fix_separately() {
     let authority = Authority::new().unwrap();
     let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
     let endpoint = HttpEndpoint::parse(&expired.url()).unwrap().ca_file(authority.file());

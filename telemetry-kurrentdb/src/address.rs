@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_the_url_of_a_node() {
+    fn node_urls_are_normalized_and_validated() {
         check("http://127.0.0.1:2113", Ok("http://127.0.0.1:2113"));
         check("https://node.example.com:2113/ \r\n", Ok("https://node.example.com:2113"));
         check("localhost:2113", Ok("http://localhost:2113"));
@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn a_socket_has_an_absolute_path_on_this_machine() {
+    fn socket_addresses_must_be_absolute_and_are_local() {
         check("unix:/var/lib/kurrentdb/kurrent.sock", Ok("unix:/var/lib/kurrentdb/kurrent.sock"));
         check("unix:///var/lib/kurrentdb/kurrent.sock", Ok("unix:///var/lib/kurrentdb/kurrent.sock"));
         check("/var/lib/kurrentdb/kurrent.sock", Ok("unix:/var/lib/kurrentdb/kurrent.sock"));
@@ -226,13 +226,13 @@ mod tests {
 
     #[test]
     #[cfg(windows)]
-    fn a_socket_is_refused_on_windows() {
+    fn unix_sockets_are_rejected_on_windows() {
         check("unix:/var/lib/kurrentdb/kurrent.sock", Err(NodeAddressError::SocketUnsupported));
         check(r"unix:C:\kurrent.sock", Err(NodeAddressError::SocketUnsupported));
     }
 
     #[test]
-    fn metadata_services_are_errors_in_every_spelling() {
+    fn metadata_service_urls_are_rejected_in_any_notation() {
         let addresses = ["169.254.169.254", "0xa9fea9fe", "2852039166", "169.254.43518", "169.254.169.254."];
         let others =
             ["%31%36%39.254.169.254", "user:x@169.254.169.254", "[::ffff:a9fe:a9fe]", "METADATA.google.internal."];
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn credentials_are_taken_out_of_the_address() {
+    fn url_credentials_are_extracted_and_never_displayed() {
         check_credentials("http://127.0.0.1:2113", Ok(None));
         check_credentials("http://ops:canary@127.0.0.1:2113", Ok(Some(("ops", "canary"))));
         check_credentials("http://o%40ps:canary%2F%3A%C3%A9@127.0.0.1", Ok(Some(("o@ps", "canary/:é"))));
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn loopback_is_this_machine() {
+    fn loopback_addresses_are_local() {
         let check =
             |text, expected| assert_eq!(NodeAddress::parse(text).unwrap().is_on_this_machine(), expected, "{text}");
 

@@ -192,7 +192,7 @@ mod tests {
 
     /// This test only resolves addresses, and never connects.
     #[test]
-    fn a_name_does_not_lead_to_a_metadata_service() {
+    fn resolve_rejects_metadata_service_addresses() {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let check = |url: &str| runtime.block_on(resolve(&Url::parse(url).unwrap())).map(|addresses| addresses.len());
 

@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_one_password() {
+    fn password_file_must_contain_one_short_non_empty_line() {
         check(b"\xef\xbb\xbf change it \r\n", Ok(" change it "));
         check(b"\r\n", Err("the password file FILE is empty"));
         check(&[b'x'; 4097], Err("can't read the password file FILE: the file is larger than 4 KiB"));
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn a_file_that_every_user_can_read_is_exposed() {
+    fn world_readable_password_file_is_detected() {
         use std::os::unix::fs::PermissionsExt;
 
         let file = tempfile::NamedTempFile::new().unwrap();

@@ -268,7 +268,7 @@ mod tests {
 
     /// On a real socket, either a read or a write may see the reset first. In-memory pipes force it to be the write.
     #[tokio::test]
-    async fn a_failed_write_ends_the_call() {
+    async fn write_error_fails_the_call_instead_of_hanging() {
         let route = Route::new(&NodeAddress::parse("http://127.0.0.1:2113").unwrap(), None, None).unwrap();
         let (reader, _never_writes) = duplex(1);
         let (writer, mut server) = duplex(PREFACE_LENGTH);

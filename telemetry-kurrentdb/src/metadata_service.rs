@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn metadata_services_have_known_addresses() {
+    fn metadata_service_addresses_are_detected() {
         for address in ["169.254.169.254", "169.254.0.0", "169.254.255.255", "100.100.100.200", "168.63.129.16"] {
             check_service(address, true);
         }
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn other_addresses_are_nodes() {
+    fn ordinary_addresses_are_not_mistaken_for_metadata_services() {
         for address in ["127.0.0.1", "169.253.1.1", "169.255.1.1", "10.0.0.1", "192.168.1.1", "100.100.100.201"] {
             check_service(address, false);
         }

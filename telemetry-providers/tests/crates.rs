@@ -3,7 +3,7 @@
 use telemetry_providers::has_crate;
 
 #[test]
-fn each_section_of_the_manifest_is_known() {
+fn has_crate_accepts_every_provider_in_the_manifest() {
     // The crate name is either the dependency's key or the value of `package = "…"`.
     let sections = include_str!("../Cargo.toml").lines().filter(|line| line.contains("optional = true"));
     let names: Vec<_> = sections
@@ -17,7 +17,7 @@ fn each_section_of_the_manifest_is_known() {
 }
 
 #[test]
-fn a_similar_name_is_unknown() {
+fn has_crate_rejects_similar_names() {
     assert!(!has_crate("telemetry-provider-acme"));
     assert!(!has_crate("telemetry-provider"));
 }

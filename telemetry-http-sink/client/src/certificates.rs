@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn every_certificate_of_a_file_counts_however_it_was_joined() {
+    fn pem_bundles_load_despite_irregular_formatting() {
         let [one, other] = pem();
         let all = format!("{one}{other}");
         let files = [
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_certificate_is_named_by_its_number() {
+    fn damaged_certificate_error_includes_its_position() {
         let [one, other] = pem();
         let short = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         for damaged in [&other[..other.len() / 2], short, "-----BEGIN CERTIFICATE-----\n"] {
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn another_format_is_named_with_the_command_that_converts_it() {
+    fn non_pem_files_report_their_format_and_a_conversion_command() {
         let [one, _] = pem();
         let der = CertificateDer::from_pem_slice(one.as_bytes()).unwrap();
         let lines: String = one.lines().filter(|line| !line.starts_with('-')).collect();

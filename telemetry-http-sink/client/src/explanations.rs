@@ -167,12 +167,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_constant_is_the_text_of_its_explanation() {
+    fn client_certificate_constant_matches_its_explanation() {
         assert_eq!(Explanation::client_certificate().to_string(), CLIENT_CERTIFICATE);
     }
 
     #[test]
-    fn a_key_of_another_kind_is_that_of_another_authority() {
+    fn key_type_mismatch_is_reported_as_an_unknown_ca() {
         let ecdsa = b"\x06\x08\x2a\x86\x48\xce\x3d\x04\x03\x02";
         let elliptic_key = b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01";
         let rsa_key = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01";

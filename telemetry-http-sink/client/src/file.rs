@@ -122,7 +122,7 @@ mod tests {
     /// Unix only: on Windows, the file wouldn't be sparse and would fill the disk.
     #[cfg(unix)]
     #[test]
-    fn a_file_that_is_larger_than_memory_is_not_read() {
+    fn huge_files_are_rejected_without_being_read() {
         let large = tempfile::NamedTempFile::new().unwrap();
         large.as_file().set_len(1 << 42).unwrap();
 

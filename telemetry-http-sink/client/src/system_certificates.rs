@@ -258,7 +258,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)] // Windows can't open a directory to change its time.
-    fn certificates_count_as_soon_as_their_files_change() {
+    fn cached_roots_are_reloaded_when_files_change() {
         let temp = tempfile::tempdir().unwrap();
         let [one, other] = ["one.pem", "other.pem"].map(|name| temp.path().join(name));
         let places = || Places { file: None, directories: Some(temp.path().into()) };
@@ -313,7 +313,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn variables_name_small_regular_files() {
+    fn ssl_cert_variables_reject_missing_oversized_and_special_files() {
         let temp = tempfile::tempdir().unwrap();
         let [sparse, pipe] = ["sparse", "pipe"].map(|name| temp.path().join(name));
         let file = "SSL_CERT_FILE";
@@ -334,7 +334,7 @@ mod tests {
 
     #[test]
     #[cfg(all(unix, not(target_os = "macos")))]
-    fn only_a_system_without_certificate_files_has_none_installed() {
+    fn unusable_system_bundle_is_not_reported_as_not_installed() {
         let temp = tempfile::tempdir().unwrap();
         let [bundle, readme, link] = ["ca-certificates.crt", "README", "old.pem"].map(|name| temp.path().join(name));
         let load = || load_system(&files(&Places { file: None, directories: Some(temp.path().into()) }));
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn all_directories_of_a_list_count_together() {
+    fn ssl_cert_dir_loads_roots_from_every_listed_directory() {
         let authorities = [(); 2].map(|()| telemetry_testkit::Authority::new().unwrap());
         let places = authorities.each_ref().map(|authority| {
             let place = tempfile::tempdir().unwrap();

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_address_is_tried_if_one_refuses_or_is_silent() {
+    fn connect_tries_the_next_address_after_a_refusal_or_timeout() {
         let silent = SilentPort::new().unwrap();
         let open = Listener::start().unwrap();
         let closed = ReservedPort::new().unwrap();
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_error_is_that_of_the_first_address() {
+    fn connect_returns_the_first_error_if_all_addresses_fail() {
         let silent = SilentPort::new().unwrap();
         let closed = ReservedPort::new().unwrap();
 

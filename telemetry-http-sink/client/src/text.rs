@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn byte_order_marks_and_line_ends_are_not_part_of_the_text() {
+    fn byte_order_marks_and_trailing_newlines_are_stripped() {
         for saved in ["changeit", "changeit\n", "changeit\r\n\n", "\u{feff}changeit\r\n"] {
             assert_eq!(value(saved.as_bytes()), Ok("changeit"), "{saved:?}");
             assert_eq!(lines(saved.as_bytes()), Ok("changeit"), "{saved:?}");
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_without_a_scheme_is_http_if_it_has_a_port() {
+    fn bare_host_and_port_defaults_to_http() {
         for address in
             ["localhost:2113", " 10.0.0.1:2113\r\n", "[::1]:2113", "localhost:2113/", "user:pass@localhost:2113"]
         {
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_and_control_characters_are_errors() {
+    fn non_utf8_text_and_control_characters_are_rejected() {
         let utf16 =
             |to_bytes: fn(u16) -> [u8; 2], text: &str| text.encode_utf16().flat_map(to_bytes).collect::<Vec<_>>();
         for text in ["\u{feff}changeit", "changeit"] {

@@ -24,7 +24,7 @@ const RECEIVER: &str = "TELEMETRY_TEST_RECEIVER";
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn a_reset_after_the_request_is_only_an_error() {
+async fn connection_reset_does_not_raise_sigpipe() {
     if let Some(receiver) = env::var_os(RECEIVER) {
         return host(receiver.to_str().unwrap().parse().unwrap()).await;
     }

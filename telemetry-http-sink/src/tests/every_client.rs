@@ -40,7 +40,7 @@ impl ClientKind {
 }
 
 #[test]
-fn statuses_mean_the_same() {
+fn all_clients_handle_status_codes_identically() {
     let authority = Authority::new().unwrap();
     let collector = Collector::start().unwrap();
     let cases = [
@@ -69,7 +69,7 @@ fn statuses_mean_the_same() {
 }
 
 #[test]
-fn no_redirect_is_followed() {
+fn redirects_are_not_followed() {
     let authority = Authority::new().unwrap();
     let collector = Collector::start().unwrap();
     let elsewhere = Collector::start().unwrap();
@@ -92,7 +92,7 @@ fn no_redirect_is_followed() {
 }
 
 #[test]
-fn connecting_has_a_time_limit() {
+fn stalled_tls_handshake_times_out() {
     let authority = Authority::new().unwrap();
     // This listener accepts connections, but never responds to the TLS handshake.
     let silent = Listener::start().unwrap();
@@ -107,7 +107,7 @@ fn connecting_has_a_time_limit() {
 }
 
 #[test]
-fn the_core_can_cut_off_an_attempt_without_a_response() {
+fn hanging_request_can_be_cancelled() {
     let authority = Authority::new().unwrap();
     let silent = Listener::scripted(vec![Step::Read, Step::Wait]).unwrap();
 
@@ -118,7 +118,7 @@ fn the_core_can_cut_off_an_attempt_without_a_response() {
 }
 
 #[test]
-fn a_status_counts_although_its_body_never_ends() {
+fn delivery_succeeds_even_if_the_response_body_stalls() {
     let authority = Authority::new().unwrap();
     let head = "HTTP/1.1 202 Accepted\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
     let stalling = Listener::scripted([hostile::answer(head), vec![Step::Wait]].concat()).unwrap();

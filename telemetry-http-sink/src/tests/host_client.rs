@@ -15,7 +15,7 @@ fn endpoint(url: &str, builder: reqwest::ClientBuilder) -> HttpEndpoint {
 }
 
 #[test]
-fn the_hosts_client_sends_the_same_report() {
+fn host_client_sends_the_same_request_as_the_built_in_client() {
     let collector = Collector::start().unwrap();
 
     let by_own_client = report(HttpEndpoint::parse(&collector.url()).unwrap());
@@ -34,7 +34,7 @@ fn the_hosts_client_sends_the_same_report() {
 }
 
 #[test]
-fn the_hosts_proxy_never_gets_an_unencrypted_report() {
+fn unencrypted_reports_bypass_the_host_client_proxy() {
     let collector = Collector::start().unwrap();
     let proxy = Listener::start().unwrap();
     let builder = reqwest::Client::builder().proxy(reqwest::Proxy::all(proxy.url()).unwrap());
@@ -46,7 +46,7 @@ fn the_hosts_proxy_never_gets_an_unencrypted_report() {
 }
 
 #[test]
-fn failures_of_the_hosts_client_have_the_same_reasons() {
+fn host_client_errors_match_the_built_in_client() {
     let closed = ReservedPort::new().unwrap();
     let closing = Listener::scripted(vec![Step::ReadSome]).unwrap();
     let greeting = Step::Send(b"220 mail.example.com ready\r\n".to_vec());
@@ -66,7 +66,7 @@ fn failures_of_the_hosts_client_have_the_same_reasons() {
 }
 
 #[test]
-fn only_the_hosts_client_connects() {
+fn sink_opens_no_connections_of_its_own_with_a_host_client() {
     let listener = Listener::start().unwrap();
     let endpoint = endpoint(&listener.url().replace("http:", "https:"), reqwest::Client::builder());
 
@@ -79,7 +79,7 @@ fn only_the_hosts_client_connects() {
 }
 
 #[test]
-fn the_hosts_client_says_that_a_lookup_failed() {
+fn host_client_reports_dns_failures() {
     use reqwest::dns::{Name, Resolve, Resolving};
 
     struct Unknown;

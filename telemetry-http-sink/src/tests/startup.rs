@@ -15,7 +15,7 @@ fn warnings(transcript: &Transcript) -> Vec<String> {
 }
 
 #[test]
-fn a_missing_ca_file_is_a_warning_and_can_be_added_before_the_first_report() {
+fn missing_ca_file_warns_at_startup_and_can_be_added_later() {
     let authority = Authority::new().unwrap();
     let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
     let directory = tempfile::tempdir().unwrap();
@@ -38,7 +38,7 @@ fn a_missing_ca_file_is_a_warning_and_can_be_added_before_the_first_report() {
 }
 
 #[test]
-fn there_is_no_warning_after_an_opt_out() {
+fn opt_out_suppresses_the_startup_warning() {
     let endpoint = HttpEndpoint::parse("https://telemetry.invalid").unwrap().ca_file("/no/such.pem");
 
     let transcript = Transcript::new();

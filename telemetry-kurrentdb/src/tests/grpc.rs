@@ -69,7 +69,7 @@ fn report_encrypted(node: NodeBuilder) -> Report {
 }
 
 #[test]
-fn a_default_node_gets_the_recorded_request_once() {
+fn first_epoch_is_read_with_one_grpc_call_matching_the_recording() {
     let simulated = default_node().start().unwrap();
     let node = Arc::new(at(&simulated.url()));
 
@@ -86,7 +86,7 @@ fn a_default_node_gets_the_recorded_request_once() {
 }
 
 #[test]
-fn each_recorded_response_gives_the_nodes_own_value_or_a_cause() {
+fn recorded_grpc_responses_yield_the_expected_epoch_id_or_error() {
     let wrong_password = "absent: the node or its proxy rejected the credentials for gRPC";
 
     for release in ["23.10", "26.1"] {
@@ -107,13 +107,13 @@ fn each_recorded_response_gives_the_nodes_own_value_or_a_cause() {
 }
 
 #[test]
-fn the_call_has_tls_and_the_user() {
+fn grpc_works_with_tls_and_authentication() {
     check_field(&report_encrypted(default_node()), OWN_ID);
 }
 
 #[test]
 #[cfg(unix)]
-fn the_call_goes_through_a_socket() {
+fn grpc_works_over_a_unix_socket() {
     let directory = tempfile::tempdir().unwrap();
     let socket = directory.path().join("kurrent.sock");
     let _node = default_node().secured().at_socket(&socket).start().unwrap();
@@ -122,7 +122,7 @@ fn the_call_goes_through_a_socket() {
 }
 
 #[test]
-fn a_missing_right_is_one_message() {
+fn grpc_access_denied_warns_once() {
     let simulated = default_node().users([User::new("ops", "secret", Rights::Ops)]).start().unwrap();
     let (sender, messages) = mpsc::channel();
     let listener = move |message: &crate::NodeMessage| sender.send(message.to_string()).unwrap();
@@ -138,7 +138,7 @@ fn a_missing_right_is_one_message() {
 }
 
 #[test]
-fn a_node_with_atom_pub_gets_no_call() {
+fn grpc_is_not_used_if_atom_pub_is_enabled() {
     let node = loaded().start().unwrap();
     report(at(&node.url()));
 
@@ -147,7 +147,7 @@ fn a_node_with_atom_pub_gets_no_call() {
 }
 
 #[test]
-fn the_call_follows_if_atom_pub_turns_out_to_be_missing() {
+fn first_epoch_falls_back_to_grpc_if_atom_pub_is_unavailable() {
     for info in [Answer::status(503), Answer::json(r#"{"esVersion": "25.0.0", "state": "leader"}"#)] {
         check_field(&report_of(default_node().answering("/info", info)), OWN_ID);
     }
@@ -162,7 +162,7 @@ fn the_call_follows_if_atom_pub_turns_out_to_be_missing() {
 }
 
 #[test]
-fn a_proxy_without_http2_is_named() {
+fn proxy_without_http2_is_diagnosed() {
     check_field(&report_of(default_node().without_http2()), NO_GRPC);
     check_field(&report_encrypted(default_node().without_http2()), NO_GRPC);
 
@@ -193,7 +193,7 @@ fn a_transient_failure_is_retried() {
 }
 
 #[test]
-fn a_second_transient_failure_is_the_cause() {
+fn transient_failure_is_reported_after_one_retry() {
     for (failure, expected) in transient_failures() {
         let node = default_node().answering(READ_STREAM, failure).start().unwrap();
 
@@ -241,7 +241,7 @@ fn proxy_of_restarting(node: &SimulatedNode) -> String {
 }
 
 #[test]
-fn a_server_that_has_spoken_http2_is_not_blamed_for_lacking_it() {
+fn node_restart_is_not_misreported_as_missing_http2_support() {
     for (failure, _) in transient_failures() {
         let node = default_node().answering(READ_STREAM, failure).start().unwrap();
 
@@ -250,7 +250,7 @@ fn a_server_that_has_spoken_http2_is_not_blamed_for_lacking_it() {
 }
 
 #[test]
-fn other_failures_are_not_retried() {
+fn permanent_failures_are_not_retried() {
     for (failure, expected) in [
         (Answer::status(404), NO_GRPC),
         (failed("12"), NO_GRPC),
@@ -265,7 +265,7 @@ fn other_failures_are_not_retried() {
 }
 
 #[test]
-fn only_a_node_without_a_leader_is_told_to_wait_for_one() {
+fn missing_epoch_error_depends_on_the_node_state() {
     let not_found = GrpcCall::recorded("never-had-a-leader").unwrap().answer;
 
     for (state, expected) in [
@@ -287,7 +287,7 @@ fn only_a_node_without_a_leader_is_told_to_wait_for_one() {
 }
 
 #[test]
-fn a_call_without_a_response_ends_in_time() {
+fn hanging_grpc_call_times_out() {
     let node = default_node().hanging(READ_STREAM).start().unwrap();
 
     let late = "absent: the gRPC call timed out; check the node and proxy logs";
@@ -296,7 +296,7 @@ fn a_call_without_a_response_ends_in_time() {
 }
 
 #[test]
-fn a_response_that_is_cut_short_gives_no_value() {
+fn truncated_grpc_response_is_rejected() {
     let body = GrpcCall::recorded("defaults").unwrap().body;
 
     check_answer(successful(&body[..3]), CUT_SHORT);
@@ -305,13 +305,13 @@ fn a_response_that_is_cut_short_gives_no_value() {
 }
 
 #[test]
-fn a_large_response_is_cut_off() {
+fn oversized_grpc_response_is_rejected() {
     let too_large = "absent: the gRPC response is larger than 64 KiB; connect to the node directly";
     check_answer(successful(vec![0; 1024 * 1024]), too_large);
 }
 
 #[test]
-fn other_responses_have_a_cause_without_text_of_the_node() {
+fn grpc_errors_never_quote_the_response() {
     let body = GrpcCall::recorded("defaults").unwrap().body;
     let compressed = [&[1], &body[1..]].concat();
     let failed_at_its_end = Answer::status(200).with_body(body).with_trailer("grpc-status", "13");
@@ -326,7 +326,7 @@ fn other_responses_have_a_cause_without_text_of_the_node() {
 }
 
 #[test]
-fn a_later_epoch_is_not_the_first() {
+fn epoch_at_a_nonzero_position_is_not_reported_as_the_first() {
     let later = event(r#"{"epochId": "b02f1ba6-98a3-473f-ade7-dcd1476b2149", "epochPosition": 4096}"#);
     check_answer(later, "absent: the database's first epoch wasn't recorded");
 }

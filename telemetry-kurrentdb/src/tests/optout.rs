@@ -26,7 +26,7 @@ fn consent(node: Node) -> Consent {
 }
 
 #[test]
-fn only_readable_options_grant_consent() {
+fn consent_requires_readable_node_options() {
     for (answer, expected) in [
         // Older versions don't have the opt-out option.
         (Answer::json("[]"), Consent::Granted),
@@ -55,13 +55,13 @@ fn only_readable_options_grant_consent() {
 }
 
 #[test]
-fn an_opt_out_is_not_described_as_a_fault() {
+fn opt_out_message_is_not_worded_as_an_error() {
     let reason = "since the node's TelemetryOptout option is true. To send reports anyway, ignore the node's opt-out";
     assert_eq!(Consent::from(crate::OptionsProbe::OptedOut), Consent::opted_out(reason));
 }
 
 #[test]
-fn a_host_can_probe_a_node_in_its_runtime() {
+fn probe_works_inside_a_tokio_runtime() {
     let node = loaded().start().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
 

@@ -8,7 +8,7 @@ use telemetry_testkit::{CANARIES, ClusterState, ENDLESS, Listener, Release, Step
 use super::*;
 
 #[test]
-fn each_response_has_its_own_cause() {
+fn responses_map_to_field_values_or_specific_errors() {
     let no_drive = "absent: the node's statistics list no drive because its database is in memory or its data path \
                     contains a space";
     let started = Answer::json(r#"{"proc-startTime": "2016-01-01T00:00:00.0000000Z"}"#);
@@ -48,7 +48,7 @@ fn each_response_has_its_own_cause() {
 }
 
 #[test]
-fn invalid_responses_make_sections_absent() {
+fn malformed_response_omits_the_section() {
     let gzip = Answer::json(*b"\x1f\x8b\x08\0\0\0\0\0\0\x03\x03\0").with_header("content-encoding", "gzip");
 
     let no_json = "absent: /stats?group=false returned an unexpected response";
@@ -61,7 +61,7 @@ fn invalid_responses_make_sections_absent() {
 }
 
 #[test]
-fn a_failed_endpoint_removes_only_its_own_fields() {
+fn failed_endpoint_omits_only_dependent_fields() {
     let fields = [
         ("/info", "version"),
         ("/gossip", "cluster.nodeId"),
@@ -83,7 +83,7 @@ fn a_failed_endpoint_removes_only_its_own_fields() {
 }
 
 #[test]
-fn each_missing_value_has_its_own_cause() {
+fn omitted_fields_report_individual_reasons() {
     let leader = r#"{"instanceId": "81e9ca2a-8acc-41ed-b9d0-65a652b36801", "state": "Leader", "isAlive": true}"#;
     let node = loaded()
         .answering("/gossip", Answer::json(format!(r#"{{"members": [{leader}]}}"#)))
@@ -99,7 +99,7 @@ fn each_missing_value_has_its_own_cause() {
 }
 
 #[test]
-fn a_disabled_endpoint_names_the_option() {
+fn disabled_endpoint_error_mentions_the_node_option() {
     let stats = "absent: statistics over HTTP are disabled by the node's DisableStatsOnHttp option";
 
     let expected = [
@@ -138,7 +138,7 @@ fn long_lists_are_counted_up_to_8_mib() {
 }
 
 #[test]
-fn endless_responses_are_cut_off() {
+fn endless_responses_hit_the_size_limit_or_time_out() {
     let endless = |timeouts, steps| {
         let head = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n{".to_vec();
         let listener = Listener::scripted(vec![Step::Read, Step::Send(head), Step::Repeat(ENDLESS, steps)]).unwrap();
@@ -157,7 +157,7 @@ fn endless_responses_are_cut_off() {
 }
 
 #[test]
-fn a_recovered_node_is_reported_again() {
+fn errors_are_cleared_once_the_node_recovers() {
     let down = Answer::status(503).after(Duration::from_millis(1));
     let back = Answer::json(r#"{"esVersion": "23.10.0.0"}"#);
     let simulated = loaded().answering("/info", vec![down, back]).start().unwrap();
@@ -174,7 +174,7 @@ fn a_recovered_node_is_reported_again() {
 }
 
 #[test]
-fn reports_contain_no_other_text_of_the_node() {
+fn reports_never_leak_free_text_from_the_node() {
     for release in [Release::V23_10, Release::V26_2] {
         let report = report_of(SimulatedNode::release(release, ClusterState::Leader).canaries());
         check(&report, &[("projections.totalCount", "5"), ("cluster.nodeState", "\"Leader\"")]);

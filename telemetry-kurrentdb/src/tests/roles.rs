@@ -5,7 +5,7 @@ use telemetry_testkit::{ClusterState, Release};
 use super::*;
 
 #[test]
-fn a_starting_or_stopping_node_reports_no_zeros() {
+fn starting_or_stopping_node_omits_counts_instead_of_reporting_zero() {
     let running = report_of(SimulatedNode::recorded("23.10/before-shutdown"));
     check(&running, &[("projections.totalCount", "17"), ("persistentSubscriptions.count", "40")]);
 
@@ -19,7 +19,7 @@ fn a_starting_or_stopping_node_reports_no_zeros() {
 }
 
 #[test]
-fn gossip_calls_an_initializing_node_unknown() {
+fn initializing_node_appears_as_unknown_in_gossip() {
     let node = SimulatedNode::recorded("23.10/initializing").start().unwrap();
 
     let report = report(within(SHORT, as_admin(&node)));
@@ -28,7 +28,7 @@ fn gossip_calls_an_initializing_node_unknown() {
 }
 
 #[test]
-fn an_election_without_a_result_has_a_precise_cause() {
+fn unfinished_election_omits_fields_with_a_specific_reason() {
     for (state, field, cause) in [
         (ClusterState::LeaderDied, "cluster.leaderId", "absent: gossip reports the leader as dead"),
         (ClusterState::PreLeader, "cluster.leaderId", "absent: the elected leader is still in the PreLeader state"),
@@ -44,7 +44,7 @@ fn info_in_state(state: &str) -> Answer {
 }
 
 #[test]
-fn lists_are_not_counted_if_the_node_loses_the_leadership() {
+fn leader_only_sections_are_omitted_if_leadership_is_lost() {
     let node = loaded().answering("/info", vec![info_in_state("leader"), info_in_state("follower")]);
 
     let lost = "absent: the node lost leadership while it was being queried";
@@ -52,7 +52,7 @@ fn lists_are_not_counted_if_the_node_loses_the_leadership() {
 }
 
 #[test]
-fn a_failed_second_read_of_info_drops_only_the_lists() {
+fn failed_leadership_check_omits_just_the_leader_only_sections() {
     let simulated = loaded().answering("/info", vec![info_in_state("leader"), Answer::status(503)]).start().unwrap();
     let node = Arc::new(as_admin(&simulated));
 
@@ -66,7 +66,7 @@ fn a_failed_second_read_of_info_drops_only_the_lists() {
 }
 
 #[test]
-fn lists_are_counted_behind_a_proxy_that_rewrites_the_content_type() {
+fn subscriptions_are_counted_if_a_proxy_rewrites_the_content_type() {
     let without_charset = Answer::status(200).with_header("content-type", "application/json").with_body("[{}, {}, {}]");
 
     let report = report_of(loaded().answering(SUBSCRIPTIONS, without_charset));
@@ -75,7 +75,7 @@ fn lists_are_counted_behind_a_proxy_that_rewrites_the_content_type() {
 }
 
 #[test]
-fn a_new_leader_is_asked_again_for_its_projections() {
+fn empty_projection_list_is_polled_again() {
     let projection = r#"{"name": "$streams", "mode": "Continuous", "status": "Running"}"#;
     let list = |length| Answer::list(r#"{"projections": ["#, projection, length, "]}");
 

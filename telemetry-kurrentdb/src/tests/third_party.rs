@@ -40,7 +40,7 @@ const BUILT_IN: [(&str, &str); 3] =
     [("version", "\"23.10.0.0\""), ("persistentSubscriptions.count", "2"), ("projections.totalCount", "6")];
 
 #[test]
-fn a_section_reads_a_path_that_the_client_does_not_know() {
+fn third_party_section_can_request_a_custom_path() {
     let simulated = loaded().answering("/numbers", Answer::json("[1, 2, 3]")).start().unwrap();
     let node = Arc::new(as_admin(&simulated));
 
@@ -53,7 +53,7 @@ fn a_section_reads_a_path_that_the_client_does_not_know() {
 }
 
 #[test]
-fn a_section_with_a_wrong_path_fails_alone() {
+fn invalid_path_does_not_affect_other_sections() {
     let invalid =
         "absent: the section requested an invalid path; expected a percent-encoded path, such as /streams/%24all";
     let simulated = loaded().start().unwrap();
@@ -73,7 +73,7 @@ fn a_section_with_a_wrong_path_fails_alone() {
 }
 
 #[test]
-fn a_section_with_a_wrong_type_fails_alone() {
+fn type_mismatch_does_not_affect_other_sections() {
     let simulated = loaded().start().unwrap();
     let node = Arc::new(as_admin(&simulated));
 
@@ -89,7 +89,7 @@ fn a_section_with_a_wrong_type_fails_alone() {
 }
 
 #[test]
-fn a_wrong_type_does_not_reveal_the_response() {
+fn type_mismatch_error_does_not_leak_the_response() {
     let secret = CANARIES[0];
     let simulated = loaded().answering("/numbers", Answer::json(format!(r#"["{secret}"]"#))).start().unwrap();
     let node = Arc::new(as_admin(&simulated));
@@ -102,7 +102,7 @@ fn a_wrong_type_does_not_reveal_the_response() {
 }
 
 #[test]
-fn a_missing_right_names_the_section() {
+fn access_denied_message_lists_the_third_party_section() {
     let simulated = loaded().answering("/numbers", Answer::status(403)).start().unwrap();
     let (sender, messages) = std::sync::mpsc::channel();
     let node = at(&simulated.url()).on_message(move |message| sender.send(message.clone()).unwrap());
@@ -128,14 +128,14 @@ impl Provider for CountLeaders {
 }
 
 #[test]
-fn a_section_can_use_the_values_of_a_built_in_one() {
+fn third_party_section_can_read_a_built_in_section() {
     let simulated = loaded().start().unwrap();
 
     check(&report_with(CountLeaders, &Arc::new(as_admin(&simulated))), &[("acme.count", "1")]);
 }
 
 #[test]
-fn without_a_node_such_a_section_gets_the_cause() {
+fn dependent_section_inherits_the_missing_node_error() {
     let host = Telemetry::builder(PRODUCT).provider(CountLeaders).discover();
     let host = crate::supply_absence(host, CollectError::NotThere("there is no node"));
 
@@ -160,7 +160,7 @@ impl Provider for CountNumbersAfterInfo {
 }
 
 #[test]
-fn a_connection_that_breaks_at_a_second_read_of_info_ends_no_other_request() {
+fn dropped_connection_on_info_refetch_does_not_abort_other_requests() {
     // Status 0 is invalid, which makes the simulated node drop the connection.
     let info = vec![Answer::json(r#"{"esVersion": "23.10.0.0", "state": "follower"}"#), Answer::status(0)];
     let simulated = loaded().answering("/info", info).answering("/numbers", Answer::json("[1, 2]")).start().unwrap();

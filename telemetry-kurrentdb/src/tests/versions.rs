@@ -11,12 +11,12 @@ fn report_with_version(version: &str) -> Report {
 }
 
 #[test]
-fn a_future_release_is_reported() {
+fn future_versions_are_reported() {
     check(&report_with_version(r#""99.0.0""#), &[("version", "\"99.0.0\"")]);
 }
 
 #[test]
-fn without_a_version_the_other_fields_are_there() {
+fn unknown_version_omits_only_version_dependent_fields() {
     let expected = [
         ("version", "absent: the node didn't return a valid version"),
         ("configuration.clusterSize", "3"),
@@ -29,7 +29,7 @@ fn without_a_version_the_other_fields_are_there() {
 }
 
 #[test]
-fn the_opt_out_variable_is_the_one_that_the_release_knows() {
+fn opt_out_variable_name_depends_on_the_node_version() {
     let variable = |recording| {
         let simulated = SimulatedNode::recorded(recording).start().unwrap();
         let node = Arc::new(at(&simulated.url()));
@@ -42,7 +42,7 @@ fn the_opt_out_variable_is_the_one_that_the_release_knows() {
 }
 
 #[test]
-fn options_that_contradict_info_are_absent() {
+fn options_that_contradict_info_are_corrected_or_omitted() {
     let report = report_of(SimulatedNode::recorded("23.10/options-other-case"));
 
     let contradicted = "absent: the node's option list contradicts /info, because the list omits options that were \
@@ -52,7 +52,7 @@ fn options_that_contradict_info_are_absent() {
 
 /// `--dev` turns on features without changing their options.
 #[test]
-fn a_node_in_development_mode_reports_its_options_as_listed() {
+fn dev_mode_options_are_reported_as_configured() {
     for recording in ["specified", "23.10/not-opted-out"] {
         let report = report_of(SimulatedNode::recorded(recording));
 
@@ -62,7 +62,7 @@ fn a_node_in_development_mode_reports_its_options_as_listed() {
 }
 
 #[test]
-fn missing_operator_values_have_the_cause_of_the_host() {
+fn host_can_set_the_reason_for_a_missing_edition() {
     let node = SimulatedNode::recorded("25.0/defaults").start().unwrap();
     let edition = |values| value(&report(at(&node.url()).operator_values(values)), "edition");
 

@@ -93,14 +93,14 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_names_itself_and_its_leader() {
+    fn follower_reports_its_own_id_and_the_leader_id() {
         let cluster = with_members(&[own_member(OWN, "Follower"), member(OTHER, "Leader")]);
 
         assert_eq!(cluster, Cluster { leader_id: id(OTHER), node_id: id(OWN), node_state: NodeState::Follower.into() });
     }
 
     #[test]
-    fn only_one_live_leader_leads() {
+    fn leader_id_requires_exactly_one_live_leader() {
         let two_leaders = with_members(&[member(OWN, "Leader"), member(OTHER, "Leader")]);
         assert_eq!(two_leaders.leader_id, Reading::Absent(TWO_LEADERS));
 
@@ -109,14 +109,14 @@ mod tests {
     }
 
     #[test]
-    fn an_election_without_a_result_has_a_precise_cause() {
+    fn unfinished_election_omits_leader_id_with_a_specific_reason() {
         assert_eq!(with_members(&[dead_leader()]).leader_id, Reading::Absent(DEAD_LEADER));
         assert_eq!(with_members(&[member(OTHER, "PreLeader")]).leader_id, Reading::Absent(ONLY_PRE_LEADER));
         assert_eq!(with_members(&[member(OTHER, "Unknown")]).leader_id, Reading::Absent(NO_LEADER));
     }
 
     #[test]
-    fn identifiers_that_are_not_random_are_absent() {
+    fn non_random_identifiers_are_omitted() {
         for id in ["00000000-0000-0000-0000-000000000000", "73656372-6574-2073-7472-65616d206e61"] {
             let cluster = with_members(&[own_member(id, "Leader")]);
 
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_state_comes_from_info_if_gossip_lacks_the_node() {
+    fn state_is_read_from_info_if_the_node_is_missing_from_gossip() {
         let cluster = with_members(&[member(OTHER, "Leader")]);
 
         assert_eq!(cluster.node_id, Reading::Absent(NO_OWN_ENTRY));
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn the_section_is_absent_only_without_both_gossip_and_state() {
+    fn section_is_omitted_only_if_both_gossip_and_info_fail() {
         assert_eq!(read(&[FOLLOWER]).unwrap().node_state, NodeState::Follower.into());
         assert!(read(&[]).is_err());
     }

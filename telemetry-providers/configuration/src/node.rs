@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_depend_on_the_release() {
+    fn reported_fields_depend_on_the_node_version() {
         assert_eq!(of_release("23.10.0.0").enable_external_tcp, true.into());
         assert_eq!(of_release("24.10.0").enable_external_tcp, Reading::NotApplicable);
 
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_release_omits_only_the_newer_fields() {
+    fn unknown_version_omits_only_the_newer_fields() {
         let configuration = of_release("unknown_version");
 
         assert_eq!(configuration.cluster_size, 3.into());
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn info_overrules_the_listed_options_except_in_development_mode() {
+    fn info_overrides_listed_options_except_in_dev_mode() {
         let info = json!({"features": {"atomPub": true, "projections": true}});
         let with_dev =
             |dev| read_with(&info, &[("Dev", dev), ("EnableAtomPubOverHttp", "false"), ("RunProjections", "None")]);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn without_options_only_insecure_is_known() {
+    fn insecure_falls_back_to_info_if_options_are_unreadable() {
         let configuration = read(&[("/info", r#"{"authentication": {"type": "insecure"}}"#)]).unwrap();
 
         assert_eq!(configuration.insecure, true.into());
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_option_is_absent_alone() {
+    fn invalid_option_does_not_affect_other_fields() {
         let configuration = read_with(&json!({}), &[("ClusterSize", "three"), ("Insecure", "false")]);
 
         assert_eq!(configuration.cluster_size, Reading::Absent(INVALID_VALUE));

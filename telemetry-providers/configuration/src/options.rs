@@ -65,19 +65,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flags_can_have_any_case() {
+    fn flags_are_case_insensitive() {
         assert_eq!(["True", "FALSE", " true "].map(read_flag), [Ok(true), Ok(false), Ok(true)]);
         assert_eq!(["1", "yes", "", "********"].map(read_flag), [Err(NO_FLAG); 4]);
     }
 
     #[test]
-    fn numbers_are_whole_and_not_negative() {
+    fn numbers_must_be_non_negative_integers() {
         assert_eq!(["3", " 5 "].map(read_number), [Ok(3), Ok(5)]);
         assert_eq!(["-1", "3.0", "4294967296", ""].map(read_number), [Err(NO_NUMBER); 4]);
     }
 
     #[test]
-    fn projections_are_read_by_name_and_by_number() {
+    fn run_projections_is_parsed_by_name_or_number() {
         let all = RunProjections::ALL.iter().map(|projections| Ok(*projections));
         assert!(all.clone().eq(["None", "system", "ALL "].map(RunProjections::read)));
         assert!(all.eq(["0", "1", "2"].map(RunProjections::read)));
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_of_a_plugin_stays_in_the_server() {
+    fn custom_plugin_names_are_reported_as_other() {
         let read = ["LDAPS", "acme-single-sign-on"].map(AuthenticationType::read);
         assert_eq!(read, [AuthenticationType::Ldaps, AuthenticationType::Other]);
     }

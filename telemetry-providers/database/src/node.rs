@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn the_epoch_is_that_of_the_nodes_own_entry() {
+    fn epoch_number_comes_from_the_nodes_own_gossip_entry() {
         let epoch = |number: i64| {
             let own = json!({"epochNumber": number, "httpEndPointIp": "10.0.0.1", "httpEndPointPort": 2113});
             let gossip = json!({"members": [{"epochNumber": 7}, own], "serverIp": "10.0.0.1", "serverPort": 2113});
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_epoch_at_the_start_of_the_log_is_the_first() {
+    fn first_epoch_id_rejects_later_epochs_and_invalid_ids() {
         const ID: &str = "b02f1ba6-98a3-473f-ade7-dcd1476b2149";
         let first = |event: Value| read(&[("/streams/%24epoch-information/0", &event.to_string())]).first_epoch_id;
 
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn chunks_have_the_size_of_the_options_since_24_6() {
+    fn chunk_size_option_applies_from_version_24_6() {
         let active_chunk = |version: &str, size: &str| {
             let database = read(&[
                 ("/info", &json!({"esVersion": version}).to_string()),

@@ -51,12 +51,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_those_of_dotnet() {
+    fn architecture_names_match_dotnet() {
         assert_eq!(Architecture::NAMES.join(" "), "X86 X64 Arm Arm64 Wasm S390x LoongArch64 Armv6 Ppc64le RiscV64");
     }
 
     #[test]
-    fn rust_targets_have_names() {
+    fn rust_targets_map_to_architectures() {
         let targets = ["x86", "x86_64", "arm", "aarch64", "s390x", "loongarch64", "riscv64"];
         let names = targets.map(|target| Architecture::of_target(target).unwrap().name());
         assert_eq!(names, ["X86", "X64", "Arm", "Arm64", "S390x", "LoongArch64", "RiscV64"]);

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_read_whole_or_not_at_all() {
+    fn read_rejects_oversized_files_instead_of_truncating() {
         let long = "x".repeat(3 * INITIAL_CAPACITY);
         for (text, limit) in [("", 0), ("abc", 4), ("abcd", 4), (&long, long.len())] {
             let root = tree(&[("file", text)]);
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_file_is_read_whole_or_not_at_all() {
+    fn read_small_rejects_oversized_files_instead_of_truncating() {
         for length in [0, 1, SMALL_BYTES - 1, SMALL_BYTES, 9 * SMALL_BYTES] {
             let text = "1".repeat(length);
             let read = read_small(&tree(&[("file", &text)]).path().join("file"));
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn directories_missing_and_endless_files_are_not_read() {
+    fn reading_a_directory_missing_file_or_dev_zero_returns_none() {
         for path in ["/", "/missing", "", "/dev/zero"] {
             assert_eq!(read(Path::new(path), 1 << 16), None, "{path}");
             assert_eq!(read_small(Path::new(path)), None, "{path}");

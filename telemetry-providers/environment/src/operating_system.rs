@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn windows_has_the_version_that_its_programs_see() {
+    fn windows_10_and_11_map_to_nt_version_numbers() {
         let version = |text| windows_version(text).map(|version| version.to_string());
         assert_eq!(version("10 (19045)").as_deref(), Ok("10.0.19045"));
         assert_eq!(version("11 (26100)").as_deref(), Ok("10.0.26100"));
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn distributions_have_names() {
+    fn distribution_ids_map_to_labels() {
         let ids = "debian ubuntu rhel centos fedora rocky almalinux amzn ol alpine azurelinux mariner opensuse-leap \
                    opensuse-tumbleweed sles arch gentoo nixos raspbian linuxmint Debian linux debian-acme";
         let names: Vec<_> = ids.split(' ').map(|id| OperatingSystem::of_distribution(id).name()).collect();
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn rust_targets_have_names() {
+    fn rust_targets_map_to_operating_systems() {
         let name = |target| OperatingSystem::of_target(target).map(Label::name);
         assert_eq!(
             ["linux", "windows", "macos", "freebsd"].map(name),

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_have_only_numbers() {
+    fn non_numeric_versions_are_rejected() {
         let long = format!("12.{}", "1".repeat(40));
         for id in
             ["tumbleweed", "12-acme-build-host", "24.04+acme", "3.21.0_alpha20240807", "1.2.3.4.5", "9.", "", &long]
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn unexpected_text_is_not_reported() {
+    fn malformed_ids_are_reported_as_generic_linux() {
         for id in ["../../etc/passwd", "$(hostname)", "${HOME}", "\u{1b}[31mdebian", "debian\0", "DEBIAN ACME"] {
             check(&format!("ID=\"{id}\"\nVERSION_ID=12.5\n"), Linux, Err(UNNAMED));
         }
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn the_second_place_is_used_if_the_first_fails() {
+    fn os_release_falls_back_from_etc_to_usr_lib() {
         let first = ("etc/os-release", "ID=ubuntu\n");
         let second = ("usr/lib/os-release", "ID=debian\n");
 

@@ -139,13 +139,13 @@ mod tests {
     use crate::{DataDirectory, EnvironmentProvider};
 
     #[test]
-    fn cores_are_counted_in_the_lists_of_the_system() {
+    fn cpu_lists_are_parsed_into_core_counts() {
         assert_eq!(["0", "0-3\n", "\t0-3,8,10-11\n", "127"].map(count), [1, 4, 7, 1].map(Some));
         assert_eq!(["", "\n", "3-0", "a", "0-", "0,,1", "0-4294967295"].map(count), [None; 7]);
     }
 
     #[test]
-    fn there_are_as_many_as_the_standard_library_sees_or_more() {
+    fn available_cores_is_at_least_available_parallelism() {
         // The standard library's count can be lower, because it also applies the cgroup quota.
         assert!(available_cores() >= available_parallelism());
         assert!(available_parallelism() > Some(0));
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn the_memory_is_that_of_the_machine() {
+    fn total_memory_matches_proc_meminfo() {
         let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap();
         let kibibytes = meminfo.split_ascii_whitespace().nth(1).unwrap().parse::<u64>().unwrap();
         assert_eq!(total_memory(), Some(kibibytes * 1024), "{meminfo}");
@@ -168,12 +168,12 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn a_virtual_file_system_has_no_size() {
+    fn disk_size_is_omitted_for_a_virtual_file_system() {
         check("/proc", NO_SIZE);
     }
 
     #[test]
-    fn the_size_of_a_missing_directory_is_absent() {
+    fn disk_size_is_omitted_for_a_missing_directory() {
         check("/no/such/directory", UNREAD);
         check("/dev/null/data", UNREAD);
         check("", UNREAD);

@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_has_1_to_64_members() {
+    fn member_count_must_be_between_1_and_64() {
         let clones = |count| (0..count).map(|number| member(number, "Clone")).collect::<Vec<_>>();
 
         assert_eq!(read(&clones(0)), Err(NO_MEMBERS));
@@ -59,21 +59,21 @@ mod tests {
     }
 
     #[test]
-    fn a_member_in_an_unknown_state_is_left_out() {
+    fn members_in_unknown_states_are_skipped() {
         let Gossip(states) = read(&[member(1, "Hibernating"), member(2, "Leader")]).unwrap();
 
         assert_eq!(states.into_values().collect::<Vec<_>>(), [NodeState::Leader]);
     }
 
     #[test]
-    fn an_identifier_that_is_not_random_makes_the_section_absent() {
+    fn non_random_member_id_omits_the_section() {
         let with_text = json!({"instanceId": "73656372-6574-2073-7472-65616d206e61", "state": "Leader"});
 
         assert_eq!(read(&[member(1, "Follower"), with_text]), Err(INVALID_ID));
     }
 
     #[test]
-    fn seeds_without_contact_share_one_entry() {
+    fn uncontacted_seeds_collapse_into_one_entry() {
         let seed = json!({"instanceId": "00000000-0000-0000-0000-000000000000", "state": "Manager"});
 
         assert_eq!(read(&[seed.clone(), seed]), Ok(Gossip::of([(Identifier::ZERO, NodeState::Manager)])));

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn names_and_roles_are_the_servers() {
+    fn state_names_and_roles_match_kurrentdb() {
         let names = "Initializing DiscoverLeader Unknown PreReplica CatchingUp Clone Follower PreLeader Leader Manager \
                      ShuttingDown Shutdown ReadOnlyLeaderless PreReadOnlyReplica ReadOnlyReplica ResigningLeader";
         assert_eq!(states(|_| true), names);

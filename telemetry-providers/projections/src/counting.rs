@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_begins_with_a_dollar_sign_is_standard() {
+    fn dollar_prefixed_projections_are_standard() {
         let stopped = Projections { standard_projection_count: 1, total_count: 1, ..Projections::default() };
         assert_eq!(count("$by_category", "Continuous", "Stopped"), stopped);
 
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn all_other_names_are_custom() {
+    fn projections_without_a_dollar_prefix_are_custom() {
         let stopped = Projections { custom_projection_count: 1, total_count: 1, ..Projections::default() };
         for name in ["orders", "or$ers", ""] {
             assert_eq!(count(name, "Continuous", "Stopped"), stopped, "{name}");
@@ -108,14 +108,14 @@ mod tests {
     }
 
     #[test]
-    fn only_continuous_projections_count() {
+    fn only_continuous_projections_are_counted() {
         for mode in ["OneTime", "Transient", "continuous"] {
             assert_eq!(count("orders", mode, "Running"), Projections::default(), "{mode}");
         }
     }
 
     #[test]
-    fn a_projection_runs_if_its_status_contains_running() {
+    fn projection_is_running_if_its_status_contains_running() {
         for status in ["Running", "Stopping/Running", "Faulted/Running (Enabled)"] {
             assert_eq!(count("orders", "Continuous", status).total_running_count, 1, "{status}");
         }
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn other_nodes_report_zeros() {
+    fn non_leader_nodes_report_zeros() {
         assert_eq!(Projections::elsewhere(), Projections::count([]));
     }
 }

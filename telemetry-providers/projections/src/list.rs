@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn the_state_before_the_slash_says_whether_a_projection_is_loading() {
+    fn loading_is_detected_from_the_status_prefix() {
         let is_loading = |status| {
             parse(&format!(r#"{{"name": "a", "mode": "Continuous", "status": "{status}"}}"#)).unwrap().is_loading
         };

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_is_read_until_it_has_loaded_its_projections() {
+    fn new_leader_is_polled_until_its_projections_are_loaded() {
         let growing = [list(0, ""), list(1, "Stopped"), list(5, "Stopped")];
         assert_eq!(read_leader(&growing).unwrap().total_count, 5);
 
@@ -120,20 +120,20 @@ mod tests {
     }
 
     #[test]
-    fn a_complete_list_is_not_read_again() {
+    fn complete_list_is_not_polled_again() {
         let projections = read_leader(&[list(7, "Faulted (Enabled)"), list(9, "Running")]).unwrap();
 
         assert_eq!(projections.total_count, 7);
     }
 
     #[test]
-    fn if_the_list_stays_short_the_last_one_with_projections_counts() {
+    fn polling_timeout_uses_the_last_non_empty_list() {
         assert_eq!(read_leader(&[list(4, "Stopped")]).unwrap().total_count, 4);
         assert_eq!(read_leader(&[list(3, "Stopped"), list(0, "")]).unwrap().total_count, 3);
     }
 
     #[test]
-    fn a_leader_that_never_loads_its_projections_reports_no_zeros() {
+    fn section_is_omitted_if_projections_never_load() {
         assert_eq!(read_leader(&[list(0, "")]), Err(NONE_YET));
         assert_eq!(read_leader(&[list(7, "Preparing")]), Err(STILL_LOADING));
     }
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_without_the_subsystem_has_no_section() {
+    fn section_is_omitted_if_projections_are_disabled() {
         for state in ["leader", "follower"] {
             let info = json!({"state": state, "features": {"projections": false}});
 

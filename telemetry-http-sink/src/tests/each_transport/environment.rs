@@ -68,7 +68,7 @@ fn encrypted(authority: &Authority) -> Collector {
 }
 
 #[test]
-fn each_report_reads_ssl_cert_file() {
+fn ssl_cert_file_is_reloaded_for_each_report() {
     let old = Authority::new().unwrap();
     let new = Authority::new().unwrap();
     let collector = encrypted(&new);
@@ -96,7 +96,7 @@ fn each_report_reads_ssl_cert_file() {
 }
 
 #[test]
-fn variables_of_other_http_clients_are_ignored() {
+fn proxy_and_key_log_environment_variables_are_ignored() {
     let authority = Authority::new().unwrap();
     let proxy = Listener::start().unwrap();
     let temp = tempfile::tempdir().unwrap();

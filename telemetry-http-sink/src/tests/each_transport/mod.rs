@@ -1,10 +1,10 @@
 //! Tests that run once per transport. This file covers single attempts against faulty servers and connections.
 
-mod asking;
-mod encryption;
+mod endpoint_check;
 mod environment;
 mod proxies;
 mod sending;
+mod tls;
 
 use std::future::pending;
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -49,7 +49,7 @@ fn check(steps: Vec<Step>, expected: &str) {
 }
 
 #[test]
-fn broken_connections_can_be_retried_and_invalid_http_can_not() {
+fn dropped_connections_are_retryable_but_invalid_http_is_not() {
     const ENDLESS_INTERIM: &str = "refused: the server sent too many interim responses (HTTP 1xx)";
     let check_peer = |peer: HostilePeer| {
         let expected = match peer.expected {
@@ -76,7 +76,7 @@ fn broken_connections_can_be_retried_and_invalid_http_can_not() {
 }
 
 #[test]
-fn the_head_of_a_response_has_limits_and_its_body_may_be_endless() {
+fn oversized_headers_are_rejected_but_an_endless_body_is_ignored() {
     let interim = Step::Send(b"HTTP/1.1 103 Early Hints\r\n\r\n".to_vec());
     let accepted = Step::Send(b"HTTP/1.1 202 Accepted\r\n\r\n".to_vec());
     check(vec![Step::Read, Step::Repeat(20, vec![interim]), accepted], "sent: HTTP 202");
@@ -93,7 +93,7 @@ fn the_head_of_a_response_has_limits_and_its_body_may_be_endless() {
 }
 
 #[test]
-fn no_text_of_a_collector_is_repeated() {
+fn raw_response_text_never_appears_in_the_outcome() {
     let secrets = format!("{} {BODY} {}", hostile::FORGERY, CANARIES.concat());
     let collector = Collector::start().unwrap();
 
@@ -120,7 +120,7 @@ fn check_result(result: &str) {
 }
 
 #[test]
-fn servers_that_do_not_answer_end_in_a_connection_timeout() {
+fn unresponsive_servers_hit_the_connect_timeout() {
     let full = SilentPort::new().unwrap();
     let result = attempt_within(SHORT_CONNECTION, &endpoint(&full.url()));
     assert_eq!(result, format!("unreachable: timed out{START}"));
@@ -133,7 +133,7 @@ fn servers_that_do_not_answer_end_in_a_connection_timeout() {
 }
 
 #[test]
-fn a_failed_lookup_can_be_retried() {
+fn dns_failures_are_retryable() {
     let unresolved = |why| {
         format!(
             "can't resolve the host name ({why}). Fix: check the host name and this machine's DNS and proxy settings"
@@ -160,7 +160,7 @@ fn a_failed_lookup_can_be_retried() {
 }
 
 #[test]
-fn an_unusable_address_of_the_other_family_does_not_hide_a_refusal() {
+fn unreachable_ipv6_address_does_not_mask_a_refused_ipv4_connection() {
     // TCP can't connect to a multicast address, and this one never leaves the machine.
     const UNUSABLE: Ipv6Addr = Ipv6Addr::new(0xff01, 0, 0, 0, 0, 0, 0, 1);
 

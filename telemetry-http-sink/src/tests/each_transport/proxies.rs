@@ -43,7 +43,7 @@ const USER_AGENT: &str = concat!("user-agent: telemetry-http-sink/", env!("CARGO
 const USER: &str = "proxy-authorization: Basic YWNtZTpzM2NyZXRAaG9tZQ==";
 
 #[test]
-fn errors_of_a_proxy_hide_its_password() {
+fn proxy_errors_do_not_leak_the_password() {
     check(
         vec![Step::Read, Step::Wait],
         SHORT_CONNECTION,
@@ -57,7 +57,7 @@ fn errors_of_a_proxy_hide_its_password() {
 }
 
 #[test]
-fn a_refusal_of_the_proxy_is_final_and_not_the_endpoints() {
+fn rejected_tunnels_are_reported_as_proxy_errors() {
     for (status, expected) in [
         (
             "407",
@@ -81,7 +81,7 @@ fn a_refusal_of_the_proxy_is_final_and_not_the_endpoints() {
 }
 
 #[test]
-fn a_report_passes_a_proxy_only_encrypted() {
+fn proxy_is_used_only_for_https_endpoints() {
     let (authority, encrypted_collector) = encrypted();
     let unencrypted_collector = Collector::start().unwrap();
     let proxy = Proxy::start().unwrap();
@@ -101,7 +101,7 @@ fn a_report_passes_a_proxy_only_encrypted() {
 }
 
 #[test]
-fn each_report_reads_the_header_file() {
+fn header_file_is_reloaded_for_each_report() {
     let collector = Collector::start().unwrap();
     let file = NamedTempFile::new().unwrap();
     let endpoint = endpoint(&collector.url()).header_file(file.path());

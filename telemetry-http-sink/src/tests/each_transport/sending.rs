@@ -9,7 +9,7 @@ use super::endpoint;
 use crate::tests::host::{Reported, host, report};
 
 #[test]
-fn the_logged_text_is_sent_as_an_event() {
+fn logged_report_is_sent_verbatim_as_a_cloud_event() {
     let collector = Collector::start().unwrap();
     let headers = tempfile::NamedTempFile::new().unwrap();
     fs::write(&headers, "Authorization: Bearer s3cret\nX-Fleet: north\n").unwrap();
@@ -54,7 +54,7 @@ fn the_logged_text_is_sent_as_an_event() {
 }
 
 #[test]
-fn an_outcome_has_the_reason_and_the_dropped_fields() {
+fn outcome_includes_the_receiver_error_and_dropped_fields() {
     let collector = Collector::start().unwrap();
     let dropped = r#""dropped": [{"field": "sales.licenceCount", "reason": "not a flag"}], "droppedCount": 1"#;
 
@@ -74,7 +74,7 @@ fn an_outcome_has_the_reason_and_the_dropped_fields() {
 
 /// On a retry, 409 means that the receiver is still processing the first attempt.
 #[test]
-fn a_conflict_is_a_reason_to_wait_after_the_first_attempt_only() {
+fn http_409_is_retryable_only_after_an_earlier_attempt() {
     // After a reset, the sink uses another connection to find out whether the port speaks TLS.
     let [conflict, taken] = ["409", "200"].map(|status| hostile::status(status, ""));
     let listener =
@@ -89,7 +89,7 @@ fn a_conflict_is_a_reason_to_wait_after_the_first_attempt_only() {
 }
 
 #[test]
-fn a_port_with_tls_is_named() {
+fn plain_http_to_a_tls_port_suggests_https() {
     let authority = Authority::new().unwrap();
     let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
     let Reported { outcome, .. } = report(endpoint(&collector.url().replace("https:", "http:")));
@@ -104,7 +104,7 @@ fn a_port_with_tls_is_named() {
 }
 
 #[test]
-fn a_retry_is_the_same_request() {
+fn retry_resends_an_identical_request() {
     // The sink uses the second connection to find out whether the port speaks TLS.
     let steps = vec![vec![Step::Read, Step::Reset], vec![Step::ReadSome], hostile::status("202", "")];
     let listener = Listener::scripted(steps).unwrap();

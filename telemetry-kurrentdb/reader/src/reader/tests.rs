@@ -35,13 +35,13 @@ fn jobs(host: Builder) -> Result<Jobs, CollectError> {
 }
 
 #[test]
-fn only_the_leader_counts() {
+fn get_from_leader_returns_data_only_on_the_leader() {
     assert_eq!(jobs(host(&[LEADER, THREE_JOBS])), Ok(Jobs { count: 3 }));
     assert_eq!(jobs(host(&[FOLLOWER, THREE_JOBS])), Ok(Jobs { count: 0 }));
 }
 
 #[test]
-fn a_node_that_neither_leads_nor_follows_counts_nothing() {
+fn get_from_leader_fails_on_an_initializing_node() {
     let starting = ("/info", r#"{"state": "initializing"}"#);
 
     let cause = CollectError::Unavailable("not available while the node's state is Initializing");
@@ -49,13 +49,13 @@ fn a_node_that_neither_leads_nor_follows_counts_nothing() {
 }
 
 #[test]
-fn a_response_counts_only_if_the_node_is_still_the_leader_afterwards() {
+fn response_is_discarded_if_leadership_is_lost_or_unconfirmed() {
     assert_eq!(jobs(host(&[LEADER, THREE_JOBS, FOLLOWER])), Err(LEADERSHIP_LOST));
     assert_eq!(jobs(host(&[LEADER, THREE_JOBS, ("/info", "<html>")])), Err(LEADERSHIP_UNCONFIRMED));
 }
 
 #[test]
-fn without_info_gossip_tells_who_leads() {
+fn leadership_check_falls_back_to_gossip() {
     let gossip = |state| {
         let member = format!(r#"{{"state": "{state}", "httpEndPointIp": "10.0.0.1", "httpEndPointPort": 2113}}"#);
         format!(r#"{{"members": [{member}], "serverIp": "10.0.0.1", "serverPort": 2113}}"#)
@@ -68,7 +68,7 @@ fn without_info_gossip_tells_who_leads() {
 }
 
 #[test]
-fn the_error_for_a_wrong_type_has_its_position_but_does_not_quote_the_response() {
+fn type_error_shows_the_position_but_not_the_value() {
     let names = ("/jobs", "[\n  1,\n  \"orders-of-alice\"\n]");
 
     let cause = CollectError::Invalid("/jobs returned an unexpected type or value at line 3, column 19");
@@ -82,12 +82,12 @@ fn error_for(response: &str) -> String {
 }
 
 #[test]
-fn the_error_names_a_missing_field() {
+fn missing_field_error_includes_the_field_name() {
     assert_eq!(error_for(r#"{"nanos": 7}"#), "/stats returned a response without the field `secs`");
 }
 
 #[test]
-fn a_response_that_looks_like_an_error_is_not_quoted() {
+fn response_that_mimics_a_serde_error_is_not_quoted() {
     for response in [r#"{"missing field `alice`": 7}"#, r#"{"secs": "missing field `alice`"}"#] {
         let error = error_for(response);
         assert!(error.starts_with("/stats returned an unexpected type or value at line 1, column "), "{error}");
@@ -95,14 +95,14 @@ fn a_response_that_looks_like_an_error_is_not_quoted() {
 }
 
 #[test]
-fn the_values_of_the_host_replace_those_of_the_node() {
+fn host_supplied_values_take_precedence_over_the_node() {
     let host = host(&[LEADER, THREE_JOBS]).supply(async |_cx| Ok(Jobs { count: 7 }));
 
     assert_eq!(jobs(host), Ok(Jobs { count: 7 }));
 }
 
 #[test]
-fn without_a_node_the_section_is_absent() {
+fn section_is_omitted_if_no_node_is_configured() {
     assert_eq!(jobs(Telemetry::builder(PRODUCT)), Err(CollectError::NotSupplied));
 }
 
@@ -132,7 +132,7 @@ impl Source for StartedAt {
 }
 
 #[test]
-fn uptime_uses_the_clock_of_the_node() {
+fn uptime_uses_the_node_clock() {
     let uptime = |start| {
         let host = Telemetry::builder(PRODUCT).setting(NodeSetting::new(Ok(Arc::new(StartedAt(start)))));
         collect_in(host, &NodeProvider::<Age>::default()).map(|age| age.uptime)

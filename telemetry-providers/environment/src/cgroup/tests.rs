@@ -15,7 +15,7 @@ fn check(groups: &str, files: &[(&str, &str)], expected: &[u64]) {
 }
 
 #[test]
-fn version_2_has_limits_in_the_group_and_its_parents() {
+fn v2_memory_limits_include_ancestor_cgroups() {
     let own = "sys/fs/cgroup/a/b/memory.max";
     let parent = "sys/fs/cgroup/a/memory.max";
     let root = "sys/fs/cgroup/memory.max";
@@ -28,7 +28,7 @@ fn version_2_has_limits_in_the_group_and_its_parents() {
 }
 
 #[test]
-fn version_1_has_limits_in_the_memory_controller() {
+fn v1_memory_limits_come_from_the_memory_controller() {
     let groups = "9:cpu,cpuacct:/x\n8:hugetlb,memory:/a/b\n1:name=systemd:/y\n";
     let own = "sys/fs/cgroup/memory/a/b/memory.limit_in_bytes";
     let parent = "sys/fs/cgroup/memory/a/memory.limit_in_bytes";
@@ -39,7 +39,7 @@ fn version_1_has_limits_in_the_memory_controller() {
 }
 
 #[test]
-fn the_version_with_the_controller_counts() {
+fn hybrid_mode_uses_the_hierarchy_that_owns_the_controller() {
     let v1 = ("sys/fs/cgroup/memory/a/memory.limit_in_bytes", "300\n");
     let v2 = ("sys/fs/cgroup/b/memory.max", "100\n");
     let beside_v1 = ("sys/fs/cgroup/unified/b/memory.max", "200\n");
@@ -53,7 +53,7 @@ fn the_version_with_the_controller_counts() {
 }
 
 #[test]
-fn groups_outside_the_view_have_the_limits_of_the_mount() {
+fn inaccessible_cgroups_fall_back_to_the_mount_root() {
     // In a container, the container's own cgroup is mounted at the root of the hierarchy.
     check("4:memory:/docker/0123\n", &[("sys/fs/cgroup/memory/memory.limit_in_bytes", "300\n")], &[300]);
 
@@ -68,7 +68,7 @@ fn groups_outside_the_view_have_the_limits_of_the_mount() {
 }
 
 #[test]
-fn invalid_limits_and_lists_are_ignored() {
+fn malformed_cgroup_files_are_ignored() {
     let file = "sys/fs/cgroup/memory.max";
     for text in ["-1\n", "", "\n", "1e9\n", "12 34\n", "0x10\n", "99999999999999999999999\n", "128M\n"] {
         check("0::/\n", &[(file, text)], &[]);
@@ -88,7 +88,7 @@ fn check_cores(groups: &str, files: &[(&str, &str)], expected: &[u32]) {
 }
 
 #[test]
-fn version_2_quotas_are_in_cores_and_rounded_up() {
+fn v2_cpu_quotas_round_up_to_whole_cores() {
     let file = "sys/fs/cgroup/a/cpu.max";
     for (text, cores) in [("200000 100000\n", 2), ("100001 100000\n", 2), ("1000 100000\n", 1), ("25000 50000\n", 1)] {
         check_cores("0::/a\n", &[(file, text)], &[cores]);
@@ -103,7 +103,7 @@ fn version_2_quotas_are_in_cores_and_rounded_up() {
 }
 
 #[test]
-fn version_1_has_quotas_in_the_processor_controller() {
+fn v1_cpu_quotas_come_from_the_cpu_controller() {
     for (mount, quota, period, expected) in [
         ("cpu", "150000\n", "100000\n", &[2][..]),
         ("cpu,cpuacct", "150000\n", "100000\n", &[2]),

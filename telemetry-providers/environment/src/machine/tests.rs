@@ -33,7 +33,7 @@ fn check(variables: Variables, files: &[(&str, &str)], expected: &Place) {
 }
 
 #[test]
-fn hosts_have_no_marks() {
+fn ordinary_hosts_are_not_detected_as_containers() {
     // These include a container runtime's own processes, which run on the host.
     for groups in [
         HOST.1,
@@ -57,7 +57,7 @@ fn hosts_have_no_marks() {
 }
 
 #[test]
-fn each_mark_of_a_container_counts() {
+fn each_container_marker_is_detected() {
     for file in [
         (".dockerenv", ""),
         ("run/.containerenv", "engine=podman"),
@@ -72,7 +72,7 @@ fn each_mark_of_a_container_counts() {
 
 #[test]
 #[cfg(unix)]
-fn engines_and_images_set_variables() {
+fn containers_are_detected_from_environment_variables() {
     let counts = |name: &str, value: &str| has_variable_of_engine(|sought| (sought == name).then(|| value.to_owned()));
 
     assert!(counts("container", "lxc"));
@@ -86,7 +86,7 @@ fn engines_and_images_set_variables() {
 /// Plain containerd leaves no marker file.
 #[test]
 #[cfg(target_os = "linux")]
-fn without_a_mark_only_the_first_process_namespace_is_a_host() {
+fn separate_pid_namespace_without_a_marker_is_inconclusive() {
     let machine = |namespace: &str, files: &[(&str, &str)]| {
         let root = tree(&[files, &[PRIVATE, ("proc/self/ns/other", "")]].concat());
         std::os::unix::fs::symlink(namespace, root.path().join("proc/self/ns/pid")).unwrap();
@@ -102,7 +102,7 @@ fn without_a_mark_only_the_first_process_namespace_is_a_host() {
 }
 
 #[test]
-fn each_mark_of_kubernetes_counts_and_implies_a_container() {
+fn each_kubernetes_marker_is_detected_and_implies_a_container() {
     for groups in [
         "5:memory:/kubepods/burstable/pod1/a\n",
         "0::/kubepods.slice/kubepods-pod1.slice/cri-containerd-a.scope\n",
@@ -117,7 +117,7 @@ fn each_mark_of_kubernetes_counts_and_implies_a_container() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn unreadable_control_groups_make_the_result_unknown() {
+fn unreadable_cgroups_make_container_detection_inconclusive() {
     for files in [&[][..], &[("proc/self/cgroup", "")], &[("proc/self/cgroup/directory", "")]] {
         check(NO_VARIABLES, files, &Place { is_container: Err(UNREAD), is_kubernetes: Err(UNREAD) });
         check(DOTNET, files, &Place { is_container: Ok(true), is_kubernetes: Err(UNREAD) });
@@ -126,7 +126,7 @@ fn unreadable_control_groups_make_the_result_unknown() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn large_files_are_read_up_to_a_limit() {
+fn oversized_system_files_are_treated_as_unreadable() {
     let files = [HOST, ("etc/os-release", "ID=debian\n")];
     let root = tree(&files);
     for (file, _) in files {
@@ -152,14 +152,14 @@ fn check_limits(groups: &str, files: &[(&str, &str)], memory: Option<u64>, cores
 }
 
 #[test]
-fn the_smallest_limit_of_all_control_groups_counts() {
+fn lowest_cgroup_limit_wins() {
     let own = [("sys/fs/cgroup/a/b/memory.max", "134217728\n"), ("sys/fs/cgroup/a/b/cpu.max", "50000 100000\n")];
     let parent = [("sys/fs/cgroup/a/memory.max", "268435456\n"), ("sys/fs/cgroup/a/cpu.max", "9900000 100000\n")];
     check_limits("0::/a/b\n", &[own, parent].concat(), Some(134_217_728), Some(1));
 }
 
 #[test]
-fn without_limits_the_machine_counts() {
+fn missing_or_invalid_limits_fall_back_to_machine_totals() {
     check_limits("0::/a\n", &[], None, None);
 
     for (memory, cores) in [
@@ -197,7 +197,7 @@ fn cores_of(process: u32, group: &str, quota: &str) -> Result<u32, CollectError>
 
 #[test]
 #[cfg(target_os = "linux")]
-fn the_limits_of_another_process_are_its_own() {
+fn cores_of_uses_the_limits_of_the_target_process() {
     assert_eq!(cores_of(77, "0::/server\n", "250000 100000\n"), Ok(3));
     assert_eq!(cores_of(77, "0::/server\n", "max 100000\n"), Ok(4));
     assert_eq!(cores_of(78, "0::/server\n", "max 100000\n"), Err(UNSEEN));
@@ -224,7 +224,7 @@ fn shares_system(mounts: &str) -> bool {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn another_container_has_another_system() {
+fn shares_system_with_requires_the_same_root_mount() {
     assert!(shares_system("99 98 0:52 / / ro - overlay overlay rw\n"));
 
     for mounts in [
@@ -240,7 +240,7 @@ fn another_container_has_another_system() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_container_does_not_see_all_cores() {
+fn total_core_count_is_unavailable_in_a_container() {
     let online = ("sys/devices/system/cpu/online", "0-7\n");
     let cores = |files: &[(&str, &str)]| Machine::new(tree(files).path(), NO_VARIABLES).all_cores();
 

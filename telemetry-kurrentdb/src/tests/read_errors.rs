@@ -28,7 +28,7 @@ fn trusting(authority: &Authority, node: &SimulatedNode) -> Node {
 }
 
 #[test]
-fn a_node_with_an_invalid_certificate_gets_no_request() {
+fn invalid_node_certificates_prevent_all_requests() {
     let authority = Authority::new().unwrap();
     let unsigned = format!("the node's certificate is not signed by a CA in {}", authority.file().display());
     let expired = "the node's certificate has expired";
@@ -54,7 +54,7 @@ fn a_node_with_an_invalid_certificate_gets_no_request() {
 }
 
 #[test]
-fn another_authority_with_the_same_name_is_not_trusted() {
+fn recreated_ca_with_the_same_name_is_not_trusted() {
     let authority = Authority::new().unwrap();
     let node = encrypted(authority.again().unwrap().certificate(Flaw::None).unwrap());
 
@@ -63,7 +63,7 @@ fn another_authority_with_the_same_name_is_not_trusted() {
 }
 
 #[test]
-fn a_private_authority_needs_the_ca_file() {
+fn private_ca_is_not_trusted_without_a_ca_file() {
     let node = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
 
     let cause = "the node's certificate is not signed by a CA that this system trusts";
@@ -71,7 +71,7 @@ fn a_private_authority_needs_the_ca_file() {
 }
 
 #[test]
-fn each_report_reads_the_ca_file() {
+fn ca_file_is_reloaded_for_each_report() {
     let trusted = Authority::new().unwrap();
     let signer = Authority::new().unwrap();
     let simulated = encrypted(signer.certificate(Flaw::None).unwrap());
@@ -86,7 +86,7 @@ fn each_report_reads_the_ca_file() {
 }
 
 #[test]
-fn an_unusable_ca_file_is_an_error_at_once() {
+fn empty_or_missing_ca_file_is_rejected_up_front() {
     let empty = tempfile::NamedTempFile::new().unwrap();
     let error = crate::Authority::of_file(empty.path()).unwrap_err().to_string();
     assert!(error.ends_with("contains no PEM certificates"), "{error}");
@@ -96,7 +96,7 @@ fn an_unusable_ca_file_is_an_error_at_once() {
 }
 
 #[test]
-fn the_wrong_scheme_is_named() {
+fn http_and_https_mismatches_are_diagnosed() {
     let use_https = "the node uses TLS, but its URL starts with http://";
     let with_tls = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
     check_unreadable(at(&with_tls.url().replace("https", "http")), use_https, use_https);
@@ -117,7 +117,7 @@ fn the_wrong_scheme_is_named() {
 
 #[test]
 #[cfg(unix)]
-fn missing_sockets_have_precise_causes() {
+fn missing_socket_and_non_socket_path_have_distinct_errors() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("eventstore.sock");
     let url = format!("unix:{}", path.display());
@@ -132,7 +132,7 @@ fn missing_sockets_have_precise_causes() {
 }
 
 #[test]
-fn missing_nodes_have_precise_causes() {
+fn refused_connection_and_dns_failure_have_distinct_errors() {
     let refused = "the connection to the node was refused";
     check_unreadable(at(&ReservedPort::new().unwrap().url()), refused, "connection refused");
 
@@ -142,7 +142,7 @@ fn missing_nodes_have_precise_causes() {
 }
 
 #[test]
-fn wrong_credentials_are_sent_once_for_each_report() {
+fn wrong_credentials_are_sent_only_once_per_report() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("password.txt");
     fs::write(&path, "changeit").unwrap();
@@ -165,7 +165,7 @@ fn wrong_credentials_are_sent_once_for_each_report() {
 }
 
 #[test]
-fn unexpected_responses_to_the_first_request_are_named() {
+fn read_error_describes_a_failed_info_request() {
     let read_error = |timeouts, info| {
         let simulated = loaded().answering("/info", info).start().unwrap();
         let node = Arc::new(within(timeouts, at(&simulated.url())));

@@ -22,7 +22,7 @@ fn check_trusting(authority: &Authority, collector: &Collector, expected: &str) 
 }
 
 #[test]
-fn a_collector_with_an_invalid_certificate_gets_no_report() {
+fn invalid_server_certificates_prevent_sending() {
     let fix = "correct the URL or add the host name to the certificate";
     let other_name = |names| format!("refused: the certificate is for {names}, not 127.0.0.1. Fix: {fix}");
     let authority = Authority::new().unwrap();
@@ -48,7 +48,7 @@ fn a_collector_with_an_invalid_certificate_gets_no_report() {
 }
 
 #[test]
-fn an_authority_that_was_created_again_is_unknown() {
+fn recreated_ca_with_the_same_name_is_not_trusted() {
     let old = Authority::new().unwrap();
     let collector = Collector::encrypted(old.again().unwrap().certificate(Flaw::None).unwrap()).unwrap();
     let endpoint = endpoint(&collector.url()).ca_file(old.file());
@@ -61,7 +61,7 @@ fn an_authority_that_was_created_again_is_unknown() {
 }
 
 #[test]
-fn a_server_that_wants_a_client_certificate_is_named_as_the_cause() {
+fn error_explains_that_the_server_requires_a_client_certificate() {
     let authority = Authority::new().unwrap();
     let certificate = authority.certificate(Flaw::None).unwrap().requiring_client_certificates(&authority).unwrap();
     let collector = Collector::encrypted(certificate).unwrap();
@@ -74,7 +74,7 @@ fn a_server_that_wants_a_client_certificate_is_named_as_the_cause() {
 }
 
 #[test]
-fn each_report_reads_the_ca_file() {
+fn ca_file_is_reloaded_for_each_report() {
     let old = Authority::new().unwrap();
     let new = Authority::new().unwrap();
     let collector = Collector::encrypted(old.certificate(Flaw::None).unwrap()).unwrap();
@@ -92,7 +92,7 @@ fn each_report_reads_the_ca_file() {
 }
 
 #[test]
-fn a_collector_without_tls_gets_no_report() {
+fn failed_tls_handshake_never_falls_back_to_plaintext() {
     let authority = Authority::new().unwrap();
     let check = |steps: Vec<Step>, deadlines: Deadlines, expected: &str| {
         let listener = Listener::scripted(steps).unwrap();

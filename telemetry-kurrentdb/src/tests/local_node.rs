@@ -13,7 +13,7 @@ use telemetry_testkit::{ClusterState, Release, Request};
 use super::*;
 
 #[test]
-fn a_socket_grants_all_rights_without_a_user() {
+fn unix_socket_grants_full_access_without_credentials() {
     let directory = tempfile::tempdir().unwrap();
     let socket = directory.path().join("kurrent.sock");
     let node = SimulatedNode::release(Release::V25_1, ClusterState::Single).at_socket(&socket).start().unwrap();
@@ -41,7 +41,7 @@ fn limit_to_one_core(process: Option<Pid>) -> u32 {
 }
 
 #[test]
-fn limits_of_this_process_are_not_those_of_the_node() {
+fn core_count_ignores_the_cpu_affinity_of_the_reporting_process() {
     let node = SimulatedNode::release(Release::V25_0, ClusterState::Leader).start().unwrap();
 
     // The threads that collect the report inherit this thread's affinity.
@@ -53,7 +53,7 @@ fn limits_of_this_process_are_not_those_of_the_node() {
 }
 
 #[test]
-fn an_unknown_core_count_has_the_cause_of_the_unreadable_statistics() {
+fn core_count_falls_back_to_the_machine_or_reports_the_stats_error() {
     let node = SimulatedNode::recorded("25.0/defaults").answering(STATS, Answer::status(403)).start().unwrap();
 
     let cores = value(&report(at(&node.url())), "environment.coreCount");
@@ -74,7 +74,7 @@ fn start_of(process: u32) -> SystemTime {
 }
 
 #[test]
-fn the_core_count_is_the_limit_of_the_nodes_process() {
+fn core_count_respects_the_cpu_affinity_of_the_node() {
     let mut server = Command::new("sleep").arg("60").spawn().unwrap();
     limit_to_one_core(Some(Pid::from_child(&server)));
     let started = jiff::Timestamp::try_from(start_of(server.id())).unwrap();
@@ -88,7 +88,7 @@ fn the_core_count_is_the_limit_of_the_nodes_process() {
 }
 
 #[test]
-fn a_node_shares_this_machine_by_its_address_or_as_its_operator_says() {
+fn locality_is_inferred_from_the_address_unless_overridden() {
     let node = SimulatedNode::release(Release::V25_0, ClusterState::Leader).start().unwrap();
     // Like a container's host name, 0.0.0.0 reaches the node but isn't recognized as local.
     let elsewhere = || at(&node.url().replace("127.0.0.1", "0.0.0.0"));

@@ -76,7 +76,7 @@ fn specified_server() -> Builder {
 }
 
 #[test]
-fn reports_equal_the_specified_message() {
+fn report_matches_the_kurrentdb_reference_report() {
     let report = specified_server().preview().unwrap().into_report();
 
     let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();

@@ -10,7 +10,7 @@ fn of_receiver(status: u16) -> Answer {
 }
 
 #[test]
-fn a_receiver_is_asked_at_the_endpoints_path_and_then_at_its_own() {
+fn ask_falls_back_to_v1_reports_after_a_404() {
     let collector = Collector::start().unwrap();
     collector.answering_with(vec![of_receiver(404), of_receiver(200)]);
 
@@ -27,13 +27,13 @@ fn a_receiver_is_asked_at_the_endpoints_path_and_then_at_its_own() {
 }
 
 #[test]
-fn a_server_that_closes_the_connection_is_unknown() {
+fn ask_returns_unknown_if_the_server_closes_the_connection() {
     let closing = Listener::scripted(vec![Step::ReadSome]).unwrap();
     assert_eq!(endpoint(&closing.url()).ask(), Ok(ReceiverAnswer::Unknown));
 }
 
 #[test]
-fn a_failed_connection_is_an_error() {
+fn ask_fails_on_connection_and_certificate_errors() {
     let closed = ReservedPort::new().unwrap();
     let error = endpoint(&closed.url()).ask().unwrap_err();
     assert!(matches!(error, ReachError::Unconnected(_)), "{error:?}");
