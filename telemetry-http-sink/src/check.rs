@@ -14,13 +14,13 @@ use tokio::runtime::Builder;
 use tokio::time::{timeout, timeout_at};
 use url::Url;
 
-use crate::answer::DASHBOARD;
 use crate::client::Client;
-use crate::cloud_event::{SOURCE, encoded, source};
+use crate::cloud_event::{SOURCE, escape_percent, source};
 use crate::connector::Connector;
 use crate::endpoint::HttpEndpoint;
-use crate::failure::{Failure, Step};
+use crate::failure::{SendFailure, Step};
 use crate::proxy::HttpProxy;
+use crate::response::DASHBOARD_HEADER;
 use crate::transport::Response;
 
 /// The check thread's stack size in bytes. The default would depend on the host's `RUST_MIN_STACK`.
@@ -80,7 +80,7 @@ impl ReachError {
     }
 }
 
-impl Failure {
+impl SendFailure {
     fn into_reach_error(self, endpoint: &HttpEndpoint) -> ReachError {
         let text = Line::new(self.explanation);
         let error = match self.step {
@@ -117,10 +117,10 @@ impl HttpEndpoint {
     /// If reports can't be sent. Unlike [`ReachError`], the error has the cause and the fix as separate values. The cause
     /// may quote the server's certificate, so escape it with [`Line`] before displaying it.
     pub fn diagnose(&self, product: &str) -> Result<Diagnosis, Explanation> {
-        let explain = |failure: Failure| failure.explanation_through(self.proxy_in_use());
+        let explain = |failure: SendFailure| failure.explanation_through(self.proxy_in_use());
 
         let reached = self.reach_with(Client::new(self)?).map_err(explain)?;
-        let answer = self.ask_with(self.client_of(product)?).map_err(explain)?;
+        let answer = self.ask_with(self.client_for(product)?).map_err(explain)?;
         let header_names = self.header_names().map_err(Explanation::without_fix)?;
         Ok(Diagnosis { reached, answer, header_names })
     }
@@ -138,14 +138,14 @@ impl HttpEndpoint {
         self.reach_with(client).map_err(|failure| failure.into_reach_error(self))
     }
 
-    fn reach_with(&self, client: Client) -> Result<Reached, Failure> {
-        if self.http_client.is_of_host() {
+    fn reach_with(&self, client: Client) -> Result<Reached, SendFailure> {
+        if self.http_client.is_host_supplied() {
             return Ok(Reached::HostClient);
         }
 
         match on_own_thread(move || async move { client.connector.reach().await }) {
             Ok(result) => result,
-            Err(no_thread) => Err(Failure::new(Step::Connect, &no_thread, None)),
+            Err(no_thread) => Err(SendFailure::new(Step::Connect, &no_thread, None)),
         }
     }
 }
@@ -165,13 +165,13 @@ fn on_own_thread<T: Send + 'static, F: Future<Output = T>>(work: impl FnOnce() -
 }
 
 impl Connector {
-    async fn reach(&self) -> Result<Reached, Failure> {
+    async fn reach(&self) -> Result<Reached, SendFailure> {
         let deadline = self.deadline();
         if self.endpoint.proxy_in_use().is_some() {
-            return self.tcp(deadline).await.map(|_| Reached::Proxy);
+            return self.connect_tcp(deadline).await.map(|_| Reached::Proxy);
         }
 
-        let mut stream = self.stream(deadline).await?;
+        let mut stream = self.connect(deadline).await?;
         // The check has already succeeded, so ignore shutdown errors.
         let _ = timeout_at(deadline, poll_fn(|cx| Pin::new(&mut stream).poll_shutdown(cx))).await;
 
@@ -184,7 +184,7 @@ impl Connector {
 }
 
 /// The header that identifies responses from a `telemetry-receiver`.
-const RECEIVER: &str = "telemetry-receiver";
+const RECEIVER_HEADER: &str = "telemetry-receiver";
 
 /// The timeout for each request of [`HttpEndpoint::ask`], including the time to connect.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -225,20 +225,20 @@ impl HttpEndpoint {
     ///
     /// If reports can't be sent.
     pub fn ask_as(&self, product: &str) -> Result<ReceiverAnswer, ReachError> {
-        let client = self.client_of(product).map_err(OpenError::new)?;
+        let client = self.client_for(product).map_err(OpenError::new)?;
         self.ask_with(client).map_err(|failure| failure.into_reach_error(self))
     }
 
     /// Returns a client that sends `product` in the `ce-source` header.
-    fn client_of(&self, product: &str) -> Result<Client, Explanation> {
+    fn client_for(&self, product: &str) -> Result<Client, Explanation> {
         let mut client = Client::new(self)?;
-        let source = HeaderValue::from_str(&encoded(&source(product))).map_err(Explanation::without_fix)?;
+        let source = HeaderValue::from_str(&escape_percent(&source(product))).map_err(Explanation::without_fix)?;
         client.headers.insert(SOURCE, source);
         Ok(client)
     }
 
-    fn ask_with(&self, client: Client) -> Result<ReceiverAnswer, Failure> {
-        if self.http_client.is_of_host() {
+    fn ask_with(&self, client: Client) -> Result<ReceiverAnswer, SendFailure> {
+        if self.http_client.is_host_supplied() {
             return Ok(ReceiverAnswer::Unknown);
         }
 
@@ -250,7 +250,7 @@ impl HttpEndpoint {
 }
 
 impl Client {
-    async fn ask(&self) -> Result<ReceiverAnswer, Failure> {
+    async fn ask(&self) -> Result<ReceiverAnswer, SendFailure> {
         let answer = self.ask_at(self.endpoint().url.clone()).await?;
         if answer != ReceiverAnswer::Refuses(404) {
             return Ok(answer);
@@ -268,7 +268,7 @@ impl Client {
         }
     }
 
-    async fn ask_at(&self, url: Url) -> Result<ReceiverAnswer, Failure> {
+    async fn ask_at(&self, url: Url) -> Result<ReceiverAnswer, SendFailure> {
         let answer = match timeout(RESPONSE_TIMEOUT, self.get(url)).await {
             Ok(Ok(response)) => receiver_answer(&response),
             Ok(Err(failure)) if failure.step != Step::Request => return Err(failure),
@@ -284,9 +284,9 @@ impl Client {
 }
 
 fn receiver_answer(response: &Response) -> ReceiverAnswer {
-    if response.headers().contains_key(DASHBOARD) {
+    if response.headers().contains_key(DASHBOARD_HEADER) {
         ReceiverAnswer::Dashboard
-    } else if !response.headers().contains_key(RECEIVER) {
+    } else if !response.headers().contains_key(RECEIVER_HEADER) {
         ReceiverAnswer::Unknown
     } else if response.status().is_success() {
         ReceiverAnswer::Ready

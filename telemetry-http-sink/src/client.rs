@@ -6,12 +6,12 @@ use telemetry_http_client::Explanation;
 use tokio::time::Instant;
 use url::Url;
 
-use crate::answer::Answer;
 use crate::cloud_event::CloudEvent;
 use crate::connector::Connector;
 use crate::endpoint::HttpEndpoint;
-use crate::failure::{Failure, Step};
+use crate::failure::{SendFailure, Step};
 use crate::headers::common_headers;
+use crate::response::EndpointResponse;
 use crate::transport::{self, Request, Response};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -36,25 +36,25 @@ impl Client {
         &self.connector.endpoint
     }
 
-    pub(crate) async fn post(&self, event: &CloudEvent<'_>) -> Result<Answer, Failure> {
+    pub(crate) async fn post(&self, event: &CloudEvent<'_>) -> Result<EndpointResponse, SendFailure> {
         let started = Instant::now();
-        let headers = self.headers_of(event).map_err(|error| self.connector.failure(Step::Request, &error))?;
+        let headers = self.headers_for(event).map_err(|error| self.connector.failure(Step::Request, &error))?;
 
         let url = self.endpoint().url.clone();
         let response = self.send(Request { method: Method::POST, url, headers, body: event.data.to_owned() }).await?;
-        Ok(Answer::read(response, started).await)
+        Ok(EndpointResponse::read(response, started).await)
     }
 
     /// Sends a `GET` request with the headers that all reports share.
-    pub(crate) async fn get(&self, url: Url) -> Result<Response, Failure> {
+    pub(crate) async fn get(&self, url: Url) -> Result<Response, SendFailure> {
         self.send(Request { method: Method::GET, url, headers: self.headers.clone(), body: String::new() }).await
     }
 
-    async fn send(&self, request: Request) -> Result<Response, Failure> {
+    async fn send(&self, request: Request) -> Result<Response, SendFailure> {
         transport::send(&self.connector, request).await
     }
 
-    fn headers_of(&self, event: &CloudEvent<'_>) -> hyper::http::Result<HeaderMap> {
+    fn headers_for(&self, event: &CloudEvent<'_>) -> hyper::http::Result<HeaderMap> {
         let mut headers = self.headers.clone();
         headers.insert(IDEMPOTENCY_KEY, HeaderValue::try_from(event.id.to_string())?);
         for (name, value) in event.attributes() {

@@ -1,10 +1,10 @@
-//! Encodes a report as a binary-mode CloudEvent, with its attributes in HTTP headers.
+//! Encodes a report in the CloudEvents binary mode, with its attributes in HTTP headers.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use telemetry_core::{Delivery, Identifier, Remote};
 
 /// The characters to percent-encode in a URN: everything except letters, digits and `-._~`.
-const IN_URN: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const URN_ESCAPE_SET: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(crate) const SOURCE: &str = "ce-source";
 
@@ -38,17 +38,17 @@ impl<'a> CloudEvent<'a> {
             self.id.to_string(),
             self.data_schema.to_owned(),
         ];
-        EVENT_HEADERS.into_iter().zip(values.map(|value| encoded(&value)))
+        EVENT_HEADERS.into_iter().zip(values.map(|value| escape_percent(&value)))
     }
 }
 
 /// Returns the `ce-source` value, not yet escaped for use in a header.
 pub(crate) fn source(product: &str) -> String {
-    format!("urn:telemetry-product:{}", utf8_percent_encode(product, IN_URN))
+    format!("urn:telemetry-product:{}", utf8_percent_encode(product, URN_ESCAPE_SET))
 }
 
 /// Escapes percent signs, because CloudEvents receivers percent-decode header values.
-pub(crate) fn encoded(value: &str) -> String {
+pub(crate) fn escape_percent(value: &str) -> String {
     value.replace('%', "%25")
 }
 

@@ -14,10 +14,10 @@ use telemetry_http_client::{Explanation, RootsError, Stream, Tls, roots_of_file,
 use tokio::time::{Instant, timeout_at};
 
 use crate::endpoint::{CONNECT_TIMEOUT, HttpEndpoint};
-use crate::failure::{Failure, Step};
+use crate::failure::{SendFailure, Step};
 use crate::proxy::open_tunnel;
 
-pub(crate) type Found = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
+pub(crate) type LookupFuture = Pin<Box<dyn Future<Output = io::Result<Vec<IpAddr>>> + Send>>;
 
 /// Connects to one endpoint, for one report or one check.
 pub(crate) struct Connector {
@@ -26,7 +26,7 @@ pub(crate) struct Connector {
     pub(crate) tls: Option<Tls>,
     pub(crate) timeout: Duration,
     /// The DNS resolver, which tests replace with a stub.
-    pub(crate) lookup: fn(String) -> Found,
+    pub(crate) lookup: fn(String) -> LookupFuture,
 }
 
 impl HttpEndpoint {
@@ -37,7 +37,7 @@ impl HttpEndpoint {
     /// If either file is unreadable or invalid. The error never includes header values.
     pub fn check_files(&self) -> Result<(), OpenError> {
         if let Some(path) = &self.ca_file {
-            roots(path).map_err(OpenError::new)?;
+            load_ca_file(path).map_err(OpenError::new)?;
         }
         self.headers_from_file()?;
         Ok(())
@@ -46,7 +46,7 @@ impl HttpEndpoint {
 
 impl Connector {
     pub(crate) fn new(endpoint: &HttpEndpoint) -> Result<Self, Explanation> {
-        let tls = if endpoint.needs_own_tls() { Some(tls(endpoint)?) } else { None };
+        let tls = if endpoint.needs_own_tls() { Some(build_tls(endpoint)?) } else { None };
         Ok(Self {
             endpoint: endpoint.clone(),
             tls,
@@ -61,8 +61,8 @@ impl Connector {
     }
 
     /// Connects, through the proxy if there is one, and does the TLS handshake.
-    pub(crate) async fn stream(&self, deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
-        let mut stream = self.tcp(deadline).await?;
+    pub(crate) async fn connect(&self, deadline: Instant) -> Result<Box<dyn Stream>, SendFailure> {
+        let mut stream = self.connect_tcp(deadline).await?;
 
         if let Some(proxy) = self.endpoint.proxy_in_use() {
             let tunnel = open_tunnel(stream, proxy, &self.endpoint.url);
@@ -81,14 +81,14 @@ impl Connector {
     }
 
     /// Connects to the endpoint, or to its proxy.
-    pub(crate) async fn tcp(&self, deadline: Instant) -> Result<Box<dyn Stream>, Failure> {
-        let addresses = self.addresses(deadline).await?;
+    pub(crate) async fn connect_tcp(&self, deadline: Instant) -> Result<Box<dyn Stream>, SendFailure> {
+        let addresses = self.resolve(deadline).await?;
         let stream = self.step(Step::Connect, deadline, tcp::connect(&addresses, deadline)).await?;
         Ok(Box::new(stream))
     }
 
     /// Resolves the proxy's host name if a proxy is in use, and the endpoint's otherwise.
-    pub(crate) async fn addresses(&self, deadline: Instant) -> Result<Vec<SocketAddr>, Failure> {
+    pub(crate) async fn resolve(&self, deadline: Instant) -> Result<Vec<SocketAddr>, SendFailure> {
         let url = self.endpoint.proxy_in_use().map_or(&self.endpoint.url, |proxy| proxy.url());
         self.step(Step::Lookup, deadline, tcp::resolve(url, self.lookup)).await
     }
@@ -100,7 +100,7 @@ impl Connector {
         }
 
         let deadline = self.deadline();
-        match self.tcp(deadline).await {
+        match self.connect_tcp(deadline).await {
             Ok(stream) => speaks_tls(&self.endpoint.url, stream, deadline).await,
             Err(_) => false,
         }
@@ -110,8 +110,8 @@ impl Connector {
         self.tls.as_ref().is_some_and(Tls::wants_client_certificate)
     }
 
-    pub(crate) fn failure(&self, step: Step, error: &(dyn Error + 'static)) -> Failure {
-        Failure::new(step, error, self.tls.as_ref())
+    pub(crate) fn failure(&self, step: Step, error: &(dyn Error + 'static)) -> SendFailure {
+        SendFailure::new(step, error, self.tls.as_ref())
     }
 
     /// Runs `work` with a deadline, and attributes any error to `step`.
@@ -120,16 +120,16 @@ impl Connector {
         step: Step,
         deadline: Instant,
         work: impl Future<Output = io::Result<T>>,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, SendFailure> {
         let result = timeout_at(deadline, work).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         result.map_err(|error| self.failure(step, &error))
     }
 }
 
 /// Creates a TLS client that trusts the CA file if one is set, and the default roots otherwise.
-fn tls(endpoint: &HttpEndpoint) -> Result<Tls, Explanation> {
+fn build_tls(endpoint: &HttpEndpoint) -> Result<Tls, Explanation> {
     let roots = match &endpoint.ca_file {
-        Some(path) => roots(path)?,
+        Some(path) => load_ca_file(path)?,
         None => default_roots()?,
     };
     Ok(Tls::new(&endpoint.url, roots)?)
@@ -149,7 +149,7 @@ fn default_roots() -> Result<Arc<RootCertStore>, RootsError> {
     roots
 }
 
-fn roots(ca_file: &Path) -> Result<Arc<RootCertStore>, Explanation> {
+fn load_ca_file(ca_file: &Path) -> Result<Arc<RootCertStore>, Explanation> {
     let unusable = |error: RootsError| format!("the CA file {} {}", ca_file.display(), error.problem(ca_file));
     roots_of_file(ca_file).map_err(|error| Explanation::without_fix(unusable(error)))
 }

@@ -117,7 +117,7 @@ impl HttpEndpoint {
         self.proxy = Some(proxy);
 
         // Use `hyper`, because `reqwest` hides the status of a failed `CONNECT`, which determines the suggested fix.
-        if self.proxy_in_use().is_some() && !self.http_client.is_of_host() {
+        if self.proxy_in_use().is_some() && !self.http_client.is_host_supplied() {
             self.http_client = HttpClient::Hyper;
         }
         self
@@ -146,7 +146,7 @@ impl HttpEndpoint {
         // An unencrypted report must stay on this machine, regardless of the host's proxy and resolver.
         let builder =
             if self.is_encrypted() { builder } else { builder.no_proxy().resolve_to_addrs("localhost", &LOOPBACK) };
-        self.http_client = HttpClient::OfHost(HostClient::new(builder, CONNECT_TIMEOUT));
+        self.http_client = HttpClient::HostSupplied(HostClient::new(builder, CONNECT_TIMEOUT));
         self
     }
 
@@ -171,7 +171,7 @@ impl HttpEndpoint {
 
     /// Returns `true` if the sink handles TLS itself, rather than leaving it to the host's client.
     pub(crate) fn needs_own_tls(&self) -> bool {
-        self.is_encrypted() && !self.http_client.is_of_host()
+        self.is_encrypted() && !self.http_client.is_host_supplied()
     }
 
     /// Checks that the host's client, if any, was built successfully and doesn't conflict with other settings.
@@ -179,7 +179,7 @@ impl HttpEndpoint {
     pub(crate) fn check_host_client(&self) -> Result<(), telemetry_http_client::Explanation> {
         use telemetry_http_client::Explanation;
 
-        let HttpClient::OfHost(client) = &self.http_client else { return Ok(()) };
+        let HttpClient::HostSupplied(client) = &self.http_client else { return Ok(()) };
         client.get().map_err(Explanation::without_fix)?;
 
         if self.ca_file.is_some() || self.proxy_in_use().is_some() {

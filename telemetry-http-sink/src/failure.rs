@@ -10,7 +10,7 @@ use crate::proxy::HttpProxy;
 
 /// A request that failed before a response arrived.
 #[derive(Debug)]
-pub(crate) struct Failure {
+pub(crate) struct SendFailure {
     pub(crate) step: Step,
     pub(crate) explanation: Explanation,
     pub(crate) can_retry: bool,
@@ -33,7 +33,7 @@ pub(crate) enum Step {
     Request,
 }
 
-impl Failure {
+impl SendFailure {
     /// Classifies an error by inspecting its source chain, which is the only detail that `reqwest` exposes.
     ///
     /// `tls` allows more precise handshake errors. It is `None` if the host supplies its own client.

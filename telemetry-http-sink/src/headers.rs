@@ -6,7 +6,7 @@ use telemetry_core::OpenError;
 use crate::cloud_event::EVENT_HEADERS;
 use crate::endpoint::HttpEndpoint;
 use crate::header_file;
-use crate::proxy::AGENT;
+use crate::proxy::SINK_USER_AGENT;
 
 /// The headers that the sink sets in addition to [`EVENT_HEADERS`].
 const SINK_HEADERS: [&str; 3] = ["content-type", "user-agent", "idempotency-key"];
@@ -39,7 +39,7 @@ pub(crate) fn common_headers(endpoint: &HttpEndpoint) -> Result<HeaderMap, OpenE
     let mut headers = endpoint.headers_from_file()?;
     headers.extend([
         (ACCEPT, HeaderValue::from_static("*/*")),
-        (USER_AGENT, AGENT),
+        (USER_AGENT, SINK_USER_AGENT),
         (CONTENT_TYPE, HeaderValue::from_static("application/json")),
     ]);
     Ok(headers)

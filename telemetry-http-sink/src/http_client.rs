@@ -11,7 +11,7 @@ pub(crate) enum HttpClient {
     #[cfg(feature = "own-reqwest")]
     OwnReqwest,
     #[cfg(feature = "reqwest")]
-    OfHost(HostClient),
+    HostSupplied(HostClient),
 }
 
 impl HttpClient {
@@ -21,10 +21,10 @@ impl HttpClient {
     pub(crate) const DEFAULT: Self = Self::Hyper;
 
     /// Whether this is the host's client, which has its own TLS, proxy and resolver.
-    pub(crate) fn is_of_host(&self) -> bool {
+    pub(crate) fn is_host_supplied(&self) -> bool {
         match self {
             #[cfg(feature = "reqwest")]
-            Self::OfHost(_) => true,
+            Self::HostSupplied(_) => true,
             _ => false,
         }
     }

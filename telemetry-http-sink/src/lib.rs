@@ -49,7 +49,6 @@
 //! To confirm what it received, a receiver can add the header `Telemetry-Receipt: sha256=` to a successful response, followed
 //! by the body's SHA-256 as 64 hexadecimal digits. The outcome then shows whether it matches. Other values are ignored.
 
-mod answer;
 mod check;
 mod client;
 mod cloud_event;
@@ -60,9 +59,10 @@ mod header_file;
 mod headers;
 mod http_client;
 mod proxy;
-mod remarks;
 #[cfg(feature = "reqwest")]
 mod reqwest_client;
+mod response;
+mod response_body;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -74,10 +74,10 @@ pub use telemetry_http_client::Explanation;
 
 use std::{fmt, mem};
 
-use answer::{Answer, AnsweredRequest, Attempt};
 use client::Client;
 use cloud_event::CloudEvent;
-use failure::{Failure, Step};
+use failure::{SendFailure, Step};
+use response::{Attempt, EndpointResponse, RequestContext};
 use telemetry_core::{
     DeliverError, Delivery, Destination, Line, OpenError, Receipt, Remote, RemoteSink, Sink, SinkContext, register_sink,
 };
@@ -129,11 +129,11 @@ impl RemoteSink for HttpSink {
     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
         // Each report opens its own sink, so the next call is a retry, even if the core cancels this one.
         let attempt = mem::replace(&mut self.attempt, Attempt::Retry);
-        let answer = self.client.post(&CloudEvent::new(&delivery)).await;
+        let response = self.client.post(&CloudEvent::new(&delivery)).await;
 
         // A TLS server responds to a plaintext request with 400, or closes the connection.
-        let may_need_tls = match &answer {
-            Ok(answer) => answer.is_bad_request(),
+        let may_need_tls = match &response {
+            Ok(response) => response.is_bad_request(),
             Err(failure) => failure.step == Step::Request,
         };
         if may_need_tls && self.client.connector.speaks_tls().await {
@@ -142,7 +142,7 @@ impl RemoteSink for HttpSink {
             )));
         }
 
-        self.verdict(answer, attempt)
+        self.classify(response, attempt)
     }
 }
 
@@ -151,12 +151,16 @@ impl HttpSink {
         Self { client, attempt: Attempt::First }
     }
 
-    fn verdict(&self, answer: Result<Answer, Failure>, attempt: Attempt) -> Result<Receipt, DeliverError> {
+    fn classify(
+        &self,
+        response: Result<EndpointResponse, SendFailure>,
+        attempt: Attempt,
+    ) -> Result<Receipt, DeliverError> {
         let endpoint = self.client.endpoint();
-        let answer = answer.map_err(|failure| failure.into_deliver_error(endpoint.proxy_in_use()))?;
+        let response = response.map_err(|failure| failure.into_deliver_error(endpoint.proxy_in_use()))?;
 
         let wants_certificate = self.client.connector.wants_certificate();
-        answer.verdict(AnsweredRequest { url: &endpoint.url, attempt, wants_certificate })
+        response.classify(RequestContext { url: &endpoint.url, attempt, wants_certificate })
     }
 }
 

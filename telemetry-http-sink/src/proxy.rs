@@ -90,7 +90,7 @@ pub enum ParseProxyError {
 }
 
 /// The `User-Agent` for every request, including `CONNECT` requests to a proxy.
-pub(crate) const AGENT: HeaderValue =
+pub(crate) const SINK_USER_AGENT: HeaderValue =
     HeaderValue::from_static(concat!(env!("CARGO_PKG_NAME"), "/", env!("CARGO_PKG_VERSION")));
 
 /// Asks the proxy at the other end of `stream` to connect to the host of `target`.
@@ -104,7 +104,7 @@ pub(crate) async fn open_tunnel(
     let response = connection.send(request).await.map_err(io::Error::other)?;
 
     if !response.status().is_success() {
-        return Err(refusal(response.status(), proxy, target));
+        return Err(tunnel_error(response.status(), proxy, target));
     }
 
     let tunnel = hyper::upgrade::on(response).await.map_err(io::Error::other)?;
@@ -112,7 +112,7 @@ pub(crate) async fn open_tunnel(
 }
 
 /// Builds the error for a failed `CONNECT`. Only 408, 429 and 5xx (the proxy can't reach the endpoint) are retryable.
-fn refusal(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
+fn tunnel_error(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
     let target = host_and_port(target);
     let can_retry = status.is_server_error() || matches!(status.as_u16(), 408 | 429);
 
@@ -127,14 +127,14 @@ fn refusal(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
         _ => (format!("refused to open a tunnel to {target}"), "check that the proxy URL points to an HTTP proxy"),
     };
 
-    // `Failure::new` treats `InvalidData` as a permanent error.
+    // `SendFailure::new` treats `InvalidData` as a permanent error.
     let kind = if can_retry { io::ErrorKind::Other } else { io::ErrorKind::InvalidData };
     io::Error::new(kind, Explanation::new(format_args!("the proxy {cause} (HTTP {})", status.as_u16()), fix))
 }
 
 fn request(proxy: &HttpProxy, target: &Url) -> hyper::http::Result<telemetry_http_client::Request> {
     let address = host_and_port(target);
-    let mut request = Request::connect(&address).header(HOST, &address).header(USER_AGENT, AGENT);
+    let mut request = Request::connect(&address).header(HOST, &address).header(USER_AGENT, SINK_USER_AGENT);
     if has_credentials(proxy.url()) {
         request = request.header(PROXY_AUTHORIZATION, credentials(proxy.url())?);
     }

@@ -9,20 +9,21 @@ use telemetry_http_client::cause;
 /// The host's client (with its proxy, certificates and tracing), or the error from building it. The error is deferred
 /// until the client is used, so that it can't prevent the host from starting.
 #[derive(Clone)]
-pub(crate) struct HostClient(Arc<Result<Client, UnbuiltClient>>);
+pub(crate) struct HostClient(Arc<Result<Client, ClientBuildError>>);
 
 #[derive(Debug, thiserror::Error)]
 #[error("can't build the application's HTTP client: {0}")]
-pub(crate) struct UnbuiltClient(String);
+pub(crate) struct ClientBuildError(String);
 
 impl HostClient {
     pub(crate) fn new(builder: ClientBuilder, connect_timeout: Duration) -> Self {
-        let client = build_with_limits(builder, connect_timeout)
-            .map_err(|error| UnbuiltClient(cause::chain(&error).last().map(ToString::to_string).unwrap_or_default()));
+        let client = build_with_limits(builder, connect_timeout).map_err(|error| {
+            ClientBuildError(cause::chain(&error).last().map(ToString::to_string).unwrap_or_default())
+        });
         Self(Arc::new(client))
     }
 
-    pub(crate) fn get(&self) -> Result<&Client, &UnbuiltClient> {
+    pub(crate) fn get(&self) -> Result<&Client, &ClientBuildError> {
         self.0.as_ref().as_ref()
     }
 }

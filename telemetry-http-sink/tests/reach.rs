@@ -64,10 +64,10 @@ fn reach_uses_the_configured_ca_and_header_files() {
 
 #[test]
 fn reach_connects_to_the_proxy_without_opening_a_tunnel() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let proxy = Listener::start().unwrap();
     let closed = ReservedPort::new().unwrap();
-    let endpoint = HttpEndpoint::parse("https://telemetry.example.com/v1").unwrap().ca_file(authority.file());
+    let endpoint = HttpEndpoint::parse("https://telemetry.example.com/v1").unwrap().ca_file(ca.file());
     let through =
         |url: String| endpoint.clone().proxy(HttpProxy::parse(&url.replace("//", "//acme:s3cret@")).unwrap()).reach();
 
@@ -83,9 +83,9 @@ fn reach_connects_to_the_proxy_without_opening_a_tunnel() {
 
 #[test]
 fn diagnose_returns_the_cause_and_fix_separately() {
-    let authority = Authority::new().unwrap();
-    let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
-    let endpoint = HttpEndpoint::parse(&expired.url()).unwrap().ca_file(authority.file());
+    let ca = Authority::new().unwrap();
+    let expired = Collector::encrypted(ca.certificate(Flaw::Expired).unwrap()).unwrap();
+    let endpoint = HttpEndpoint::parse(&expired.url()).unwrap().ca_file(ca.file());
 
     let explanation = endpoint.diagnose("Acme").unwrap_err();
 

@@ -162,7 +162,7 @@ impl Client {
             status?;
             Ok(Response { body: body?, date: date(&response) })
         };
-        timeout_at(deadline, exchange).await.unwrap_or(Err(EndpointError::Late))
+        timeout_at(deadline, exchange).await.unwrap_or(Err(EndpointError::TimedOut))
     }
 
     /// Refines the error from a failed `/info` request, which may come from a proxy in front of the node.

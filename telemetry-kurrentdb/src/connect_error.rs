@@ -110,7 +110,7 @@ impl fmt::Display for ConnectError {
 impl Error for ConnectError {}
 
 /// The maximum number of characters of untrusted text in a message.
-const MAX_SHOWN: usize = 120;
+const MAX_DISPLAYED_CHARS: usize = 120;
 
 impl ConnectError {
     /// Returns the reason for omitting the node's fields. It is a static string, without the details in `Display`.
@@ -155,7 +155,7 @@ impl ConnectError {
     pub(crate) fn from_tcp(error: &io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::ConnectionRefused => Self::Refused,
-            _ => Self::Unreachable(shown(error)),
+            _ => Self::Unreachable(sanitize(error)),
         }
     }
 
@@ -176,15 +176,16 @@ impl ConnectError {
             error if *error == CertificateError::UnknownIssuer || is_other_authority(error) => {
                 file.map_or(Self::UnknownAuthority, |file| Self::OtherAuthority { file })
             }
-            CertificateError::NotValidForNameContext { expected, presented } => {
-                Self::OtherName { expected: shown(&expected.to_str()), presented: shown(&certificate_names(presented)) }
-            }
+            CertificateError::NotValidForNameContext { expected, presented } => Self::OtherName {
+                expected: sanitize(&expected.to_str()),
+                presented: sanitize(&certificate_names(presented)),
+            },
             error => Self::Certificate(Line::new(Explanation::of_tls(&error.clone().into()).cause)),
         }
     }
 }
 
 /// Reduces untrusted text to a single, truncated line.
-pub(crate) fn shown(text: &impl ToString) -> Line {
-    Line::new(text.to_string().chars().take(MAX_SHOWN).collect::<String>())
+pub(crate) fn sanitize(text: &impl ToString) -> Line {
+    Line::new(text.to_string().chars().take(MAX_DISPLAYED_CHARS).collect::<String>())
 }

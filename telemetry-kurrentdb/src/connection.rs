@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use url::Url;
 
 use crate::address::{NodeAddress, Transport};
-use crate::connect_error::{ConnectError, shown};
+use crate::connect_error::{ConnectError, sanitize};
 use crate::credentials::{Authority, Credentials};
 use crate::metadata_service::is_service_address;
 
@@ -37,21 +37,21 @@ impl Route {
     pub(crate) fn new(
         address: &NodeAddress,
         credentials: Option<&Credentials>,
-        authority: Option<&Authority>,
+        ca: Option<&Authority>,
     ) -> Result<Self, ConnectError> {
         let host = HeaderValue::try_from(address.authority());
         let mut headers = HeaderMap::from_iter([
-            (HOST, host.map_err(|error| ConnectError::NameNotFound(shown(&error)))?),
+            (HOST, host.map_err(|error| ConnectError::NameNotFound(sanitize(&error)))?),
             (ACCEPT, HeaderValue::from_static("application/json")),
         ]);
         if let Some(credentials) = credentials {
-            let header = credentials.header().map_err(|error| ConnectError::Password(shown(&error)))?;
+            let header = credentials.header().map_err(|error| ConnectError::Password(sanitize(&error)))?;
             headers.insert(AUTHORIZATION, header);
         }
 
         let transport = address.transport().clone();
         let tls = match &transport {
-            Transport::Url(url) if address.is_encrypted() => Some(NodeTls::new(authority, url)?),
+            Transport::Url(url) if address.is_encrypted() => Some(NodeTls::new(ca, url)?),
             _ => None,
         };
 
@@ -79,7 +79,7 @@ impl Route {
     /// Returns `true` if the node speaks TLS, with any certificate, despite its `http` URL. No request is sent.
     pub(crate) async fn is_encrypted(&self, deadline: Instant) -> bool {
         let (Transport::Url(url), None) = (&self.transport, &self.tls) else { return false };
-        match tcp(url, deadline).await {
+        match connect_tcp(url, deadline).await {
             Ok(stream) => speaks_tls(url, stream, deadline).await,
             Err(_) => false,
         }
@@ -87,8 +87,8 @@ impl Route {
 
     async fn open(&self, tls: Option<&NodeTls>, deadline: Instant) -> Result<Box<dyn Stream>, ConnectError> {
         let stream = match &self.transport {
-            Transport::Socket(path) => socket(path).await?,
-            Transport::Url(url) => tcp(url, deadline).await?,
+            Transport::Socket(path) => connect_socket(path).await?,
+            Transport::Url(url) => connect_tcp(url, deadline).await?,
         };
 
         match tls {
@@ -119,7 +119,7 @@ impl Route {
     }
 }
 
-async fn tcp(url: &Url, deadline: Instant) -> Result<Box<dyn Stream>, ConnectError> {
+async fn connect_tcp(url: &Url, deadline: Instant) -> Result<Box<dyn Stream>, ConnectError> {
     let addresses = resolve(url).await?;
     let stream = tcp::connect(&addresses, deadline).await.map_err(|error| ConnectError::from_tcp(&error))?;
     Ok(Box::new(stream))
@@ -127,18 +127,19 @@ async fn tcp(url: &Url, deadline: Instant) -> Result<Box<dyn Stream>, ConnectErr
 
 /// Resolves the URL's host. Fails if any of its addresses belongs to a cloud metadata service.
 async fn resolve(url: &Url) -> Result<Vec<SocketAddr>, ConnectError> {
-    let addresses = tcp::resolve(url, tcp::lookup).await.map_err(|error| ConnectError::NameNotFound(shown(&error)))?;
+    let addresses =
+        tcp::resolve(url, tcp::lookup).await.map_err(|error| ConnectError::NameNotFound(sanitize(&error)))?;
 
     let is_service = addresses.iter().any(|address| is_service_address(address.ip()));
     if is_service { Err(ConnectError::MetadataService) } else { Ok(addresses) }
 }
 
 impl NodeTls {
-    fn new(authority: Option<&Authority>, url: &Url) -> Result<Self, ConnectError> {
-        match authority {
-            Some(authority) => {
-                let roots = authority.roots().map_err(|error| ConnectError::Authority(shown(&error)))?;
-                Self::trusting(roots, url, Some(shown(&authority.file().display())))
+    fn new(ca: Option<&Authority>, url: &Url) -> Result<Self, ConnectError> {
+        match ca {
+            Some(ca) => {
+                let roots = ca.roots().map_err(|error| ConnectError::Authority(sanitize(&error)))?;
+                Self::trusting(roots, url, Some(sanitize(&ca.file().display())))
             }
             None => Self::trusting(roots_of_system().map_err(|error| system_error(&error))?, url, None),
         }
@@ -165,7 +166,7 @@ fn system_error(error: &RootsError) -> ConnectError {
 }
 
 #[cfg(unix)]
-async fn socket(path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
+async fn connect_socket(path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
     use std::io::ErrorKind::{ConnectionRefused, NotFound, PermissionDenied};
     use std::os::unix::fs::FileTypeExt;
 
@@ -175,14 +176,14 @@ async fn socket(path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
         PermissionDenied => ConnectError::SocketDenied,
         ConnectionRefused if !is_socket() => ConnectError::NotASocket,
         ConnectionRefused => ConnectError::Refused,
-        _ => ConnectError::Unreachable(shown(&error)),
+        _ => ConnectError::Unreachable(sanitize(&error)),
     })?;
     Ok(Box::new(stream))
 }
 
 /// Never reached, because [`NodeAddress::parse`] rejects sockets on non-Unix platforms.
 #[cfg(not(unix))]
-async fn socket(_path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
+async fn connect_socket(_path: &Path) -> Result<Box<dyn Stream>, ConnectError> {
     Err(ConnectError::NoSocket)
 }
 

@@ -109,9 +109,9 @@ impl Authority {
     ///
     /// Returns an error if the file can't be read or doesn't contain usable certificates.
     pub fn of_file(path: &Path) -> Result<Self, AuthorityError> {
-        let authority = Self(path.to_owned());
-        authority.roots()?;
-        Ok(authority)
+        let ca = Self(path.to_owned());
+        ca.roots()?;
+        Ok(ca)
     }
 
     pub(crate) fn file(&self) -> &Path {

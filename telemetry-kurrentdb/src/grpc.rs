@@ -50,15 +50,15 @@ const NO_GRPC: CollectError =
     NotThere("can't reach the node over gRPC; configure its proxy to pass HTTP/2, or connect to the node directly");
 const WRONG_CREDENTIALS: CollectError = Unauthenticated("the node or its proxy rejected the credentials for gRPC");
 const NOT_READY: CollectError = Unavailable("the node is not ready for gRPC calls yet");
-const LATE: CollectError = Unavailable("the gRPC call timed out; check the node and proxy logs");
-const BROKEN_OFF: CollectError = Unavailable("the gRPC call was interrupted twice; check the node and proxy logs");
-const CUT_SHORT: CollectError = Unavailable("the gRPC response was truncated; check the node and proxy logs");
+const TIMED_OUT: CollectError = Unavailable("the gRPC call timed out; check the node and proxy logs");
+const INTERRUPTED: CollectError = Unavailable("the gRPC call was interrupted twice; check the node and proxy logs");
+const TRUNCATED: CollectError = Unavailable("the gRPC response was truncated; check the node and proxy logs");
 const TOO_LARGE: CollectError = Invalid("the gRPC response is larger than 64 KiB; connect to the node directly");
 const UNEXPECTED: CollectError = Invalid("the gRPC response doesn't contain an epoch; connect to the node directly");
 
 /// Returns the event's data, which is the same JSON that AtomPub returns. The call opens its own connection.
 pub(crate) async fn first_epoch(route: &Route, deadline: Instant) -> Result<Response, EndpointError> {
-    let body = timeout_at(deadline, call_with_retry(route, deadline)).await.map_err(|_| LATE)??;
+    let body = timeout_at(deadline, call_with_retry(route, deadline)).await.map_err(|_| TIMED_OUT)??;
 
     // An empty body means that all of the stream's events were deleted.
     if body.is_empty() {
@@ -87,22 +87,22 @@ async fn call_with_retry(route: &Route, deadline: Instant) -> Result<Vec<u8>, En
     result.map_err(|failure| failure.error)
 }
 
-async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut bool) -> Result<Vec<u8>, Failure> {
+async fn connect_and_call(route: &Route, deadline: Instant, speaks_http2: &mut bool) -> Result<Vec<u8>, CallFailure> {
     let stream = route.connect_for_http2(deadline).await.map_err(|error| match error {
         // A server without HTTP/2 may abort the TLS handshake, because ALPN offers only `h2`.
-        ConnectError::HandshakeRefused(_) if !*speaks_http2 => Failure::lasting(NO_GRPC),
-        ConnectError::BrokenOff => Failure::transient(error),
-        error => Failure::lasting(error),
+        ConnectError::HandshakeRefused(_) if !*speaks_http2 => CallFailure::permanent(NO_GRPC),
+        ConnectError::BrokenOff => CallFailure::transient(error),
+        error => CallFailure::permanent(error),
     })?;
 
     call_over(stream, route, speaks_http2).await
 }
 
 /// Makes one call, and sets `speaks_http2` if the server sends its HTTP/2 settings.
-async fn call_over(stream: Box<dyn Stream>, route: &Route, speaks_http2: &mut bool) -> Result<Vec<u8>, Failure> {
+async fn call_over(stream: Box<dyn Stream>, route: &Route, speaks_http2: &mut bool) -> Result<Vec<u8>, CallFailure> {
     let mut builder = h2::client::Builder::new();
     builder.enable_push(false).max_header_list_size(MAX_BYTES).initial_max_send_streams(BEFORE_SETTINGS);
-    let (sender, mut connection) = builder.handshake(stream).await.map_err(|_| Failure::transient(BROKEN_OFF))?;
+    let (sender, mut connection) = builder.handshake(stream).await.map_err(|_| CallFailure::transient(INTERRUPTED))?;
 
     // Poll the connection here instead of spawning it, so that dropping this future always closes it.
     let mut calling = pin!(call(route, sender));
@@ -121,27 +121,27 @@ async fn call_over(stream: Box<dyn Stream>, route: &Route, speaks_http2: &mut bo
         Some(result) => result,
         None => calling.await,
     };
-    result.map_err(|failure| if *speaks_http2 { failure } else { Failure { error: NO_GRPC.into(), ..failure } })
+    result.map_err(|failure| if *speaks_http2 { failure } else { CallFailure { error: NO_GRPC.into(), ..failure } })
 }
 
-async fn call(route: &Route, sender: SendRequest<Bytes>) -> Result<Vec<u8>, Failure> {
-    let mut request = route.http2_post(FIRST_EPOCH_BY_GRPC.path).map_err(|_| Failure::lasting(NO_GRPC))?;
+async fn call(route: &Route, sender: SendRequest<Bytes>) -> Result<Vec<u8>, CallFailure> {
+    let mut request = route.http2_post(FIRST_EPOCH_BY_GRPC.path).map_err(|_| CallFailure::permanent(NO_GRPC))?;
     request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     request.headers_mut().insert(TE, HeaderValue::from_static("trailers"));
 
-    let response = send(sender, request).await.map_err(|error| Failure::before_response(&error))?;
+    let response = send(sender, request).await.map_err(|error| CallFailure::before_response(&error))?;
     check_http_status(response.status())?;
     if let Some(status) = grpc_status(response.headers()) {
-        check_grpc_status(status).map_err(Failure::lasting)?;
+        check_grpc_status(status).map_err(CallFailure::permanent)?;
         return Ok(Vec::new());
     }
 
     let mut stream = response.into_body();
     let body = read_body(&mut stream).await?;
 
-    let trailers = stream.trailers().await.map_err(|_| Failure::transient(CUT_SHORT))?;
-    let status = trailers.as_ref().and_then(grpc_status).ok_or(Failure::lasting(CUT_SHORT))?;
-    check_grpc_status(status).map_err(Failure::lasting)?;
+    let trailers = stream.trailers().await.map_err(|_| CallFailure::transient(TRUNCATED))?;
+    let status = trailers.as_ref().and_then(grpc_status).ok_or(CallFailure::permanent(TRUNCATED))?;
+    check_grpc_status(status).map_err(CallFailure::permanent)?;
     Ok(body)
 }
 
@@ -160,20 +160,20 @@ async fn send(
 }
 
 /// Checks the HTTP status. A node always responds to gRPC calls with 200, so any other status is from a proxy.
-fn check_http_status(status: StatusCode) -> Result<(), Failure> {
+fn check_http_status(status: StatusCode) -> Result<(), CallFailure> {
     let status = status.as_u16();
-    let of_proxy = || {
+    let proxy_error = || {
         Unavailable(intern(format!("a proxy returned HTTP {status} for the gRPC call; check the node and proxy logs")))
     };
 
     match status {
         200 => Ok(()),
-        401 | 403 => Err(Failure::lasting(EndpointError::Status(status))),
+        401 | 403 => Err(CallFailure::permanent(EndpointError::Status(status))),
         // The proxy has no route for the call, or speaks HTTP/1.1 to the node.
-        404 | 426 | 505 => Err(Failure::lasting(NO_GRPC)),
-        429 | 502 | 504 => Err(Failure::transient(of_proxy())),
-        503 => Err(Failure::lasting(NOT_READY)),
-        _ => Err(Failure::lasting(of_proxy())),
+        404 | 426 | 505 => Err(CallFailure::permanent(NO_GRPC)),
+        429 | 502 | 504 => Err(CallFailure::transient(proxy_error())),
+        503 => Err(CallFailure::permanent(NOT_READY)),
+        _ => Err(CallFailure::permanent(proxy_error())),
     }
 }
 
@@ -194,55 +194,55 @@ fn check_grpc_status(status: u8) -> Result<(), EndpointError> {
     Err(cause.into())
 }
 
-async fn read_body(stream: &mut RecvStream) -> Result<Vec<u8>, Failure> {
+async fn read_body(stream: &mut RecvStream) -> Result<Vec<u8>, CallFailure> {
     let mut body = Vec::new();
 
     while let Some(data) = stream.data().await {
-        let data = data.map_err(|_| Failure::transient(CUT_SHORT))?;
+        let data = data.map_err(|_| CallFailure::transient(TRUNCATED))?;
         body.extend_from_slice(&data);
         if body.len() > MAX_BYTES as usize {
-            return Err(Failure::lasting(TOO_LARGE));
+            return Err(CallFailure::permanent(TOO_LARGE));
         }
 
         // Reopen the flow-control window, or an oversized response would stall instead of hitting the limit.
-        stream.flow_control().release_capacity(data.len()).map_err(|_| Failure::transient(CUT_SHORT))?;
+        stream.flow_control().release_capacity(data.len()).map_err(|_| CallFailure::transient(TRUNCATED))?;
     }
     Ok(body)
 }
 
 /// Returns the first message of a body, without its prefix.
 fn first_message(body: &[u8]) -> Result<&[u8], CollectError> {
-    let (&[compression, length @ ..], rest) = body.split_first_chunk::<5>().ok_or(CUT_SHORT)?;
+    let (&[compression, length @ ..], rest) = body.split_first_chunk::<5>().ok_or(TRUNCATED)?;
     if compression != NOT_COMPRESSED {
         return Err(UNEXPECTED);
     }
-    rest.get(..u32::from_be_bytes(length) as usize).ok_or(CUT_SHORT)
+    rest.get(..u32::from_be_bytes(length) as usize).ok_or(TRUNCATED)
 }
 
-struct Failure {
+struct CallFailure {
     error: EndpointError,
     /// Whether a retry may succeed.
     is_transient: bool,
 }
 
-impl Failure {
+impl CallFailure {
     fn transient(error: impl Into<EndpointError>) -> Self {
         Self { error: error.into(), is_transient: true }
     }
 
-    fn lasting(error: impl Into<EndpointError>) -> Self {
+    fn permanent(error: impl Into<EndpointError>) -> Self {
         Self { error: error.into(), is_transient: false }
     }
 
     fn before_response(error: &h2::Error) -> Self {
         if error.reason() == Some(Reason::HTTP_1_1_REQUIRED) {
-            Self::lasting(NO_GRPC)
+            Self::permanent(NO_GRPC)
         } else if error.is_library() {
             // `h2` aborted the call because the server violated the protocol or exceeded a limit.
-            Self::lasting(UNEXPECTED)
+            Self::permanent(UNEXPECTED)
         } else {
             // The server sent `GOAWAY`, reset the stream, or closed the connection.
-            Self::transient(BROKEN_OFF)
+            Self::transient(INTERRUPTED)
         }
     }
 }
@@ -279,7 +279,7 @@ mod tests {
         let (result, _) = tokio::join!(timeout(Duration::from_secs(20), call), close_after_preface);
 
         let failure = result.expect("the call hangs").unwrap_err();
-        assert_eq!(failure.error, BROKEN_OFF.into());
+        assert_eq!(failure.error, INTERRUPTED.into());
         assert!(failure.is_transient);
     }
 }

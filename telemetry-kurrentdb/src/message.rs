@@ -77,18 +77,18 @@ pub enum Unrecognized {
 
 const FIRST_SUPPORTED: [u32; 2] = [20, 10];
 const FIRST_UNSUPPORTED: [u32; 1] = [27];
-const SUPPORTED_IN_WORDS: &str = "20.10 to 26.2";
+const SUPPORTED_RANGE: &str = "20.10 to 26.2";
 
 /// The maximum number of characters of an unrecognized value to show in a message.
-const MAX_SHOWN: usize = 64;
+const MAX_DISPLAYED_CHARS: usize = 64;
 
 impl Unrecognized {
     pub(crate) fn state(text: &str) -> Self {
-        Self::State(shortened(text))
+        Self::State(truncate(text))
     }
 
     pub(crate) fn version(text: &str) -> Self {
-        Self::Version(shortened(text))
+        Self::Version(truncate(text))
     }
 
     /// Returns `None` if this version is supported.
@@ -114,12 +114,12 @@ impl fmt::Display for Unrecognized {
             Self::Version(text) => write!(f, "Ignoring an invalid node version: {text}"),
             Self::Release(version) => write!(
                 f,
-                "Node version {version} is not supported (expected {SUPPORTED_IN_WORDS}), so unrecognized values will be omitted"
+                "Node version {version} is not supported (expected {SUPPORTED_RANGE}), so unrecognized values will be omitted"
             ),
         }
     }
 }
 
-fn shortened(text: &str) -> Line {
-    Line::new(text.chars().take(MAX_SHOWN).collect::<String>())
+fn truncate(text: &str) -> Line {
+    Line::new(text.chars().take(MAX_DISPLAYED_CHARS).collect::<String>())
 }

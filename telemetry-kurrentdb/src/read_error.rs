@@ -46,7 +46,7 @@ impl From<&EndpointError> for ReadError {
     fn from(error: &EndpointError) -> Self {
         match error {
             EndpointError::Connect(error) => Self::Connect(error.clone()),
-            EndpointError::Late => Self::Late,
+            EndpointError::TimedOut => Self::Late,
             EndpointError::WrongCredentials => Self::WrongCredentials,
             EndpointError::LoginNeeded => Self::Status(401),
             EndpointError::Starting => Self::Starting,

@@ -19,7 +19,7 @@ use crate::findings::Found;
 use crate::message::{NodeMessage, Unrecognized};
 use crate::node::Node;
 use crate::read_error::ReadError;
-use crate::sections::SWITCHED_OFF;
+use crate::sections::DISABLED_PROVIDERS;
 
 const INVALID_PATH: CollectError = CollectError::Invalid(
     "the section requested an invalid path; expected a percent-encoded path, such as /streams/%24all",
@@ -61,11 +61,11 @@ impl Source for Node {
     }
 
     fn serves(&self, section_crate: Origin) -> bool {
-        !SWITCHED_OFF.contains(&section_crate.name())
+        !DISABLED_PROVIDERS.contains(&section_crate.name())
     }
 
     fn elsewhere(&self) -> Option<CollectError> {
-        self.why_elsewhere().map(CollectError::NotThere)
+        self.remote_reason().map(CollectError::NotThere)
     }
 }
 
@@ -126,8 +126,8 @@ impl Node {
 
     async fn fetch_cached(&self, cx: &Context, session: &Session, request: Request) -> Fetched {
         // Record a timeout up front, in case the report is finished before the response arrives.
-        let late = Endpoint::at(request.path).cause(&EndpointError::Late);
-        self.findings.record(request, Found::Not(late));
+        let timed_out = Endpoint::at(request.path).cause(&EndpointError::TimedOut);
+        self.findings.record(request, Found::Not(timed_out));
 
         let response = session.response(request.path);
         let fetched = response.get_or_init(|| self.send(cx, &session.client, request)).await;
@@ -158,7 +158,7 @@ impl Node {
             self.findings.record_error(ReadError::from(&error));
         }
         match (&error, endpoint.switch) {
-            (EndpointError::Status(404), Some(switch)) if self.is_off(cx, switch).await => {
+            (EndpointError::Status(404), Some(switch)) if self.is_disabled(cx, switch).await => {
                 Err(CollectError::NotThere(switch.cause))
             }
             #[cfg(feature = "database")]
@@ -187,7 +187,7 @@ impl Node {
 
         // Credentials on a Unix socket are already covered by `SocketNeedsNoUser`.
         let is_at_url = matches!(self.address().transport(), Transport::Url(_));
-        if info.insecure == Some(true) && self.has_user() && is_at_url {
+        if info.insecure == Some(true) && self.has_credentials() && is_at_url {
             self.notify_once(&NodeMessage::InsecureNeedsNoUser);
         }
 
@@ -208,7 +208,7 @@ impl Node {
     }
 
     /// Returns `true` if the node's options confirm that the endpoint is disabled.
-    async fn is_off(&self, cx: &Context, switch: Switch) -> bool {
+    async fn is_disabled(&self, cx: &Context, switch: Switch) -> bool {
         let Ok(options) = self.reader(cx).get::<Options>(OPTIONS.path).await else { return false };
         options.get(switch.option).is_some_and(|value| value.trim().eq_ignore_ascii_case(switch.value_when_off))
     }

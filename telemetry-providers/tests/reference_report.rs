@@ -28,7 +28,7 @@ fn with<S: Section + Clone + Send + Sync>(host: Builder, section: S) -> Builder 
 }
 
 /// Returns a host that supplies the values in the reference report (the `specified` recording).
-fn specified_server() -> Builder {
+fn reference_server() -> Builder {
     let node: Identifier = "81e9ca2a-8acc-41ed-b9d0-65a652b36801".parse().unwrap();
 
     let release = Release { version: read("23.10.0.0"), tag: read("oss-v23.10.0"), ..Release::default() };
@@ -77,10 +77,10 @@ fn specified_server() -> Builder {
 
 #[test]
 fn report_matches_the_kurrentdb_reference_report() {
-    let report = specified_server().preview().unwrap().into_report();
+    let report = reference_server().preview().unwrap().into_report();
 
-    let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();
-    assert_eq!(without_added_fields(report.text()), specified);
+    let reference = Recording::open("specified").unwrap().own_telemetry().unwrap();
+    assert_eq!(without_added_fields(report.text()), reference);
 }
 
 /// The reference report is from 23.10, which doesn't have these fields.

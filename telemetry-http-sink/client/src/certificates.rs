@@ -127,7 +127,7 @@ pub fn roots_of_file(path: &Path) -> Result<Arc<RootCertStore>, RootsError> {
         roots.add(certificate).map_err(|_| RootsError::Damaged { number })?;
     }
 
-    if roots.is_empty() { Err(without_certificates(&bytes)) } else { Ok(Arc::new(roots)) }
+    if roots.is_empty() { Err(no_certificates_error(&bytes)) } else { Ok(Arc::new(roots)) }
 }
 
 pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, RootsError> {
@@ -135,7 +135,7 @@ pub(crate) fn read_bytes(path: &Path) -> Result<Vec<u8>, RootsError> {
 }
 
 /// Returns an error that describes what the file contains instead of PEM certificates.
-pub(crate) fn without_certificates(file: &[u8]) -> RootsError {
+pub(crate) fn no_certificates_error(file: &[u8]) -> RootsError {
     if let Some(format) = CertificateFormat::find(file) {
         RootsError::OtherFormat(format)
     } else if let Some(content) = other_content(file) {
@@ -192,11 +192,11 @@ pub(crate) fn certificates(file: &[u8]) -> Vec<Option<CertificateDer<'static>>> 
 
 fn parse_certificate(block: &str) -> Option<CertificateDer<'static>> {
     let as_written = CertificateDer::from_pem_slice(block.as_bytes());
-    as_written.or_else(|_| CertificateDer::from_pem_slice(repaired(block).as_bytes())).ok()
+    as_written.or_else(|_| CertificateDer::from_pem_slice(repair_line_breaks(block).as_bytes())).ok()
 }
 
 /// Restores the line breaks in a PEM block. Some tools write them as a literal `\n`, or drop them.
-fn repaired(block: &str) -> String {
+fn repair_line_breaks(block: &str) -> String {
     let block =
         block.replace("\\n", "\n").replace("X509 CERTIFICATE", "CERTIFICATE").replace("-----END ", "\n-----END ");
     block.replacen("CERTIFICATE-----", "CERTIFICATE-----\n", 1)
@@ -280,20 +280,20 @@ mod tests {
     use super::*;
 
     /// Loads `content` as a CA file, and returns the number of certificates or the error message.
-    fn found(content: &[u8]) -> Result<usize, String> {
+    fn load(content: &[u8]) -> Result<usize, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), content).unwrap();
         let problem = |error: RootsError| error.problem(file.path()).replace(file.path().to_str().unwrap(), "FILE");
         roots_of_file(file.path()).map(|roots| roots.len()).map_err(problem)
     }
 
-    fn pem() -> [String; 2] {
+    fn two_ca_certificates() -> [String; 2] {
         [(); 2].map(|()| fs::read_to_string(telemetry_testkit::Authority::new().unwrap().file()).unwrap())
     }
 
     #[test]
     fn pem_bundles_load_despite_irregular_formatting() {
-        let [one, other] = pem();
+        let [one, other] = two_ca_certificates();
         let all = format!("{one}{other}");
         let files = [
             format!("{}{other}", one.trim_end()),
@@ -306,24 +306,24 @@ mod tests {
         ];
 
         for file in files {
-            assert_eq!(found(file.as_bytes()), Ok(2), "{file:.80}");
+            assert_eq!(load(file.as_bytes()), Ok(2), "{file:.80}");
         }
-        assert_eq!(found(&[b"# Beh\xf6rde\n", all.as_bytes()].concat()), Ok(2));
+        assert_eq!(load(&[b"# Beh\xf6rde\n", all.as_bytes()].concat()), Ok(2));
     }
 
     #[test]
     fn damaged_certificate_error_includes_its_position() {
-        let [one, other] = pem();
+        let [one, other] = two_ca_certificates();
         let short = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         for damaged in [&other[..other.len() / 2], short, "-----BEGIN CERTIFICATE-----\n"] {
             let problem = "contains a damaged certificate (number 2)";
-            assert_eq!(found(format!("{one}{damaged}{one}").as_bytes()), Err(problem.to_owned()), "{damaged}");
+            assert_eq!(load(format!("{one}{damaged}{one}").as_bytes()), Err(problem.to_owned()), "{damaged}");
         }
     }
 
     #[test]
     fn non_pem_files_report_their_format_and_a_conversion_command() {
-        let [one, _] = pem();
+        let [one, _] = two_ca_certificates();
         let der = CertificateDer::from_pem_slice(one.as_bytes()).unwrap();
         let lines: String = one.lines().filter(|line| !line.starts_with('-')).collect();
         let trusted = format!("{one}{}", one.replace(" CERTIFICATE", " TRUSTED CERTIFICATE"));
@@ -338,11 +338,11 @@ mod tests {
         ];
 
         for (file, format, command) in files {
-            assert_eq!(found(file), Err(format!("is {format}, not PEM (convert it with `{command}`)")));
+            assert_eq!(load(file), Err(format!("is {format}, not PEM (convert it with `{command}`)")));
         }
 
         let utf16: Vec<u8> = one.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(found(&utf16), Err("can't be read: expected UTF-8, found UTF-16".to_owned()));
+        assert_eq!(load(&utf16), Err("can't be read: expected UTF-8, found UTF-16".to_owned()));
 
         for (text, problem) in [
             ("-----BEGIN EC PRIVATE KEY-----\nAAAA\n", "contains a private key but no CA certificate"),
@@ -350,7 +350,7 @@ mod tests {
             ("0 is no sequence", "contains no PEM certificates"),
             ("", "contains no PEM certificates"),
         ] {
-            assert_eq!(found(text.as_bytes()), Err(problem.to_owned()), "{text}");
+            assert_eq!(load(text.as_bytes()), Err(problem.to_owned()), "{text}");
         }
     }
 }

@@ -85,8 +85,8 @@ struct LimitedStream {
 impl AsyncRead for LimitedStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if self.interim_responses.load(Ordering::Relaxed) > MAX_INTERIM_RESPONSES {
-            let endless = "the server sent too many interim responses (HTTP 1xx)";
-            return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, endless)));
+            let message = "the server sent too many interim responses (HTTP 1xx)";
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, message)));
         }
         Pin::new(&mut self.stream).poll_read(cx, buffer)
     }

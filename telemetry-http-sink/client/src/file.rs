@@ -80,13 +80,13 @@ pub fn open(path: &Path, largest: u64) -> io::Result<File> {
 
 fn check_size(bytes: u64, largest: u64) -> io::Result<()> {
     if bytes > largest {
-        return Err(io::Error::other(format!("the file is larger than {}", size(largest))));
+        return Err(io::Error::other(format!("the file is larger than {}", format_size(largest))));
     }
     Ok(())
 }
 
 /// Formats a size in the largest unit that divides it evenly, such as `4 KiB`.
-fn size(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     const UNITS: [(u64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
 
     match UNITS.iter().find(|(unit, _)| bytes >= *unit && bytes % *unit == 0) {

@@ -11,7 +11,7 @@ use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use webpki::anchor_from_trusted_cert;
 
-use crate::certificates::{RootsError, certificates, read_bytes, without_certificates};
+use crate::certificates::{RootsError, certificates, no_certificates_error, read_bytes};
 
 /// The environment variable for a CA file that replaces the system's roots.
 const FILE_VARIABLE: &str = "SSL_CERT_FILE";
@@ -27,67 +27,68 @@ const DIRECTORY_VARIABLE: &str = "SSL_CERT_DIR";
 ///
 /// If there are no roots. The error is [`RootsError::NotInstalled`] only if the system has no certificate file at all.
 pub fn roots_of_system() -> Result<Arc<RootCertStore>, RootsError> {
-    static LAST: Mutex<Option<Roots>> = Mutex::new(None);
+    static CACHE: Mutex<Option<Roots>> = Mutex::new(None);
 
     let variable = |name| env::var_os(name).filter(|value| !value.is_empty());
-    let places = Places { file: variable(FILE_VARIABLE).map(PathBuf::from), directories: variable(DIRECTORY_VARIABLE) };
+    let locations =
+        Locations { file: variable(FILE_VARIABLE).map(PathBuf::from), directories: variable(DIRECTORY_VARIABLE) };
 
-    current(&mut LAST.lock().unwrap_or_else(PoisonError::into_inner), places)
+    cached_roots(&mut CACHE.lock().unwrap_or_else(PoisonError::into_inner), locations)
 }
 
 /// The values of `SSL_CERT_FILE` and `SSL_CERT_DIR`. If neither is set, the system's default locations are used.
 #[derive(PartialEq, Eq)]
-struct Places {
+struct Locations {
     file: Option<PathBuf>,
     /// A list of directories in the same format as `PATH`.
     directories: Option<OsString>,
 }
 
 /// Returns the cached roots, reloading them first if they are stale.
-fn current(last: &mut Option<Roots>, places: Places) -> Result<Arc<RootCertStore>, RootsError> {
-    let roots = match last.take().filter(|last| last.are_current(&places)) {
+fn cached_roots(cache: &mut Option<Roots>, locations: Locations) -> Result<Arc<RootCertStore>, RootsError> {
+    let roots = match cache.take().filter(|cache| cache.are_current(&locations)) {
         Some(roots) => roots,
-        None => Roots::read(places)?,
+        None => Roots::read(locations)?,
     };
-    Ok(Arc::clone(&last.insert(roots).store))
+    Ok(Arc::clone(&cache.insert(roots).store))
 }
 
 /// Parsed root certificates, and the files that they were loaded from.
 struct Roots {
     store: Arc<RootCertStore>,
-    places: Places,
+    locations: Locations,
     /// Includes directories, to detect added and removed files. Empty if changes can't be detected reliably.
-    files: Vec<(PathBuf, Option<Version>)>,
+    files: Vec<(PathBuf, Option<FileStamp>)>,
 }
 
 /// The metadata used to detect that a file was modified or replaced.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Version {
+struct FileStamp {
     modified: SystemTime,
     created: Option<SystemTime>,
     size: u64,
 }
 
 /// Newer files aren't cached: with one-second timestamps, a second write could leave the mtime unchanged.
-const SMALLEST_AGE: Duration = Duration::from_secs(2);
+const MIN_CACHEABLE_AGE: Duration = Duration::from_secs(2);
 
 impl Roots {
-    fn read(places: Places) -> Result<Self, RootsError> {
+    fn read(locations: Locations) -> Result<Self, RootsError> {
         let now = SystemTime::now();
-        let paths = files(&places);
+        let paths = files(&locations);
 
         // Read the metadata before the contents, so that a write in between invalidates the cache.
-        let mut files: Vec<_> = paths.iter().map(|path| (path.clone(), version(path))).collect();
-        let is_old = |version: &Version| now.duration_since(version.modified).is_ok_and(|age| age >= SMALLEST_AGE);
-        if !files.iter().filter_map(|(_, version)| version.as_ref()).all(is_old) {
+        let mut files: Vec<_> = paths.iter().map(|path| (path.clone(), stamp(path))).collect();
+        let is_old = |stamp: &FileStamp| now.duration_since(stamp.modified).is_ok_and(|age| age >= MIN_CACHEABLE_AGE);
+        if !files.iter().filter_map(|(_, stamp)| stamp.as_ref()).all(is_old) {
             files.clear();
         }
 
-        Ok(Self { store: Arc::new(load(&places, &paths)?), places, files })
+        Ok(Self { store: Arc::new(load(&locations, &paths)?), locations, files })
     }
 
-    fn are_current(&self, places: &Places) -> bool {
-        if self.places != *places {
+    fn are_current(&self, locations: &Locations) -> bool {
+        if self.locations != *locations {
             return false;
         }
 
@@ -96,26 +97,26 @@ impl Roots {
             return true;
         }
 
-        !self.files.is_empty() && self.files.iter().all(|(path, known)| version(path) == *known)
+        !self.files.is_empty() && self.files.iter().all(|(path, known)| stamp(path) == *known)
     }
 }
 
-fn version(path: &Path) -> Option<Version> {
+fn stamp(path: &Path) -> Option<FileStamp> {
     let file = fs::metadata(path).ok()?;
-    Some(Version { modified: file.modified().ok()?, created: file.created().ok(), size: file.len() })
+    Some(FileStamp { modified: file.modified().ok()?, created: file.created().ok(), size: file.len() })
 }
 
 /// Lists the certificate files, followed by their directories.
-fn files(Places { file, directories }: &Places) -> Vec<PathBuf> {
+fn files(Locations { file, directories }: &Locations) -> Vec<PathBuf> {
     let (file, directories) = match (file, directories) {
         #[cfg(all(unix, not(target_os = "macos")))]
         (None, None) => {
             let mut found = openssl_probe::probe();
 
             // `openssl_probe` treats an inaccessible directory as missing, which would hide the permission error.
-            let usual = Path::new("/etc/ssl/certs");
-            if usual.try_exists().is_err() {
-                found.cert_dir.push(usual.to_owned());
+            let default_directory = Path::new("/etc/ssl/certs");
+            if default_directory.try_exists().is_err() {
+                found.cert_dir.push(default_directory.to_owned());
             }
             (found.cert_file, found.cert_dir)
         }
@@ -123,32 +124,32 @@ fn files(Places { file, directories }: &Places) -> Vec<PathBuf> {
     };
 
     let entries = directories.iter().filter_map(|directory| fs::read_dir(directory).ok()).flatten().flatten();
-    let entries = entries.map(|entry| entry.path()).filter(|path| !is_second_name(path));
+    let entries = entries.map(|entry| entry.path()).filter(|path| !is_sibling_symlink(path));
     file.into_iter().chain(entries).chain(directories.iter().cloned()).collect()
 }
 
 /// Returns `true` for a symlink within one directory, such as the hash link that OpenSSL needs per certificate.
-fn is_second_name(path: &Path) -> bool {
+fn is_sibling_symlink(path: &Path) -> bool {
     fs::read_link(path).is_ok_and(|file| file.components().count() == 1)
 }
 
 /// Loads the roots. One usable certificate is enough, because system stores often include unusable ones.
-fn load(places: &Places, files: &[PathBuf]) -> Result<RootCertStore, RootsError> {
-    if places.file.is_none() && places.directories.is_none() {
+fn load(locations: &Locations, files: &[PathBuf]) -> Result<RootCertStore, RootsError> {
+    if locations.file.is_none() && locations.directories.is_none() {
         return load_system(files);
     }
 
     let mut roots = RootCertStore::empty();
-    let mut problem_of_file = None;
+    let mut file_error = None;
     for path in files {
         let result = read_bytes(path).and_then(|file| add_file(&mut roots, &file));
         // Report errors only for `SSL_CERT_FILE`, because directories may contain unrelated files.
-        if places.file.as_ref() == Some(path) {
-            problem_of_file = result.err();
+        if locations.file.as_ref() == Some(path) {
+            file_error = result.err();
         }
     }
 
-    if roots.is_empty() { Err(why_empty(places, problem_of_file)) } else { Ok(roots) }
+    if roots.is_empty() { Err(no_roots_error(locations, file_error)) } else { Ok(roots) }
 }
 
 /// Loads the system's CA files. `rustls-native-certs` reads the same ones, but treats an empty variable as a path.
@@ -208,14 +209,14 @@ fn load_system(_paths: &[PathBuf]) -> Result<RootCertStore, RootsError> {
     }
 }
 
-fn why_empty(places: &Places, problem_of_file: Option<RootsError>) -> RootsError {
-    if let Some(file) = &places.file {
+fn no_roots_error(locations: &Locations, file_error: Option<RootsError>) -> RootsError {
+    if let Some(file) = &locations.file {
         // If nothing else is wrong with the file, its certificates are damaged.
-        let cause = problem_of_file.unwrap_or(RootsError::Damaged { number: 1 });
+        let cause = file_error.unwrap_or(RootsError::Damaged { number: 1 });
         return RootsError::InVariable { variable: FILE_VARIABLE, path: file.clone(), cause: Box::new(cause) };
     }
 
-    if let Some(list) = &places.directories {
+    if let Some(list) = &locations.directories {
         let cause = fs::read_dir(list).map_or_else(RootsError::Unreadable, |_| RootsError::Invalid);
         return RootsError::InVariable { variable: DIRECTORY_VARIABLE, path: list.into(), cause: Box::new(cause) };
     }
@@ -226,7 +227,7 @@ fn why_empty(places: &Places, problem_of_file: Option<RootsError>) -> RootsError
 fn add_file(roots: &mut RootCertStore, file: &[u8]) -> Result<(), RootsError> {
     let found = certificates(file);
     if found.is_empty() {
-        return Err(without_certificates(file));
+        return Err(no_certificates_error(file));
     }
 
     for certificate in found.iter().flatten() {
@@ -247,12 +248,12 @@ fn add(roots: &mut RootCertStore, certificate: &CertificateDer<'_>) {
 mod tests {
     use super::*;
 
-    fn load(places: &Places) -> Result<RootCertStore, RootsError> {
-        super::load(places, &files(places))
+    fn load(locations: &Locations) -> Result<RootCertStore, RootsError> {
+        super::load(locations, &files(locations))
     }
 
     #[cfg(unix)]
-    fn write_authority(path: &Path) {
+    fn write_new_ca(path: &Path) {
         fs::copy(telemetry_testkit::Authority::new().unwrap().file(), path).unwrap();
     }
 
@@ -261,38 +262,38 @@ mod tests {
     fn cached_roots_are_reloaded_when_files_change() {
         let temp = tempfile::tempdir().unwrap();
         let [one, other] = ["one.pem", "other.pem"].map(|name| temp.path().join(name));
-        let places = || Places { file: None, directories: Some(temp.path().into()) };
+        let locations = || Locations { file: None, directories: Some(temp.path().into()) };
 
         // Loads the roots, then backdates their files so that they stay cached until the next change.
-        let mut last = None;
+        let mut cache = None;
         let mut check = |expected: usize| {
-            let roots = current(&mut last, places()).unwrap().roots.clone();
+            let roots = cached_roots(&mut cache, locations()).unwrap().roots.clone();
             assert_eq!(roots.len(), expected);
             for path in [temp.path(), &one, &other].into_iter().filter(|path| path.exists()) {
                 let an_hour_ago = SystemTime::now() - Duration::from_secs(3600);
                 fs::File::open(path).unwrap().set_modified(an_hour_ago).unwrap();
             }
-            current(&mut last, places()).unwrap();
-            assert!(last.as_ref().unwrap().are_current(&places()));
+            cached_roots(&mut cache, locations()).unwrap();
+            assert!(cache.as_ref().unwrap().are_current(&locations()));
             roots
         };
 
-        write_authority(&one);
+        write_new_ca(&one);
         let first = check(1);
-        write_authority(&other);
+        write_new_ca(&other);
         check(2);
 
         fs::remove_file(&one).unwrap();
         let second = check(1);
         assert_ne!(first, second);
-        write_authority(&other);
+        write_new_ca(&other);
         assert_ne!(check(1), second);
 
         let damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
         for (text, problem) in [("hello", "no PEM certificates"), (damaged, "a damaged certificate (number 1)")] {
             fs::write(&other, text).unwrap();
-            let places = Places { file: Some(other.clone()), directories: None };
-            let error = current(&mut last, places).unwrap_err().to_string();
+            let locations = Locations { file: Some(other.clone()), directories: None };
+            let error = cached_roots(&mut cache, locations).unwrap_err().to_string();
             assert_eq!(error, format!("SSL_CERT_FILE points to {}, which contains {problem}", other.display()));
         }
     }
@@ -301,11 +302,11 @@ mod tests {
     #[cfg(unix)]
     #[track_caller]
     fn check(variable: &str, path: &Path, expected: &str) {
-        let places = match variable {
-            FILE_VARIABLE => Places { file: Some(path.into()), directories: None },
-            _ => Places { file: None, directories: Some(path.into()) },
+        let locations = match variable {
+            FILE_VARIABLE => Locations { file: Some(path.into()), directories: None },
+            _ => Locations { file: None, directories: Some(path.into()) },
         };
-        let error = load(&places).unwrap_err();
+        let error = load(&locations).unwrap_err();
 
         let expected = expected.replace("PATH", &path.display().to_string());
         assert!(error.to_string().starts_with(&format!("{variable} points to {expected}")), "{error}");
@@ -337,7 +338,7 @@ mod tests {
     fn unusable_system_bundle_is_not_reported_as_not_installed() {
         let temp = tempfile::tempdir().unwrap();
         let [bundle, readme, link] = ["ca-certificates.crt", "README", "old.pem"].map(|name| temp.path().join(name));
-        let load = || load_system(&files(&Places { file: None, directories: Some(temp.path().into()) }));
+        let load = || load_system(&files(&Locations { file: None, directories: Some(temp.path().into()) }));
         let is_reported = || matches!(load(), Err(RootsError::InSystem { path, .. }) if path == bundle);
 
         fs::write(readme, "hello").unwrap();
@@ -350,7 +351,7 @@ mod tests {
         fs::write(&bundle, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n").unwrap();
         assert!(is_reported(), "the bundle is damaged");
 
-        write_authority(&bundle);
+        write_new_ca(&bundle);
         assert_eq!(load().unwrap().len(), 1);
 
         // A symlink loop is unreadable even for root.
@@ -361,15 +362,15 @@ mod tests {
 
     #[test]
     fn ssl_cert_dir_loads_roots_from_every_listed_directory() {
-        let authorities = [(); 2].map(|()| telemetry_testkit::Authority::new().unwrap());
-        let places = authorities.each_ref().map(|authority| {
-            let place = tempfile::tempdir().unwrap();
-            fs::copy(authority.file(), place.path().join("authority.pem")).unwrap();
-            fs::write(place.path().join("README"), "hello").unwrap();
-            place
+        let cas = [(); 2].map(|()| telemetry_testkit::Authority::new().unwrap());
+        let locations = cas.each_ref().map(|ca| {
+            let directory = tempfile::tempdir().unwrap();
+            fs::copy(ca.file(), directory.path().join("authority.pem")).unwrap();
+            fs::write(directory.path().join("README"), "hello").unwrap();
+            directory
         });
 
-        let list = env::join_paths(places.iter().map(tempfile::TempDir::path)).unwrap();
-        assert_eq!(load(&Places { file: None, directories: Some(list) }).unwrap().len(), 2);
+        let list = env::join_paths(locations.iter().map(tempfile::TempDir::path)).unwrap();
+        assert_eq!(load(&Locations { file: None, directories: Some(list) }).unwrap().len(), 2);
     }
 }

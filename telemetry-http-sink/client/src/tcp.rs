@@ -140,12 +140,12 @@ mod tests {
     use super::*;
 
     /// The connect timeout per address. Windows retries a refused connection for two seconds before it fails.
-    const SHARE: Duration = Duration::from_secs(if cfg!(windows) { 5 } else { 1 });
+    const TIMEOUT_PER_ADDRESS: Duration = Duration::from_secs(if cfg!(windows) { 5 } else { 1 });
 
     /// Returns the first URL that accepts a connection, or the first URL's error.
-    fn connected(urls: &[String]) -> Result<String, io::ErrorKind> {
+    fn try_connect(urls: &[String]) -> Result<String, io::ErrorKind> {
         let addresses: Vec<_> = urls.iter().map(|url| url.trim_start_matches("http://").parse().unwrap()).collect();
-        let deadline = Instant::now() + SHARE * u32::try_from(urls.len()).unwrap();
+        let deadline = Instant::now() + TIMEOUT_PER_ADDRESS * u32::try_from(urls.len()).unwrap();
 
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let stream = runtime.block_on(connect(&addresses, deadline)).map_err(|error| error.kind())?;
@@ -158,8 +158,8 @@ mod tests {
         let open = Listener::start().unwrap();
         let closed = ReservedPort::new().unwrap();
 
-        assert_eq!(connected(&[closed.url(), open.url()]), Ok(open.url()));
-        assert_eq!(connected(&[silent.url(), open.url()]), Ok(open.url()));
+        assert_eq!(try_connect(&[closed.url(), open.url()]), Ok(open.url()));
+        assert_eq!(try_connect(&[silent.url(), open.url()]), Ok(open.url()));
     }
 
     #[test]
@@ -167,7 +167,7 @@ mod tests {
         let silent = SilentPort::new().unwrap();
         let closed = ReservedPort::new().unwrap();
 
-        assert_eq!(connected(&[closed.url(), silent.url()]), Err(io::ErrorKind::ConnectionRefused));
-        assert_eq!(connected(&[]), Err(io::ErrorKind::Other));
+        assert_eq!(try_connect(&[closed.url(), silent.url()]), Err(io::ErrorKind::ConnectionRefused));
+        assert_eq!(try_connect(&[]), Err(io::ErrorKind::Other));
     }
 }

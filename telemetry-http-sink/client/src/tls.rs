@@ -108,8 +108,8 @@ impl Tls {
     /// Explains why a handshake failed.
     #[must_use]
     pub fn explanation(&self, error: &rustls::Error) -> Explanation {
-        let is_of_certificate = matches!(error, rustls::Error::InvalidCertificate(_));
-        if self.wants_client_certificate() && !is_of_certificate {
+        let is_certificate_error = matches!(error, rustls::Error::InvalidCertificate(_));
+        if self.wants_client_certificate() && !is_certificate_error {
             return Explanation::client_certificate();
         }
         Explanation::of_tls(error)
@@ -149,7 +149,7 @@ pub async fn speaks_tls(url: &Url, stream: Box<dyn Stream>, deadline: Instant) -
 struct CertificateRequests(AtomicBool);
 
 impl ResolvesClientCert for CertificateRequests {
-    fn resolve(&self, _authorities: &[&[u8]], _schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+    fn resolve(&self, _ca_names: &[&[u8]], _schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
         self.0.store(true, Ordering::Relaxed);
         None
     }

@@ -29,14 +29,14 @@ async fn connection_reset_does_not_raise_sigpipe() {
         return host(receiver.to_str().unwrap().parse().unwrap()).await;
     }
 
-    let authority = Authority::new().unwrap();
-    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let ca = Authority::new().unwrap();
+    let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
     collector.answering_with(vec![Answer::never()]);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
 
     let mut child = Command::new(env::current_exe().unwrap());
     child.args(["--exact", thread::current().name().unwrap()]);
-    child.env(RECEIVER, listener.local_addr().unwrap().to_string()).env("SSL_CERT_FILE", authority.file());
+    child.env(RECEIVER, listener.local_addr().unwrap().to_string()).env("SSL_CERT_FILE", ca.file());
     tokio::spawn(reset_after_request(listener, collector));
 
     let output = spawn_blocking(move || child.output()).await.unwrap().unwrap();

@@ -10,7 +10,7 @@ enum ClientKind {
     #[cfg(feature = "own-reqwest")]
     OwnReqwest,
     #[cfg(feature = "reqwest")]
-    OfHost,
+    HostSupplied,
 }
 
 const CLIENTS: &[ClientKind] = &[
@@ -18,21 +18,21 @@ const CLIENTS: &[ClientKind] = &[
     #[cfg(feature = "own-reqwest")]
     ClientKind::OwnReqwest,
     #[cfg(feature = "reqwest")]
-    ClientKind::OfHost,
+    ClientKind::HostSupplied,
 ];
 
 impl ClientKind {
     /// Returns an endpoint that uses this client and trusts only `ca`.
-    fn to(self, url: &str, authority: &Authority) -> HttpEndpoint {
+    fn endpoint(self, url: &str, ca: &Authority) -> HttpEndpoint {
         match self {
-            Self::Hyper => endpoint_with(HttpClient::Hyper, url).ca_file(authority.file()),
+            Self::Hyper => endpoint_with(HttpClient::Hyper, url).ca_file(ca.file()),
             #[cfg(feature = "own-reqwest")]
-            Self::OwnReqwest => HttpEndpoint::parse(url).unwrap().ca_file(authority.file()),
+            Self::OwnReqwest => HttpEndpoint::parse(url).unwrap().ca_file(ca.file()),
             #[cfg(feature = "reqwest")]
-            Self::OfHost => {
+            Self::HostSupplied => {
                 // `reqwest` requires the host to install a crypto provider.
                 let _ = rustls::crypto::ring::default_provider().install_default();
-                let root = reqwest::Certificate::from_pem(&std::fs::read(authority.file()).unwrap()).unwrap();
+                let root = reqwest::Certificate::from_pem(&std::fs::read(ca.file()).unwrap()).unwrap();
                 HttpEndpoint::parse(url).unwrap().client(reqwest::Client::builder().no_proxy().tls_certs_only([root]))
             }
         }
@@ -41,7 +41,7 @@ impl ClientKind {
 
 #[test]
 fn all_clients_handle_status_codes_identically() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let collector = Collector::start().unwrap();
     let cases = [
         (Answer::status(200), "sent: HTTP 200"),
@@ -57,9 +57,9 @@ fn all_clients_handle_status_codes_identically() {
     ];
 
     for client in CLIENTS {
-        let endpoint = client.to(&collector.url(), &authority);
-        for (answer, expected) in &cases {
-            collector.answering_with(vec![answer.clone()]);
+        let endpoint = client.endpoint(&collector.url(), &ca);
+        for (response, expected) in &cases {
+            collector.answering_with(vec![response.clone()]);
             assert_eq!(attempt(&endpoint), *expected, "{client:?}");
         }
     }
@@ -70,12 +70,12 @@ fn all_clients_handle_status_codes_identically() {
 
 #[test]
 fn redirects_are_not_followed() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let collector = Collector::start().unwrap();
     let elsewhere = Collector::start().unwrap();
 
     for client in CLIENTS {
-        let endpoint = client.to(&collector.url(), &authority);
+        let endpoint = client.endpoint(&collector.url(), &ca);
         for status in [301, 302, 303, 307, 308] {
             collector.answering_with(vec![Answer::status(status).with_header("location", &elsewhere.url())]);
 
@@ -93,12 +93,12 @@ fn redirects_are_not_followed() {
 
 #[test]
 fn stalled_tls_handshake_times_out() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     // This listener accepts connections, but never responds to the TLS handshake.
     let silent = Listener::start().unwrap();
 
     for client in CLIENTS {
-        let endpoint = client.to(&silent.url().replace("http:", "https:"), &authority);
+        let endpoint = client.endpoint(&silent.url().replace("http:", "https:"), &ca);
 
         // The fix differs, because `reqwest` does not say which step of connecting took too long.
         let result = attempt_within(SHORT_CONNECTION, &endpoint);
@@ -108,22 +108,22 @@ fn stalled_tls_handshake_times_out() {
 
 #[test]
 fn hanging_request_can_be_cancelled() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let silent = Listener::scripted(vec![Step::Read, Step::Wait]).unwrap();
 
     for client in CLIENTS {
-        let endpoint = client.to(&silent.url(), &authority);
-        assert_eq!(attempt_within(SHORT_ATTEMPT, &endpoint), CUT_OFF, "{client:?}");
+        let endpoint = client.endpoint(&silent.url(), &ca);
+        assert_eq!(attempt_within(SHORT_ATTEMPT, &endpoint), CANCELLED, "{client:?}");
     }
 }
 
 #[test]
 fn delivery_succeeds_even_if_the_response_body_stalls() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let head = "HTTP/1.1 202 Accepted\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{";
     let stalling = Listener::scripted([hostile::answer(head), vec![Step::Wait]].concat()).unwrap();
 
     for client in CLIENTS {
-        assert_eq!(attempt(&client.to(&stalling.url(), &authority)), "sent: HTTP 202", "{client:?}");
+        assert_eq!(attempt(&client.endpoint(&stalling.url(), &ca)), "sent: HTTP 202", "{client:?}");
     }
 }

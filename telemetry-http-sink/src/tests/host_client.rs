@@ -58,9 +58,9 @@ fn host_client_errors_match_the_built_in_client() {
         assert_eq!(by_host.outcome, by_own_client.outcome);
     }
 
-    let authority = Authority::new().unwrap();
-    let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
-    let trusted = reqwest::Certificate::from_pem(&fs::read(authority.file()).unwrap()).unwrap();
+    let ca = Authority::new().unwrap();
+    let expired = Collector::encrypted(ca.certificate(Flaw::Expired).unwrap()).unwrap();
+    let trusted = reqwest::Certificate::from_pem(&fs::read(ca.file()).unwrap()).unwrap();
     let outcome = report(endpoint(&expired.url(), reqwest::Client::builder().tls_certs_only([trusted]))).outcome;
     assert!(outcome.ends_with(": the certificate has expired. Fix: renew it"), "{outcome}");
 }

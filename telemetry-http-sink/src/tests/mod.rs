@@ -36,10 +36,10 @@ use telemetry_core::{DeliverError, Identifier};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
-use crate::answer::Attempt;
 use crate::client::Client;
 use crate::cloud_event::CloudEvent;
 use crate::http_client::HttpClient;
+use crate::response::Attempt;
 use crate::{Explanation, HttpEndpoint, HttpSink};
 
 const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
@@ -64,10 +64,10 @@ const SHORT_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: 
 const NOT_HTTP: &str = "the response is not valid HTTP/1.1, or its headers are too large";
 
 /// The fix that is suggested when a connection fails.
-const START: &str = ". Fix: start the server, open the firewall or correct the URL";
+const CONNECT_FIX: &str = ". Fix: start the server, open the firewall or correct the URL";
 
 /// What [`attempt`] returns if the whole attempt times out, as when the core cancels it.
-const CUT_OFF: &str = "cut off";
+const CANCELLED: &str = "cut off";
 
 fn endpoint_with(transport: HttpClient, url: &str) -> HttpEndpoint {
     let mut endpoint = HttpEndpoint::parse(url).unwrap();
@@ -97,11 +97,11 @@ fn attempt_by(client: Result<Client, Explanation>, deadline: Duration, body: &st
     let event = CloudEvent { data: body, id: Identifier::from(7), product: "Acme Server", data_schema: "urn:acme" };
 
     let runtime = runtime();
-    let answer = runtime.block_on(async { timeout(deadline, sink.client.post(&event)).await });
+    let response = runtime.block_on(async { timeout(deadline, sink.client.post(&event)).await });
     runtime.shutdown_background();
-    let Ok(answer) = answer else { return CUT_OFF.to_owned() };
+    let Ok(response) = response else { return CANCELLED.to_owned() };
 
-    match sink.verdict(answer, Attempt::First) {
+    match sink.classify(response, Attempt::First) {
         Ok(receipt) => format!("sent: {receipt}"),
         Err(DeliverError::Unreachable(reason)) => format!("unreachable: {reason}"),
         Err(DeliverError::Unanswered(reason)) => format!("unanswered: {reason}"),

@@ -16,8 +16,8 @@ fn warnings(transcript: &Transcript) -> Vec<String> {
 
 #[test]
 fn missing_ca_file_warns_at_startup_and_can_be_added_later() {
-    let authority = Authority::new().unwrap();
-    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let ca = Authority::new().unwrap();
+    let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
     let directory = tempfile::tempdir().unwrap();
     let ca_file = directory.path().join("ca.pem");
     let endpoint = HttpEndpoint::parse(&collector.url()).unwrap().ca_file(&ca_file);
@@ -33,7 +33,7 @@ fn missing_ca_file_warns_at_startup_and_can_be_added_later() {
     assert!(warning.starts_with(&expected), "{warning}");
     assert_eq!(collector.connections(), 0);
 
-    fs::copy(authority.file(), &ca_file).unwrap();
+    fs::copy(ca.file(), &ca_file).unwrap();
     assert!(telemetry.report_now().wait(LONG_TIMEOUT).unwrap().is_delivered());
 }
 

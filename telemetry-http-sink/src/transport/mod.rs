@@ -19,7 +19,7 @@ use hyper::header::HeaderMap;
 use url::Url;
 
 use crate::connector::Connector;
-use crate::failure::Failure;
+use crate::failure::SendFailure;
 use crate::http_client::HttpClient;
 
 pub(crate) struct Request {
@@ -34,13 +34,13 @@ pub(crate) struct Request {
 pub(crate) type Response = hyper::Response<UnsyncBoxBody<Bytes, Box<dyn Error + Send + Sync>>>;
 
 /// Sends a request over a new connection with the endpoint's client, and waits for the head of its response.
-pub(crate) async fn send(connector: &Connector, request: Request) -> Result<Response, Failure> {
+pub(crate) async fn send(connector: &Connector, request: Request) -> Result<Response, SendFailure> {
     match &connector.endpoint.http_client {
         HttpClient::Hyper => with_hyper::send(connector, request).await.map(with_boxed_body),
         #[cfg(feature = "own-reqwest")]
         HttpClient::OwnReqwest => with_own_reqwest::send(connector, request).await,
         #[cfg(feature = "reqwest")]
-        HttpClient::OfHost(client) => {
+        HttpClient::HostSupplied(client) => {
             let client = client.get().map_err(|error| connector.failure(crate::failure::Step::Connect, error))?;
             with_reqwest::send(client, connector, request).await.map(with_boxed_body)
         }

@@ -9,12 +9,12 @@ use url::Position;
 
 use super::Request;
 use crate::connector::Connector;
-use crate::failure::{Failure, Step};
+use crate::failure::{SendFailure, Step};
 
-pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response<Incoming>, Failure> {
+pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response<Incoming>, SendFailure> {
     let request = for_hyper(request).map_err(|error| connector.failure(Step::Request, &error))?;
 
-    let stream = connector.stream(connector.deadline()).await?;
+    let stream = connector.connect(connector.deadline()).await?;
     let mut connection = Connection::over(stream).await.map_err(|error| connector.failure(Step::Connect, &error))?;
 
     connection.send(request).await.map_err(|error| connector.failure(Step::Request, &error))

@@ -13,10 +13,10 @@ use tokio::time::Instant;
 
 use super::{Request, Response, with_boxed_body, with_hyper, with_reqwest};
 use crate::connector::Connector;
-use crate::failure::Failure;
+use crate::failure::SendFailure;
 use crate::reqwest_client::build_with_limits;
 
-pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response, Failure> {
+pub(super) async fn send(connector: &Connector, request: Request) -> Result<Response, SendFailure> {
     let tls = match &connector.tls {
         Some(tls) => Some(tls.config()),
         // Without a TLS configuration, `reqwest` requires the system's certificates even for `http`.
@@ -29,10 +29,14 @@ pub(super) async fn send(connector: &Connector, request: Request) -> Result<Resp
 ///
 /// `reqwest` accepts a TLS configuration only from the `rustls` version that it uses, which can change in any release.
 /// A custom agent has its own lock file, and must keep sending even if the versions differ.
-async fn send_with_tls(tls: Option<impl Any>, connector: &Connector, request: Request) -> Result<Response, Failure> {
+async fn send_with_tls(
+    tls: Option<impl Any>,
+    connector: &Connector,
+    request: Request,
+) -> Result<Response, SendFailure> {
     // Resolve here: `reqwest` would query DNS for `localhost`, and report a DNS timeout as a connect timeout.
     let deadline = connector.deadline();
-    let addresses = connector.addresses(deadline).await?;
+    let addresses = connector.resolve(deadline).await?;
 
     match tls.and_then(|tls| build(tls, connector, &addresses, deadline).ok()) {
         Some(client) => with_reqwest::send(&client, connector, request).await.map(with_boxed_body),
@@ -66,9 +70,9 @@ mod tests {
     fn a_request_is_sent_even_if_reqwest_rejects_the_tls_configuration() {
         struct ConfigOfAnotherRustls;
 
-        let authority = Authority::new().unwrap();
-        let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
-        let endpoint = HttpEndpoint::parse(&collector.url()).unwrap().ca_file(authority.file());
+        let ca = Authority::new().unwrap();
+        let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
+        let endpoint = HttpEndpoint::parse(&collector.url()).unwrap().ca_file(ca.file());
         let connector = Connector::new(&endpoint).unwrap();
         let request =
             Request { method: Method::POST, url: endpoint.url, headers: HeaderMap::new(), body: "{}".to_owned() };

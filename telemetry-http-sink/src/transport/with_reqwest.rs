@@ -8,14 +8,18 @@ use telemetry_http_client::cause;
 
 use super::Request;
 use crate::connector::Connector;
-use crate::failure::{Failure, Step};
+use crate::failure::{SendFailure, Step};
 
-pub(super) async fn send(client: &Client, connector: &Connector, request: Request) -> Result<Response<Body>, Failure> {
+pub(super) async fn send(
+    client: &Client,
+    connector: &Connector,
+    request: Request,
+) -> Result<Response<Body>, SendFailure> {
     let Request { method, url, headers, body } = request;
 
     match client.request(method, url).headers(headers).body(body).send().await {
         Ok(response) => Ok(Response::from(response)),
-        // Convert to an `io::Error`, because `Failure` doesn't recognize `reqwest`'s own timeout type.
+        // Convert to an `io::Error`, because `SendFailure` doesn't recognize `reqwest`'s own timeout type.
         Err(error) if error.is_timeout() => {
             Err(connector.failure(failed_step(&error), &io::Error::from(io::ErrorKind::TimedOut)))
         }

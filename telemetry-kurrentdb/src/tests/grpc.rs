@@ -13,16 +13,16 @@ use super::*;
 const FIELD: &str = "database.firstEpochId";
 
 /// The `firstEpochId` that the built-in telemetry of [`default_node`] reported.
-const OWN_ID: &str = "\"2be19932-4e99-4674-8b7e-a8694c54b46e\"";
+const EPOCH_ID: &str = "\"2be19932-4e99-4674-8b7e-a8694c54b46e\"";
 
 const REFUSED: &str = "absent: access denied to /event_store.client.streams.Streams/Read, which requires a user in \
                        $admins or read access to the $epoch-information stream";
 const NO_EPOCH: &str = "absent: the node has no epoch until its cluster elects a leader";
 const NO_STREAM: &str = "absent: the node has no $epoch-information stream, so its database has no identifier";
-const BROKEN_OFF: &str = "absent: the gRPC call was interrupted twice; check the node and proxy logs";
+const INTERRUPTED: &str = "absent: the gRPC call was interrupted twice; check the node and proxy logs";
 const NO_GRPC: &str =
     "absent: can't reach the node over gRPC; configure its proxy to pass HTTP/2, or connect to the node directly";
-const CUT_SHORT: &str = "absent: the gRPC response was truncated; check the node and proxy logs";
+const TRUNCATED: &str = "absent: the gRPC response was truncated; check the node and proxy logs";
 const UNEXPECTED: &str = "absent: the gRPC response doesn't contain an epoch; connect to the node directly";
 
 fn default_node() -> NodeBuilder {
@@ -40,8 +40,8 @@ fn check_field(report: &Report, expected: &str) {
 }
 
 #[track_caller]
-fn check_answer(answer: Answer, expected: &str) {
-    check_field(&report_of(default_node().answering(READ_STREAM, answer)), expected);
+fn check_response(response: Answer, expected: &str) {
+    check_field(&report_of(default_node().answering(READ_STREAM, response)), expected);
 }
 
 fn successful(body: impl Into<Vec<u8>>) -> Answer {
@@ -62,10 +62,10 @@ fn event(data: &str) -> Answer {
 
 /// Starts the node with authentication and TLS, and collects a report as its administrator.
 fn report_encrypted(node: NodeBuilder) -> Report {
-    let authority = Authority::new().unwrap();
-    let node = node.secured().encrypted(authority.certificate(Flaw::None).unwrap()).start().unwrap();
+    let ca = Authority::new().unwrap();
+    let node = node.secured().encrypted(ca.certificate(Flaw::None).unwrap()).start().unwrap();
 
-    report(as_admin(&node).trusting(crate::Authority::of_file(authority.file()).unwrap()))
+    report(as_admin(&node).trusting(crate::Authority::of_file(ca.file()).unwrap()))
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn first_epoch_is_read_with_one_grpc_call_matching_the_recording() {
     let simulated = default_node().start().unwrap();
     let node = Arc::new(at(&simulated.url()));
 
-    check_field(&report_again(&node), OWN_ID);
+    check_field(&report_shared(&node), EPOCH_ID);
     assert_eq!(found(&node, READ_STREAM), [Found::Read]);
     assert_eq!(found(&node, EPOCH), []);
 
@@ -101,14 +101,14 @@ fn recorded_grpc_responses_yield_the_expected_epoch_id_or_error() {
                 "never-had-a-leader" => NO_STREAM.to_owned(),
                 _ => format!("\"{}\"", call.first_epoch_id.unwrap()),
             };
-            check_answer(call.answer, &expected);
+            check_response(call.answer, &expected);
         }
     }
 }
 
 #[test]
 fn grpc_works_with_tls_and_authentication() {
-    check_field(&report_encrypted(default_node()), OWN_ID);
+    check_field(&report_encrypted(default_node()), EPOCH_ID);
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn grpc_works_over_a_unix_socket() {
     let socket = directory.path().join("kurrent.sock");
     let _node = default_node().secured().at_socket(&socket).start().unwrap();
 
-    check_field(&report(at(&format!("unix:{}", socket.display()))), OWN_ID);
+    check_field(&report(at(&format!("unix:{}", socket.display()))), EPOCH_ID);
 }
 
 #[test]
@@ -128,8 +128,8 @@ fn grpc_access_denied_warns_once() {
     let listener = move |message: &crate::NodeMessage| sender.send(message.to_string()).unwrap();
     let node = Arc::new(as_user(&simulated, "ops", "secret").on_message(listener));
 
-    check_field(&report_again(&node), REFUSED);
-    report_again(&node);
+    check_field(&report_shared(&node), REFUSED);
+    report_shared(&node);
 
     let expected = "Access denied to /event_store.client.streams.Streams/Read, which requires a user in $admins or \
                     read access to the $epoch-information stream. Omitted from reports: database.firstEpochId";
@@ -149,12 +149,12 @@ fn grpc_is_not_used_if_atom_pub_is_enabled() {
 #[test]
 fn first_epoch_falls_back_to_grpc_if_atom_pub_is_unavailable() {
     for info in [Answer::status(503), Answer::json(r#"{"esVersion": "25.0.0", "state": "leader"}"#)] {
-        check_field(&report_of(default_node().answering("/info", info)), OWN_ID);
+        check_field(&report_of(default_node().answering("/info", info)), EPOCH_ID);
     }
 
     let simulated = loaded().answering(EPOCH, Answer::status(404)).start().unwrap();
     let node = Arc::new(at(&simulated.url()));
-    report_again(&node);
+    report_shared(&node);
 
     let hidden = CollectError::NotThere("/streams/%24epoch-information is still empty or is blocked by a proxy");
     assert_eq!(found(&node, EPOCH), [Found::Not(hidden)]);
@@ -167,28 +167,28 @@ fn proxy_without_http2_is_diagnosed() {
     check_field(&report_encrypted(default_node().without_http2()), NO_GRPC);
 
     // A proxy that speaks HTTP/1.1 to the node forwards the node's 426 or 505.
-    for answer in [Answer::status(426), Answer::status(505), Answer::status(404), failed("12")] {
-        check_answer(answer, NO_GRPC);
+    for response in [Answer::status(426), Answer::status(505), Answer::status(404), failed("12")] {
+        check_response(response, NO_GRPC);
     }
 }
 
 /// Returns the retryable responses, each with the expected error if the retry also fails.
 fn transient_failures() -> Vec<(Answer, String)> {
     let interruptions = [Interruption::GoAway, Interruption::RefusedStream, Interruption::Close];
-    let interrupted = interruptions.map(|interruption| (Answer::interrupted(interruption), BROKEN_OFF.to_owned()));
-    let of_proxy = [429, 502, 504].map(|status| (Answer::status(status), status_of_proxy(status)));
-    [interrupted, of_proxy].concat()
+    let interrupted = interruptions.map(|interruption| (Answer::interrupted(interruption), INTERRUPTED.to_owned()));
+    let proxy_errors = [429, 502, 504].map(|status| (Answer::status(status), proxy_status_error(status)));
+    [interrupted, proxy_errors].concat()
 }
 
-fn status_of_proxy(status: u16) -> String {
+fn proxy_status_error(status: u16) -> String {
     format!("absent: a proxy returned HTTP {status} for the gRPC call; check the node and proxy logs")
 }
 
 #[test]
 fn a_transient_failure_is_retried() {
     for (failure, _) in transient_failures() {
-        let success = event(&format!(r#"{{"epochId": {OWN_ID}}}"#));
-        check_field(&report_of(default_node().answering(READ_STREAM, vec![failure, success])), OWN_ID);
+        let success = event(&format!(r#"{{"epochId": {EPOCH_ID}}}"#));
+        check_field(&report_of(default_node().answering(READ_STREAM, vec![failure, success])), EPOCH_ID);
     }
 }
 
@@ -204,7 +204,7 @@ fn transient_failure_is_reported_after_one_retry() {
 
 /// Starts a TCP proxy in front of the node, and returns its URL. It forwards the first HTTP/2 connection and
 /// immediately closes later ones, as if the node were restarting.
-fn proxy_of_restarting(node: &SimulatedNode) -> String {
+fn proxy_to_restarting_node(node: &SimulatedNode) -> String {
     let node = node.url().replace("http://", "");
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -245,7 +245,7 @@ fn node_restart_is_not_misreported_as_missing_http2_support() {
     for (failure, _) in transient_failures() {
         let node = default_node().answering(READ_STREAM, failure).start().unwrap();
 
-        check_field(&report(at(&proxy_of_restarting(&node))), BROKEN_OFF);
+        check_field(&report(at(&proxy_to_restarting_node(&node))), INTERRUPTED);
     }
 }
 
@@ -255,7 +255,7 @@ fn permanent_failures_are_not_retried() {
         (Answer::status(404), NO_GRPC),
         (failed("12"), NO_GRPC),
         (Answer::status(403), REFUSED),
-        (Answer::status(500), &status_of_proxy(500)),
+        (Answer::status(500), &proxy_status_error(500)),
     ] {
         let node = default_node().answering(READ_STREAM, failure).start().unwrap();
 
@@ -278,9 +278,9 @@ fn missing_epoch_error_depends_on_the_node_state() {
         ("readonlyleaderless", NO_EPOCH),
     ] {
         // The empty response is what a node returns if all of the stream's events were deleted.
-        for answer in [not_found.clone(), successful([])] {
+        for response in [not_found.clone(), successful([])] {
             let info = Answer::json(format!(r#"{{"esVersion": "21.6.0.0", "state": "{state}"}}"#));
-            let report = report_of(default_node().answering("/info", info).answering(READ_STREAM, answer));
+            let report = report_of(default_node().answering("/info", info).answering(READ_STREAM, response));
             assert_eq!(value(&report, FIELD), expected, "{state}");
         }
     }
@@ -290,8 +290,8 @@ fn missing_epoch_error_depends_on_the_node_state() {
 fn hanging_grpc_call_times_out() {
     let node = default_node().hanging(READ_STREAM).start().unwrap();
 
-    let late = "absent: the gRPC call timed out; check the node and proxy logs";
-    check_field(&report(within(SHORT, at(&node.url()))), late);
+    let timed_out = "absent: the gRPC call timed out; check the node and proxy logs";
+    check_field(&report(within(SHORT, at(&node.url()))), timed_out);
     node.wait_until_left(MINUTE).unwrap();
 }
 
@@ -299,34 +299,34 @@ fn hanging_grpc_call_times_out() {
 fn truncated_grpc_response_is_rejected() {
     let body = GrpcCall::recorded("defaults").unwrap().body;
 
-    check_answer(successful(&body[..3]), CUT_SHORT);
-    check_answer(successful(&body[..body.len() - 1]), CUT_SHORT);
-    check_answer(Answer::status(200).with_body(body), CUT_SHORT);
+    check_response(successful(&body[..3]), TRUNCATED);
+    check_response(successful(&body[..body.len() - 1]), TRUNCATED);
+    check_response(Answer::status(200).with_body(body), TRUNCATED);
 }
 
 #[test]
 fn oversized_grpc_response_is_rejected() {
     let too_large = "absent: the gRPC response is larger than 64 KiB; connect to the node directly";
-    check_answer(successful(vec![0; 1024 * 1024]), too_large);
+    check_response(successful(vec![0; 1024 * 1024]), too_large);
 }
 
 #[test]
 fn grpc_errors_never_quote_the_response() {
     let body = GrpcCall::recorded("defaults").unwrap().body;
     let compressed = [&[1], &body[1..]].concat();
-    let failed_at_its_end = Answer::status(200).with_body(body).with_trailer("grpc-status", "13");
+    let error_in_trailers = Answer::status(200).with_body(body).with_trailer("grpc-status", "13");
 
-    check_answer(failed("14"), "absent: the node is not ready for gRPC calls yet");
-    check_answer(failed("2"), "absent: the call failed with gRPC status 2; check the node's log");
-    check_answer(failed_at_its_end, "absent: the call failed with gRPC status 13; check the node's log");
-    check_answer(Answer::status(403), REFUSED);
-    check_answer(successful(compressed), UNEXPECTED);
-    check_answer(successful([0, 0, 0, 0, 2, 0xff, 0xff]), UNEXPECTED);
-    check_answer(event("text of the node"), UNEXPECTED);
+    check_response(failed("14"), "absent: the node is not ready for gRPC calls yet");
+    check_response(failed("2"), "absent: the call failed with gRPC status 2; check the node's log");
+    check_response(error_in_trailers, "absent: the call failed with gRPC status 13; check the node's log");
+    check_response(Answer::status(403), REFUSED);
+    check_response(successful(compressed), UNEXPECTED);
+    check_response(successful([0, 0, 0, 0, 2, 0xff, 0xff]), UNEXPECTED);
+    check_response(event("text of the node"), UNEXPECTED);
 }
 
 #[test]
 fn epoch_at_a_nonzero_position_is_not_reported_as_the_first() {
     let later = event(r#"{"epochId": "b02f1ba6-98a3-473f-ade7-dcd1476b2149", "epochPosition": 4096}"#);
-    check_answer(later, "absent: the database's first epoch wasn't recorded");
+    check_response(later, "absent: the database's first epoch wasn't recorded");
 }

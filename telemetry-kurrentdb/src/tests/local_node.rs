@@ -64,7 +64,7 @@ fn core_count_falls_back_to_the_machine_or_reports_the_stats_error() {
 }
 
 /// Returns a process's start time according to the kernel.
-fn start_of(process: u32) -> SystemTime {
+fn start_time(process: u32) -> SystemTime {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap();
     // The start is field 22, in clock ticks since boot. The name in parentheses is field 2.
     let ticks: u64 = stat.rsplit(')').next().unwrap().split_whitespace().nth(19).unwrap().parse().unwrap();
@@ -77,7 +77,7 @@ fn start_of(process: u32) -> SystemTime {
 fn core_count_respects_the_cpu_affinity_of_the_node() {
     let mut server = Command::new("sleep").arg("60").spawn().unwrap();
     limit_to_one_core(Some(Pid::from_child(&server)));
-    let started = jiff::Timestamp::try_from(start_of(server.id())).unwrap();
+    let started = jiff::Timestamp::try_from(start_time(server.id())).unwrap();
     let stats = Answer::json(format!(r#"{{"proc-id": {}, "proc-startTime": "{started}"}}"#, server.id()));
 
     let report = report_of(SimulatedNode::recorded("25.0/defaults").answering(STATS, stats));

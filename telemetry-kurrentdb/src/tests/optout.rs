@@ -27,7 +27,7 @@ fn consent(node: Node) -> Consent {
 
 #[test]
 fn consent_requires_readable_node_options() {
-    for (answer, expected) in [
+    for (response, expected) in [
         // Older versions don't have the opt-out option.
         (Answer::json("[]"), Consent::Granted),
         // A proxy may block `/info/options`.
@@ -43,8 +43,8 @@ fn consent_requires_readable_node_options() {
         (Answer::json("["), UNREADABLE),
         (Answer::json("<html>"), UNREADABLE),
     ] {
-        let shown = format!("{answer:?}");
-        let node = loaded().answering(OPTIONS, answer).start().unwrap();
+        let shown = format!("{response:?}");
+        let node = loaded().answering(OPTIONS, response).start().unwrap();
 
         assert_eq!(consent(as_admin(&node)), expected, "{shown}");
         assert_eq!(Consent::from(as_admin(&node).probe().unwrap().options), expected, "{shown}");
@@ -86,8 +86,8 @@ fn an_unreadable_node_does_not_grant_consent() {
 
     assert_eq!(consent(at(&ReservedPort::new().unwrap().url())), UNKNOWN_FOR_NOW);
 
-    let authority = Authority::new().unwrap();
-    let expired = loaded().encrypted(authority.certificate(Flaw::Expired).unwrap()).start().unwrap();
-    let trusting = as_admin(&expired).trusting(crate::Authority::of_file(authority.file()).unwrap());
+    let ca = Authority::new().unwrap();
+    let expired = loaded().encrypted(ca.certificate(Flaw::Expired).unwrap()).start().unwrap();
+    let trusting = as_admin(&expired).trusting(crate::Authority::of_file(ca.file()).unwrap());
     assert_eq!(consent(trusting), UNREADABLE, "expired certificate");
 }

@@ -7,7 +7,7 @@ use telemetry_testkit::{Authority, Certificate, Flaw, Listener, ReservedPort, St
 
 use super::*;
 
-const OTHER_AUTHORITY: &str = "the node's certificate is not signed by a CA in the CA file";
+const UNTRUSTED_CA: &str = "the node's certificate is not signed by a CA in the CA file";
 
 /// Asserts that the node's fields are omitted with `cause`, and that its read error displays as `detailed`.
 #[track_caller]
@@ -15,7 +15,7 @@ fn check_unreadable(node: Node, cause: &str, detailed: &str) {
     let node = Arc::new(node);
     let absent = format!("absent: {cause}");
 
-    check(&report_again(&node), &[("version", &absent), ("uptime", &absent)]);
+    check(&report_shared(&node), &[("version", &absent), ("uptime", &absent)]);
     assert_eq!(node.read_error().unwrap().to_string(), detailed);
 }
 
@@ -23,14 +23,14 @@ fn encrypted(certificate: Certificate) -> SimulatedNode {
     loaded().secured().encrypted(certificate).start().unwrap()
 }
 
-fn trusting(authority: &Authority, node: &SimulatedNode) -> Node {
-    as_admin(node).trusting(crate::Authority::of_file(authority.file()).unwrap())
+fn trusting(ca: &Authority, node: &SimulatedNode) -> Node {
+    as_admin(node).trusting(crate::Authority::of_file(ca.file()).unwrap())
 }
 
 #[test]
 fn invalid_node_certificates_prevent_all_requests() {
-    let authority = Authority::new().unwrap();
-    let unsigned = format!("the node's certificate is not signed by a CA in {}", authority.file().display());
+    let ca = Authority::new().unwrap();
+    let unsigned = format!("the node's certificate is not signed by a CA in {}", ca.file().display());
     let expired = "the node's certificate has expired";
     let early = "the node's certificate is not valid yet";
     let other_name = "the node's certificate doesn't match its host name";
@@ -41,25 +41,25 @@ fn invalid_node_certificates_prevent_all_requests() {
         (Flaw::NoName, other_name, "the node's certificate is for no host name, not 127.0.0.1"),
         (Flaw::Expired, expired, expired),
         (Flaw::NotYetValid, early, early),
-        (Flaw::SelfSigned, OTHER_AUTHORITY, &unsigned),
-        (Flaw::MissingIntermediate, OTHER_AUTHORITY, &unsigned),
+        (Flaw::SelfSigned, UNTRUSTED_CA, &unsigned),
+        (Flaw::MissingIntermediate, UNTRUSTED_CA, &unsigned),
         (Flaw::TooLongChain, invalid, "the certificate or its chain is invalid"),
         (Flaw::OfAuthority, invalid, "the certificate is a CA certificate (expected basicConstraints=CA:FALSE)"),
     ] {
-        let node = encrypted(authority.certificate(flaw).unwrap());
+        let node = encrypted(ca.certificate(flaw).unwrap());
 
-        check_unreadable(trusting(&authority, &node), cause, detailed);
+        check_unreadable(trusting(&ca, &node), cause, detailed);
         assert!(node.requests().is_empty(), "{flaw:?}");
     }
 }
 
 #[test]
 fn recreated_ca_with_the_same_name_is_not_trusted() {
-    let authority = Authority::new().unwrap();
-    let node = encrypted(authority.again().unwrap().certificate(Flaw::None).unwrap());
+    let ca = Authority::new().unwrap();
+    let node = encrypted(ca.again().unwrap().certificate(Flaw::None).unwrap());
 
-    let detailed = format!("the node's certificate is not signed by a CA in {}", authority.file().display());
-    check_unreadable(trusting(&authority, &node), OTHER_AUTHORITY, &detailed);
+    let detailed = format!("the node's certificate is not signed by a CA in {}", ca.file().display());
+    check_unreadable(trusting(&ca, &node), UNTRUSTED_CA, &detailed);
 }
 
 #[test]
@@ -76,13 +76,13 @@ fn ca_file_is_reloaded_for_each_report() {
     let signer = Authority::new().unwrap();
     let simulated = encrypted(signer.certificate(Flaw::None).unwrap());
     let node = Arc::new(trusting(&trusted, &simulated));
-    check(&report_again(&node), &[("version", &format!("absent: {OTHER_AUTHORITY}"))]);
+    check(&report_shared(&node), &[("version", &format!("absent: {UNTRUSTED_CA}"))]);
 
     fs::copy(signer.file(), trusted.file()).unwrap();
-    check(&report_again(&node), &[("version", "\"23.10.0.0\"")]);
+    check(&report_shared(&node), &[("version", "\"23.10.0.0\"")]);
 
     fs::write(trusted.file(), "").unwrap();
-    check(&report_again(&node), &[("version", "absent: the node's CA file has no usable certificates")]);
+    check(&report_shared(&node), &[("version", "absent: the node's CA file has no usable certificates")]);
 }
 
 #[test]
@@ -148,15 +148,15 @@ fn wrong_credentials_are_sent_only_once_per_report() {
     fs::write(&path, "changeit").unwrap();
     let simulated = loaded().secured().start().unwrap();
     let node = Arc::new(at(&simulated.url()).read_as(Credentials::of_file("admin", &path).unwrap()));
-    check(&report_again(&node), &[("version", "\"23.10.0.0\"")]);
+    check(&report_shared(&node), &[("version", "\"23.10.0.0\"")]);
     let requests_before = simulated.requests().len();
 
     fs::write(&path, "wrong").unwrap();
-    check(&report_again(&node), &[("version", "absent: the node rejected the credentials")]);
+    check(&report_shared(&node), &[("version", "absent: the node rejected the credentials")]);
     assert_eq!(simulated.requests().len(), requests_before + 1);
 
     fs::remove_file(&path).unwrap();
-    check(&report_again(&node), &[("version", "absent: can't read the password file")]);
+    check(&report_shared(&node), &[("version", "absent: can't read the password file")]);
     assert_eq!(simulated.requests().len(), requests_before + 1);
 
     let error = node.read_error().unwrap().to_string();
@@ -169,7 +169,7 @@ fn read_error_describes_a_failed_info_request() {
     let read_error = |timeouts, info| {
         let simulated = loaded().answering("/info", info).start().unwrap();
         let node = Arc::new(within(timeouts, at(&simulated.url())));
-        report_again(&node);
+        report_shared(&node);
         node.read_error().map(|error| error.to_string())
     };
 

@@ -13,7 +13,7 @@ fn responses_map_to_field_values_or_specific_errors() {
                     contains a space";
     let started = Answer::json(r#"{"proc-startTime": "2016-01-01T00:00:00.0000000Z"}"#);
 
-    for (path, answer, field, expected) in [
+    for (path, response, field, expected) in [
         (
             STATS,
             Answer::status(401),
@@ -43,7 +43,7 @@ fn responses_map_to_field_values_or_specific_errors() {
             "absent: /info is not ready: the node is still starting and loading its users",
         ),
     ] {
-        check(&report_of(loaded().answering(path, answer)), &[(field, expected)]);
+        check(&report_of(loaded().answering(path, response)), &[(field, expected)]);
     }
 }
 
@@ -54,8 +54,8 @@ fn malformed_response_omits_the_section() {
     let no_json = "absent: /stats?group=false returned an unexpected response";
     let no_object = "absent: /stats?group=false returned an unexpected type or value at line 1";
 
-    for answer in wrong_answers().into_iter().chain([gzip, Answer::json("[]")]) {
-        let uptime = value(&report_of(loaded().answering(STATS, answer)), "uptime");
+    for response in wrong_answers().into_iter().chain([gzip, Answer::json("[]")]) {
+        let uptime = value(&report_of(loaded().answering(STATS, response)), "uptime");
         assert!(uptime == no_json || uptime.starts_with(no_object), "{uptime}");
     }
 }
@@ -151,9 +151,9 @@ fn endless_responses_hit_the_size_limit_or_time_out() {
     ];
     check(&endless(PATIENT, vec![Step::Send(b" ".repeat(64 * 1024))]), &expected);
 
-    let late = [("version", "absent: /info timed out")];
-    check(&endless(IMPATIENT, vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))]), &late);
-    check(&report(within(IMPATIENT, at(&Listener::start().unwrap().url()))), &late);
+    let timed_out = [("version", "absent: /info timed out")];
+    check(&endless(IMPATIENT, vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))]), &timed_out);
+    check(&report(within(IMPATIENT, at(&Listener::start().unwrap().url()))), &timed_out);
 }
 
 #[test]
@@ -163,10 +163,10 @@ fn errors_are_cleared_once_the_node_recovers() {
     let simulated = loaded().answering("/info", vec![down, back]).start().unwrap();
     let node = Arc::new(as_admin(&simulated));
 
-    check(&report_again(&node), &[("version", "absent: /info is not ready")]);
+    check(&report_shared(&node), &[("version", "absent: /info is not ready")]);
     assert_eq!(found(&node, "/info"), [Found::Not(CollectError::Unavailable("/info is not ready"))]);
 
-    check(&report_again(&node), &[("version", "\"23.10.0.0\"")]);
+    check(&report_shared(&node), &[("version", "\"23.10.0.0\"")]);
     assert_eq!(node.read_error(), None);
 
     let findings: Vec<_> = node.findings().iter().map(|finding| (finding.path, finding.found)).collect();

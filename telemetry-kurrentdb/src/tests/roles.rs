@@ -56,7 +56,7 @@ fn failed_leadership_check_omits_just_the_leader_only_sections() {
     let simulated = loaded().answering("/info", vec![info_in_state("leader"), Answer::status(503)]).start().unwrap();
     let node = Arc::new(as_admin(&simulated));
 
-    let report = report_again(&node);
+    let report = report_shared(&node);
 
     let unconfirmed = "absent: the node didn't confirm that it is still the leader";
     check(&report, &[("persistentSubscriptions", unconfirmed), ("projections", unconfirmed)]);

@@ -33,7 +33,7 @@ fn opt_out_variable_name_depends_on_the_node_version() {
     let variable = |recording| {
         let simulated = SimulatedNode::recorded(recording).start().unwrap();
         let node = Arc::new(at(&simulated.url()));
-        report_again(&node);
+        report_shared(&node);
         node.opt_out_variable()
     };
 

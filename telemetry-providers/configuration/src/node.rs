@@ -139,7 +139,7 @@ mod tests {
     }
 
     /// Collects the section from a node of this version that lists both old and new options.
-    fn of_release(version: &str) -> Configuration {
+    fn for_version(version: &str) -> Configuration {
         let options = [
             ("ClusterSize", "3"),
             ("EnableExternalTcp", "true"),
@@ -151,20 +151,20 @@ mod tests {
 
     #[test]
     fn reported_fields_depend_on_the_node_version() {
-        assert_eq!(of_release("23.10.0.0").enable_external_tcp, true.into());
-        assert_eq!(of_release("24.10.0").enable_external_tcp, Reading::NotApplicable);
+        assert_eq!(for_version("23.10.0.0").enable_external_tcp, true.into());
+        assert_eq!(for_version("24.10.0").enable_external_tcp, Reading::NotApplicable);
 
-        assert_eq!(of_release("23.10.0.0").authorization_type, Reading::NotApplicable);
-        assert_eq!(of_release("24.10.0").authorization_type, AuthorizationType::Internal.into());
+        assert_eq!(for_version("23.10.0.0").authorization_type, Reading::NotApplicable);
+        assert_eq!(for_version("24.10.0").authorization_type, AuthorizationType::Internal.into());
 
-        assert_eq!(of_release("25.0.0").disable_tls, Reading::NotApplicable);
-        assert_eq!(of_release("26.2.0-prerelease").disable_tls, true.into());
-        assert_eq!(of_release("99.0.0").disable_tls, true.into());
+        assert_eq!(for_version("25.0.0").disable_tls, Reading::NotApplicable);
+        assert_eq!(for_version("26.2.0-prerelease").disable_tls, true.into());
+        assert_eq!(for_version("99.0.0").disable_tls, true.into());
     }
 
     #[test]
     fn unknown_version_omits_only_the_newer_fields() {
-        let configuration = of_release("unknown_version");
+        let configuration = for_version("unknown_version");
 
         assert_eq!(configuration.cluster_size, 3.into());
         assert_eq!(configuration.enable_external_tcp, true.into());

@@ -25,10 +25,10 @@ pub(crate) struct Cgroups {
 }
 
 /// The size limit for `/proc/PID/cgroup`, which allows a 4 KiB path for each controller.
-const LIST_LIMIT: usize = 64 * 1024;
+const MAX_LIST_BYTES: usize = 64 * 1024;
 
 /// Linux's `PATH_MAX`.
-const PATH_LIMIT: usize = 4096;
+const MAX_PATH_BYTES: usize = 4096;
 
 /// A cgroup controller, such as `memory` or `cpu`.
 struct Controller {
@@ -48,7 +48,7 @@ impl Cgroups {
 
     /// Reads the cgroups of `process`, which is a PID or `self`.
     pub(crate) fn for_process(root: &Path, process: &str) -> Self {
-        let bytes = file::read(&root.join("proc").join(process).join("cgroup"), LIST_LIMIT);
+        let bytes = file::read(&root.join("proc").join(process).join("cgroup"), MAX_LIST_BYTES);
 
         // Every process belongs to a cgroup, so treat an empty file as unreadable.
         let listed = bytes.filter(|bytes| !bytes.is_empty());
@@ -57,27 +57,29 @@ impl Cgroups {
 
     /// Returns the memory limits of the process's group and all its parents, in bytes.
     pub(crate) fn memory_limits(&self) -> Vec<u64> {
-        let Some(place) = self.place(&MEMORY) else { return Vec::new() };
-        let file = match place.version {
+        let Some(location) = self.location(&MEMORY) else { return Vec::new() };
+        let file = match location.version {
             Version::One => "memory.limit_in_bytes",
             Version::Two => "memory.max",
         };
 
-        self.read_up_the_tree(&place, file).iter().filter_map(|limit| number(&limit.text)).collect()
+        self.read_up_the_tree(&location, file).iter().filter_map(|limit| parse_limit(&limit.text)).collect()
     }
 
     /// Returns the CPU quotas of the process's group and all its parents, rounded up to whole cores.
     pub(crate) fn core_limits(&self) -> Vec<u32> {
-        let Some(place) = self.place(&CPU) else { return Vec::new() };
+        let Some(location) = self.location(&CPU) else { return Vec::new() };
 
-        match place.version {
-            Version::One => self.read_up_the_tree(&place, "cpu.cfs_quota_us").iter().filter_map(cores_in_v1).collect(),
-            Version::Two => self.read_up_the_tree(&place, "cpu.max").iter().filter_map(cores_in_v2).collect(),
+        match location.version {
+            Version::One => {
+                self.read_up_the_tree(&location, "cpu.cfs_quota_us").iter().filter_map(cores_in_v1).collect()
+            }
+            Version::Two => self.read_up_the_tree(&location, "cpu.max").iter().filter_map(cores_in_v2).collect(),
         }
     }
 
     /// Returns `true` if a cgroup's name shows that Kubernetes created it.
-    pub(crate) fn are_of_kubernetes(&self) -> Result<bool, CollectError> {
+    pub(crate) fn is_kubernetes(&self) -> Result<bool, CollectError> {
         match &self.listed {
             Some(listed) => Ok(listed.contains("kubepods")),
             None if cfg!(target_os = "linux") => Err(CollectError::Unavailable("can't read /proc/self/cgroup")),
@@ -86,35 +88,35 @@ impl Cgroups {
     }
 
     /// Whether the CPU quotas can be read. A container sees only its own groups.
-    pub(crate) fn have_visible_cores(&self) -> bool {
-        let Some(place) = self.place(&CPU) else { return false };
-        let exists_in = |mount: &&str| self.mount_directory(mount).join(below(place.group)).is_dir();
+    pub(crate) fn has_visible_cpu_limits(&self) -> bool {
+        let Some(location) = self.location(&CPU) else { return false };
+        let exists_in = |mount: &&str| self.mount_directory(mount).join(relative_path(location.group)).is_dir();
 
-        !is_outside(place.group) && place.mounts.iter().any(exists_in)
+        !is_outside(location.group) && location.mounts.iter().any(exists_in)
     }
 
     /// Finds the process's group for a controller.
-    fn place(&self, controller: &Controller) -> Option<Place<'_>> {
+    fn location(&self, controller: &Controller) -> Option<Location<'_>> {
         let lines: Vec<_> = self.listed.as_deref()?.lines().filter_map(Line::parse).collect();
 
         let has_controller = |line: &&Line<'_>| line.controllers.split(',').any(|name| name == controller.name);
         if let Some(line) = lines.iter().find(has_controller) {
-            return Some(Place { version: Version::One, mounts: controller.mounts, group: line.group });
+            return Some(Location { version: Version::One, mounts: controller.mounts, group: line.group });
         }
 
         // In hybrid mode, where the other lines are v1 hierarchies, v2 is usually mounted at `unified`.
         let line = lines.iter().find(|line| line.controllers.is_empty())?;
         let mounts: &[&str] = if lines.len() > 1 { &["unified", ""] } else { &[""] };
-        Some(Place { version: Version::Two, mounts, group: line.group })
+        Some(Location { version: Version::Two, mounts, group: line.group })
     }
 
     /// Reads `file_name` in the cgroup and each of its ancestors, using the first mount point where it is found.
     ///
     /// In a container, the mount is often the group itself, so only the topmost directory exists.
-    fn read_up_the_tree(&self, place: &Place<'_>, file_name: &str) -> Vec<LimitFile> {
-        let group = below(place.group);
+    fn read_up_the_tree(&self, location: &Location<'_>, file_name: &str) -> Vec<LimitFile> {
+        let group = relative_path(location.group);
 
-        for mount in place.mounts {
+        for mount in location.mounts {
             let mount = self.mount_directory(mount);
             let paths = group.ancestors().map(|group| mount.join(group).join(file_name));
 
@@ -132,7 +134,7 @@ impl Cgroups {
 }
 
 /// The location of a process's cgroup for one controller.
-struct Place<'a> {
+struct Location<'a> {
     version: Version,
     /// The candidate mount points, relative to `/sys/fs/cgroup`.
     mounts: &'static [&'static str],
@@ -172,8 +174,8 @@ enum Version {
 }
 
 /// Returns the cgroup's path relative to the mount point, or an empty path if it is outside our cgroup namespace.
-fn below(group: &str) -> PathBuf {
-    if group.len() > PATH_LIMIT || is_outside(group) {
+fn relative_path(group: &str) -> PathBuf {
+    if group.len() > MAX_PATH_BYTES || is_outside(group) {
         return PathBuf::new();
     }
     Path::new(group).components().filter(|component| matches!(component, Component::Normal(_))).collect()
@@ -185,21 +187,21 @@ fn is_outside(group: &str) -> bool {
 }
 
 /// Parses a limit. `max` and `-1` mean no limit.
-fn number(text: &str) -> Option<u64> {
+fn parse_limit(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }
 
 /// Parses a cgroup v1 CPU limit, whose quota and period are in separate files.
 fn cores_in_v1(quota_file: &LimitFile) -> Option<u32> {
-    let quota = number(&quota_file.text)?;
+    let quota = parse_limit(&quota_file.text)?;
     let period = file::read_small(&quota_file.path.with_file_name("cpu.cfs_period_us"))?;
-    cores(quota, number(&period)?)
+    cores(quota, parse_limit(&period)?)
 }
 
 /// Parses a cgroup v2 CPU limit, whose quota and period are on one line, such as `150000 100000`.
 fn cores_in_v2(limit_file: &LimitFile) -> Option<u32> {
     let (quota, period) = limit_file.text.split_once(' ')?;
-    cores(number(quota)?, number(period)?)
+    cores(parse_limit(quota)?, parse_limit(period)?)
 }
 
 /// Converts a CPU quota and period to cores, rounding up.

@@ -126,14 +126,14 @@ fn windows_version(text: &str) -> Result<Version, CollectError> {
 
 const NO_SYSTEM_VERSION: CollectError = CollectError::Unavailable("can't determine the OS version");
 
-pub(crate) const NO_NUMBERS: CollectError = CollectError::Invalid("expected an OS version of one to four numbers");
+pub(crate) const INVALID_VERSION: CollectError = CollectError::Invalid("expected an OS version of one to four numbers");
 
 /// Accepts only numbers, because the version of a custom build could contain a name.
 pub(crate) fn parse_version(text: &str) -> Result<Version, CollectError> {
     if !text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
-        return Err(NO_NUMBERS);
+        return Err(INVALID_VERSION);
     }
-    text.parse().map_err(|_| NO_NUMBERS)
+    text.parse().map_err(|_| INVALID_VERSION)
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::file;
 use crate::operating_system::{OperatingSystem, parse_version};
 
 /// The paths in order of precedence: the administrator's file overrides the vendor's.
-const PLACES: [&str; 2] = ["etc/os-release", "usr/lib/os-release"];
+const PATHS: [&str; 2] = ["etc/os-release", "usr/lib/os-release"];
 
 const MAX_BYTES: usize = 64 * 1024;
 
@@ -22,9 +22,9 @@ pub(crate) struct OsRelease {
 impl OsRelease {
     /// Parses the first readable `os-release` file under `root`.
     pub(crate) fn under(root: &Path) -> Self {
-        match PLACES.iter().find_map(|place| file::read(&root.join(place), MAX_BYTES)) {
+        match PATHS.iter().find_map(|path| file::read(&root.join(path), MAX_BYTES)) {
             Some(bytes) => Self::parse(&String::from_utf8_lossy(&bytes)),
-            None => Self { system: OperatingSystem::Linux, version: Err(UNREAD) },
+            None => Self { system: OperatingSystem::Linux, version: Err(UNREADABLE) },
         }
     }
 
@@ -33,7 +33,7 @@ impl OsRelease {
 
         // Omit an unrecognized distribution's version, which would look like a Linux kernel version.
         let version = if system == OperatingSystem::Linux {
-            Err(UNNAMED)
+            Err(UNKNOWN_DISTRIBUTION)
         } else {
             value(text, "VERSION_ID").ok_or(NO_VERSION).and_then(|id| parse_version(&id))
         };
@@ -41,29 +41,29 @@ impl OsRelease {
     }
 }
 
-const UNREAD: CollectError = CollectError::Unavailable("can't read the os-release file");
-const UNNAMED: CollectError = CollectError::NotThere("unrecognized Linux distribution");
+const UNREADABLE: CollectError = CollectError::Unavailable("can't read the os-release file");
+const UNKNOWN_DISTRIBUTION: CollectError = CollectError::NotThere("unrecognized Linux distribution");
 const NO_VERSION: CollectError = CollectError::NotThere("the os-release file contains no version");
 
 /// Returns a variable's value. As in a shell, the last assignment wins.
 fn value(text: &str, name: &str) -> Option<String> {
     let mut values = text.lines().filter_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix('='));
-    unquoted(values.next_back()?)
+    unquote(values.next_back()?)
 }
 
 /// Returns the first word without quotes, or `None` if a closing quote is missing. Variables are not expanded.
-fn unquoted(text: &str) -> Option<String> {
+fn unquote(text: &str) -> Option<String> {
     let mut word = String::new();
     let mut quote = None;
 
-    let mut letters = text.trim_end().chars();
-    while let Some(letter) = letters.next() {
-        match (letter, quote) {
-            (_, Some(open)) if letter == open => quote = None,
-            ('"' | '\'', None) => quote = Some(letter),
-            (_, None) if letter.is_whitespace() => break,
-            ('\\', None | Some('"')) => word.push(letters.next()?),
-            _ => word.push(letter),
+    let mut characters = text.trim_end().chars();
+    while let Some(character) = characters.next() {
+        match (character, quote) {
+            (_, Some(open)) if character == open => quote = None,
+            ('"' | '\'', None) => quote = Some(character),
+            (_, None) if character.is_whitespace() => break,
+            ('\\', None | Some('"')) => word.push(characters.next()?),
+            _ => word.push(character),
         }
     }
 
@@ -77,7 +77,7 @@ mod tests {
 
     use super::*;
     use crate::file::fixture::tree;
-    use crate::operating_system::NO_NUMBERS;
+    use crate::operating_system::INVALID_VERSION;
     use crate::{Machine, Variables};
 
     #[track_caller]
@@ -102,7 +102,7 @@ mod tests {
         check("ID=\"rhel\"\nVERSION_ID=\"9.4\"\nPLATFORM_ID=\"platform:el9\"\n", RedHat, Ok("9.4"));
         check("ID=\"opensuse-tumbleweed\"\nVERSION_ID=\"20240612\"\n", OpenSuseTumbleweed, Ok("20240612"));
         check("ID=arch\nBUILD_ID=rolling\n", Arch, Err(NO_VERSION));
-        check("NAME=\"Wolfi\"\nID=wolfi\nID_LIKE=debian\nVERSION_ID=\"20230201\"\n", Linux, Err(UNNAMED));
+        check("NAME=\"Wolfi\"\nID=wolfi\nID_LIKE=debian\nVERSION_ID=\"20230201\"\n", Linux, Err(UNKNOWN_DISTRIBUTION));
     }
 
     #[test]
@@ -119,7 +119,7 @@ mod tests {
         }
 
         for text in ["ID = debian\nVERSION_ID=12.5\n", "ID=\"debian\nVERSION_ID=12.5\n"] {
-            check(text, Linux, Err(UNNAMED));
+            check(text, Linux, Err(UNKNOWN_DISTRIBUTION));
         }
     }
 
@@ -129,18 +129,18 @@ mod tests {
         for id in
             ["tumbleweed", "12-acme-build-host", "24.04+acme", "3.21.0_alpha20240807", "1.2.3.4.5", "9.", "", &long]
         {
-            check(&format!("ID=debian\nVERSION_ID=\"{id}\"\n"), Debian, Err(NO_NUMBERS));
+            check(&format!("ID=debian\nVERSION_ID=\"{id}\"\n"), Debian, Err(INVALID_VERSION));
         }
     }
 
     #[test]
     fn malformed_ids_are_reported_as_generic_linux() {
         for id in ["../../etc/passwd", "$(hostname)", "${HOME}", "\u{1b}[31mdebian", "debian\0", "DEBIAN ACME"] {
-            check(&format!("ID=\"{id}\"\nVERSION_ID=12.5\n"), Linux, Err(UNNAMED));
+            check(&format!("ID=\"{id}\"\nVERSION_ID=12.5\n"), Linux, Err(UNKNOWN_DISTRIBUTION));
         }
 
         for text in ["", "\0\0\0", "=", "ID", "ID=", "====\nID==debian\n", "\u{feff}ID=debian"] {
-            check(text, Linux, Err(UNNAMED));
+            check(text, Linux, Err(UNKNOWN_DISTRIBUTION));
         }
 
         let root = tree(&[("etc/os-release", "")]);
@@ -156,6 +156,6 @@ mod tests {
         check_files(&[first, second], Ubuntu, Err(NO_VERSION));
         check_files(&[second], Debian, Err(NO_VERSION));
         check_files(&[("etc/os-release/directory", ""), second], Debian, Err(NO_VERSION));
-        check_files(&[], Linux, Err(UNREAD));
+        check_files(&[], Linux, Err(UNREADABLE));
     }
 }

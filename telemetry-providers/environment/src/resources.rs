@@ -114,7 +114,7 @@ fn nearest_existing(path: &Path) -> PathBuf {
 
 #[cfg(unix)]
 fn file_system_size(path: &Path) -> Result<u64, CollectError> {
-    let system = rustix::fs::statvfs(path).map_err(|_| UNREAD)?;
+    let system = rustix::fs::statvfs(path).map_err(|_| UNREADABLE)?;
     let bytes = system.f_blocks.checked_mul(system.f_frsize);
     bytes.filter(|bytes| *bytes > 0).ok_or(NO_SIZE)
 }
@@ -122,12 +122,12 @@ fn file_system_size(path: &Path) -> Result<u64, CollectError> {
 /// Uses `fs4`, because `sysinfo` would enumerate every disk and still miss network drives.
 #[cfg(not(unix))]
 fn file_system_size(path: &Path) -> Result<u64, CollectError> {
-    let path = path.canonicalize().map_err(|_| UNREAD)?;
-    let bytes = fs4::total_space(path).map_err(|_| UNREAD)?;
+    let path = path.canonicalize().map_err(|_| UNREADABLE)?;
+    let bytes = fs4::total_space(path).map_err(|_| UNREADABLE)?;
     Some(bytes).filter(|bytes| *bytes > 0).ok_or(NO_SIZE)
 }
 
-const UNREAD: CollectError = CollectError::Unavailable("can't read the data directory");
+const UNREADABLE: CollectError = CollectError::Unavailable("can't read the data directory");
 const NO_SIZE: CollectError = CollectError::NotThere("the data directory's file system doesn't report a size");
 
 #[cfg(test)]
@@ -174,8 +174,8 @@ mod tests {
 
     #[test]
     fn disk_size_is_omitted_for_a_missing_directory() {
-        check("/no/such/directory", UNREAD);
-        check("/dev/null/data", UNREAD);
-        check("", UNREAD);
+        check("/no/such/directory", UNREADABLE);
+        check("/dev/null/data", UNREADABLE);
+        check("", UNREADABLE);
     }
 }

@@ -73,8 +73,9 @@ mod tests {
     use super::*;
 
     /// Returns the names of the states that match the predicate, separated by spaces.
-    fn states(are: fn(NodeState) -> bool) -> String {
-        let states: Vec<_> = NodeState::ALL.iter().filter(|state| are(**state)).map(|state| state.name()).collect();
+    fn states(predicate: fn(NodeState) -> bool) -> String {
+        let states: Vec<_> =
+            NodeState::ALL.iter().filter(|state| predicate(**state)).map(|state| state.name()).collect();
         states.join(" ")
     }
 

@@ -5,14 +5,14 @@ use telemetry_testkit::{Authority, Flaw};
 use super::*;
 use crate::{ReachError, ReceiverAnswer};
 
-fn of_receiver(status: u16) -> Answer {
+fn receiver_response(status: u16) -> Answer {
     Answer::status(status).with_header("telemetry-receiver", "1")
 }
 
 #[test]
 fn ask_falls_back_to_v1_reports_after_a_404() {
     let collector = Collector::start().unwrap();
-    collector.answering_with(vec![of_receiver(404), of_receiver(200)]);
+    collector.answering_with(vec![receiver_response(404), receiver_response(200)]);
 
     let answer = endpoint(&format!("{}/usage?key=secret", collector.url())).ask_as("Acme");
     assert_eq!(answer, Ok(ReceiverAnswer::Ready));
@@ -38,8 +38,8 @@ fn ask_fails_on_connection_and_certificate_errors() {
     let error = endpoint(&closed.url()).ask().unwrap_err();
     assert!(matches!(error, ReachError::Unconnected(_)), "{error:?}");
 
-    let authority = Authority::new().unwrap();
-    let expired = Collector::encrypted(authority.certificate(Flaw::Expired).unwrap()).unwrap();
-    let error = endpoint(&expired.url()).ca_file(authority.file()).ask().unwrap_err();
+    let ca = Authority::new().unwrap();
+    let expired = Collector::encrypted(ca.certificate(Flaw::Expired).unwrap()).unwrap();
+    let error = endpoint(&expired.url()).ca_file(ca.file()).ask().unwrap_err();
     assert!(matches!(error, ReachError::Untrusted(_)), "{error:?}");
 }

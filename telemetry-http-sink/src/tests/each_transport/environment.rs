@@ -19,7 +19,7 @@ const CHILD: &str = "TELEMETRY_TEST_CHILD";
 struct Reporter {
     child: Child,
     stdin: ChildStdin,
-    answers: Lines<BufReader<ChildStdout>>,
+    stdout: Lines<BufReader<ChildStdout>>,
 }
 
 impl Reporter {
@@ -33,14 +33,14 @@ impl Reporter {
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
 
         let stdin = child.stdin.take().unwrap();
-        let answers = child.stdout.take().unwrap();
-        Self { child, stdin, answers: BufReader::new(answers).lines() }
+        let stdout = child.stdout.take().unwrap();
+        Self { child, stdin, stdout: BufReader::new(stdout).lines() }
     }
 
     /// Sends a report, and returns its outcome.
     fn report(&mut self, url: &str) -> String {
         writeln!(self.stdin, "{url}").unwrap();
-        let mut lines = self.answers.by_ref().map(Result::unwrap);
+        let mut lines = self.stdout.by_ref().map(Result::unwrap);
         lines.find_map(|line| line.split_once(PREFIX).map(|(_, outcome)| outcome.to_owned())).unwrap()
     }
 }
@@ -63,8 +63,8 @@ fn child_process() {
     }
 }
 
-fn encrypted(authority: &Authority) -> Collector {
-    Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap()
+fn encrypted(ca: &Authority) -> Collector {
+    Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap()
 }
 
 #[test]
@@ -97,17 +97,17 @@ fn ssl_cert_file_is_reloaded_for_each_report() {
 
 #[test]
 fn proxy_and_key_log_environment_variables_are_ignored() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let proxy = Listener::start().unwrap();
     let temp = tempfile::tempdir().unwrap();
     let keys = temp.path().join("keys");
 
     let proxies = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "http_proxy", "https_proxy", "all_proxy"];
     let variables = proxies.map(|name| (name, OsString::from(proxy.url())));
-    let files = [("SSL_CERT_FILE", authority.file().into()), ("SSLKEYLOGFILE", keys.clone().into_os_string())];
+    let files = [("SSL_CERT_FILE", ca.file().into()), ("SSLKEYLOGFILE", keys.clone().into_os_string())];
     let mut reporter = Reporter::with(variables.into_iter().chain(files));
 
-    for collector in [Collector::start().unwrap(), encrypted(&authority)] {
+    for collector in [Collector::start().unwrap(), encrypted(&ca)] {
         assert!(reporter.report(&collector.url()).ends_with("HTTP 200"));
     }
 

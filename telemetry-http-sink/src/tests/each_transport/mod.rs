@@ -16,7 +16,7 @@ use telemetry_testkit::{
 };
 
 use super::*;
-use crate::connector::Found;
+use crate::connector::LookupFuture;
 
 fn endpoint(url: &str) -> HttpEndpoint {
     endpoint_with(TRANSPORT, url)
@@ -24,7 +24,7 @@ fn endpoint(url: &str) -> HttpEndpoint {
 
 /// Returns the expected message for an aborted handshake. `reqwest` can't tell TCP and TLS failures apart.
 fn broken_handshake(cause: &str) -> String {
-    let fix = if TRANSPORT == HttpClient::Hyper { ". Fix: check the server's log" } else { START };
+    let fix = if TRANSPORT == HttpClient::Hyper { ". Fix: check the server's log" } else { CONNECT_FIX };
     format!("unreachable: {cause}{fix}")
 }
 
@@ -38,7 +38,7 @@ fn has_received_the_report(listener: &Listener) -> bool {
 fn check(steps: Vec<Step>, expected: &str) {
     let script = format!("{steps:?}");
     let listener = Listener::scripted(steps).unwrap();
-    let deadlines = if expected == CUT_OFF { SHORT_ATTEMPT } else { LONG_DEADLINES };
+    let deadlines = if expected == CANCELLED { SHORT_ATTEMPT } else { LONG_DEADLINES };
 
     let result = attempt_within(deadlines, &endpoint(&listener.url()));
     assert!(result.starts_with(expected), "{result} instead of {expected}: {script:.200}");
@@ -63,7 +63,7 @@ fn dropped_connections_are_retryable_but_invalid_http_is_not() {
             Expected::Reset => format!("unanswered: {}", system_errors::connection_reset()),
             // Matches "unanswered" or "unreachable", because the reset can arrive before `connect` returns.
             Expected::Lost => "un".to_owned(),
-            Expected::Unanswered => CUT_OFF.to_owned(),
+            Expected::Unanswered => CANCELLED.to_owned(),
         };
         check(peer.steps, &expected);
     };
@@ -98,14 +98,14 @@ fn raw_response_text_never_appears_in_the_outcome() {
     let collector = Collector::start().unwrap();
 
     for status in [200, 302, 400, 410, 413, 503] {
-        let answer = Answer::status(status).with_body(&*secrets).with_header("location", "https://b.example/canary");
-        let answer = answer.with_header("telemetry-receipt", "canary").with_header("x-canary", "canary");
-        collector.answering_with(vec![answer]);
+        let response = Answer::status(status).with_body(&*secrets).with_header("location", "https://b.example/canary");
+        let response = response.with_header("telemetry-receipt", "canary").with_header("x-canary", "canary");
+        collector.answering_with(vec![response]);
         check_result(&attempt(&endpoint(&collector.url())));
     }
 
-    for place in [format!("HTTP/1.1 400 {secrets}"), format!("HTTP/1.1 200 OK\r\nLocation: {secrets}"), secrets] {
-        let listener = Listener::scripted(hostile::answer(&format!("{place}\r\n\r\n"))).unwrap();
+    for head in [format!("HTTP/1.1 400 {secrets}"), format!("HTTP/1.1 200 OK\r\nLocation: {secrets}"), secrets] {
+        let listener = Listener::scripted(hostile::answer(&format!("{head}\r\n\r\n"))).unwrap();
         check_result(&attempt(&endpoint(&listener.url())));
     }
 }
@@ -123,11 +123,11 @@ fn check_result(result: &str) {
 fn unresponsive_servers_hit_the_connect_timeout() {
     let full = SilentPort::new().unwrap();
     let result = attempt_within(SHORT_CONNECTION, &endpoint(&full.url()));
-    assert_eq!(result, format!("unreachable: timed out{START}"));
+    assert_eq!(result, format!("unreachable: timed out{CONNECT_FIX}"));
 
     let silent = Listener::start().unwrap();
-    let authority = telemetry_testkit::Authority::new().unwrap();
-    let encrypted = endpoint(&silent.url().replace("http:", "https:")).ca_file(authority.file());
+    let ca = telemetry_testkit::Authority::new().unwrap();
+    let encrypted = endpoint(&silent.url().replace("http:", "https:")).ca_file(ca.file());
     let result = attempt_within(SHORT_CONNECTION, &encrypted);
     assert_eq!(result, broken_handshake("timed out"));
 }
@@ -139,8 +139,8 @@ fn dns_failures_are_retryable() {
             "can't resolve the host name ({why}). Fix: check the host name and this machine's DNS and proxy settings"
         )
     };
-    let silent: fn(String) -> Found = |_| Box::pin(pending());
-    let unknown: fn(String) -> Found = |_| Box::pin(async { Err(io::Error::other("no such name")) });
+    let silent: fn(String) -> LookupFuture = |_| Box::pin(pending());
+    let unknown: fn(String) -> LookupFuture = |_| Box::pin(async { Err(io::Error::other("no such name")) });
     let closed = ReservedPort::new().unwrap();
     let localhost = closed.url().replace("127.0.0.1", "localhost");
 
@@ -148,10 +148,10 @@ fn dns_failures_are_retryable() {
         ("https://telemetry.example.com:1", silent, SHORT_TIMEOUT, unresolved("timed out")),
         ("https://telemetry.example.com:1", unknown, LONG_TIMEOUT, unresolved("no such name")),
         // `localhost` bypasses the resolver.
-        (&localhost, silent, LONG_TIMEOUT, format!("{}{START}", system_errors::connection_refused())),
+        (&localhost, silent, LONG_TIMEOUT, format!("{}{CONNECT_FIX}", system_errors::connection_refused())),
     ] {
-        let authority = telemetry_testkit::Authority::new().unwrap();
-        let mut client = Client::new(&endpoint(url).ca_file(authority.file())).unwrap();
+        let ca = telemetry_testkit::Authority::new().unwrap();
+        let mut client = Client::new(&endpoint(url).ca_file(ca.file())).unwrap();
         client.connector.timeout = connect_timeout;
         client.connector.lookup = lookup;
 
@@ -165,18 +165,18 @@ fn unreachable_ipv6_address_does_not_mask_a_refused_ipv4_connection() {
     const UNUSABLE: Ipv6Addr = Ipv6Addr::new(0xff01, 0, 0, 0, 0, 0, 0, 1);
 
     let closed = ReservedPort::new().unwrap();
-    let authority = telemetry_testkit::Authority::new().unwrap();
+    let ca = telemetry_testkit::Authority::new().unwrap();
     let url = closed.url().replace("http://127.0.0.1", "https://telemetry.example.com");
 
-    let mut client = Client::new(&endpoint(&url).ca_file(authority.file())).unwrap();
+    let mut client = Client::new(&endpoint(&url).ca_file(ca.file())).unwrap();
     client.connector.timeout = LONG_TIMEOUT;
     client.connector.lookup = |_| Box::pin(async { Ok(vec![Ipv4Addr::LOCALHOST.into(), UNUSABLE.into()]) });
 
     let result = attempt_by(Ok(client), LONG_TIMEOUT, BODY);
-    assert!(result.starts_with("unreachable: ") && result.ends_with(START), "{result}");
+    assert!(result.starts_with("unreachable: ") && result.ends_with(CONNECT_FIX), "{result}");
 
     // `reqwest` reports the last address's error rather than the first's.
     if TRANSPORT == HttpClient::Hyper {
-        assert_eq!(result, format!("unreachable: {}{START}", system_errors::connection_refused()));
+        assert_eq!(result, format!("unreachable: {}{CONNECT_FIX}", system_errors::connection_refused()));
     }
 }

@@ -9,22 +9,22 @@ use super::*;
 use crate::HttpProxy;
 
 fn encrypted() -> (Authority, Collector) {
-    let authority = Authority::new().unwrap();
-    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
-    (authority, collector)
+    let ca = Authority::new().unwrap();
+    let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
+    (ca, collector)
 }
 
 /// Sends a report through a scripted proxy, and asserts the result and what the proxy received.
 #[track_caller]
 fn check(steps: Vec<Step>, deadlines: Deadlines, expected: &str) {
-    let (authority, collector) = encrypted();
+    let (ca, collector) = encrypted();
     let collector_address = collector.url().replace("https://", "");
     let headers = NamedTempFile::new().unwrap();
     fs::write(&headers, "Authorization: Bearer of the endpoint\n").unwrap();
 
     let proxy = Listener::scripted(steps).unwrap();
     let proxy_with_login = HttpProxy::parse(&proxy.url().replace("//", "//acme:s3cret%40home@")).unwrap();
-    let endpoint = endpoint(&collector.url()).ca_file(authority.file()).header_file(headers.path());
+    let endpoint = endpoint(&collector.url()).ca_file(ca.file()).header_file(headers.path());
 
     let result = attempt_within(deadlines, &endpoint.proxy(proxy_with_login));
     assert_eq!(result, expected.replace("PROXY", &proxy.url()).replace("ENDPOINT", &collector_address));
@@ -33,14 +33,15 @@ fn check(steps: Vec<Step>, deadlines: Deadlines, expected: &str) {
 
     // Compare only the `CONNECT` request. Anything after it is TLS traffic for the endpoint.
     let request = String::from_utf8_lossy(&proxy.first_bytes().concat()).into_owned();
-    let expected_request =
-        format!("CONNECT {collector_address} HTTP/1.1\r\nhost: {collector_address}\r\n{USER_AGENT}\r\n{USER}\r\n\r\n");
+    let expected_request = format!(
+        "CONNECT {collector_address} HTTP/1.1\r\nhost: {collector_address}\r\n{USER_AGENT}\r\n{PROXY_AUTHORIZATION}\r\n\r\n"
+    );
     assert!(request.is_empty() || request.starts_with(&expected_request), "{request} instead of {expected_request}");
 }
 
 const USER_AGENT: &str = concat!("user-agent: telemetry-http-sink/", env!("CARGO_PKG_VERSION"));
 /// The credentials are `acme:s3cret@home` in base64.
-const USER: &str = "proxy-authorization: Basic YWNtZTpzM2NyZXRAaG9tZQ==";
+const PROXY_AUTHORIZATION: &str = "proxy-authorization: Basic YWNtZTpzM2NyZXRAaG9tZQ==";
 
 #[test]
 fn proxy_errors_do_not_leak_the_password() {
@@ -82,12 +83,12 @@ fn rejected_tunnels_are_reported_as_proxy_errors() {
 
 #[test]
 fn proxy_is_used_only_for_https_endpoints() {
-    let (authority, encrypted_collector) = encrypted();
+    let (ca, encrypted_collector) = encrypted();
     let unencrypted_collector = Collector::start().unwrap();
     let proxy = Proxy::start().unwrap();
 
     for collector in [&unencrypted_collector, &encrypted_collector] {
-        let endpoint = endpoint(&collector.url()).ca_file(authority.file());
+        let endpoint = endpoint(&collector.url()).ca_file(ca.file());
         assert_eq!(attempt(&endpoint.proxy(HttpProxy::parse(&proxy.url()).unwrap())), "sent: HTTP 200");
 
         let request = collector.received().remove(0);

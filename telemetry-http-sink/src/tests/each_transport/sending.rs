@@ -76,9 +76,9 @@ fn outcome_includes_the_receiver_error_and_dropped_fields() {
 #[test]
 fn http_409_is_retryable_only_after_an_earlier_attempt() {
     // After a reset, the sink uses another connection to find out whether the port speaks TLS.
-    let [conflict, taken] = ["409", "200"].map(|status| hostile::status(status, ""));
+    let [conflict, accepted] = ["409", "200"].map(|status| hostile::status(status, ""));
     let listener =
-        Listener::scripted(vec![vec![Step::Read, Step::Reset], vec![Step::ReadSome], conflict, taken]).unwrap();
+        Listener::scripted(vec![vec![Step::Read, Step::Reset], vec![Step::ReadSome], conflict, accepted]).unwrap();
     let Reported { outcome, .. } = report(endpoint(&listener.url()));
     assert!(outcome.ends_with("HTTP 200 (3 attempts)"), "{outcome}");
 
@@ -90,8 +90,8 @@ fn http_409_is_retryable_only_after_an_earlier_attempt() {
 
 #[test]
 fn plain_http_to_a_tls_port_suggests_https() {
-    let authority = Authority::new().unwrap();
-    let collector = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let ca = Authority::new().unwrap();
+    let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
     let Reported { outcome, .. } = report(endpoint(&collector.url().replace("https:", "http:")));
     assert!(
         outcome.ends_with(": the server uses TLS on this port. Fix: use https:// in the endpoint URL"),

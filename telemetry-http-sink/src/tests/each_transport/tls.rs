@@ -7,14 +7,14 @@ use telemetry_testkit::{Authority, Flaw};
 use super::*;
 use crate::Reached;
 
-const UNKNOWN: &str = "refused: the certificate is not signed by a trusted authority. Fix: add your private CA to the \
+const UNKNOWN_CA: &str = "refused: the certificate is not signed by a trusted authority. Fix: add your private CA to the \
                        endpoint's CA file, or configure the server to send its full chain";
 
 /// Sends a report to `collector` while trusting only `ca`, and asserts the result.
 #[track_caller]
-fn check_trusting(authority: &Authority, collector: &Collector, expected: &str) {
+fn check_trusting(ca: &Authority, collector: &Collector, expected: &str) {
     let before = collector.received().len();
-    let result = attempt(&endpoint(&collector.url()).ca_file(authority.file()));
+    let result = attempt(&endpoint(&collector.url()).ca_file(ca.file()));
     assert_eq!(result, expected);
 
     let expected_reports = if expected.starts_with("sent") { 1 } else { 0 };
@@ -25,7 +25,7 @@ fn check_trusting(authority: &Authority, collector: &Collector, expected: &str) 
 fn invalid_server_certificates_prevent_sending() {
     let fix = "correct the URL or add the host name to the certificate";
     let other_name = |names| format!("refused: the certificate is for {names}, not 127.0.0.1. Fix: {fix}");
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
 
     for (flaw, expected) in [
         (Flaw::None, "sent: HTTP 200"),
@@ -33,8 +33,8 @@ fn invalid_server_certificates_prevent_sending() {
         (Flaw::NotYetValid, "refused: the certificate is not valid yet. Fix: check the clocks on both machines"),
         (Flaw::WrongName, &other_name("elsewhere.example")),
         (Flaw::NoName, &other_name("no host name")),
-        (Flaw::SelfSigned, UNKNOWN),
-        (Flaw::MissingIntermediate, UNKNOWN),
+        (Flaw::SelfSigned, UNKNOWN_CA),
+        (Flaw::MissingIntermediate, UNKNOWN_CA),
         (Flaw::TooLongChain, "refused: the certificate or its chain is invalid. Fix: issue a new server certificate"),
         (
             Flaw::OfAuthority,
@@ -42,8 +42,8 @@ fn invalid_server_certificates_prevent_sending() {
              server certificate",
         ),
     ] {
-        let collector = Collector::encrypted(authority.certificate(flaw).unwrap()).unwrap();
-        check_trusting(&authority, &collector, expected);
+        let collector = Collector::encrypted(ca.certificate(flaw).unwrap()).unwrap();
+        check_trusting(&ca, &collector, expected);
     }
 }
 
@@ -62,10 +62,10 @@ fn recreated_ca_with_the_same_name_is_not_trusted() {
 
 #[test]
 fn error_explains_that_the_server_requires_a_client_certificate() {
-    let authority = Authority::new().unwrap();
-    let certificate = authority.certificate(Flaw::None).unwrap().requiring_client_certificates(&authority).unwrap();
+    let ca = Authority::new().unwrap();
+    let certificate = ca.certificate(Flaw::None).unwrap().requiring_client_certificates(&ca).unwrap();
     let collector = Collector::encrypted(certificate).unwrap();
-    let endpoint = endpoint(&collector.url()).ca_file(authority.file());
+    let endpoint = endpoint(&collector.url()).ca_file(ca.file());
 
     assert_eq!(endpoint.reach().unwrap(), Reached::WantsCertificate);
     let result = attempt(&endpoint);
@@ -81,7 +81,7 @@ fn ca_file_is_reloaded_for_each_report() {
     check_trusting(&old, &collector, "sent: HTTP 200");
 
     collector.use_certificate(new.certificate(Flaw::None).unwrap());
-    check_trusting(&old, &collector, UNKNOWN);
+    check_trusting(&old, &collector, UNKNOWN_CA);
 
     fs::copy(new.file(), old.file()).unwrap();
     check_trusting(&old, &collector, "sent: HTTP 200");
@@ -93,10 +93,10 @@ fn ca_file_is_reloaded_for_each_report() {
 
 #[test]
 fn failed_tls_handshake_never_falls_back_to_plaintext() {
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let check = |steps: Vec<Step>, deadlines: Deadlines, expected: &str| {
         let listener = Listener::scripted(steps).unwrap();
-        let address = endpoint(&listener.url().replace("http", "https")).ca_file(authority.file());
+        let address = endpoint(&listener.url().replace("http", "https")).ca_file(ca.file());
         assert_eq!(attempt_within(deadlines, &address), expected);
         assert!(!has_received_the_report(&listener), "{expected}");
     };

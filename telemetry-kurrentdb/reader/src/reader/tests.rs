@@ -78,7 +78,7 @@ fn type_error_shows_the_position_but_not_the_value() {
 /// Returns the error from parsing `response` as a `Duration`, a struct with the fields `secs` and `nanos`.
 fn error_for(response: &str) -> String {
     let error = serde_json::from_str::<Duration>(response).unwrap_err();
-    why_unparsed("/stats", &error).to_string()
+    parse_error("/stats", &error).to_string()
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn uptime_uses_the_node_clock() {
     assert_eq!(uptime("2023-11-14T22:13:20.0000001Z"), Ok(Duration::new(70, 999_999_900).into()));
     assert_eq!(uptime("2023-11-15T00:13:20.5000000+02:00"), Ok(Duration::from_millis(70_500).into()));
 
-    assert_eq!(uptime("2023-11-14T22:14:32Z"), Err(NO_START));
-    assert_eq!(uptime("2023-11-14 at night"), Err(NO_START));
-    assert_eq!(uptime(""), Err(NO_START));
+    assert_eq!(uptime("2023-11-14T22:14:32Z"), Err(NO_START_TIME));
+    assert_eq!(uptime("2023-11-14 at night"), Err(NO_START_TIME));
+    assert_eq!(uptime(""), Err(NO_START_TIME));
 }

@@ -11,25 +11,25 @@ const DOTNET: Variables = Variables { dotnet_running_in_container: true, ..NO_VA
 const KUBERNETES: Variables = Variables { kubernetes_service_host: true, ..NO_VARIABLES };
 const SERVICE_ACCOUNT: &str = "var/run/secrets/kubernetes.io/serviceaccount";
 #[cfg(target_os = "linux")]
-const UNREAD: CollectError = CollectError::Unavailable("can't read /proc/self/cgroup");
+const UNREADABLE: CollectError = CollectError::Unavailable("can't read /proc/self/cgroup");
 
 #[derive(Debug, PartialEq)]
-struct Place {
+struct Detection {
     is_container: Result<bool, CollectError>,
     is_kubernetes: Result<bool, CollectError>,
 }
 
-const ON_A_HOST: Place = Place { is_container: Ok(false), is_kubernetes: Ok(false) };
-const IN_A_CONTAINER: Place = Place { is_container: Ok(true), is_kubernetes: Ok(false) };
-const ON_KUBERNETES: Place = Place { is_container: Ok(true), is_kubernetes: Ok(true) };
+const ON_A_HOST: Detection = Detection { is_container: Ok(false), is_kubernetes: Ok(false) };
+const IN_A_CONTAINER: Detection = Detection { is_container: Ok(true), is_kubernetes: Ok(false) };
+const ON_KUBERNETES: Detection = Detection { is_container: Ok(true), is_kubernetes: Ok(true) };
 
 #[track_caller]
-fn check(variables: Variables, files: &[(&str, &str)], expected: &Place) {
+fn check(variables: Variables, files: &[(&str, &str)], expected: &Detection) {
     let root = tree(files);
     let machine = Machine::new(root.path(), variables);
 
-    let place = Place { is_container: machine.is_container(), is_kubernetes: machine.is_kubernetes() };
-    assert_eq!(place, *expected, "{files:?}");
+    let detection = Detection { is_container: machine.is_container(), is_kubernetes: machine.is_kubernetes() };
+    assert_eq!(detection, *expected, "{files:?}");
 }
 
 #[test]
@@ -73,14 +73,14 @@ fn each_container_marker_is_detected() {
 #[test]
 #[cfg(unix)]
 fn containers_are_detected_from_environment_variables() {
-    let counts = |name: &str, value: &str| has_variable_of_engine(|sought| (sought == name).then(|| value.to_owned()));
+    let is_detected = |name: &str, value: &str| has_container_variable(|key| (key == name).then(|| value.to_owned()));
 
-    assert!(counts("container", "lxc"));
-    assert!(counts("AWS_EXECUTION_ENV", "AWS_ECS_FARGATE"));
+    assert!(is_detected("container", "lxc"));
+    assert!(is_detected("AWS_EXECUTION_ENV", "AWS_ECS_FARGATE"));
 
-    assert!(!counts("container", ""));
-    assert!(!counts("container", "wsl"));
-    assert!(!counts("AWS_EXECUTION_ENV", "EC2"));
+    assert!(!is_detected("container", ""));
+    assert!(!is_detected("container", "wsl"));
+    assert!(!is_detected("AWS_EXECUTION_ENV", "EC2"));
 }
 
 /// Plain containerd leaves no marker file.
@@ -119,8 +119,8 @@ fn each_kubernetes_marker_is_detected_and_implies_a_container() {
 #[cfg(target_os = "linux")]
 fn unreadable_cgroups_make_container_detection_inconclusive() {
     for files in [&[][..], &[("proc/self/cgroup", "")], &[("proc/self/cgroup/directory", "")]] {
-        check(NO_VARIABLES, files, &Place { is_container: Err(UNREAD), is_kubernetes: Err(UNREAD) });
-        check(DOTNET, files, &Place { is_container: Ok(true), is_kubernetes: Err(UNREAD) });
+        check(NO_VARIABLES, files, &Detection { is_container: Err(UNREADABLE), is_kubernetes: Err(UNREADABLE) });
+        check(DOTNET, files, &Detection { is_container: Ok(true), is_kubernetes: Err(UNREADABLE) });
     }
 }
 
@@ -134,7 +134,7 @@ fn oversized_system_files_are_treated_as_unreadable() {
     }
 
     let machine = Machine::new(root.path(), NO_VARIABLES);
-    assert_eq!(machine.is_container(), Err(UNREAD));
+    assert_eq!(machine.is_container(), Err(UNREADABLE));
     assert_eq!(machine.operating_system(), Ok(OperatingSystem::Linux));
     assert!(machine.memory().unwrap() > 0);
     assert!(machine.cores().unwrap() > 0);
@@ -190,7 +190,7 @@ fn cores_of(process: u32, group: &str, quota: &str) -> Result<u32, CollectError>
     let machine = Machine::new(root.path(), NO_VARIABLES);
 
     let late = started + std::time::Duration::from_secs(1);
-    assert_eq!(machine.cores_of(process, late), Err(UNSEEN), "another process with this number");
+    assert_eq!(machine.cores_of(process, late), Err(PROCESS_NOT_VISIBLE), "another process with this number");
 
     machine.cores_of(process, started)
 }
@@ -200,11 +200,11 @@ fn cores_of(process: u32, group: &str, quota: &str) -> Result<u32, CollectError>
 fn cores_of_uses_the_limits_of_the_target_process() {
     assert_eq!(cores_of(77, "0::/server\n", "250000 100000\n"), Ok(3));
     assert_eq!(cores_of(77, "0::/server\n", "max 100000\n"), Ok(4));
-    assert_eq!(cores_of(78, "0::/server\n", "max 100000\n"), Err(UNSEEN));
+    assert_eq!(cores_of(78, "0::/server\n", "max 100000\n"), Err(PROCESS_NOT_VISIBLE));
 
     // Other containers' cgroups aren't visible.
     for group in ["0::/../server\n", "0::/elsewhere\n", "4:cpu:/docker/b\n", ""] {
-        assert_eq!(cores_of(77, group, "max 100000\n"), Err(UNSEEN), "{group:?}");
+        assert_eq!(cores_of(77, group, "max 100000\n"), Err(PROCESS_NOT_VISIBLE), "{group:?}");
     }
 }
 
@@ -245,5 +245,5 @@ fn total_core_count_is_unavailable_in_a_container() {
     let cores = |files: &[(&str, &str)]| Machine::new(tree(files).path(), NO_VARIABLES).all_cores();
 
     assert_eq!(cores(&[HOST, online]), Ok(8));
-    assert_eq!(cores(&[HOST, online, (".dockerenv", "")]), Err(CONTAINED));
+    assert_eq!(cores(&[HOST, online, (".dockerenv", "")]), Err(CORES_NOT_VISIBLE));
 }

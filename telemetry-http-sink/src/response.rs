@@ -11,19 +11,19 @@ use telemetry_http_client::CLIENT_CERTIFICATE;
 use tokio::time::Instant;
 use url::Url;
 
-use crate::remarks::Remarks;
+use crate::response_body::ResponseBody;
 
 /// The header that identifies responses from a `telemetry-receiver` dashboard.
-pub(crate) const DASHBOARD: &str = "telemetry-dashboard";
+pub(crate) const DASHBOARD_HEADER: &str = "telemetry-dashboard";
 
 /// The header in which the receiver returns the SHA-256 of the request body.
-const RECEIPT: HeaderName = HeaderName::from_static("telemetry-receipt");
+const RECEIPT_HEADER: HeaderName = HeaderName::from_static("telemetry-receipt");
 
 /// The time allowed for the response body once the headers have arrived.
 const BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Stops reading the body before the core cancels the attempt at 10 s, which would discard the received status.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(9);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(9);
 
 /// Whether a request is a report's first attempt, or a retry with the same idempotency key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,22 +33,22 @@ pub(crate) enum Attempt {
 }
 
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct EndpointResponse {
     status: StatusCode,
     headers: HeaderMap,
-    remarks: Remarks,
+    body: ResponseBody,
 }
 
 /// The details of a request that are needed to interpret its response.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct AnsweredRequest<'a> {
+pub(crate) struct RequestContext<'a> {
     pub(crate) url: &'a Url,
     pub(crate) attempt: Attempt,
     /// Whether the server asked for a client certificate.
     pub(crate) wants_certificate: bool,
 }
 
-impl Answer {
+impl EndpointResponse {
     /// Reads a response. A body that is invalid or never ends is ignored, so the status is still usable.
     pub(crate) async fn read<B>(response: Response<B>, started: Instant) -> Self
     where
@@ -57,8 +57,8 @@ impl Answer {
         let status = response.status();
         let headers = response.headers().clone();
 
-        let deadline = (Instant::now() + BODY_TIMEOUT).min(started + ANSWER_TIMEOUT);
-        Self { status, headers, remarks: Remarks::read(response, deadline).await }
+        let deadline = (Instant::now() + BODY_TIMEOUT).min(started + RESPONSE_TIMEOUT);
+        Self { status, headers, body: ResponseBody::read(response, deadline).await }
     }
 
     pub(crate) fn is_bad_request(&self) -> bool {
@@ -66,15 +66,15 @@ impl Answer {
     }
 
     /// Maps the response to a delivery result. Of these errors, the core retries only [`DeliverError::Busy`].
-    pub(crate) fn verdict(&self, request: AnsweredRequest<'_>) -> Result<Receipt, DeliverError> {
+    pub(crate) fn classify(&self, request: RequestContext<'_>) -> Result<Receipt, DeliverError> {
         let status = self.status.as_u16();
         let headers = &self.headers;
-        let text = format!("HTTP {status}{}", self.remarks);
+        let text = format!("HTTP {status}{}", self.body);
         let with_fix = || Line::from(format!("{text}{}", self.fix(request)));
 
         match status {
             200..=299 => Ok(receipt(&text, headers)),
-            300..=399 => Err(DeliverError::Refused(redirection(&text, headers, request.url))),
+            300..=399 => Err(DeliverError::Refused(redirect_message(&text, headers, request.url))),
             410 => Err(DeliverError::Gone(Line::from(text))),
             413 => Err(DeliverError::TooLarge(Line::from(text))),
             // The idempotency key makes a retry safe, whatever the server did before it failed.
@@ -88,14 +88,14 @@ impl Answer {
     }
 
     /// Returns the suggested fix, if any, to append to the error message. It never includes the URL's query or headers.
-    fn fix(&self, request: AnsweredRequest<'_>) -> String {
+    fn fix(&self, request: RequestContext<'_>) -> String {
         let status = self.status.as_u16();
 
-        if self.headers.contains_key(DASHBOARD) {
+        if self.headers.contains_key(DASHBOARD_HEADER) {
             " from a telemetry-receiver dashboard. Fix: use the receiver's URL for reports".to_owned()
         } else if matches!(status, 404 | 405) {
             format!(". Fix: correct the endpoint's path (currently {})", request.url.path())
-        } else if self.remarks.has_error() {
+        } else if self.body.has_error() {
             String::new()
         } else if request.wants_certificate {
             format!("; {CLIENT_CERTIFICATE}")
@@ -117,7 +117,7 @@ fn receipt(text: &str, headers: &HeaderMap) -> Receipt {
 
 /// Parses the receipt header: `sha256=` and 64 hex digits. Malformed or repeated headers are ignored.
 fn confirmed_sha256(headers: &HeaderMap) -> Option<[u8; 32]> {
-    let mut values = headers.get_all(RECEIPT).iter();
+    let mut values = headers.get_all(RECEIPT_HEADER).iter();
     let value = values.next()?;
     if values.next().is_some() {
         return None;
@@ -127,7 +127,7 @@ fn confirmed_sha256(headers: &HeaderMap) -> Option<[u8; 32]> {
 }
 
 /// Builds the error message for a redirect. It shows the target, so the operator can decide whether to trust it.
-fn redirection(text: &str, headers: &HeaderMap, request: &Url) -> Line {
+fn redirect_message(text: &str, headers: &HeaderMap, request: &Url) -> Line {
     let target = headers.get(LOCATION).and_then(|location| request.join(location.to_str().ok()?).ok());
 
     // Only the origin or the path is shown, because the rest of a URL can hold a secret. `javascript:…` has no origin.
@@ -145,11 +145,11 @@ fn redirection(text: &str, headers: &HeaderMap, request: &Url) -> Line {
 
 /// Returns the `Retry-After` delay, or the longest one if the header is repeated.
 fn retry_after(headers: &HeaderMap) -> Option<Duration> {
-    headers.get_all(RETRY_AFTER).iter().filter_map(wait).max()
+    headers.get_all(RETRY_AFTER).iter().filter_map(parse_retry_after).max()
 }
 
 /// Parses a `Retry-After` value: a number of seconds or a future date.
-fn wait(value: &HeaderValue) -> Option<Duration> {
+fn parse_retry_after(value: &HeaderValue) -> Option<Duration> {
     let text = value.to_str().ok()?.trim();
 
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -163,23 +163,23 @@ fn wait(value: &HeaderValue) -> Option<Duration> {
 mod tests {
     use super::*;
 
-    fn judged(attempt: Attempt, status: u16, headers: &[(&'static str, &[u8])]) -> Result<Receipt, DeliverError> {
-        let mut answer = Answer {
+    fn classify(attempt: Attempt, status: u16, headers: &[(&'static str, &[u8])]) -> Result<Receipt, DeliverError> {
+        let mut response = EndpointResponse {
             status: StatusCode::from_u16(status).unwrap(),
             headers: HeaderMap::new(),
-            remarks: Remarks::default(),
+            body: ResponseBody::default(),
         };
         for (name, value) in headers {
-            answer.headers.append(*name, HeaderValue::from_bytes(value).unwrap());
+            response.headers.append(*name, HeaderValue::from_bytes(value).unwrap());
         }
 
         let url = Url::parse("https://a.example/v1?key=s3cret").unwrap();
-        answer.verdict(AnsweredRequest { url: &url, attempt, wants_certificate: false })
+        response.classify(RequestContext { url: &url, attempt, wants_certificate: false })
     }
 
     #[track_caller]
     fn check(status: u16, headers: &[(&'static str, &[u8])], expected: &str) {
-        let shown = match judged(Attempt::First, status, headers) {
+        let shown = match classify(Attempt::First, status, headers) {
             Ok(receipt) => {
                 receipt.sha256_hex().map_or(format!("ok: {receipt}"), |hash| format!("ok: {receipt}, {hash}"))
             }
@@ -208,7 +208,7 @@ mod tests {
             check(status, &[], &expected);
         }
 
-        assert!(matches!(judged(Attempt::Retry, 409, &[]), Err(DeliverError::Busy { .. })));
+        assert!(matches!(classify(Attempt::Retry, 409, &[]), Err(DeliverError::Busy { .. })));
     }
 
     #[test]
@@ -233,17 +233,17 @@ mod tests {
     #[test]
     fn receipt_requires_a_single_well_formed_sha256_header() {
         const NAME: &str = "telemetry-receipt";
-        const FORM: &[u8] = b"sha256=000102030405060708090a0b0c0d0e0f101112131415161718191A1B1C1D1E1F";
+        const VALID: &[u8] = b"sha256=000102030405060708090a0b0c0d0e0f101112131415161718191A1B1C1D1E1F";
         let hash = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f";
-        check(299, &[(NAME, FORM)], &format!("ok: HTTP 299, {hash}"));
+        check(299, &[(NAME, VALID)], &format!("ok: HTTP 299, {hash}"));
 
-        check(202, &[(NAME, FORM), (NAME, FORM)], "ok: HTTP 202");
+        check(202, &[(NAME, VALID), (NAME, VALID)], "ok: HTTP 202");
 
-        let too_short = &FORM[..FORM.len() - 1];
-        let too_long = [FORM, b"0"].concat();
-        let unnamed = &FORM["sha256=".len()..];
+        let too_short = &VALID[..VALID.len() - 1];
+        let too_long = [VALID, b"0"].concat();
+        let unnamed = &VALID["sha256=".len()..];
         let signed = [b"sha256=+", &unnamed[1..]].concat();
-        for other in [b"" as &[u8], b"sha256=", too_short, &too_long, unnamed, &signed, &FORM.to_ascii_uppercase()] {
+        for other in [b"" as &[u8], b"sha256=", too_short, &too_long, unnamed, &signed, &VALID.to_ascii_uppercase()] {
             check(202, &[(NAME, other)], "ok: HTTP 202");
         }
     }
@@ -261,7 +261,7 @@ mod tests {
         }
 
         let date = httpdate::fmt_http_date(SystemTime::now() + Duration::from_secs(3600));
-        let wait = wait(&HeaderValue::from_str(&date).unwrap()).unwrap().as_secs();
+        let wait = parse_retry_after(&HeaderValue::from_str(&date).unwrap()).unwrap().as_secs();
         assert!((3500..=3600).contains(&wait), "{wait}");
     }
 }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 const MAX_BODY_SIZE: usize = 64 * 1024;
 
 /// The maximum number of dropped fields to list in a message.
-const MAX_NAMED: usize = 5;
+const MAX_LISTED_FIELDS: usize = 5;
 
 /// The receiver's error is truncated to this many characters, to leave room for the rest of the log message.
 const MAX_ERROR_LENGTH: usize = 200;
@@ -25,14 +25,14 @@ const MAX_NAME_LENGTH: usize = 80;
 
 /// The body of a response, such as `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`.
 #[derive(Debug, Default)]
-pub(crate) struct Remarks {
+pub(crate) struct ResponseBody {
     error: Option<String>,
     /// The first few dropped fields, formatted as `name: reason`.
     dropped: Vec<String>,
     dropped_count: u64,
 }
 
-impl Remarks {
+impl ResponseBody {
     /// Reads a JSON body. Returns the empty default if the body isn't JSON, is too large or times out.
     pub(crate) async fn read<B>(response: Response<B>, deadline: Instant) -> Self
     where
@@ -59,14 +59,14 @@ impl Remarks {
 
         Self {
             error: printable(&body["error"], MAX_ERROR_LENGTH),
-            dropped: dropped.iter().filter_map(dropped_field).take(MAX_NAMED).collect(),
+            dropped: dropped.iter().filter_map(dropped_field).take(MAX_LISTED_FIELDS).collect(),
             dropped_count: body["droppedCount"].as_u64().unwrap_or(dropped.len() as u64),
         }
     }
 }
 
 /// Formats the text after the status, such as `: no valid field (the receiver dropped 1 field: users: not a count)`.
-impl fmt::Display for Remarks {
+impl fmt::Display for ResponseBody {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(error) = &self.error {
             write!(f, ": {error}")?;
@@ -81,9 +81,9 @@ impl fmt::Display for Remarks {
         if !self.dropped.is_empty() {
             write!(f, ": {}", self.dropped.join("; "))?;
 
-            let unnamed = self.dropped_count.saturating_sub(self.dropped.len() as u64);
-            if unnamed > 0 {
-                write!(f, "; and {unnamed} more")?;
+            let unlisted = self.dropped_count.saturating_sub(self.dropped.len() as u64);
+            if unlisted > 0 {
+                write!(f, "; and {unlisted} more")?;
             }
         }
         write!(f, ")")
@@ -99,9 +99,9 @@ fn dropped_field(entry: &Value) -> Option<String> {
 }
 
 /// Escapes an untrusted string to one line of printable ASCII, and truncates it.
-fn printable(value: &Value, longest: usize) -> Option<String> {
+fn printable(value: &Value, max_length: usize) -> Option<String> {
     let text = Line::new(value.as_str()?);
-    Some(text.as_str().chars().take(longest).collect())
+    Some(text.as_str().chars().take(max_length).collect())
 }
 
 fn is_json(headers: &HeaderMap) -> bool {
@@ -114,34 +114,34 @@ fn is_json(headers: &HeaderMap) -> bool {
 mod tests {
     use super::*;
 
-    fn shown(body: &str) -> String {
-        Remarks::parse(body.as_bytes()).to_string()
+    fn render(body: &str) -> String {
+        ResponseBody::parse(body.as_bytes()).to_string()
     }
 
     #[test]
     fn message_lists_at_most_five_dropped_fields() {
-        assert_eq!(shown(r#"{"dropped": [], "droppedCount": 0}"#), "");
+        assert_eq!(render(r#"{"dropped": [], "droppedCount": 0}"#), "");
 
         let one = r#"{"dropped": [{"field": "acme.users", "reason": "not in the catalogue"}], "droppedCount": 1}"#;
-        assert_eq!(shown(one), " (the receiver dropped 1 field: acme.users: not in the catalogue)");
+        assert_eq!(render(one), " (the receiver dropped 1 field: acme.users: not in the catalogue)");
 
         let nine = format!(r#"{{"dropped": [{}]}}"#, [r#"{"field": "a"}"#; 9].join(","));
-        assert_eq!(shown(&nine), " (the receiver dropped 9 fields: a; a; a; a; a; and 4 more)");
+        assert_eq!(render(&nine), " (the receiver dropped 9 fields: a; a; a; a; a; and 4 more)");
     }
 
     #[test]
     fn receiver_error_is_escaped_and_truncated() {
         let with_controls = r#"{"error": "too\nbad\u001b", "droppedCount": 7}"#;
-        assert_eq!(shown(with_controls), r": too\nbad\u{1b} (the receiver dropped 7 fields)");
+        assert_eq!(render(with_controls), r": too\nbad\u{1b} (the receiver dropped 7 fields)");
 
         let long = format!(r#"{{"error": "{}"}}"#, "x".repeat(1000));
-        assert_eq!(shown(&long), format!(": {}", "x".repeat(MAX_ERROR_LENGTH)));
+        assert_eq!(render(&long), format!(": {}", "x".repeat(MAX_ERROR_LENGTH)));
     }
 
     #[test]
     fn unrecognized_bodies_are_ignored() {
         for body in ["", "<html>", "7", "[]", r#"{"error": {"code": 7}}"#, r#"{"dropped": 7}"#, r#"{"dropped": [7]"#] {
-            assert_eq!(shown(body), "", "{body}");
+            assert_eq!(render(body), "", "{body}");
         }
     }
 }
