@@ -1,5 +1,5 @@
-//! Prints the reports of a simulated fleet up to yesterday, for `telemetry-receiver import -`. Takes the numbers of installations
-//! and days.
+//! Prints a simulated fleet's reports up to yesterday, for `telemetry-receiver import -`. The arguments are the number
+//! of installations and the number of days.
 
 use std::{env, io};
 

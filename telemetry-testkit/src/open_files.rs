@@ -1,9 +1,9 @@
-//! The limit of open files in a process with tests.
+//! Raises the test process's open file limit.
 
-/// Lets this process open enough files for twelve tests at once. A shell on macOS allows 256, and each simulated server
-/// takes several. The servers call this themselves.
+/// Raises the open file limit enough for twelve parallel tests. The macOS default is 256, and each simulated server
+/// uses several descriptors. The servers call this automatically.
 ///
-/// Programs that a test starts inherit the limit, so a test of a low limit has to set that for its program.
+/// Child processes inherit the limit, so a test that needs a low limit must set it on the child.
 pub fn allow_many_open_files() {
     #[cfg(unix)]
     {
@@ -14,7 +14,7 @@ pub fn allow_many_open_files() {
         let limit = getrlimit(Resource::Nofile);
         let wanted = limit.maximum.unwrap_or(ENOUGH).min(ENOUGH);
         if limit.current.is_some_and(|current| current < wanted) {
-            // If this fails, a test that needs more files says so.
+            // Ignore errors: a test that runs out of descriptors fails with its own message.
             let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit });
         }
     }

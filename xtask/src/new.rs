@@ -1,9 +1,9 @@
-//! `cargo xtask new`: writes the crate of a section or a sink.
+//! `cargo xtask new`: generates a crate for a section or a sink.
 //!
-//! The files come from templates in which words such as `TYPE` stand for the new names. A crate inside this workspace is
-//! also added to the lists that name all crates of its kind.
+//! The files come from templates with placeholders such as `TYPE`. A crate inside this workspace is also added to the
+//! workspace members and, if it is a section, to `telemetry-providers`.
 //!
-//! No template is called `Cargo.toml`, because Cargo reads each file of that name for users who depend on this repository.
+//! No template is called `Cargo.toml`, because Cargo parses every file with that name in a Git dependency.
 
 use std::fs;
 use std::path::{Component, MAIN_SEPARATOR, Path, PathBuf};
@@ -26,7 +26,7 @@ const NODE_SECTION: Template = &[
     ("src/lib.rs", include_str!("../templates/node-section/src/lib.rs")),
 ];
 
-/// The code of a sink is that of an example, with other names.
+/// The sink templates reuse the example crates, whose names `fill` replaces.
 const LOCAL_SINK: Template = &[
     ("README.md", include_str!("../templates/sink/README.md")),
     ("src/lib.rs", include_str!("../../examples/channel/src/lib.rs")),
@@ -39,7 +39,7 @@ const REMOTE_SINK: Template = &[
     ("tests/alone.rs", include_str!("../../examples/relay/tests/alone.rs")),
 ];
 
-/// The names in the example of a sink.
+/// The identifiers to replace in an example sink.
 struct ExampleNames {
     crate_name: &'static str,
     type_name: &'static str,
@@ -48,7 +48,7 @@ struct ExampleNames {
 /// What a remote sink needs from `tokio`.
 const TOKIO_FEATURES: &str = r#"features = ["io-util", "net"]"#;
 
-/// Writes a crate into a directory outside this workspace, or else as a member of it.
+/// Generates the crate at `--path` if given, or else as a workspace member.
 pub(crate) fn write(new: &NewCrate) -> Result<()> {
     let name = new.name.as_str();
     let is_word = |word: &str| !word.is_empty() && word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9'));
@@ -89,7 +89,7 @@ fn write_outside(new: &NewCrate, directory: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Returns a path as one argument for this system's shell.
+/// Quotes a path for this platform's shell, if necessary.
 fn quoted(path: &Path) -> String {
     let text = path.display().to_string();
 
@@ -108,7 +108,7 @@ fn write_built_in_section(new: &NewCrate) -> Result<()> {
     let package = format!("telemetry-provider-{name}");
     write_member(new, &package, &format!("telemetry-providers/{name}"), "# Sections")?;
 
-    // An optional dependency is also a feature. Its key is the short name, so that the feature has this name.
+    // An optional dependency defines an implicit feature, so use the section's short name as its key.
     let manifest = "telemetry-providers/Cargo.toml";
     let version = env!("CARGO_PKG_VERSION");
     let dependency =
@@ -166,11 +166,10 @@ fn write_member(new: &NewCrate, package: &str, directory: &str, group: &str) -> 
     insert_line("Cargo.toml", group, &format!("    \"{directory}\","))
 }
 
-/// The Cargo package of a new crate.
 struct Package {
     name: String,
     directory: PathBuf,
-    /// How a manifest depends on it, for its README.
+    /// The `path` or `git` key for the dependency line in the crate's README.
     source: String,
 }
 
@@ -221,7 +220,7 @@ fn fill(template: &str, new: &NewCrate, package: &Package) -> String {
         Kind::Sink => format!("The {} sink for usage telemetry", new.name),
     };
 
-    // The example's names come first, because the new names can contain them.
+    // Replace the example's names first, because the new names may contain them.
     let example = example_names(new);
     template
         .replace(example.crate_name, &crate_name)
@@ -260,9 +259,9 @@ fn with_line(text: &str, anchor: &str, new_line: &str) -> Option<String> {
     Some(lines.join("\n") + "\n")
 }
 
-/// The section `disk-caches` has the type `DiskCaches`.
+/// Returns the name of the generated type, such as `DiskCaches` for the section `disk-caches`.
 ///
-/// The sink `acme-syslog-file` has the type `AcmeSyslog`, because its setting is already called `AcmeSyslogFile`.
+/// Sinks drop a suffix: `acme-syslog-file` becomes `AcmeSyslog`, because its setting is called `AcmeSyslogFile`.
 fn type_name(kind: Kind, name: &str) -> String {
     let without_suffix = ["-file", "-sink", "-channel"].iter().find_map(|suffix| name.strip_suffix(suffix));
 
@@ -276,17 +275,17 @@ fn pascal_case(name: &str) -> String {
     name.split('-').map(|word| word[..1].to_uppercase() + &word[1..]).collect()
 }
 
-/// Reports call the section `disk-caches` by the name `diskCaches`.
+/// Converts `disk-caches` to `diskCaches`, the section's key in reports.
 fn camel_case(name: &str) -> String {
     format!("{}{}", &name[..1], &pascal_case(name)[1..])
 }
 
-/// Returns the path from one absolute directory to another, for a manifest. It has slashes on every system, because
-/// TOML would take a backslash for an escape.
+/// Returns the relative path between two absolute directories, for use in a manifest. It always uses forward slashes,
+/// because backslashes are escape characters in TOML.
 fn relative_path(to: &Path, from: &Path) -> String {
     let shared = to.components().zip(from.components()).take_while(|(to, from)| to == from).count();
     if shared == 0 {
-        // No relative path leads to another drive of Windows.
+        // On Windows, there is no relative path between different drives.
         return to.to_string_lossy().trim_start_matches(r"\\?\").replace('\\', "/");
     }
 

@@ -27,8 +27,8 @@ pub fn program(name: &str) -> Result<PathBuf> {
     Ok(target()?.join("debug").join(format!("{name}{EXE_SUFFIX}")))
 }
 
-/// Removes the variables with which `cargo run` describes this package. Some build scripts, such as the one of `ring`,
-/// read them. If they change, Cargo builds the crate and everything that depends on it again.
+/// Removes the package environment variables that `cargo run` sets. Some build scripts, such as `ring`'s, track them,
+/// so a change would rebuild that crate and all its dependents.
 pub fn remove_package_variables(command: &mut Command) {
     let names = env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     for name in names.filter(|name| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")) {

@@ -9,7 +9,7 @@ const VARIABLE: &str = "CARGO_BUILD_TARGET_DIR";
 
 #[test]
 fn configured_target_directory_is_used() -> anyhow::Result<()> {
-    // JSON escapes the backslash.
+    // The backslash tests the unescaping of Cargo's JSON output.
     let configured = Path::new(env!("CARGO_TARGET_TMPDIR")).join(r"my größe\builds");
 
     if env::var_os(VARIABLE).is_some_and(|directory| directory == configured) {

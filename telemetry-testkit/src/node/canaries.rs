@@ -1,4 +1,4 @@
-//! Replaces all text in a node's responses that reports don't need by recognizable words, the canaries.
+//! Replaces every string that reports don't need in a node's responses with a recognizable marker, called a canary.
 //!
 //! A canary in a report, a log or a message shows that a name or an address of the node has leaked.
 
@@ -7,13 +7,13 @@ use serde_json::{Map, Value};
 
 use crate::peers::answer::{Answers, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, STATISTICS, SUBSCRIPTIONS};
 
-/// The words that no output may contain.
+/// The marker strings that must never appear in any output.
 pub const CANARIES: [&str; 6] =
     ["canary-stream::canary-group", "canary-host.example", ADDRESS, MOUNT, "canary-user", "canary@mail.example"];
 
 const ADDRESS: &str = "203.0.113.77";
 const MOUNT: &str = "/mnt/canary-volume";
-/// An added field that no release has.
+/// An extra key, unknown to any real release, that is added to every object.
 const FIELD: &str = "canary-field";
 
 /// The fields that reports need from each response.
@@ -33,7 +33,6 @@ const NEEDED_OPTIONS: [&str; 10] = [
     "EnableExternalTcp", "Insecure", "RunProjections", "TelemetryOptout",
 ];
 
-/// Replaces the text in all responses.
 pub(crate) fn apply(answers: &mut Answers) -> Result<()> {
     for (path, needed) in NEEDED {
         if answers.has_body(path) {
@@ -43,10 +42,10 @@ pub(crate) fn apply(answers: &mut Answers) -> Result<()> {
     Ok(())
 }
 
-/// Replaces the text of one response.
+/// Replaces the strings in one response with canaries.
 struct Substitution {
     needed: &'static [&'static str],
-    /// How many canaries were handed out. They take turns.
+    /// The number of canaries inserted so far, used to cycle through `CANARIES`.
     used: usize,
 }
 
@@ -80,7 +79,7 @@ impl Substitution {
         fields.insert(FIELD.to_owned(), self.next_canary().into());
     }
 
-    /// Keeps a leading `$`, which marks standard projections.
+    /// Returns the canary that replaces `text`. Keeps a leading `$`, which marks standard projections.
     fn instead_of(&mut self, text: &str) -> String {
         let sign = if text.starts_with('$') { "$" } else { "" };
         format!("{sign}{}", self.next_canary())
@@ -92,7 +91,7 @@ impl Substitution {
     }
 }
 
-/// Keys of the statistics contain the mount point of the database.
+/// Replaces the database's mount point in a `/stats` key with a canary.
 fn with_canary_mount(key: &str) -> String {
     key.replace("sys-drive-/-", &format!("sys-drive-{MOUNT}-"))
 }

@@ -1,16 +1,16 @@
-//! The files with what real nodes responded.
+//! Reads the response files that were recorded from real nodes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-/// The folder with all recordings.
+/// Returns the directory that holds all recordings.
 pub(super) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("recorded")
 }
 
-/// The text of a file. An error names its path.
+/// Reads a file, adding its path to any error.
 pub(super) fn read(path: &Path) -> Result<String> {
     fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))
 }

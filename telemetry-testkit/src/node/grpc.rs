@@ -11,7 +11,7 @@ use crate::peers::answer::Answer;
 /// The path of the gRPC call that reads a stream.
 pub const READ_STREAM: &str = "/event_store.client.streams.Streams/Read";
 
-/// One call, and the response of a real node.
+/// A recorded gRPC request, and a real node's response to it.
 #[derive(Debug, Clone)]
 pub struct GrpcCall {
     /// The body of the request.
@@ -20,24 +20,24 @@ pub struct GrpcCall {
     pub body: Vec<u8>,
     /// The whole response.
     pub answer: Answer,
-    /// The value in the node's own report, or `None` if the response has no event.
+    /// The `firstEpochId` from the node's own report, or `None` if the response contains no event.
     pub first_epoch_id: Option<String>,
 }
 
 impl GrpcCall {
-    /// The calls that were recorded with a release such as `26.1`, by their situation.
+    /// Returns the calls recorded from a release such as `26.1`, keyed by scenario.
     pub fn all(release: &str) -> Result<BTreeMap<String, Self>> {
         let text = files::read(&files::root().join(release).join("grpc.json"))?;
         let calls: BTreeMap<String, Value> = serde_json::from_str(&text)?;
         calls.into_iter().map(|(situation, call)| Ok((situation, Self::parse(&call)?))).collect()
     }
 
-    /// The call in a situation such as `defaults`. All recorded releases respond alike.
+    /// Returns the call for a scenario such as `defaults`. All recorded releases respond the same way.
     pub fn recorded(situation: &str) -> Result<Self> {
         Self::all("26.1")?.remove(situation).with_context(|| format!("no recorded call is called {situation}"))
     }
 
-    /// The response with another identifier of the same length in its event.
+    /// Returns the response with its epoch ID replaced by `epoch_id`, which must be the same length.
     pub(super) fn answer_with(mut self, epoch_id: &str) -> Result<Answer> {
         let recorded = self.first_epoch_id.context("the response has no event")?;
         let start = self.body.windows(recorded.len()).position(|bytes| bytes == recorded.as_bytes());
@@ -50,7 +50,7 @@ impl GrpcCall {
     fn parse(call: &Value) -> Result<Self> {
         let body = from_hexadecimal(&call["body"])?;
 
-        // A node responds to each call with status 200.
+        // gRPC responses always have HTTP status 200.
         let mut answer = Answer::status(200).with_body(body.clone());
         for (name, value) in texts(&call["headers"]) {
             answer = answer.with_header(name, value);
@@ -64,7 +64,6 @@ impl GrpcCall {
     }
 }
 
-/// The entries of an object whose value is a text.
 fn texts(object: &Value) -> impl Iterator<Item = (&str, &str)> {
     object.as_object().into_iter().flatten().filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
 }

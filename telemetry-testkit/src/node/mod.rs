@@ -32,13 +32,14 @@ use crate::peers::serving::BindAddress;
 pub struct Node(HttpServer);
 
 impl Node {
-    /// A node with the recorded responses of this folder, such as `23.10/single-loaded`. If the recorded node had users, this
-    /// one has [`User::defaults`](crate::User::defaults).
+    /// Builds a node that replays a recording, such as `23.10/single-loaded`. If the recorded node required a login,
+    /// this one accepts [`User::defaults`](crate::User::defaults).
     pub fn recorded(name: &str) -> NodeBuilder {
         NodeBuilder::new(name.to_owned())
     }
 
-    /// A node of this release in this state. Single nodes have [`User::defaults`](crate::User::defaults), others no users.
+    /// Builds a node with the given release and state. Single nodes accept [`User::defaults`](crate::User::defaults);
+    /// cluster members need no login.
     pub fn release(release: Release, state: ClusterState) -> NodeBuilder {
         let builder = NodeBuilder::new(format!("{}/{}", release.recorded(), state.recorded()));
         builder.changed(move |answers| release.apply(answers)).changed(move |answers| state.apply(answers))
@@ -53,7 +54,7 @@ impl Deref for Node {
     }
 }
 
-/// The differences from a recorded node.
+/// Configures how a simulated node differs from its recording.
 #[derive(Default)]
 #[expect(missing_debug_implementations, reason = "its changes are closures")]
 pub struct NodeBuilder {
@@ -67,7 +68,7 @@ pub struct NodeBuilder {
     pace: Pace,
 }
 
-/// A change of the recorded responses.
+/// An edit to the recorded responses.
 type Change = Box<dyn FnOnce(&mut Answers) -> Result<()>>;
 
 impl NodeBuilder {
@@ -86,13 +87,13 @@ impl NodeBuilder {
         self
     }
 
-    /// Listens on the port of real nodes. Only for tests in a separate network namespace.
+    /// Listens on KurrentDB's default port. Only for tests in a separate network namespace.
     pub fn at_usual_port(mut self) -> Self {
         self.bind_address = Some(BindAddress::Port(2113));
         self
     }
 
-    /// Listens on a Unix socket only. Requests without credentials have all rights there.
+    /// Listens on a Unix socket only, where anonymous requests have admin rights.
     #[cfg(unix)]
     pub fn at_socket(mut self, path: impl Into<std::path::PathBuf>) -> Self {
         self.bind_address = Some(BindAddress::Socket(path.into()));
@@ -105,20 +106,20 @@ impl NodeBuilder {
         self
     }
 
-    /// Speaks only HTTP/1.1, as many proxies do. So it takes no gRPC call.
+    /// Supports only HTTP/1.1, as many proxies do, so gRPC calls fail.
     pub fn without_http2(mut self) -> Self {
         self.protocols = Protocols::Http1;
         self
     }
 
-    /// Sets the uptime of the process. It stays the same, because the node's clock stands still.
+    /// Sets the node's uptime. It stays constant, because the node's clock is frozen.
     pub fn started_ago(self, time: Duration) -> Self {
         self.changed(move |answers| {
             let now = Timestamp::from_second(Timestamp::now().as_second())?;
             let start = now.checked_sub(time)?;
             answers.edit(STATISTICS, |statistics| statistics["proc-startTime"] = node_time(start))?;
 
-            // Agents take the node's clock from this header.
+            // The agent reads the node's current time from the `Date` header.
             if let Some(answer) = answers.get(STATISTICS) {
                 answers.set(STATISTICS, answer.with_header("date", &now.strftime("%a, %d %b %Y %T GMT").to_string()));
             }
@@ -126,8 +127,8 @@ impl NodeBuilder {
         })
     }
 
-    /// Lets the node name this process as its own, so that an agent finds its processor cores. Agents look for the
-    /// process on Linux only, so this changes nothing on other systems.
+    /// Makes the node report the current process's PID and start time, so that the agent can look up its core count.
+    /// The agent does that only on Linux, so this is a no-op elsewhere.
     pub fn in_this_process(self) -> Self {
         if !cfg!(target_os = "linux") {
             return self;
@@ -160,13 +161,13 @@ impl NodeBuilder {
         })
     }
 
-    /// Replaces all text that reports don't need with [`CANARIES`](crate::CANARIES). Changes that follow stay as they are.
+    /// Replaces all text that reports don't need with [`CANARIES`](crate::CANARIES). Later edits are kept.
     pub fn canaries(self) -> Self {
         self.changed(canaries::apply)
     }
 
-    /// Changes the responses of a path and query: one [`Answer`], or several in turn. The last one repeats. The node still
-    /// checks rights first.
+    /// Overrides the response for a path and query with one [`Answer`], or with a sequence whose last entry repeats.
+    /// The node still checks authorization first.
     pub fn answering(mut self, path: &str, answers: impl Into<Script<Answer>>) -> Self {
         self.scripts.insert(path.to_owned(), answers.into());
         self
@@ -183,18 +184,18 @@ impl NodeBuilder {
         self
     }
 
-    /// After this number of requests, delays all responses until `time` has passed.
+    /// Serves the first `after` requests normally, then stalls all responses for `time`.
     pub fn stalling(mut self, after: usize, time: Duration) -> Self {
         self.pace.stall = Some((after, time));
         self
     }
 
-    /// Has [`User::defaults`].
+    /// Enables authentication with [`User::defaults`].
     pub fn secured(self) -> Self {
         self.users(User::defaults())
     }
 
-    /// Has these users.
+    /// Enables authentication with the given users.
     pub fn users(mut self, users: impl IntoIterator<Item = User>) -> Self {
         self.users = Some(users.into_iter().collect());
         self
@@ -218,11 +219,11 @@ impl NodeBuilder {
     }
 }
 
-/// What a running node knows to respond.
+/// Chooses the response to each request that a running node receives.
 struct Responder {
-    /// `None` if the node has no users.
+    /// `None` if authentication is disabled.
     access: Option<Access>,
-    /// They take precedence over `answers`.
+    /// Scripted responses by path, which override the recorded ones.
     scripts: HashMap<String, Script<Answer>>,
     answers: Answers,
     pace: Pace,
@@ -244,7 +245,7 @@ impl Responder {
     }
 }
 
-/// Reads it from `/proc`, so it works on Linux only. See proc(5).
+/// Reads the current process's start time from `/proc`. Linux only; see proc(5).
 fn start_of_this_process() -> Result<Timestamp> {
     /// The index of `starttime` among the fields after the program's name. It counts hundredths of a second since boot.
     const START_TIME: usize = 19;
@@ -260,7 +261,7 @@ fn start_of_this_process() -> Result<Timestamp> {
     Ok(Timestamp::now().checked_sub(age)?)
 }
 
-/// A time as nodes write it.
+/// Formats a timestamp the way KurrentDB does.
 fn node_time(time: Timestamp) -> Value {
     time.strftime("%Y-%m-%dT%H:%M:%S.%7fZ").to_string().into()
 }

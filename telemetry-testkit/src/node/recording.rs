@@ -12,7 +12,7 @@ use crate::peers::answer::{
     Answer, Answers, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, STATISTICS, SUBSCRIPTIONS,
 };
 
-/// The file of each recorded body.
+/// Maps each request path to the file with its recorded body.
 const BODIES: [(&str, &str); 7] = [
     (INFO, "info.json"),
     (GOSSIP, "gossip.json"),
@@ -37,7 +37,7 @@ impl Recording {
         Ok(Self { folder })
     }
 
-    /// The names of all folders, in order.
+    /// Returns the sorted names of all recordings.
     pub fn names() -> Result<Vec<String>> {
         let mut names = Vec::new();
         gather(&root(), &mut names)?;
@@ -45,23 +45,22 @@ impl Recording {
         Ok(names)
     }
 
-    /// A file of the folder, such as `gossip.json`.
+    /// Reads one of the recording's files, such as `gossip.json`.
     pub fn text(&self, file: &str) -> Result<String> {
         read(&self.folder.join(file))
     }
 
-    /// The specified telemetry message; only the folder `specified` has one. It does not end with a line feed.
+    /// Returns the specification's telemetry message, without a trailing newline. Only `specified` contains one.
     pub fn own_telemetry(&self) -> Result<String> {
         self.text("own-telemetry.json")
     }
 
-    /// Whether the node had users.
+    /// Returns `true` if the recorded node had authentication enabled.
     pub(crate) fn is_secured(&self) -> Result<bool> {
         let info: serde_json::Value = serde_json::from_str(&self.text("info.json")?)?;
         Ok(info["authentication"]["type"] != "insecure")
     }
 
-    /// The recorded responses, by path and query.
     pub(crate) fn answers(&self) -> Result<Answers> {
         let rows = self.text("answers.tsv")?;
         let mut answers = rows.lines().skip(1).map(|row| self.answer(row)).collect::<Result<Answers>>()?;
@@ -70,7 +69,7 @@ impl Recording {
         Ok(answers)
     }
 
-    /// The gRPC call was recorded with other nodes, so its response gets the first epoch of this one, if that is known.
+    /// Returns the gRPC response recorded from another node, with this node's epoch ID patched in if it is known.
     fn grpc_answer(&self) -> Result<Answer> {
         let call = GrpcCall::recorded("defaults")?;
         let text = self.text("epoch-0.json").or_else(|_| self.text("own-telemetry.log.jsonl")).unwrap_or_default();
@@ -85,7 +84,7 @@ impl Recording {
         let cells: Vec<_> = row.split('\t').collect();
         let [path, status, content_type, _size] = cells[..] else { bail!("this row needs four cells: {row}") };
 
-        // A question mark says that the node never responded.
+        // A question mark means that the node never responded.
         let answer = if status == "?" { Answer::never() } else { Answer::status(status.parse().context("status")?) };
         Ok((path.to_owned(), self.with_body(answer, path, content_type)?))
     }
@@ -104,7 +103,7 @@ impl Recording {
 
 fn gather(folder: &Path, names: &mut Vec<String>) -> Result<()> {
     if folder.join("answers.tsv").is_file() {
-        // Names are the same on all systems.
+        // Use forward slashes on Windows too.
         names.push(folder.strip_prefix(root())?.to_string_lossy().replace('\\', "/"));
     }
 
@@ -117,13 +116,13 @@ fn gather(folder: &Path, names: &mut Vec<String>) -> Result<()> {
     Ok(())
 }
 
-/// What KurrentDB's own messages have at the top level.
+/// The top-level keys of KurrentDB's own telemetry messages.
 const TOP_LEVEL: [&str; 11] = [
     "version", "tag", "edition", "uptime", "cluster", "configuration", "database", "environment", "gossip",
     "persistentSubscriptions", "projections",
 ];
 
-/// Fields that crates here add to sections of KurrentDB, such as `environment.gpuCount`.
+/// Fields that this workspace adds to KurrentDB's sections, such as `environment.gpuCount`.
 const ADDED_FIELDS: &[&str] = &[];
 
 /// Returns a report without the sections and fields that KurrentDB's own messages lack.
@@ -152,7 +151,7 @@ pub fn without_added_fields(report: &str) -> String {
         }
     }
 
-    // If the last entry was removed, the one before it has a comma too many.
+    // Removing an object's last entry leaves a trailing comma.
     kept.join("\n").replace(",\n}", "\n}").replace(",\n  }", "\n  }")
 }
 

@@ -1,24 +1,24 @@
-//! Releases of the server, and states of a node. They are derived from the recorded ones.
+//! Derives other server releases and node states from the recordings.
 
 use anyhow::Result;
 use serde_json::{Value, json};
 
 use crate::peers::answer::{Answer, Answers, GOSSIP, INFO, OPTIONS, PROJECTIONS, SUBSCRIPTIONS};
 
-/// A release of the server. 23.10 and 25.0 were recorded. The others have the known differences from one of them.
+/// A server release. 23.10 and 25.0 were recorded; the others are derived by applying their known differences.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Release {
     /// EventStoreDB 20.10, which sends no telemetry.
     V20_10,
     /// EventStoreDB 23.10, the first with telemetry.
     V23_10,
-    /// EventStoreDB 24.10: options have a source, and there is no external TCP.
+    /// EventStoreDB 24.10, which adds `configurationSource` to options and removes external TCP.
     V24_10,
-    /// KurrentDB 25.0: `/info` has a second version.
+    /// KurrentDB 25.0, which adds `dbVersion` to `/info`.
     V25_0,
     /// KurrentDB 25.1.
     V25_1,
-    /// KurrentDB 26.2: TLS can be off.
+    /// KurrentDB 26.2, which has the `DisableTls` option.
     V26_2,
 }
 
@@ -101,7 +101,7 @@ pub enum ClusterState {
     Follower,
     /// A read-only replica.
     ReadOnlyReplica,
-    /// The other two are dead.
+    /// The only live node of a three-node cluster.
     NoQuorum,
     /// A single node that is about to become the leader.
     Unknown,
@@ -113,7 +113,7 @@ pub enum ClusterState {
     LeaderDied,
 }
 
-/// The state of a member in the gossip of a node.
+/// A cluster member's state and reachability, as listed in `/gossip`.
 type Member = (&'static str, Contact);
 
 #[derive(Debug, Clone, Copy)]
@@ -142,7 +142,7 @@ impl ClusterState {
             answers.edit(GOSSIP, |gossip| change_members(gossip, members))?;
         }
 
-        // Only a leader can answer these requests.
+        // Requests for projections and subscriptions fail unless the cluster has a leader.
         let (projections, subscriptions) = match self {
             Self::Single | Self::Leader | Self::Follower | Self::ReadOnlyReplica => return Ok(()),
             Self::LeaderDied => (Answer::status(500), Answer::status(500)),
@@ -153,7 +153,7 @@ impl ClusterState {
         Ok(())
     }
 
-    /// The node itself, and then the others. There are none if the recording stays as it is.
+    /// Returns the gossip members, starting with the node itself. Empty if the recording needs no changes.
     fn members(self) -> &'static [Member] {
         use Contact::{Alive, Dead, Never, New};
 

@@ -10,9 +10,9 @@ use crate::peers::serving::BindAddress;
 
 /// The response status for each path and user, recorded from release 23.10.
 const TABLE: &str = include_str!("../../recorded/23.10/access.tsv");
-/// Its column for requests without credentials.
+/// The table's column for requests without credentials.
 const NOBODY: &str = "none";
-/// Its column for requests with wrong credentials.
+/// The table's column for requests with wrong credentials.
 const UNKNOWN: &str = "wrong";
 
 /// The rights of a user.
@@ -45,7 +45,7 @@ pub struct User {
 }
 
 impl User {
-    /// A user with these rights.
+    /// Creates a user with the given credentials and rights.
     pub fn new(name: &str, password: &str, rights: Rights) -> Self {
         Self { name: name.to_owned(), password: password.to_owned(), rights }
     }
@@ -55,19 +55,19 @@ impl User {
         vec![Self::new("admin", "changeit", Rights::Admins), Self::new("ops", "changeit", Rights::Ops)]
     }
 
-    /// The value of the header `Authorization` that this user sends.
+    /// Returns the `Authorization` header value for this user.
     pub fn authorization(&self) -> String {
         format!("Basic {}", BASE64_STANDARD.encode(format!("{}:{}", self.name, self.password)))
     }
 }
 
-/// The users of a secured node.
+/// Authenticates and authorizes requests to a secured node.
 #[derive(Debug)]
 pub(crate) struct Access {
     users: Vec<User>,
-    /// The column of requests without credentials.
+    /// The access table's column that applies to requests without credentials.
     anonymous: &'static str,
-    /// The responses to a gRPC call.
+    /// The recorded gRPC error responses.
     wrong_password: Answer,
     missing_right: Answer,
 }
@@ -102,7 +102,7 @@ impl Access {
         }
     }
 
-    /// The stream needs the same rights in both protocols.
+    /// Returns an error response if the gRPC call is not allowed. It needs the same rights as reading over HTTP.
     fn grpc_refusal(&self, column: &str) -> Option<Answer> {
         match (column, recorded_status(FIRST_EPOCH, column)) {
             (UNKNOWN, _) => Some(self.wrong_password.clone()),

@@ -11,31 +11,31 @@ use hyper::Response;
 use hyper::body::Bytes;
 use serde_json::Value;
 
-/// The content type that nodes give to what they answer themselves.
+/// The content type of a real node's JSON responses.
 const JSON: &str = "application/json; charset=utf-8";
 
-/// A response.
+/// A simulated server's HTTP response.
 #[derive(Debug, Clone)]
 pub struct Answer {
-    /// `None` if there is never a response.
+    /// `None` if the server never responds.
     status: Option<u16>,
     headers: Vec<(String, String)>,
     body: Bytes,
-    /// Only HTTP/2 sends them.
+    /// Ignored over HTTP/1.1.
     pub(super) trailers: Vec<(String, String)>,
-    /// Only HTTP/2 has it.
+    /// Ignored over HTTP/1.1.
     pub(super) interruption: Option<Interruption>,
     delay: Duration,
 }
 
-/// How a server with HTTP/2 can end a request without a response, for example while it restarts.
+/// A way for an HTTP/2 server to abort a request without responding, for example during a restart.
 #[derive(Debug, Clone, Copy)]
 pub enum Interruption {
-    /// It sends the frame `GOAWAY`.
+    /// Sends a `GOAWAY` frame.
     GoAway,
-    /// It resets the stream with `REFUSED_STREAM`.
+    /// Resets the stream with `REFUSED_STREAM`.
     RefusedStream,
-    /// It closes the connection.
+    /// Closes the connection.
     Close,
 }
 
@@ -57,17 +57,17 @@ impl Answer {
         Self::status(200).with_header("content-type", JSON).with_body(text)
     }
 
-    /// Status 200 with a JSON list that repeats one element. `before` and `after` surround the elements.
+    /// Creates a 200 response with `count` comma-separated copies of `element` between `before` and `after`.
     pub fn list(before: &str, element: &str, count: usize, after: &str) -> Self {
         Self::json(format!("{before}{}{after}", vec![element; count].join(",")))
     }
 
-    /// Takes the request and never responds.
+    /// Accepts the request and never responds.
     pub fn never() -> Self {
         Self { status: None, ..Self::status(200) }
     }
 
-    /// Takes a request in HTTP/2, and interrupts it.
+    /// Accepts an HTTP/2 request, then aborts it.
     pub fn interrupted(interruption: Interruption) -> Self {
         Self { interruption: Some(interruption), ..Self::never() }
     }
@@ -84,7 +84,7 @@ impl Answer {
         self
     }
 
-    /// Adds a header that follows the body, in HTTP/2.
+    /// Adds an HTTP/2 trailer.
     pub fn with_trailer(mut self, name: &str, value: &str) -> Self {
         self.trailers.push((name.to_owned(), value.to_owned()));
         self
@@ -102,7 +102,7 @@ impl Answer {
         self
     }
 
-    /// Builds the response. Fails if HTTP doesn't allow it, such as status 0.
+    /// Waits for the delay, then builds the response. Fails if it is invalid HTTP, such as status 0.
     pub(crate) async fn give(self) -> Result<Response<Bytes>> {
         tokio::time::sleep(self.delay).await;
         let Some(status) = self.status else { return pending().await };
@@ -140,7 +140,7 @@ impl Answers {
         self.0.get(path).is_some_and(|answer| !answer.body.is_empty())
     }
 
-    /// Changes a body as JSON. This sorts its keys.
+    /// Edits the JSON body for `path`. As a side effect, its keys are sorted.
     pub(crate) fn edit(&mut self, path: &str, change: impl FnOnce(&mut Value)) -> Result<()> {
         let answer = self.0.get_mut(path).with_context(|| format!("{path} was not recorded"))?;
         let mut json = serde_json::from_slice(&answer.body).with_context(|| format!("the recorded body of {path}"))?;
@@ -159,22 +159,21 @@ impl FromIterator<(String, Answer)> for Answers {
 
 #[derive(Debug, Default)]
 pub(crate) struct Pace {
-    /// The delay of each response.
+    /// The delay before every response.
     pub(crate) delay: Duration,
-    /// The number of requests before a pause, and its time.
+    /// The number of requests to serve before stalling, and the stall's duration.
     pub(crate) stall: Option<(usize, Duration)>,
     requests: AtomicUsize,
     stall_end: OnceLock<Instant>,
 }
 
 impl Pace {
-    /// The delay of the next response.
     pub(crate) fn next(&self) -> Duration {
         let earlier_requests = self.requests.fetch_add(1, Ordering::Relaxed);
 
         match self.stall {
             Some((after_requests, length)) if earlier_requests >= after_requests => {
-                // The pause begins with the first request that meets it, and ends for all at the same moment.
+                // The first stalled request starts the timer, and all stalled requests resume together.
                 let now = Instant::now();
                 let end = self.stall_end.get_or_init(|| now + length);
                 self.delay + end.saturating_duration_since(now)

@@ -1,4 +1,4 @@
-//! Valid and invalid certificates from a test's own authority.
+//! Valid and invalid certificates, issued by a throwaway CA.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{RootCertStore, ServerConfig};
 
-/// The names of all simulated servers. The last one is in the manual.
+/// The subject alternative names of all simulated servers. The manual's examples use the last one.
 const NAMES: [&str; 3] = ["127.0.0.1", "localhost", "db.example.com"];
 /// `rustls` accepts at most six intermediate certificates.
 const TOO_MANY: usize = 8;
@@ -30,13 +30,13 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// Creates an authority with a new name and key.
+    /// Creates a CA with a new name and key.
     pub fn new() -> Result<Self> {
         let key = KeyPair::generate()?;
         Self::with(authority(&key), key)
     }
 
-    /// Creates an authority with a new key, and the name of a root in Mozilla's list.
+    /// Creates a CA with a new key, but the same name as one of Mozilla's root CAs.
     pub fn named_like_a_public_one() -> Result<Self> {
         let name = [
             (DnType::CountryName, "US"),
@@ -48,13 +48,13 @@ impl Authority {
         let mut params = authority(&key);
         params.distinguished_name = DistinguishedName::new();
         for (kind, text) in name {
-            // Names are compared byte for byte, so the kind of string has to match, too.
+            // Names are compared byte for byte, so the ASN.1 string type must match too.
             params.distinguished_name.push(kind, DnValue::PrintableString(text.try_into()?));
         }
         Self::with(params, key)
     }
 
-    /// Creates an authority with the same name and a new key.
+    /// Creates a CA with the same name and a new key.
     pub fn again(&self) -> Result<Self> {
         Self::with(self.params.clone(), KeyPair::generate()?)
     }
@@ -66,7 +66,7 @@ impl Authority {
         Ok(Self { params, issuer, file })
     }
 
-    /// A PEM file with the authority's certificate. Dropping the authority deletes it.
+    /// Returns the path of the CA certificate's PEM file, which is deleted on drop.
     pub fn file(&self) -> &Path {
         self.file.path()
     }
@@ -94,7 +94,7 @@ impl Authority {
         Certificate::new(chain, &key, leaf.pem() + &key.serialize_pem())
     }
 
-    /// A chain of intermediate authorities. This authority signs the first, and each one signs the next.
+    /// Creates a chain of intermediate CAs. This CA signs the first, and each one signs the next.
     fn intermediates(&self, count: usize) -> Result<Vec<Issuer>> {
         let mut made: Vec<Issuer> = Vec::new();
         for _ in 0..count {
@@ -112,10 +112,10 @@ impl fmt::Debug for Authority {
     }
 }
 
-/// The fault of a certificate. For an unknown authority, use another [`Authority`].
+/// A defect in a certificate. To test an untrusted issuer, use a second [`Authority`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Flaw {
-    /// Nothing.
+    /// The certificate is valid.
     None,
     /// It has expired.
     Expired,
@@ -123,15 +123,15 @@ pub enum Flaw {
     NotYetValid,
     /// It is for another host.
     WrongName,
-    /// It names no host.
+    /// It has no subject alternative name.
     NoName,
-    /// No authority has signed it.
+    /// It is self-signed.
     SelfSigned,
     /// The server does not send its intermediate certificate.
     MissingIntermediate,
     /// It has more intermediate certificates than `rustls` accepts.
     TooLongChain,
-    /// It is the certificate of an authority, as `openssl req -x509` makes it.
+    /// It is a CA certificate, like those that `openssl req -x509` creates.
     OfAuthority,
 }
 
@@ -161,7 +161,7 @@ pub struct Certificate {
 }
 
 impl Certificate {
-    /// Makes the server require a client certificate from this authority.
+    /// Makes the server require a client certificate issued by `authority`.
     pub fn requiring_client_certificates(mut self, authority: &Authority) -> Result<Self> {
         let mut roots = RootCertStore::empty();
         roots.add(authority.issuer.der().clone())?;
@@ -174,7 +174,7 @@ impl Certificate {
         Ok(self)
     }
 
-    /// The certificate and the key for other servers, without certificates of intermediate authorities.
+    /// Returns the leaf certificate and its key as PEM, for use by external servers. Intermediates are omitted.
     pub fn pem(&self) -> &str {
         &self.pem
     }
@@ -187,7 +187,7 @@ impl Certificate {
     }
 }
 
-/// The name of an authority contains its key, so it is unique.
+/// Returns the parameters for a CA certificate. Its name includes the key identifier to make it unique.
 fn authority(key: &KeyPair) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

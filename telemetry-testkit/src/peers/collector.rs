@@ -1,4 +1,4 @@
-//! Servers for HTTP: a collector that keeps what it received, and listeners that follow a script.
+//! Test servers: an HTTP collector that records its requests, and TCP listeners that follow a script.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::Deref;
@@ -55,7 +55,7 @@ impl Collector {
         self.script.replace(answers);
     }
 
-    /// All requests until now.
+    /// Returns all requests received so far.
     pub fn received(&self) -> Vec<Request> {
         self.requests()
     }
@@ -76,7 +76,7 @@ pub struct HttpServer {
     serving: Serving,
 }
 
-/// What a server speaks.
+/// The HTTP versions that a server supports.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Protocols {
     Http1,
@@ -87,7 +87,7 @@ pub(crate) enum Protocols {
 #[derive(Debug)]
 struct State {
     protocols: Protocols,
-    /// The certificate for new connections. Without one, they have no TLS.
+    /// The certificate for new connections, or `None` for plain HTTP.
     certificate: Watched<Option<Certificate>>,
     seen: Watched<Seen>,
 }
@@ -118,7 +118,7 @@ impl HttpServer {
         Ok(Self { state, serving })
     }
 
-    /// `http://127.0.0.1:PORT`, or with `https`. `http://localhost` for a Unix socket.
+    /// Returns `http(s)://127.0.0.1:PORT`, or `http://localhost` for a Unix socket.
     pub fn url(&self) -> String {
         let scheme = if self.state.certificate.read(Option::is_some) { "https" } else { "http" };
         format!("{scheme}://{}", self.serving.host)
@@ -129,17 +129,17 @@ impl HttpServer {
         self.state.certificate.change(|current| *current = Some(certificate));
     }
 
-    /// All requests until now, with or without a response.
+    /// Returns all requests received so far, including those still awaiting a response.
     pub fn requests(&self) -> Vec<Request> {
         self.state.seen.read(|seen| seen.requests.clone())
     }
 
-    /// The number of connections until now, with or without a request.
+    /// Returns the number of connections accepted so far, including those that sent no request.
     pub fn connections(&self) -> usize {
         self.state.seen.read(|seen| seen.connections)
     }
 
-    /// Waits for this number of requests, and returns all of them.
+    /// Waits until at least `count` requests have arrived, and returns all of them.
     pub fn wait_for(&self, count: usize, limit: Duration) -> Result<Vec<Request>> {
         let enough = |seen: &Seen| (seen.requests.len() >= count).then(|| seen.requests.clone());
         let found = self.state.seen.wait(limit, enough);
@@ -182,7 +182,7 @@ impl State {
         self.seen.change(|seen| seen.open_connections -= 1);
     }
 
-    /// Without TLS, the first bytes of the client tell its protocol.
+    /// Serves a plaintext connection, detecting HTTP/2 by its connection preface.
     async fn converse_plain(
         &self,
         stream: Box<dyn Stream>,
@@ -198,7 +198,7 @@ impl State {
         }
     }
 
-    /// With TLS, the handshake decides the protocol.
+    /// Serves a TLS connection, negotiating the protocol with ALPN.
     async fn converse_encrypted(
         &self,
         stream: Box<dyn Stream>,
@@ -221,7 +221,6 @@ impl State {
     }
 }
 
-/// Responds to requests in HTTP/1.1.
 async fn converse(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     connection: usize,
@@ -234,7 +233,7 @@ async fn converse(
     Ok(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await?)
 }
 
-/// Accepts connections, keeps their first bytes and runs steps. Dropping it stops it.
+/// A TCP server that runs scripted steps and records each connection's first bytes. It stops when dropped.
 #[derive(Debug)]
 pub struct Listener {
     first_bytes: Arc<FirstBytes>,
@@ -263,37 +262,37 @@ impl Listener {
         Ok(Self { first_bytes, serving })
     }
 
-    /// `http://127.0.0.1:PORT`.
+    /// Returns `http://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
         format!("http://{}", self.serving.host)
     }
 
-    /// The number of connections until now.
+    /// Returns the number of connections accepted so far.
     pub fn connections(&self) -> usize {
         self.first_bytes.read(Vec::len)
     }
 
-    /// The first 64 KiB of each connection, in the order of the connections. With TLS, these are the decrypted bytes.
+    /// Returns the first 64 KiB read from each connection, oldest connection first.
     pub fn first_bytes(&self) -> Vec<Vec<u8>> {
         self.first_bytes.read(Clone::clone)
     }
 
-    /// Waits for this number of connections.
+    /// Waits until at least `count` connections have been accepted.
     pub fn wait_for(&self, count: usize, limit: Duration) -> Result<()> {
         let enough = self.first_bytes.wait(limit, |first_bytes| (first_bytes.len() >= count).then_some(()));
         enough.with_context(|| format!("{} of {count} connections came within {limit:?}", self.connections()))
     }
 }
 
-/// A reserved loopback port. Connections are refused until a server of the test listens on it. Without the reservation, another
-/// process could get the port after the server has stopped.
+/// A reserved loopback port that refuses connections until a test server listens on it. Without the reservation,
+/// another process could claim the port after the server has stopped.
 #[derive(Debug)]
 pub struct ReservedPort {
     address: SocketAddr,
-    /// The kernel gives no bound port to other processes. With `SO_REUSEADDR`, a server of the test can still use it.
+    /// Keeps the port bound so that the kernel doesn't reassign it. Test servers bind it with `SO_REUSEADDR`.
     ///
-    /// That holds on Linux only. Other systems would refuse that server, or leave connections without an answer, so the
-    /// port is just a free one there.
+    /// This works only on Linux. Other systems would reject the second bind or leave connections hanging, so there the
+    /// socket is closed and the port isn't reserved.
     _socket: Option<TcpSocket>,
 }
 
@@ -307,7 +306,7 @@ impl ReservedPort {
         Ok(Self { address: socket.local_addr()?, _socket: cfg!(target_os = "linux").then_some(socket) })
     }
 
-    /// `http://127.0.0.1:PORT`.
+    /// Returns `http://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }

@@ -71,17 +71,17 @@ fn with_length(length: u64) -> String {
     format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n")
 }
 
-/// Reads the request, sends the start of a response, and then takes this step.
+/// Reads the request, sends the start of a response, and then runs `rest`.
 fn answered(start: &str, rest: Step) -> Vec<Step> {
     [answer(start), vec![rest]].concat()
 }
 
-/// Sends the text slowly, without end.
+/// Repeats the text slowly, forever.
 fn drip(text: &str) -> Step {
     Step::Repeat(ENDLESS, vec![Step::Send(text.as_bytes().to_vec()), Step::Pause(Duration::from_millis(20))])
 }
 
-/// Sends the text as fast as the client reads, without end.
+/// Repeats the text forever, as fast as the client reads.
 fn flood(text: &str) -> Step {
     Step::Repeat(ENDLESS, vec![Step::Send(text.repeat(64).into_bytes())])
 }
@@ -89,7 +89,7 @@ fn flood(text: &str) -> Step {
 /// A misbehaving server.
 #[derive(Debug, Clone)]
 pub struct HostilePeer {
-    /// A description for messages of tests.
+    /// A description for assertion messages.
     pub name: &'static str,
     /// The steps for each connection.
     pub steps: Vec<Step>,
@@ -102,7 +102,7 @@ pub struct HostilePeer {
 pub enum Expected {
     /// Status 200. The body may be incomplete.
     Answered,
-    /// Invalid HTTP, with this error message of the client.
+    /// The client rejects the response as invalid HTTP, with this error message.
     Invalid(&'static str),
     /// The connection was closed before a response.
     Closed,

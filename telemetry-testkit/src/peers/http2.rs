@@ -1,6 +1,6 @@
 //! HTTP/2 for the gRPC call of a simulated node.
 //!
-//! It uses `h2` directly. The feature `http2` of `hyper` would also reach the clients under test.
+//! It uses `h2` directly, because enabling `hyper`'s `http2` feature would also affect the clients under test.
 
 use anyhow::Result;
 use h2::server::SendResponse;
@@ -22,7 +22,7 @@ pub(super) async fn converse(
     let mut server = h2::server::handshake(stream).await?;
     let Some((request, mut sender)) = server.accept().await.transpose()? else { return Ok(()) };
 
-    // Bytes move only while the server waits for the next request.
+    // `h2` drives the connection's I/O only while `accept` is being polled.
     let answer = tokio::select! {
         request = read(request, connection) => answer(request?),
         _ = server.accept() => return Ok(()),

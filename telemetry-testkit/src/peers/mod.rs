@@ -1,4 +1,4 @@
-//! Servers that telemetry talks to: collectors, proxies, and broken ones.
+//! Simulated servers that telemetry connects to: collectors, proxies and misbehaving peers.
 
 pub(crate) mod answer;
 pub(crate) mod certificate;

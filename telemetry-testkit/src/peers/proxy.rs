@@ -1,4 +1,4 @@
-//! An HTTP proxy that keeps its requests.
+//! An HTTP proxy that records the requests it receives.
 
 use std::io;
 use std::net::SocketAddr;
@@ -11,8 +11,7 @@ use tokio::net::TcpStream;
 use super::serving::{BindAddress, Serving, Stream};
 use super::watched::Watched;
 
-/// A running proxy for encrypted connections. It only connects to loopback addresses, and rejects all others. Dropping it stops
-/// it.
+/// A running `CONNECT` proxy that rejects all but loopback targets. It stops when dropped.
 #[derive(Debug)]
 pub struct Proxy {
     asked: Arc<Requests>,
@@ -29,13 +28,13 @@ impl Proxy {
         let kept = Arc::clone(&asked);
         let serving = Serving::start(&BindAddress::Port(0), move |stream, _| {
             let kept = Arc::clone(&kept);
-            // The client and the server notice a broken connection.
+            // Errors can be ignored here, because the client and the server both see the broken connection.
             async move { drop(forward(stream, &kept).await) }
         })?;
         Ok(Self { asked, serving })
     }
 
-    /// `http://127.0.0.1:PORT`.
+    /// Returns `http://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
         format!("http://{}", self.serving.host)
     }
@@ -47,7 +46,7 @@ impl Proxy {
 }
 
 async fn forward(mut stream: Box<dyn Stream>, asked: &Requests) -> io::Result<()> {
-    // Reading byte by byte leaves what follows the head in the stream, for the server.
+    // Read byte by byte to avoid consuming the tunnelled data after the headers.
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         head.push(stream.read_u8().await?);
@@ -65,7 +64,7 @@ async fn forward(mut stream: Box<dyn Stream>, asked: &Requests) -> io::Result<()
     copy_bidirectional(&mut stream, &mut target).await.map(drop)
 }
 
-/// The address in a request. `None` for other requests, and for addresses outside this machine.
+/// Parses the target of a `CONNECT` request. Returns `None` for other methods and for non-loopback addresses.
 fn target(line: &str) -> Option<SocketAddr> {
     let address: SocketAddr = line.strip_prefix("CONNECT ")?.split(' ').next()?.parse().ok()?;
     address.ip().is_loopback().then_some(address)

@@ -5,17 +5,17 @@ use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::http::request::Parts;
 
-/// In bytes. Reports are much smaller.
+/// The limit for request bodies, in bytes. Real reports are much smaller.
 const MAX_BODY_SIZE: usize = 64 * 1024 * 1024;
 
 /// A received request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
-    /// `GET`, `POST`, …
+    /// The HTTP method, such as `GET`.
     pub method: String,
     /// The path with its query.
     pub path: String,
-    /// In their original order, with lowercase names. Invalid UTF-8 is replaced.
+    /// The headers in their original order, with lowercase names. Invalid UTF-8 is replaced.
     pub headers: Vec<(String, String)>,
     /// The whole body.
     pub body: Vec<u8>,

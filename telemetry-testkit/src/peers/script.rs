@@ -1,4 +1,4 @@
-//! What a simulated server does next.
+//! Scripted behaviour for simulated servers.
 
 use std::collections::VecDeque;
 
@@ -11,7 +11,7 @@ use super::watched::Watched;
 pub struct Script<T>(Watched<VecDeque<T>>);
 
 impl<T: Clone> Script<T> {
-    /// `None` if the script is empty.
+    /// Returns the next entry, or `None` if the script is empty.
     pub(crate) fn next(&self) -> Option<T> {
         self.0.change(|left| if left.len() > 1 { left.pop_front() } else { left.front().cloned() })
     }

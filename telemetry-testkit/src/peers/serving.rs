@@ -1,4 +1,4 @@
-//! The thread of a simulated server.
+//! Runs a simulated server on its own thread.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -14,19 +14,17 @@ use tokio::time::sleep;
 
 use crate::open_files::allow_many_open_files;
 
-/// The address to listen on.
 #[derive(Debug, Clone)]
 pub(crate) enum BindAddress {
     /// A loopback port, or 0 for a free one.
     Port(u16),
-    /// A Unix socket.
     #[cfg(unix)]
     Socket(std::path::PathBuf),
 }
 
-/// A connection.
+/// A TCP or Unix socket connection.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
-    /// Makes the close of the connection a reset. Unix sockets have no resets.
+    /// Makes closing the connection send a TCP reset. A no-op for Unix sockets.
     fn reset_at_end(&self) -> io::Result<()> {
         Ok(())
     }
@@ -44,9 +42,9 @@ impl Stream for TcpStream {
 /// A running server. Dropping it closes its connections and ends its thread.
 #[derive(Debug)]
 pub(crate) struct Serving {
-    /// Such as `127.0.0.1:40000`, or `localhost` for a Unix socket.
+    /// The server's address, such as `127.0.0.1:40000`, or `localhost` for a Unix socket.
     pub(crate) host: String,
-    /// Dropping it ends the thread.
+    /// Dropping this sender stops the thread.
     stop_signal: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -102,7 +100,7 @@ fn bind(runtime: &Runtime, address: &BindAddress) -> io::Result<(Socket, String)
         }
         #[cfg(unix)]
         BindAddress::Socket(path) => {
-            // An earlier server may have left it.
+            // Remove any stale socket file from an earlier server.
             let _ = std::fs::remove_file(path);
             Ok((Socket::Socket(tokio::net::UnixListener::bind(path)?), "localhost".to_owned()))
         }
@@ -110,7 +108,8 @@ fn bind(runtime: &Runtime, address: &BindAddress) -> io::Result<(Socket, String)
 }
 
 impl Socket {
-    /// Frees the port at once. A process that another thread is starting has a copy of the socket for some milliseconds.
+    /// Releases the port immediately. Dropping isn't enough, because a child process that another thread is spawning
+    /// holds a copy of the socket for a few milliseconds.
     fn close(self) {
         #[cfg(unix)]
         if let Self::Port(listener) = self
@@ -131,7 +130,7 @@ impl Socket {
                     tokio::spawn(serve(stream, count));
                     count += 1;
                 }
-                // This process has no file descriptor left.
+                // Out of file descriptors, so back off and retry.
                 Err(_) => sleep(Duration::from_millis(10)).await,
             }
         }

@@ -1,4 +1,4 @@
-//! A port at which a connection is neither accepted nor refused, as behind a firewall.
+//! A port that silently drops connection attempts, like a firewall.
 
 use std::iter;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -8,13 +8,13 @@ use anyhow::Result;
 use tokio::net::TcpSocket;
 use tokio::runtime::Builder;
 
-/// The length of the port's queue. On macOS, 0 would stand for 128, and filling that would take half of all open files.
+/// The listen backlog. macOS treats 0 as 128, and filling that would use half of the open file limit.
 const BACKLOG: u32 = 1;
 
-/// A connection over loopback that takes longer than this shows that the queue is full.
+/// If connecting over loopback takes longer than this, the backlog is full.
 const QUEUE_IS_FULL: Duration = Duration::from_millis(300);
 
-/// A loopback port whose queue is full, so the system drops further connections. Windows refuses them after two seconds.
+/// A loopback port with a full backlog, so the OS drops new connections. Windows refuses them after two seconds.
 #[derive(Debug)]
 pub struct SilentPort {
     address: SocketAddr,
@@ -23,9 +23,9 @@ pub struct SilentPort {
 }
 
 impl SilentPort {
-    /// Listens on a free port, and fills its queue.
+    /// Listens on a free port and fills its backlog.
     pub fn new() -> Result<Self> {
-        // The standard library has no way to choose the length of the queue.
+        // Use Tokio, because the standard library can't set the backlog.
         let runtime = Builder::new_current_thread().enable_io().build()?;
         let _inside = runtime.enter();
         let socket = TcpSocket::new_v4()?;
@@ -37,7 +37,7 @@ impl SilentPort {
         Ok(Self { address, _listener: listener, _queued: queued })
     }
 
-    /// `http://127.0.0.1:PORT`.
+    /// Returns `http://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }

@@ -1,4 +1,4 @@
-//! Steps that a simulated server takes on a connection, below HTTP. With them it can break any rule.
+//! Scripted operations on a raw connection, which let a simulated server violate HTTP in any way.
 
 use std::future::pending;
 use std::io;
@@ -11,10 +11,10 @@ use tokio::time::sleep;
 use super::serving::Stream;
 use super::watched::Watched;
 
-/// Repeats until the client closes the connection.
+/// A count for [`Step::Repeat`] that loops until the client closes the connection.
 pub const ENDLESS: u64 = u64::MAX;
 
-/// The number of bytes that are kept of each connection.
+/// The maximum number of bytes recorded per connection.
 const FIRST_BYTES: usize = 64 * 1024;
 
 /// The first bytes of each connection.
@@ -31,28 +31,27 @@ pub enum Step {
     ReadToEnd,
     /// Sends these bytes.
     Send(Vec<u8>),
-    /// Waits for this time.
+    /// Sleeps for the given duration.
     Pause(Duration),
     /// Waits forever.
     Wait,
     /// Repeats these steps.
     Repeat(u64, Vec<Self>),
-    /// Closes the sending direction only.
+    /// Shuts down the write half of the connection.
     HalfClose,
     /// Resets the connection.
     Reset,
 }
 
-/// A connection that runs steps.
 pub(super) struct Connection {
     pub(super) stream: Box<dyn Stream>,
-    /// Its index in `first_bytes`.
+    /// The connection's index in `first_bytes`.
     pub(super) number: usize,
     pub(super) first_bytes: Arc<FirstBytes>,
 }
 
 impl Connection {
-    /// Fails if the client closes the connection too early, and after a reset.
+    /// Runs the steps in order. Returns an error if the client disconnects early, or after `Step::Reset`.
     pub(super) async fn run(&mut self, steps: &[Step]) -> io::Result<()> {
         for step in steps {
             match step {

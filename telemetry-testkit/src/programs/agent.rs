@@ -14,10 +14,10 @@ use tempfile::NamedTempFile;
 
 use crate::Running;
 
-/// The longest wait for an action of the agent. Busy machines need it.
+/// How long to wait for the agent. It is generous to allow for busy machines.
 pub const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A command line of the agent.
+/// A builder for the agent's command line.
 #[derive(Clone, Debug)]
 pub struct Agent {
     program: PathBuf,
@@ -26,7 +26,7 @@ pub struct Agent {
 }
 
 impl Agent {
-    /// Runs this binary, without options.
+    /// Creates a command line for `program`, with no options.
     pub fn new(program: &Path) -> Self {
         Self { program: program.to_owned(), options: BTreeMap::new(), variables: BTreeMap::new() }
     }
@@ -43,7 +43,7 @@ impl Agent {
         self
     }
 
-    /// Runs a command and waits until it ends.
+    /// Runs a subcommand to completion.
     pub fn to_its_end(&self, command: &[&str]) -> Result<Output> {
         Ok(self.command(command).output()?)
     }
@@ -55,7 +55,7 @@ impl Agent {
         Ok(RunningAgent { _process: Running(child), log })
     }
 
-    /// The agent gets only those variables of the test that every program needs.
+    /// Builds the command, which inherits only the essential environment variables.
     fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
         command.env_clear().envs(required_variables()).envs(&self.variables).args(arguments);

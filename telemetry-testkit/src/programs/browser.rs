@@ -1,4 +1,4 @@
-//! A real browser: Chromium without a window, which takes its commands over a pipe.
+//! Drives headless Chromium by sending it commands over a pipe.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -9,25 +9,25 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// Chromium reads commands from descriptor 3 and writes answers to descriptor 4.
+/// A shell wrapper that maps stdin and stdout to descriptors 3 and 4, which Chromium uses for commands and responses.
 const START: &str = r#"exec "$0" "$@" 3<&0 4>&1 < /dev/null > /dev/null 2> /dev/null"#;
 
-/// Runs in the page, and lists what is wrong with it.
+/// A script that runs in the page and lists its layout and accessibility problems.
 const FLAWS: &str = include_str!("flaws.js");
 
-/// Events that show an error of the page.
+/// Browser events that indicate an error on the page.
 const MESSAGES: [&str; 3] = ["Log.entryAdded", "Runtime.exceptionThrown", "Runtime.consoleAPICalled"];
 
-/// A key that moves through a page or uses an element.
+/// A key for keyboard navigation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Key {
-    /// To the next element.
+    /// Moves the focus to the next element.
     Tab,
     /// Follows a link or presses a button.
     Enter,
 }
 
-/// Chromium with one open page. Dropping it ends Chromium.
+/// A Chromium process with one open page. It is killed on drop.
 #[derive(Debug)]
 pub struct Browser {
     child: Child,
@@ -74,7 +74,7 @@ impl Browser {
         self.run("Emulation.setEmulatedMedia", &json!({ "features": theme })).map(drop)
     }
 
-    /// Opens an address, and waits until the page has loaded.
+    /// Opens a URL and waits until the page has loaded.
     pub fn open(&mut self, url: &str) -> Result<()> {
         self.events.clear();
         self.run("Page.navigate", &json!({ "url": url }))?;
@@ -102,22 +102,21 @@ impl Browser {
         self.run("Input.dispatchKeyEvent", &event).map(drop)
     }
 
-    /// Presses Enter on the element that has the focus, and waits for the page that follows.
+    /// Presses Enter on the focused element and waits for the next page to load.
     pub fn enter(&mut self) -> Result<()> {
         self.events.clear();
         self.press(Key::Enter)?;
         self.wait_for_page()
     }
 
-    /// The result of a script in the page.
+    /// Evaluates JavaScript in the page and returns the result.
     pub fn evaluate(&mut self, script: &str) -> Result<Value> {
         let mut answer = self.run("Runtime.evaluate", &json!({ "expression": script, "returnByValue": true }))?;
         ensure!(answer["exceptionDetails"].is_null(), "{script}: {answer}");
         Ok(answer["result"]["value"].take())
     }
 
-    /// Fails if the page has text that is cut off or too pale, names that a screen reader can't tell apart, or messages in the
-    /// console.
+    /// Fails if the page has clipped or low-contrast text, ambiguous accessible names, or console messages.
     pub fn check(&mut self) -> Result<()> {
         let flaws = self.evaluate(FLAWS)?;
         ensure!(flaws == json!([]), "{flaws:#}");
@@ -128,7 +127,7 @@ impl Browser {
         Ok(())
     }
 
-    /// The page from the top to this height, as PNG.
+    /// Takes a PNG screenshot from the top of the page down to `height`.
     pub fn picture(&mut self, width: u32, height: &Value) -> Result<Vec<u8>> {
         let clip = json!({ "x": 0, "y": 0, "width": width, "height": height, "scale": 1 });
         let image = self.run("Page.captureScreenshot", &json!({ "clip": clip, "captureBeyondViewport": true }))?;
@@ -143,7 +142,7 @@ impl Browser {
         }
         write!(self.commands, "{command}\0")?;
 
-        // Events arrive between a command and its answer. They are kept for `check` and `wait_for_page`.
+        // Events can arrive before the response. Save them for `check` and `wait_for_page`.
         loop {
             let mut answer = self.read()?;
             if answer["id"] == self.last_command {

@@ -1,4 +1,4 @@
-//! A clock that stands still, so that no minute or day ends during a test.
+//! A frozen clock, so that the minute or day can't roll over during a test.
 
 use std::fs;
 use std::io::Write;
@@ -7,8 +7,8 @@ use std::process::{self, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-/// Compiles a library into this directory. A program that has it in `LD_PRELOAD` always sees the time in the file `clock` of
-/// its own directory, in seconds since 1970.
+/// Compiles an `LD_PRELOAD` library into `directory`. A program that loads it reads the current time, as a Unix
+/// timestamp, from the file `clock` in its working directory.
 pub fn stopped_clock(directory: &Path) -> Result<PathBuf> {
     let library = directory.join("clock.so");
     let temporary = directory.join(format!("clock.{}", process::id()));
@@ -19,7 +19,7 @@ pub fn stopped_clock(directory: &Path) -> Result<PathBuf> {
     compiling.stdin.take().context("no input")?.write_all(SOURCE.as_bytes())?;
     ensure!(compiling.wait()?.success(), "the clock can't be compiled");
 
-    // Another test program may have loaded the old library, so that must be replaced and not overwritten.
+    // Rename instead of overwriting, because another test binary may have the old library loaded.
     fs::rename(temporary, &library)?;
     Ok(library)
 }

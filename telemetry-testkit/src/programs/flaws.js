@@ -9,7 +9,7 @@
         return isOutside || (!scrolls && element.clientWidth > 0 && element.scrollWidth > element.clientWidth + 1);
     };
 
-    // WCAG AA asks for a contrast of 4.5.
+    // WCAG AA requires a contrast ratio of at least 4.5.
     const light = colour => {
         const [red, green, blue] = colour.match(/[\d.]+/g).map(part => part / 255)
             .map(part => part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4);

@@ -1,4 +1,4 @@
-//! Manual pages and completions of a program. `cargo xtask package` puts them into the packages.
+//! Generates the man pages and shell completions that `cargo xtask package` includes in the packages.
 
 use std::fs;
 use std::path::Path;
@@ -12,13 +12,13 @@ const GENERATED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/gener
 
 const SHELLS: [Shell; 3] = [Shell::Bash, Shell::Fish, Shell::Zsh];
 
-/// Writes a manual page for each command of a program, and completions for each shell, into `packaging/generated/PROGRAM`.
-/// The program's main page ends with `sections`, in the format of manual pages.
+/// Writes a man page for each subcommand, and completions for each shell, to `packaging/generated/PROGRAM`. `sections`
+/// is roff source to append to the main page.
 pub fn write_manual_pages(program: &Command, sections: &str) -> Result<()> {
     let name = program.get_name();
     let directory = Path::new(GENERATED).join(name);
 
-    // It can have pages of removed commands.
+    // Clear out stale pages for commands that have been removed.
     if directory.exists() {
         fs::remove_dir_all(&directory)?;
     }

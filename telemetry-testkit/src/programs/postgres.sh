@@ -1,7 +1,7 @@
 #!/bin/sh
-# A PostgreSQL server for tests. It prints its directory, then "done" after each command that it reads: kill, start, pause or
-# resume. When its input ends, the server and the directory are gone. Its arguments are options of the server. With a file in
-# TELEMETRY_TEST_CERTIFICATE, the server speaks TLS on 127.0.0.1 and the port in PGPORT.
+# Runs a temporary PostgreSQL server, passing on any arguments. Prints its directory, then reads commands (kill, start,
+# pause or resume) and replies "done" to each. On EOF, stops the server and deletes the directory. If
+# TELEMETRY_TEST_CERTIFICATE is set to a PEM file, the server also accepts TLS on 127.0.0.1:$PGPORT.
 set -eu
 options=$*
 bin=$(ls -d /usr/lib/postgresql/*/bin | sort --version-sort | tail -n 1)
@@ -15,7 +15,7 @@ if [ "$(id --user)" = 0 ]; then
     user="setpriv --reuid=nobody --regid=nogroup --clear-groups"
 fi
 
-# A process may have ended since it was listed.
+# Signals the server and its children, ignoring any that have already exited.
 signal() {
     # shellcheck disable=SC2046 # one word for each process
     kill -s "$1" "$pid" $(cat "/proc/$pid/task/$pid/children") || true
@@ -28,7 +28,7 @@ start() {
     until "$bin/pg_isready" --quiet --host "$directory"; do sleep 0.05; done
 }
 
-# Another language and time zone than those of the machine: the pages must not depend on them.
+# The locale and time zone deliberately differ from the machine's, because the dashboard must not depend on them.
 $user "$bin/initdb" --pgdata data --username test --auth trust --encoding UTF8 --locale C.UTF-8 --locale-provider icu \
     --icu-locale de-AT --no-sync > log 2>&1
 echo "local all guarded scram-sha-256" | cat - data/pg_hba.conf > hba
@@ -49,7 +49,7 @@ while read -r command; do
     esac
     echo "done"
 done
-# It removes its shared memory, unlike after a kill.
+# SIGQUIT, unlike SIGKILL, lets the server release its shared memory.
 signal CONT 2> /dev/null
 signal QUIT 2> /dev/null
 wait

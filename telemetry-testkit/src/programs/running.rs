@@ -10,7 +10,7 @@ use anyhow::Result;
 pub struct Running(pub Child);
 
 impl Running {
-    /// Its directory in `/proc`.
+    /// Returns the process's directory in `/proc`.
     pub fn directory(&self) -> PathBuf {
         Path::new("/proc").join(self.0.id().to_string())
     }
@@ -27,7 +27,7 @@ impl Running {
         Ok(())
     }
 
-    /// Kills the process, because Windows can't ask a single one to stop.
+    /// Kills the process, because Windows has no equivalent of SIGTERM.
     #[cfg(windows)]
     pub fn stop(&mut self) -> Result<()> {
         self.0.kill()?;
@@ -38,7 +38,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The process may have already exited.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }

@@ -1,4 +1,4 @@
-//! Checks of one run, and the programs that they need. Each check runs even if others fail, and the last line counts them.
+//! Runs checks, summarizes the results, and locates required tools. A failed check doesn't stop the others.
 
 use std::env;
 use std::panic::resume_unwind;
@@ -13,12 +13,12 @@ use xshell::cmd;
 use crate::terminal::{headline, line};
 use crate::{system, workspace};
 
-/// The error of a check that this machine can't run, with the reason.
+/// The error that marks a check as skipped on this machine. It holds the reason.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Skipped(pub(crate) String);
 
-/// Prints the name of a part of the run. `usual_time` is for parts that take more than ten seconds.
+/// Prints a step's heading. Pass `usual_time` for steps that take more than ten seconds.
 pub(crate) fn begin(name: &str, usual_time: Option<&str>) {
     match usual_time {
         Some(time) => headline(format_args!("{name} (usually {time})")),
@@ -26,7 +26,7 @@ pub(crate) fn begin(name: &str, usual_time: Option<&str>) {
     }
 }
 
-/// How many checks passed, and the names of the others.
+/// The number of passed checks, and the names of the failed and skipped ones.
 #[derive(Default)]
 pub(crate) struct Tally {
     passed: usize,
@@ -35,14 +35,14 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Makes these checks and prints the counts. Fails if a check did.
+    /// Runs the checks and prints a summary. Returns an error if any of them failed.
     pub(crate) fn run(checks: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
         let mut tally = Self::default();
         checks(&mut tally)?;
         tally.end()
     }
 
-    /// Runs a part that is a single check.
+    /// Runs a single check under its own heading.
     pub(crate) fn step(&mut self, name: &str, usual_time: Option<&str>, step: impl FnOnce() -> Result<()>) {
         begin(name, usual_time);
         self.check(name, step);
@@ -70,8 +70,8 @@ impl Tally {
         }
     }
 
-    /// Runs `cargo test` with these variables, once for each list of arguments and all at the same time, because tests wait a lot.
-    /// Prints the output of test programs that fail, and notes tests that say that they were skipped.
+    /// Runs `cargo test` once per argument list in `runs`, in parallel, because the tests mostly wait. Prints the
+    /// output of failing test binaries, and records any skipped tests.
     pub(crate) fn tests(
         &mut self,
         name: &str,
@@ -98,7 +98,7 @@ impl Tally {
             ensure!(failed_runs == 0, "{failed_runs} of {} runs of `cargo test` failed", runs.len());
             ensure!(passed > 0, "no test matches this name");
 
-            // As Cargo says it, for programs that read the log.
+            // Mimic Cargo's summary line for tools that parse the log.
             line(format_args!("         test result: ok. {passed} passed; 0 failed"));
             Ok(())
         });
@@ -106,7 +106,7 @@ impl Tally {
         self.skipped.append(&mut skipped);
     }
 
-    /// Runs tests, which wait a lot, and meanwhile checks that compile. The tests get the processor first.
+    /// Runs `test` and `compile` concurrently, because tests mostly wait. `compile` gets a lower CPU priority.
     pub(crate) fn together(&mut self, test: impl FnOnce(&mut Self), compile: impl FnOnce(&mut Self) + Send) {
         let mut compiled = Self::default();
         thread::scope(|scope| {
@@ -137,7 +137,7 @@ impl Tally {
         Ok(())
     }
 
-    /// Ends a run in which no check may be skipped.
+    /// Ends the run, treating skipped checks as failures.
     pub(crate) fn end_complete(mut self) -> Result<()> {
         self.failed.append(&mut self.skipped);
         self.end()
@@ -151,7 +151,7 @@ fn run_tests_at_once(runs: &[Vec<&str>], variables: &[(&str, &str)]) -> Result<V
     })
 }
 
-/// Prints the errors of a run, and the output of each test program that did not pass. One that crashed has no result.
+/// Prints stderr, and the output of every test binary without an "ok" result, which includes those that crashed.
 fn print_failures(printed: &str, errors: &str) {
     line(errors);
     for program in printed.split("\nrunning ") {

@@ -1,4 +1,4 @@
-//! `cargo xtask ci`: the checks of a change, the quick ones first.
+//! `cargo xtask ci`: runs the CI checks, fastest first.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -12,20 +12,19 @@ use crate::checking::{Tally, begin, installed_tool, need_programs};
 use crate::workspace::{self, ALL};
 use crate::{cross, integration, libraries, package, public_api};
 
-/// The version to install.
 const CARGO_DENY: &str = "0.20.2";
 
-/// The integration tests that take longest. Each of them runs beside the others.
+/// The slowest integration test binaries. Each gets its own parallel `cargo test` run.
 const SLOWEST_TESTS: [&str; 3] = ["agent", "postgres", "receiver"];
 
-/// Checks the format, lints all code, and runs the unit tests.
+/// Checks formatting, lints all code, and runs the unit tests.
 pub(crate) fn quick(tally: &mut Tally) -> Result<()> {
     check_style(tally)?;
     tally.tests("Run the unit tests", Some("20 s"), &[vec!["--workspace", "--lib", "--bins"]], &[]);
     Ok(())
 }
 
-/// Runs all tests and checks of a change.
+/// Runs the tests and checks that every change must pass.
 pub(crate) fn all(tally: &mut Tally) -> Result<()> {
     check_style(tally)?;
     build_tests(tally)?;
@@ -35,12 +34,12 @@ pub(crate) fn all(tally: &mut Tally) -> Result<()> {
         run_tests(tally, &targets);
         check_code(tally);
     };
-    // Both need about the same time.
+    // These two jobs take about equally long.
     tally.together(test_and_check, integration::run_hosts);
     Ok(())
 }
 
-/// Runs one half of them.
+/// Runs one half of the checks in `all`.
 pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
     match half {
         Half::Tests => {
@@ -56,7 +55,7 @@ pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
     Ok(())
 }
 
-/// Also runs the checks that only packages and unusual hosts need.
+/// Runs `all`, plus the checks for packaging, unusual host builds, the manual and licences.
 pub(crate) fn with_packages(tally: &mut Tally) -> Result<()> {
     all(tally)?;
     package::check(tally, &PROGRAMS)?;
@@ -70,7 +69,7 @@ pub(crate) fn with_packages(tally: &mut Tally) -> Result<()> {
     Ok(())
 }
 
-/// The same with the checks that take longest.
+/// Runs `with_packages`, plus the slowest checks.
 pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
     with_packages(tally)?;
     tally.tests(
@@ -84,7 +83,7 @@ pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
     Ok(())
 }
 
-/// Only builds and tests the files of a release. They are for the processor of this machine.
+/// Only builds and tests the release artifacts for this machine's architecture.
 pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
     package::check(tally, &PROGRAMS)?;
     package::complete_release(tally);
@@ -98,7 +97,7 @@ fn build_tests(tally: &mut Tally) -> Result<()> {
     tally.stop_if_failed()
 }
 
-/// Runs the unit tests, the examples in the documentation, and these integration tests.
+/// Runs the unit tests, the doctests, and the integration tests in `targets`.
 fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
     let targets = targets.iter().map(String::as_str);
     let (longest, others): (Vec<_>, Vec<_>) = targets.partition(|name| SLOWEST_TESTS.contains(name));
@@ -121,14 +120,14 @@ fn check_code(tally: &mut Tally) {
     cross::lint_all(tally);
 }
 
-/// Checks everything except advisories, whose database some machines can't download.
+/// Runs all `cargo deny` checks except advisories, whose database some machines can't download.
 fn check_dependencies() -> Result<()> {
     let shell = workspace::shell()?;
     let cargo_deny = installed_tool("cargo-deny", CARGO_DENY)?;
     Ok(cmd!(shell, "{cargo_deny} --locked check licenses sources bans").run()?)
 }
 
-/// A build of the whole workspace always has `webpki-roots`, so the tests without it need a build of their own.
+/// Tests startup without `webpki-roots`. This needs a separate build, because workspace builds always enable it.
 fn start_without_bundled_roots() -> Result<()> {
     let shell = workspace::shell()?;
     let tests = ["--no-default-features", "--test", "startup", "empty_root_directory"];
@@ -142,7 +141,7 @@ fn open_pages() -> Result<()> {
     Ok(cmd!(shell, "cargo test --quiet {ALL...} {pages...}").quiet().run()?)
 }
 
-/// Other steps would only repeat what the compiler says here.
+/// Checks formatting and lints. A failure ends the run, because later steps would only repeat the compiler's errors.
 fn check_style(tally: &mut Tally) -> Result<()> {
     let shell = workspace::shell()?;
     tally.step("Check formatting", None, || Ok(cmd!(shell, "cargo fmt --all --check").quiet().run()?));
@@ -155,15 +154,15 @@ fn lint(packages: &[&str]) -> Result<()> {
     Ok(cmd!(shell, "cargo clippy --quiet {packages...} --all-targets -- --deny warnings").quiet().run()?)
 }
 
-/// The node in the manual's commands.
+/// The node URL that the manual's commands use.
 const NODE: &str = "http://127.0.0.1:2113";
 
-/// Skips the tests and the packages, which are separate steps of CI.
+/// A shell prelude that skips the test and packaging commands, because CI runs them as separate steps.
 const SHELL: &str = r#"
 cargo() { [ "$*" = "test --workspace" ] || [ "$*" = "xtask package" ] || command cargo "$@"; }
 "#;
 
-/// Runs the manual's commands for this repository as they are printed, and compares the output that it shows.
+/// Runs the manual's Cargo commands, and compares their output with what the manual shows.
 fn check_manual(tally: &mut Tally) -> Result<()> {
     begin("Run the manual's commands in this repository", Some("10 min"));
     for page in Page::manual()? {

@@ -37,19 +37,19 @@ fn lint(target: &str) -> Result<()> {
     for setting in settings {
         clippy = clippy.args(["--config", &setting]);
     }
-    // The build script of SQLite also writes Rust code, so it has to run. With this, it compiles no C.
+    // SQLite's build script must run, because it also generates Rust code. This variable stops it from compiling C.
     clippy = clippy.env("LIBSQLITE3_SYS_USE_PKG_CONFIG", "1");
-    // The build script of CRoaring names no library, so it can't be left out. Nothing links what it compiles, and so
-    // this system's compiler will do, without the flags of the target.
+    // CRoaring has no `links` key, so its build script can't be overridden. Its output is never linked, so the host's
+    // compiler will do, without the target's flags.
     clippy = clippy.env(format!("CC_{target}"), "cc").env(format!("AR_{target}"), "ar");
     clippy = clippy.env("CRATE_CC_NO_DEFAULTS", "1");
-    // This variable would replace the flags in the settings.
+    // `RUSTFLAGS` would override the flags passed with `--config`.
     clippy = clippy.env_remove("RUSTFLAGS");
 
     Ok(clippy.args(["--", "--deny", "warnings"]).quiet().run()?)
 }
 
-/// Cargo does not run the build script of a crate if its settings have a table for the library that the crate links.
+/// Returns the `--config` settings that make Cargo skip the build scripts of `CRATES_WITH_C`. See
 /// <https://doc.rust-lang.org/cargo/reference/build-scripts.html#overriding-build-scripts>
 fn build_script_overrides(target: &str) -> Result<Vec<String>> {
     let packages = workspace::packages_with_dependencies(target)?;
@@ -77,7 +77,7 @@ fn add_with_rustup(target: &str) -> Result<bool> {
     Ok(cmd!(shell, "rustup target add {target}").quiet().ignore_stdout().ignore_stderr().run().is_ok())
 }
 
-/// Compiles the standard library from its source, and returns a directory for `--sysroot` that has it.
+/// Compiles the standard library from source, and returns the directory to pass to `--sysroot`.
 ///
 /// Cargo's `-Zbuild-std` does the same, but it adds dependencies to each crate, which `unused_crate_dependencies` denies.
 fn compile_standard_library(target: &str) -> Result<PathBuf> {
@@ -102,13 +102,13 @@ fn compile_standard_library(target: &str) -> Result<PathBuf> {
         .quiet()
         .run()?;
 
-    // Moving the whole directory leaves no half library if this program is stopped.
+    // The rename is atomic, so an interrupted run can't leave an incomplete sysroot.
     shell.create_dir(libraries.with_file_name(""))?;
     std::fs::rename(build.path().join(target).join("debug/deps"), &libraries)?;
     Ok(sysroot)
 }
 
-/// The directory `library` of the component `rust-src`.
+/// Returns the `library` directory of the `rust-src` component.
 fn standard_library_source(target: &str) -> Result<PathBuf> {
     let shell = workspace::shell()?;
     let toolchain = PathBuf::from(cmd!(shell, "rustc --print sysroot").quiet().read()?);

@@ -1,4 +1,4 @@
-//! The libraries as others compile them: with few features, with the oldest dependencies, and as packages of a registry.
+//! Checks that the libraries compile with few features, with minimal dependency versions, and as published packages.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -41,9 +41,9 @@ pub(crate) fn features_of(name: &str) -> Result<Vec<String>> {
     Ok(features(package.with_context(|| format!("there is no package {name}"))?))
 }
 
-/// Returns the packages that have features, each with those that its code mentions.
+/// Returns each package that has features, along with the features that its code uses in a `cfg`.
 ///
-/// Other features only add dependencies, and these are checked themselves.
+/// The remaining features only add dependencies, which are checked separately.
 fn packages_with_features() -> Result<Vec<(String, Vec<String>)>> {
     let mut packages = Vec::new();
 
@@ -70,13 +70,13 @@ fn features(package: &Value) -> Vec<String> {
     features.filter(|feature| *feature != "default").cloned().collect()
 }
 
-/// Fails on errors and on warnings.
+/// Runs `cargo check` with only these features, and fails on any error or warning.
 fn compile_with(package: &str, features: &[&str]) -> Result<()> {
     let shell = workspace::shell()?;
     let features: Vec<_> = features.iter().map(|feature| format!("{package}/{feature}")).collect();
     let features = features.join(",");
 
-    // With `workspace-hack`, other projects' crates keep their features, so that Cargo does not check them again.
+    // Selecting `workspace-hack` keeps third-party features unchanged, so Cargo doesn't recheck those crates.
     let packages = ["--package", package, "--package", "workspace-hack"];
     let check = cmd!(shell, "cargo check --quiet {packages...} --no-default-features --features={features}");
     let output = check.quiet().ignore_status().output()?;
@@ -86,7 +86,6 @@ fn compile_with(package: &str, features: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Returns the files in a directory and in all directories below it.
 fn files_below(directory: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
 
@@ -101,7 +100,7 @@ fn files_below(directory: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// The libraries that a server embeds. The others are their dependencies.
+/// The libraries that a server depends on directly. They pull in the remaining ones.
 const LIBRARIES: &str = r#"["telemetry-kurrentdb", "telemetry-providers", "usage-telemetry"]"#;
 
 /// Compiles the libraries with the lowest versions of their dependencies that the manifests allow.
@@ -128,7 +127,7 @@ pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()>
     Ok(check.run()?)
 }
 
-/// Replaces the members in the manifest of a workspace.
+/// Replaces the workspace members with `LIBRARIES`.
 fn keep_only_libraries(manifest: &Path) -> Result<()> {
     let text = fs::read_to_string(manifest)?;
     let (before, rest) = text.split_once("members = [").context("the workspace has no members")?;
@@ -137,7 +136,7 @@ fn keep_only_libraries(manifest: &Path) -> Result<()> {
     Ok(fs::write(manifest, format!("{before}members = {LIBRARIES}{after}"))?)
 }
 
-/// Removes the dependencies of tests from all manifests. A blank line ends each of their tables.
+/// Removes `[dev-dependencies]` from all manifests, assuming that each table ends at a blank line.
 fn remove_dev_dependencies(directory: &Path) -> Result<()> {
     for manifest in files_below(directory)?.iter().filter(|file| file.ends_with("Cargo.toml")) {
         let text = fs::read_to_string(manifest)?;
@@ -147,7 +146,7 @@ fn remove_dev_dependencies(directory: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Checks what a registry asks for, and that the packages have all files that their code needs. It publishes nothing.
+/// Does a dry run of `cargo publish`, and checks that the packaged crates include every file needed to compile.
 pub(crate) fn check_published() -> Result<()> {
     let shell = workspace::shell()?;
 
@@ -164,7 +163,7 @@ fn published_crates() -> Result<Vec<String>> {
     Ok(published.filter_map(|package| package["name"].as_str().map(str::to_owned)).collect())
 }
 
-/// Unpacks the packages of these crates into a workspace that has no other file, and compiles them there.
+/// Packages the crates, unpacks them into an empty workspace, and compiles them there.
 fn compile_packages(crates: &[String]) -> Result<()> {
     let shell = workspace::shell()?;
     let selection = crates.iter().flat_map(|name| ["--package", name]);
@@ -175,7 +174,7 @@ fn compile_packages(crates: &[String]) -> Result<()> {
     shell.remove_path(&unpacked)?;
     shell.create_dir(&unpacked)?;
 
-    // The packages depend on each other by version, so a patch leads from the registry to each directory.
+    // The packages depend on each other by version, so patch crates.io to use the unpacked directories.
     let mut manifest = format!("[workspace]\nresolver = \"3\"\nmembers = [\"*-{VERSION}\"]\n\n[patch.crates-io]\n");
     for name in crates {
         let package = packages.join(format!("{name}-{VERSION}.crate"));

@@ -7,7 +7,7 @@ use telemetry_testkit::{Node, User};
 
 use crate::terminal::line;
 
-/// Starts a simulated node to try things with. It has these users. Without any, it needs no login.
+/// Runs a simulated node until interrupted. It requires a login unless `users` is empty.
 pub(crate) fn run(users: &[User]) -> Result<()> {
     let node = match users {
         [] => Node::recorded("23.10/single-loaded"),

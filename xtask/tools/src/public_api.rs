@@ -1,8 +1,8 @@
-//! `cargo xtask public-api`: the public items of all library crates, to which changes may only add.
+//! `cargo xtask public-api`: checks that changes to the libraries' public API are purely additive.
 //!
-//! Two lists have one line for each item that programs may rely on. An item enters a list when the documentation
-//! shows it. Hiding it later with `#[doc(hidden)]` does not end the promise: it must still exist, unchanged. An item
-//! that is hidden from the start, such as a helper of a macro, is never listed and may change.
+//! Two files list the items that users may rely on, one per line. An item is listed once it appears in the
+//! documentation. Hiding it later with `#[doc(hidden)]` doesn't lift the guarantee: it must still exist, unchanged. An
+//! item that is hidden from the start, such as a macro helper, is never listed and may change.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,10 +14,10 @@ use xshell::cmd;
 
 use crate::workspace::{self, ALL};
 
-/// The items of the first release that is covered. Nothing changes this file.
+/// The public items of the baseline release. This file never changes.
 const RELEASED: &str = "xtask/public-api/released.txt";
 
-/// The items that were added since.
+/// The public items added since the baseline release.
 const ADDED: &str = "xtask/public-api/added.txt";
 
 /// Libraries that only this workspace uses.
@@ -30,7 +30,7 @@ const UNLISTED_IMPLEMENTATIONS: [&str; 6] =
 /// One line for each item, such as `pub fn telemetry_core::Counter::add(&self, u64)`.
 type Items = BTreeSet<String>;
 
-/// Adds new items to the list.
+/// Records new public items in `ADDED`.
 pub(crate) fn write() -> Result<()> {
     let mut added = read(ADDED)?;
     added.extend(new_items()?);
@@ -70,10 +70,10 @@ fn new_items() -> Result<Vec<String>> {
     compare(&Api { documented, all }, &listed)
 }
 
-/// Spells a method with the path that its type would have at the root of the crate.
+/// Rewrites a method's path as if its type were at the crate root.
 ///
 /// A type that moves into a public module keeps its old path as a re-export, but rustdoc lists its methods only under
-/// the new one. The type's own line guards that the old path still exists.
+/// the new one. The type's own entry ensures that the old path still exists.
 fn method_at_crate_root(item: &str) -> Option<String> {
     let (up_to_crate, rest) = item.split_once("::")?;
     let (module, type_and_method) = rest.split_once("::")?;
@@ -85,7 +85,7 @@ fn method_at_crate_root(item: &str) -> Option<String> {
 
 /// Returns the documented items that are not listed yet. Fails if a change would break programs.
 fn compare(api: &Api, listed: &Items) -> Result<Vec<String>> {
-    // A function that has become `const` still serves its callers.
+    // Making a function `const` is backward compatible.
     let exists = |item: &str| api.all.contains(item) || api.all.contains(&item.replacen("pub fn", "pub const fn", 1));
     let missing: Vec<_> = listed.iter().filter(|item| !exists(item)).cloned().collect();
     ensure!(
@@ -105,7 +105,7 @@ fn compare(api: &Api, listed: &Items) -> Result<Vec<String>> {
     Ok(api.documented.difference(listed).cloned().collect())
 }
 
-/// Whether this is another variant or field of a type whose variants or fields programs can name completely.
+/// Returns `true` if `item` adds a variant or field to an exhaustive type.
 fn breaks_programs(item: &str, listed: &Items) -> bool {
     // Only variants and fields have their path right after `pub`. Other items have a keyword there.
     let member = item.strip_prefix("pub ").and_then(|item| item.split([' ', '(']).next());
@@ -146,7 +146,7 @@ fn items_of_workspace(rustdoc_flags: &str) -> Result<Items> {
     Ok(items)
 }
 
-/// The name of a package's library, if programs use it.
+/// Returns the name of a package's library target, unless it is internal.
 fn library(package: &Value) -> Option<String> {
     let targets = package["targets"].as_array()?;
     let library = targets.iter().find(|target| target["kind"][0] == "lib" || target["kind"][0] == "proc-macro")?;
@@ -179,7 +179,7 @@ fn items_of_library(library: &str, json: &Path) -> Result<Items> {
     Ok(items)
 }
 
-/// The type of `impl Trait for Type where …`.
+/// Extracts `Type` from `impl Trait for Type where …`.
 fn implementing_type(item: &str) -> Option<&str> {
     let (_, name) = item.split_once(" for ")?;
     name.split(" where ").next()
@@ -194,7 +194,7 @@ fn without_modules(item: &str, library: &str) -> String {
     let mut short = String::new();
     let mut is_in_own_path = !item.starts_with("impl");
     for (index, part) in item.split_inclusive("::").enumerate() {
-        // A part such as `Path) -> acme::` ends with a name, which may be that of a module.
+        // A part such as `Path) -> acme::` ends with an identifier, which may be a module name.
         let text = part.strip_suffix("::").unwrap_or_default();
         let name = text.rsplit(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
         let before_name = text.strip_suffix(name).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `cargo xtask release`: the longest checks, the files of a release, and its tag.
+//! `cargo xtask release`: runs all checks, builds the release artifacts, and creates the tag.
 
 use anyhow::{Result, ensure};
 use xshell::cmd;
@@ -9,17 +9,17 @@ use crate::package::{self, VERSION};
 use crate::terminal::{headline, line};
 use crate::{system, workspace};
 
-/// Pages and manifests that can name files or images of a release.
+/// The paths to search for versioned package and image names.
 const NAMING: [&str; 3] = ["README.md", "docs", "packaging"];
 
-/// Tags the release. You push the tag.
+/// Creates the release tag without pushing it.
 pub(crate) fn tag(version: &str) -> Result<()> {
     let shell = workspace::shell()?;
     let tag = format!("v{version}");
     Ok(cmd!(shell, "git tag --annotate {tag} --message {tag}").run()?)
 }
 
-/// Runs these checks, which build the files. None of them may be skipped.
+/// Runs `checks`, which also build the release artifacts. A skipped check counts as a failure.
 pub(crate) fn prepare(version: &str, checks: fn(&mut Tally) -> Result<()>) -> Result<()> {
     ensure!(
         VERSION == version,
@@ -40,7 +40,7 @@ pub(crate) fn prepare(version: &str, checks: fn(&mut Tally) -> Result<()>) -> Re
     package::write_sums()
 }
 
-/// A release contains only committed files.
+/// Fails if the working tree has uncommitted changes.
 fn check_tree() -> Result<()> {
     let shell = workspace::shell()?;
     let changed = cmd!(shell, "git status --porcelain").quiet().read()?;
@@ -48,7 +48,7 @@ fn check_tree() -> Result<()> {
     Ok(())
 }
 
-/// The tag may exist already, because pushing it starts this command.
+/// Fails if the tag points to a different commit. It may already exist, because pushing it triggers this command.
 fn check_tag(version: &str) -> Result<()> {
     let shell = workspace::shell()?;
     let tag = format!("v{version}");
@@ -61,11 +61,11 @@ fn check_tag(version: &str) -> Result<()> {
     Ok(())
 }
 
-/// Users copy names of packages and images from the manual and the manifests. An old version there would be installed.
+/// Checks that documented package and image names have the current version, because users copy them verbatim.
 fn check_names() -> Result<()> {
     let shell = workspace::shell()?;
     for program in PROGRAMS {
-        // Such as `telemetry-agent_0.1.0-1_amd64.deb`, `telemetry-agent-0.1.0-x86_64-linux.tar.gz` and `telemetry-agent:0.1.0`.
+        // Matches the versioned names in `telemetry-agent_0.1.0-1_amd64.deb`, `telemetry-agent:0.1.0` and tarballs.
         let name = format!("{program}[-_:][0-9][0-9A-Za-z.+-]*");
         let search = cmd!(shell, "git grep --only-matching {name} -- {NAMING...}");
         let names = search.quiet().ignore_status().read()?;

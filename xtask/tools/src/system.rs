@@ -1,4 +1,4 @@
-//! What differs between systems.
+//! Platform-specific helpers.
 
 #[cfg(unix)]
 pub(crate) use self::unix::*;
@@ -13,7 +13,7 @@ mod unix {
         getuid().is_root()
     }
 
-    /// Lets others have the processor first. On Linux, this counts for the thread and the processes that it starts.
+    /// Lowers the CPU priority. On Linux, this affects only the calling thread and the processes that it spawns.
     pub(crate) fn lower_priority() {
         let _ = nice(10);
     }
@@ -28,7 +28,7 @@ mod windows {
     pub(crate) fn lower_priority() {}
 }
 
-/// Moves this thread into the network of another process.
+/// Moves the calling thread into another process's network namespace.
 #[cfg(target_os = "linux")]
 pub(crate) fn enter_network_of(process_id: &str) -> anyhow::Result<()> {
     use std::os::fd::AsFd;

@@ -1,4 +1,4 @@
-//! Directories, builds and running programs of the workspace.
+//! Helpers for querying the workspace and running commands in it.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,16 +13,16 @@ pub(crate) use xtask::{root, target};
 /// Selects all crates, with the features that `cargo test --workspace` leaves out.
 pub(crate) const ALL: [&str; 3] = ["--workspace", "--features", "telemetry-receiver/postgres"];
 
-/// A shell in the root of the workspace.
+/// Returns a shell whose working directory is the workspace root.
 pub(crate) fn shell() -> Result<Shell> {
     let shell = Shell::new()?;
     shell.change_dir(root()?);
     Ok(shell)
 }
 
-/// Runs a unit test of a program that writes files. The shell is in the workspace or a copy of it.
+/// Runs one of a program's unit tests to regenerate files. `shell` must be in the workspace or a copy of it.
 pub(crate) fn run_test(shell: &Shell, program: &str, test: &str) -> Result<()> {
-    // The features of other projects' crates stay the same, so that Cargo does not compile them again.
+    // Selecting `workspace-hack` keeps third-party features unchanged, so Cargo doesn't recompile those crates.
     let packages = ["--package", program, "--package", "workspace-hack"];
     let tests = cmd!(shell, "cargo test --quiet {packages...} --lib --bins {test}").env("UPDATE_EXPECT", "1");
     let output = tests.env("CARGO_TARGET_DIR", target()?).quiet().ignore_status().output()?;
@@ -33,7 +33,7 @@ pub(crate) fn run_test(shell: &Shell, program: &str, test: &str) -> Result<()> {
     Ok(())
 }
 
-/// How many tests passed, by the output of `cargo test`.
+/// Parses the number of passed tests from the output of `cargo test`.
 pub(crate) fn passed_tests(printed: &str) -> usize {
     let passed = printed.split("test result: ok. ").skip(1).filter_map(|result| result.split(' ').next());
     passed.flat_map(str::parse::<usize>).sum()
@@ -44,7 +44,7 @@ pub(crate) fn packages() -> Result<Vec<Value>> {
     read_packages(&["--no-deps"])
 }
 
-/// The same, with all packages that they depend on for a target.
+/// Returns the workspace's packages and all their dependencies for `target`.
 pub(crate) fn packages_with_dependencies(target: &str) -> Result<Vec<Value>> {
     read_packages(&["--filter-platform", target])
 }
@@ -56,7 +56,7 @@ fn read_packages(options: &[&str]) -> Result<Vec<Value>> {
     Ok(serde_json::from_value(metadata["packages"].take())?)
 }
 
-/// The names of all files and folders with integration tests.
+/// Returns the names of all integration test targets.
 pub(crate) fn test_targets() -> Result<BTreeSet<String>> {
     let packages = packages()?;
     let targets = packages.iter().filter_map(|package| package["targets"].as_array()).flatten();
@@ -64,7 +64,7 @@ pub(crate) fn test_targets() -> Result<BTreeSet<String>> {
     Ok(names.map(str::to_owned).collect())
 }
 
-/// Copies the files that are committed, or added to the next commit.
+/// Copies all committed and staged files to `to`.
 pub(crate) fn copy_source(to: &Path) -> Result<()> {
     let shell = shell()?;
     shell.remove_path(to)?;

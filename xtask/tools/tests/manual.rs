@@ -1,4 +1,4 @@
-//! Links, JSON and options in the manual. The programs' own tests compare it with their command lines.
+//! Checks the manual's links, JSON and option names. Each program's own tests check the documented commands.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::collections::BTreeMap;
@@ -85,14 +85,14 @@ fn local_links(page: &Page) -> Vec<String> {
     page.links().into_iter().filter(|link| !link.contains("://") && !link.starts_with("mailto:")).collect()
 }
 
-/// The file that a link leads to, relative to the root of the repository.
+/// Resolves a link to a path relative to the repository root.
 fn target(page: &Page, link: &str) -> PathBuf {
     let path = Path::new(&page.path);
     let (file, _) = link.split_once('#').unwrap_or((link, ""));
     if file.is_empty() { path.to_owned() } else { normalized(&path.with_file_name(file)) }
 }
 
-/// The patterns of the files that a package installs in `/usr/share/doc/PROGRAM`, at their paths in the repository.
+/// Returns the globs of the files that a package installs in `/usr/share/doc/PROGRAM` under their repository paths.
 fn packaged_documents(program: &str) -> Vec<String> {
     let manifest = fs::read_to_string(Path::new(ROOT).join(program).join("Cargo.toml")).unwrap();
     let documents = format!("usr/share/doc/{program}/");
@@ -125,12 +125,12 @@ fn matches(pattern: &str, file: &Path) -> bool {
     parts.len() == names.len() && parts.iter().zip(&names).all(is_match)
 }
 
-/// `--node` of `--node URL`.
+/// Strips an option's value, turning `--node URL` into `--node`.
 fn name(option: &str) -> &str {
     option.split([' ', '=']).next().unwrap_or_default()
 }
 
-/// The path without `..`.
+/// Resolves `..` components without accessing the file system.
 fn normalized(path: &Path) -> PathBuf {
     path.components().fold(PathBuf::new(), |mut path, component| {
         if component == Component::ParentDir {

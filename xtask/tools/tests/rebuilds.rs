@@ -19,8 +19,8 @@ fn tests_enable_no_extra_features_in_the_programs() {
     assert!(rebuilt.is_empty(), "tests add features to {rebuilt:?}. Fix: enable them in xtask/workspace-hack");
 }
 
-/// The `cargo xtask` alias selects only its own package, so that it also works in a member's directory. Other systems enable
-/// other features than the manifest lists.
+/// The `cargo xtask` alias selects only its own package, so that it also works in a member's directory. The test is
+/// Linux-only, because other platforms enable different features from those in xtask's manifest.
 #[test]
 #[cfg(target_os = "linux")]
 fn xtask_alone_has_the_features_of_the_workspace() {

@@ -1,18 +1,18 @@
-//! The blocks of code in the manual, and the output that they show.
+//! The manual's code blocks and their expected output.
 //!
-//! A block in the language `console` has commands, each after `$ `, and what they print. Tests run the commands, and
-//! compare the output. In the output, `…` stands for any text within a line, or alone on a line for any number of lines.
-//! Times, identifiers and hashes differ from run to run, so any of them matches any other.
+//! A `console` block contains commands, each prefixed with `$ `, and their output. Tests run the commands and compare
+//! the output. `…` matches any text within a line or, on a line of its own, any number of lines. Timestamps,
+//! identifiers and hashes vary between runs, so they are masked before the comparison.
 //!
-//! A block such as `json output` has only output. The test of the code above it compares that in the same way.
+//! A block tagged like `json output` contains only the output of the preceding code, and is compared in the same way.
 
 use anyhow::{Result, ensure};
 use regex_lite::Regex;
 
-/// What the manual writes in place of output that it leaves out.
+/// The manual's marker for omitted output.
 const OMITTED: &str = "…";
 
-/// Text that differs from run to run.
+/// Patterns for text that varies between runs.
 const CHANGING: [&str; 5] = [
     r"\d{4}-\d\d-\d\d(T[\d:.]+Z)?",
     r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b",
@@ -22,10 +22,10 @@ const CHANGING: [&str; 5] = [
     r"\b(process|user) \d+",
 ];
 
-/// A fenced block of code.
+/// A fenced code block.
 #[derive(Debug)]
 pub struct CodeBlock {
-    /// Such as `sh`, which is also the language of a `console` block.
+    /// The block's language, such as `sh`. `console` blocks are reported as `sh`.
     pub language: String,
     /// The code, without prompts and output.
     pub text: String,
@@ -33,19 +33,19 @@ pub struct CodeBlock {
     output: Option<String>,
 }
 
-/// Where the checks run commands of the manual.
+/// The environment in which a command from the manual is tested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
-    /// In a small Debian system with systemd: they install and run packages.
+    /// A minimal Debian system with systemd, for commands that install and run packages.
     Debian,
-    /// In this repository: they build with Cargo, which takes minutes.
+    /// This repository, for Cargo commands, which take minutes.
     Repository,
-    /// On any machine with the programs.
+    /// Any machine that has the binaries.
     Anywhere,
 }
 
 impl CodeBlock {
-    /// Where the checks run it.
+    /// Returns the environment that the block's commands need.
     pub fn place(&self) -> Place {
         let has = |words: &[&str]| words.iter().any(|word| self.text.contains(word));
         match self.language.as_str() {
@@ -60,7 +60,7 @@ impl CodeBlock {
         self.output.is_some()
     }
 
-    /// Fails if the block shows other output than its commands have printed.
+    /// Fails if `printed` doesn't match the output shown in the block.
     pub fn check_output(&self, printed: &str) -> Result<()> {
         let Some(shown) = &self.output else { return Ok(()) };
 
@@ -102,7 +102,7 @@ impl CodeBlock {
     }
 }
 
-/// The output without empty lines and alignment, and without the text that differs from run to run.
+/// Removes empty lines, collapses whitespace, and masks text that varies between runs.
 fn comparable(output: &str) -> Result<String> {
     let lines = output.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
     let mut text: String = lines.filter(|line| !line.is_empty()).map(|line| line + "\n").collect();

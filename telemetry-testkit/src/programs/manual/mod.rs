@@ -14,15 +14,15 @@ pub use self::options::check_manual;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
-/// Folders whose pages are not about the product. Other tests replace those in `generated`.
+/// Directories that hold no product documentation. Other tests rewrite the pages in `generated`.
 const OTHERS: [&str; 4] = ["target", "templates", "fixtures", "generated"];
 
 /// A Markdown page.
 #[derive(Debug)]
 pub struct Page {
-    /// Such as `docs/agent/install.md`.
+    /// The page's path, such as `docs/agent/install.md`.
     pub path: String,
-    /// Its Markdown.
+    /// The Markdown source.
     pub text: String,
 }
 
@@ -48,7 +48,7 @@ impl Page {
         Ok(Self { path: path.to_owned(), text: text.replace("\r\n", "\n") })
     }
 
-    /// The fenced blocks of code.
+    /// Returns the fenced code blocks.
     pub fn code_blocks(&self) -> Vec<CodeBlock> {
         let mut blocks = Vec::new();
         let mut events = Parser::new(&self.text);
@@ -64,12 +64,12 @@ impl Page {
         blocks
     }
 
-    /// The text between backticks.
+    /// Returns the inline code spans.
     pub fn inline_code(&self) -> Vec<String> {
         inline_code(&self.text)
     }
 
-    /// Where links and images lead.
+    /// Returns the targets of all links and images.
     pub fn links(&self) -> Vec<String> {
         let links = Parser::new(&self.text).filter_map(|event| match event {
             Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => Some(dest_url.to_string()),
@@ -78,7 +78,7 @@ impl Page {
         links.collect()
     }
 
-    /// The names by which links lead to headings, as GitHub makes them.
+    /// Returns the heading anchors that GitHub would generate.
     pub fn anchors(&self) -> Vec<String> {
         let mut anchors = Vec::new();
         let mut heading = None;
@@ -97,7 +97,7 @@ impl Page {
         anchors
     }
 
-    /// The arguments of each command line for this program.
+    /// Returns the arguments of each invocation of `program` on this page.
     pub fn commands(&self, program: &str) -> Vec<Vec<String>> {
         let blocks = self.code_blocks().into_iter().filter(|block| block.language == "sh");
         let lines = blocks.flat_map(|block| {
@@ -142,7 +142,7 @@ fn anchor(heading: &str) -> String {
     kept.collect::<String>().to_lowercase().replace(' ', "-")
 }
 
-/// What follows the program in a command, with a value for each placeholder.
+/// Returns the arguments if `command` invokes `program`, with placeholders replaced by sample values.
 fn arguments(command: &str, program: &str) -> Option<Vec<String>> {
     let words = command.split_whitespace().skip_while(|word| *word == "sudo" || word.contains('='));
     let words: Vec<_> = words.collect();
@@ -158,7 +158,7 @@ fn arguments(command: &str, program: &str) -> Option<Vec<String>> {
     (!arguments.is_empty()).then_some(arguments)
 }
 
-/// A valid value for a placeholder.
+/// Returns a sample value if `word` is a placeholder, or else the word without quotes.
 fn example(word: &str) -> String {
     match word {
         "URL" => "http://127.0.0.1:2113".to_owned(),

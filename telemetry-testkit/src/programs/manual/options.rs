@@ -1,4 +1,4 @@
-//! Compares the manual with the command line of a program.
+//! Checks the manual against a program's command-line interface.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -9,11 +9,11 @@ use clap::{Arg, Command};
 
 use super::{Page, inline_code};
 
-/// The page with the options of all programs, under a heading for each.
+/// The page that documents all options, with one section per program.
 const OPTIONS: &str = "docs/reference/configuration.md";
 
-/// Finds command lines that the program rejects, options that are missing in the manual or in the program, and unknown
-/// variables. `variables` has the program's variables that are not options.
+/// Fails on documented commands that the program rejects, undocumented or nonexistent options, and unknown environment
+/// variables. `variables` lists the program's environment variables that have no matching option.
 pub fn check_manual(program: &Command, variables: &[&str]) -> Result<()> {
     let pages = Page::all()?;
     let mistakes =
@@ -30,7 +30,7 @@ fn wrong_commands(program: &Command, pages: &[Page]) -> Vec<String> {
         for command in page.commands(name) {
             let words = iter::once(name).chain(command.iter().map(String::as_str));
             match program.clone().try_get_matches_from(words) {
-                // Text names commands without their arguments.
+                // Prose may mention a subcommand without its required arguments.
                 Err(error) if error.kind() == ErrorKind::MissingRequiredArgument && command.len() == 1 => {}
                 Err(error) if error.use_stderr() => {
                     wrong.push(format!("{}: {name} {}: {error}", page.path, command.join(" ")));
@@ -84,7 +84,7 @@ fn options(program: &Command) -> impl Iterator<Item = &Arg> {
     program.get_subcommands().flat_map(Command::get_arguments)
 }
 
-/// Such as `--node URL`.
+/// Formats an option as the manual does, such as `--node URL`. Returns `None` for hidden and positional arguments.
 fn shown(option: &Arg) -> Option<String> {
     if option.is_hide_set() {
         return None;
@@ -99,12 +99,12 @@ fn shown(option: &Arg) -> Option<String> {
     Some(shown)
 }
 
-/// Whether the text is the option, with or without its value.
+/// Returns `true` if `text` matches `option`, with or without its value placeholder.
 fn is_named(option: &str, text: &str) -> bool {
     option.strip_prefix(text).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
 }
 
-/// A flag has no default to show, although clap gives it `false`.
+/// Returns the option's default value, ignoring the implicit `false` that clap gives to flags.
 fn default(option: &Arg) -> Option<String> {
     if !option.get_action().takes_values() {
         return None;

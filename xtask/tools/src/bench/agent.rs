@@ -1,4 +1,4 @@
-//! The agent: its size, its start and end, and what it needs while it waits. The node and the endpoint use TLS.
+//! Measures the agent's binary size, startup and shutdown times, and idle usage. The node and the endpoint use TLS.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Lines};
@@ -13,18 +13,18 @@ use super::{Budgets, build, median, milliseconds, process, show};
 use crate::terminal::{headline, line};
 use crate::workspace::Running;
 
-/// How often it is started and stopped.
+/// The number of startup and shutdown cycles to time.
 const STARTS: usize = 21;
 
-/// A pause in which the agent has nothing to do.
+/// How long to observe the idle agent.
 const IDLE_TIME: Duration = Duration::from_secs(60);
 
-/// The reports whose CPU time is measured. One comes each second.
+/// The number of reports to average the CPU time over, at one report per second.
 const REPORTS: u32 = 20;
 
-/// A part of the last line before the agent waits for its first report.
+/// The last message that the agent logs during startup.
 const WAITING: &str = "Telemetry reports will be collected";
-/// A part of the line after a report.
+/// The message that the agent logs after each report.
 const SENT: &str = "Telemetry report sent to";
 
 type Log = Lines<BufReader<ChildStderr>>;
@@ -37,9 +37,9 @@ pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
 
     let mut command = Command::new(&program);
     command.args(["run", "--node-optout", "ignore", "--node", &node.url(), "--endpoint", &collector.url()]);
-    // Most systems trust many authorities.
+    // Also load the system's CA certificates, as most real deployments do.
     command.env_clear().env("SSL_CERT_FILE", authority.file()).env("SSL_CERT_DIR", "/etc/ssl/certs");
-    // As in the packaged unit.
+    // Match the packaged systemd unit.
     command.env("MALLOC_ARENA_MAX", "1");
 
     headline("Agent (release build)");
@@ -77,13 +77,13 @@ fn measure_start_and_end(command: &mut Command, budgets: &mut Budgets) -> Result
     Ok(())
 }
 
-/// Measures an agent that has sent a report, and waits for the next.
+/// Measures the agent while it is idle between two reports.
 fn measure_idle(command: &mut Command, budgets: &mut Budgets) -> Result<()> {
     let (agent, _log) = start(command, SENT)?;
     let agent = &agent.directory();
 
     line("Measuring one idle minute");
-    // The threads of the report end first.
+    // Let the report's worker threads exit first.
     sleep(Duration::from_secs(2));
     let sleeps_before = process::sleeps(agent)?;
     sleep(IDLE_TIME);
@@ -113,7 +113,7 @@ fn measure_report(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Starts an agent, and waits for a line with this text. Without a reader of its log, the agent sends nothing.
+/// Starts the agent and waits until it logs `text`. Keep the returned log open, or the agent stops sending.
 fn start(command: &mut Command, text: &str) -> Result<(Running, Log)> {
     let mut agent = Running(command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?);
     let mut log = BufReader::new(agent.0.stderr.take().context("no log")?).lines();

@@ -1,15 +1,14 @@
-//! A minimal HTTP client. A full one would take a large part of the processors that the receiver is measured on.
+//! A minimal HTTP client. A full-featured one would compete for CPU with the receiver being measured.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 
 use anyhow::{Context, Result, ensure};
 
-/// An HTTP connection that takes one request after the other.
+/// A keep-alive HTTP connection for sequential requests.
 pub(super) struct Connection(BufReader<TcpStream>);
 
 impl Connection {
-    /// Connects to the server of a URL.
     pub(super) fn open(url: &str) -> Result<Self> {
         let address = url.split('/').nth(2).context("no address")?;
         Ok(Self(BufReader::new(TcpStream::connect(address)?)))
@@ -19,14 +18,14 @@ impl Connection {
         self.send(&format!("GET {path} HTTP/1.1\r\nHost: x\r\n\r\n"))
     }
 
-    /// Sends a report with this key.
+    /// Posts a report with `key` as its idempotency key.
     pub(super) fn post(&mut self, key: u64, report: &str) -> Result<()> {
         let length = report.len();
         let head = format!("POST /v1/reports HTTP/1.1\r\nHost: x\r\nIdempotency-Key: {key:016x}\r\n");
         self.send(&format!("{head}Content-Length: {length}\r\n\r\n{report}"))
     }
 
-    /// Reads the whole response, which has to be a success.
+    /// Sends a request and reads the whole response. Fails unless the status indicates success.
     fn send(&mut self, request: &str) -> Result<()> {
         self.0.get_mut().write_all(request.as_bytes())?;
 

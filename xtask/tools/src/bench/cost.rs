@@ -1,4 +1,4 @@
-//! What a clean release build costs, and the manual's tables of those costs.
+//! Measures the cost of clean release builds, and updates the manual's tables with the results.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,19 +12,18 @@ use crate::workspace;
 
 const PAGE: &str = "docs/reference/benchmarks.md";
 
-/// On a shared machine, the CPU time of equal builds differs by up to this many percent.
+/// How much the CPU time of identical builds can vary on a shared machine.
 const NOISE_PERCENT: u64 = 20;
 
-/// What one build of a program costs.
 pub(super) struct Cost {
     crates: usize,
     pub(super) bytes: u64,
-    /// Of all processors.
+    /// The build time, summed over all cores.
     cpu_seconds: u64,
 }
 
 impl Cost {
-    /// Builds a program with only these features, into an empty directory. The shell is in the program's workspace.
+    /// Measures a clean build of `program` with only `features`. `shell` must be in the program's workspace.
     pub(super) fn measure(shell: &Shell, program: &str, features: &str) -> Result<Self> {
         let scratch = tempfile::tempdir_in(workspace::target()?)?;
         let options = ["--package", program, "--no-default-features", "--features", features];
@@ -49,7 +48,7 @@ impl Cost {
         format!("| {name} | {} | {:.2} MB | {} s |\n", self.crates, self.bytes as f64 / 1e6, self.cpu_seconds)
     }
 
-    /// The row with what this build adds to `baseline`.
+    /// Formats a table row that shows the increase over `baseline`.
     pub(super) fn row_above(&self, name: &str, baseline: &Self) -> String {
         let crates = self.crates - baseline.crates;
         let kilobytes = (self.bytes as f64 - baseline.bytes as f64) / 1e3;

@@ -1,4 +1,4 @@
-//! The pages of a receiver with a million installations, and with a million reports of a year while more arrive.
+//! Times the dashboard with a million installations, and with a million reports over a year while more arrive.
 
 use std::fs;
 use std::path::Path;
@@ -16,23 +16,23 @@ use super::{Budgets, build, median, milliseconds, process, show};
 use crate::terminal::headline;
 use crate::workspace::{self, Receiver};
 
-/// The fleet whose installations are copied until there are a million.
+/// The size of the seed fleet, whose installations are duplicated up to a million.
 const COPIED_INSTALLATIONS: u32 = 370;
 const COPIED_DAYS: u32 = 90;
 
-/// With these installations, a year has a million reports.
+/// A fleet of this size produces a million reports per year.
 const INSTALLATIONS: u32 = 1_400;
 const DAYS: u32 = 73;
 const REPEATS: u32 = 5;
 const RETENTION: [&str; 2] = ["--retention", "400d"];
 
-/// How often each page is read.
+/// The number of times that each page is loaded.
 const ROUNDS: usize = 11;
 
 /// The limit in `packaging/kubernetes/receiver/receiver.yaml`, in MiB.
 const MEMORY_LIMIT: f64 = 256.0;
 
-/// The time between two new reports.
+/// The interval between reports sent in the background.
 const PAUSE: Duration = Duration::from_millis(10);
 
 const PAGES: [&str; 15] = [
@@ -111,10 +111,10 @@ struct Million {
 }
 
 impl Million {
-    /// Imports a fleet, and lets `copier` multiply its installations. Each program counts the days itself, because
-    /// releases differ in what they store.
+    /// Imports a fleet and runs `copier` to multiply its installations. Each receiver binary does its own rollup,
+    /// because the stored data differs between releases.
     fn start(program: &Path, copier: &Path, fleet: &Fleet) -> Result<Self> {
-        // The database has gigabytes, and the usual temporary directory can be in memory.
+        // The database grows to gigabytes, and the default temporary directory may be a tmpfs.
         let directory = tempfile::tempdir_in(workspace::target()?)?;
         fs::write(directory.path().join("telemetry.catalogue.json"), fleet.catalogue())?;
 
@@ -124,7 +124,7 @@ impl Million {
         Ok(Self { receiver: Receiver::start(program, directory.path(), &[])?, _directory: directory })
     }
 
-    /// In MiB, without the pages of the database that SQLite maps into memory. The system can take those back.
+    /// Returns the memory usage in MiB, excluding SQLite's memory-mapped pages, which the kernel can reclaim.
     fn memory(&self) -> Result<f64> {
         process::mebibytes(&self.receiver.process.directory(), "RssAnon")
     }
@@ -162,14 +162,14 @@ fn median_time(receiver: &Receiver, page: &str) -> Result<f64> {
     Ok(median(times.with_context(|| format!("can't read {page}"))?))
 }
 
-/// The time until a page has arrived, in milliseconds.
+/// Returns a page's load time in milliseconds.
 fn time(receiver: &Receiver, page: &str) -> Result<f64> {
     let began = Instant::now();
     Connection::open(&receiver.urls[1])?.get(page)?;
     Ok(milliseconds(began.elapsed()))
 }
 
-/// Sends today's reports, again and again.
+/// Sends today's reports in a loop until `is_done` is set, and returns how many were sent.
 fn send_until(receiver: &Receiver, is_done: &AtomicBool) -> Result<u64> {
     let mut export = Vec::new();
     Fleet::new(INSTALLATIONS, 1, SystemTime::now()).export(&mut export)?;

@@ -1,4 +1,4 @@
-//! What each Cargo feature adds to the agent: crates, bytes and build time. The result goes into the manual.
+//! Measures the crates, binary size and build time that each Cargo feature adds to the agent, and updates the manual.
 
 use std::thread::available_parallelism;
 

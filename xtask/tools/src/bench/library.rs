@@ -1,4 +1,4 @@
-//! What each way to embed telemetry adds to a small server: crates, bytes and build time. The result goes into the manual.
+//! Measures the crates, binary size and build time that embedding telemetry adds to a server, and updates the manual.
 
 use anyhow::Result;
 

@@ -1,7 +1,7 @@
-//! `cargo xtask bench [part]`: what things cost on this machine, beside their budgets and what others need.
+//! `cargo xtask bench [part]`: measures performance, and compares it with budgets and with similar programs.
 //!
-//! Machines differ in speed by a factor of two or more. So a time has a budget only as a ratio to another time of the
-//! same run, or if the manual promises it.
+//! Machines differ in speed by a factor of two or more, so timing budgets are relative to a baseline from the same run.
+//! The exceptions are limits that the manual guarantees.
 
 mod agent;
 mod connection;
@@ -28,7 +28,7 @@ use crate::workspace;
 /// Measures one part. Without a part, measures all except those that compare builds.
 pub(crate) fn run(part: Option<Part>, other_receiver: Option<&Path>) -> Result<()> {
     ensure!(cfg!(target_os = "linux"), "the benchmarks read /proc, so they need Linux");
-    // Receivers run in directories of their own.
+    // The path must be absolute, because each receiver runs in its own working directory.
     let absolute = |path: &Path| path.canonicalize().with_context(|| format!("can't find {}", path.display()));
     let other_receiver = other_receiver.map(absolute).transpose()?;
     headline(describe_machine()?);
@@ -52,7 +52,7 @@ pub(crate) fn run(part: Option<Part>, other_receiver: Option<&Path>) -> Result<(
     Ok(())
 }
 
-/// The processor and its load, without which the figures can't be compared with others.
+/// Describes the CPU and load average, which are needed to compare results between runs.
 fn describe_machine() -> Result<String> {
     let processors = fs::read_to_string("/proc/cpuinfo")?;
     let model = processors.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
@@ -76,7 +76,7 @@ struct Budgets {
 }
 
 impl Budgets {
-    /// Prints a value beside the most that it may be, and what others need.
+    /// Prints a measurement with its budget and figures from similar programs, and counts it if it is over budget.
     fn check(&mut self, what: &str, value: f64, unit: &str, most: f64, others: &str) {
         let mut mark = "";
         if value > most {
@@ -87,7 +87,7 @@ impl Budgets {
     }
 }
 
-/// Builds a program as it is released.
+/// Builds a program in release mode and returns its path.
 fn build(program: &str, features: &[&str]) -> Result<PathBuf> {
     let shell = workspace::shell()?;
     cmd!(shell, "cargo build --quiet --release --package {program} {features...}").quiet().run()?;

@@ -1,4 +1,4 @@
-//! What Linux says about a process in `/proc`. See proc(5).
+//! Reads process statistics from Linux's `/proc`. See proc(5).
 
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-/// `/proc/PID/stat` counts CPU time in these.
+/// The unit of CPU time in `/proc/PID/stat`.
 const TICK: Duration = Duration::from_millis(10);
 
 /// The index of `utime` among the fields after the program's name. `stime` follows it.
@@ -15,7 +15,7 @@ const OWN_TIMES: usize = 11;
 /// The index of `cutime`. `cstime` follows it.
 const TIMES_OF_CHILDREN: usize = 13;
 
-/// A number in the file `status` of a process or thread, which has lines such as `Threads:  2`.
+/// Reads a number from the `status` file of a process or thread, which has lines such as `Threads:  2`.
 pub(super) fn status(directory: &Path, name: &str) -> Result<f64> {
     let file = directory.join("status");
     let text = fs::read_to_string(&file)?;
@@ -25,17 +25,17 @@ pub(super) fn status(directory: &Path, name: &str) -> Result<f64> {
     number.with_context(|| format!("{} has no {name}", file.display()))
 }
 
-/// A size in that file, such as `VmRSS`, in MiB.
+/// Reads a size such as `VmRSS` from the `status` file, in MiB.
 pub(super) fn mebibytes(directory: &Path, name: &str) -> Result<f64> {
     Ok(status(directory, name)? / 1024.0)
 }
 
-/// The most memory that the process has had, in MiB.
+/// Returns the peak resident set size in MiB.
 pub(super) fn peak_memory(directory: &Path) -> Result<f64> {
     mebibytes(directory, "VmHWM")
 }
 
-/// How often the threads of the process went to sleep.
+/// Returns the number of voluntary context switches across all threads.
 pub(super) fn sleeps(directory: &Path) -> Result<f64> {
     let mut total = 0.0;
     for thread in fs::read_dir(directory.join("task"))? {
@@ -44,12 +44,12 @@ pub(super) fn sleeps(directory: &Path) -> Result<f64> {
     Ok(total)
 }
 
-/// The CPU time of a process, in the program and in the kernel.
+/// Returns a process's user and system CPU time.
 pub(super) fn cpu_time(directory: &Path) -> Result<Duration> {
     user_and_system_time(directory, OWN_TIMES)
 }
 
-/// The CPU time of the ended children of this process, and of their children.
+/// Returns the total CPU time of this process's terminated descendants.
 pub(super) fn cpu_time_of_children() -> Result<Duration> {
     user_and_system_time(Path::new("/proc/self"), TIMES_OF_CHILDREN)
 }
@@ -57,7 +57,7 @@ pub(super) fn cpu_time_of_children() -> Result<Duration> {
 fn user_and_system_time(directory: &Path, first_field: usize) -> Result<Duration> {
     let text = fs::read_to_string(directory.join("stat"))?;
 
-    // The program's name stands in parentheses, and may contain spaces.
+    // The program's name is in parentheses and may contain spaces.
     let (_, fields) = text.rsplit_once(") ").context("no fields")?;
     let ticks = fields.split(' ').skip(first_field).take(2).map(str::parse::<u32>).sum::<Result<u32, _>>()?;
     Ok(TICK * ticks)

@@ -1,4 +1,4 @@
-//! The receiver under load, with a file and with PostgreSQL, beside programs that only store the same bodies.
+//! Measures the receiver's throughput on SQLite and PostgreSQL against baselines that only store the request bodies.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -18,16 +18,16 @@ use super::{Budgets, build, median, process, show};
 use crate::terminal::{headline, line};
 use crate::workspace::{self, Receiver, Running};
 
-/// How often both programs are measured.
+/// The number of times that the receiver and the baseline are each measured.
 const ROUNDS: usize = 5;
 
 /// How long each program is measured in a round.
 const TIME: Duration = Duration::from_secs(3);
 
-/// The numbers of senders to measure with. Each waits for one response at a time.
+/// The concurrency levels to measure. Each sender has one request in flight at a time.
 const SENDERS: [usize; 2] = [64, 256];
 
-/// Scatters the numbers of reports. It is odd, so all products differ.
+/// Turns sequence numbers into random-looking idempotency keys. The factor is odd, so the keys never collide.
 const KEY_FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
 
 pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> Result<()> {
@@ -73,7 +73,7 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     Ok(())
 }
 
-/// Reports of a fleet, each split where its two identifiers stand. Joining the parts with an identifier gives a new node.
+/// Returns a fleet's reports, each split at its two identifiers. Joining the parts with a new ID simulates a new node.
 fn reports() -> Result<Vec<Vec<String>>> {
     let mut export = Vec::new();
     Fleet::new(300, 1, SystemTime::now()).export(&mut export)?;
@@ -93,22 +93,21 @@ fn identifier(number: u64) -> String {
     format!("{number:08x}-0000-4000-8000-000000000000")
 }
 
-/// One measurement of the receiver and of another program.
+/// One measurement each of the receiver and the baseline.
 struct Round {
-    /// Bodies a second that another program stored.
+    /// The baseline's throughput, in request bodies per second.
     stored: f64,
     receiver: Intake,
 }
 
-/// What a receiver did under load.
 struct Intake {
-    /// Reports a second that it took.
+    /// Reports accepted per second.
     taken: f64,
-    /// The most that it needed, in MiB.
+    /// The peak memory usage in MiB.
     memory: f64,
 }
 
-/// Prints medians, because other users of the machine can slow down a round.
+/// Runs all rounds and prints the medians, because other load on the machine can slow down a single round.
 fn compare(other: &str, budgets: &mut Budgets, round: impl Fn() -> Result<Round>) -> Result<()> {
     let rounds = (0..ROUNDS).map(|_| round()).collect::<Result<Vec<_>>>()?;
     let median = |value: fn(&Round) -> f64| median(rounds.iter().map(value).collect());
@@ -121,7 +120,6 @@ fn compare(other: &str, budgets: &mut Budgets, round: impl Fn() -> Result<Round>
     Ok(())
 }
 
-/// Sends reports to a new receiver.
 fn measure_receiver(program: &Path, options: &[&str], reports: &[Vec<String>], senders: usize) -> Result<Intake> {
     let directory = tempfile::tempdir_in(workspace::target()?)?;
     let receiver = Receiver::start(program, directory.path(), options)?;
@@ -129,7 +127,7 @@ fn measure_receiver(program: &Path, options: &[&str], reports: &[Vec<String>], s
     Ok(Intake { taken, memory: process::peak_memory(&receiver.process.directory())? })
 }
 
-/// Returns how many bodies a second a program takes that only stores them in a file.
+/// Returns the requests per second of the baseline server, which only stores the bodies in SQLite.
 fn store_bodies(program: &Path, reports: &[Vec<String>], senders: usize) -> Result<f64> {
     let directory = tempfile::tempdir_in(workspace::target()?)?;
     let mut command = Command::new(program);
@@ -140,7 +138,7 @@ fn store_bodies(program: &Path, reports: &[Vec<String>], senders: usize) -> Resu
     send(url.trim_end(), reports, senders)
 }
 
-/// Sends reports for a while, each from another node. Returns how many were taken in a second.
+/// Sends reports for one round, each from a different node, and returns the number accepted per second.
 fn send(url: &str, reports: &[Vec<String>], senders: usize) -> Result<f64> {
     let next = AtomicU64::new(0);
     let began = Instant::now();

@@ -1,9 +1,7 @@
-//! The three uses of this workspace: the whole agent, an agent with chosen sections, and one with a section of a third
-//! party.
+//! Tests the three main use cases: the full agent, an agent with selected sections, and one with a third-party section.
 //!
-//! In each case, an agent reads a simulated node and sends one report to the real receiver. The case prints what the
-//! receiver has stored, and checks it. Two more cases have an agent with the sink of a third party, and one with
-//! another name.
+//! In each case, an agent reads a simulated node and sends one report to the real receiver. The case prints and checks
+//! what the receiver stored. Two more cases cover a third-party sink and a renamed agent.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -34,7 +32,7 @@ pub(super) fn whole_agent() -> Result<()> {
     report.check("projections.totalCount", 6)?;
     report.check("persistentSubscriptions.count", 2)?;
 
-    // The receiver stores identifiers only as hashes, so this one has to be looked at in the agent.
+    // The receiver stores identifiers only as hashes, so check `firstEpochId` in the agent's preview instead.
     let default_node = Node::recorded("25.0/defaults").option("TelemetryOptout", "False").start()?;
     let preview = output_of(isolated(&agent).args(["preview", "--node", &default_node.url()]))?;
     let preview: Value = serde_json::from_str(&preview)?;
@@ -57,7 +55,7 @@ pub(super) fn chosen_sections() -> Result<()> {
     let sections = report.sections();
     ensure!(sections == ["cluster", "persistentSubscriptions", "version"].into(), "the report has {sections:?}");
 
-    // The options are requested for the node's own opt-out.
+    // The agent requests `/info/options` to read the node's opt-out setting.
     let requested: BTreeSet<_> = node.requests().into_iter().map(|request| request.path).collect();
     let expected = ["/gossip", "/info", "/info/options", "/subscriptions"];
     ensure!(requested.iter().eq(expected), "the agent requested {requested:?}");
@@ -76,13 +74,13 @@ pub(super) fn third_party_section() -> Result<()> {
     ensure!(report.sections().contains("acmeGpu"), "the report is missing acmeGpu");
     report.check("persistentSubscriptions.count", 2)?;
 
-    // Without an endpoint, `send` ends with an error status after the local sinks have the report.
+    // Without an endpoint, `send` exits with an error, but still writes the report to the local sinks.
     let directory = tempfile::tempdir()?;
     let journal = directory.path().join("journal");
     isolated(&agent).args(["send", "--node", &node.url()]).env("ACME_JOURNAL", &journal).output()?;
     ensure!(fs::read_to_string(journal)?.contains("\"acmeLoad\""), "the journal has no report");
 
-    // Without an endpoint, `check` ends with an error status after its output.
+    // Without an endpoint, `check` exits with an error, but still prints its results.
     let check = isolated(&agent).args(["check", "--node", &node.url()]).output()?;
     let check = String::from_utf8(check.stdout)?;
     ensure!(check.contains("acmeGpu (acme-gpu "), "`check` doesn't show the crate for acmeGpu:\n{check}");
@@ -145,12 +143,12 @@ fn start_node() -> Result<Node> {
     Node::recorded("23.10/single-loaded").option("TelemetryOptout", "False").start()
 }
 
-/// Lets an agent send one report to a new receiver, and prints what has arrived.
+/// Sends one report from the agent to a new receiver, and prints the stored fields.
 fn send_report(agent: &Path, node: &Node) -> Result<StoredReport> {
     let directory = tempfile::tempdir()?;
     let receiver_program = built_program("telemetry-receiver")?;
 
-    // The receiver stores only the fields of its catalogue, so it gets that of this agent.
+    // The receiver stores only the fields in its catalogue, so give it this agent's catalogue.
     let catalogue = output_of(isolated(agent).args(["fields", "--format", "json"]))?;
     fs::write(directory.path().join("catalogue.json"), catalogue)?;
     let receiver = Receiver::start(&receiver_program, directory.path(), &["--catalogue", "catalogue.json"])?;
@@ -167,9 +165,8 @@ fn send_report(agent: &Path, node: &Node) -> Result<StoredReport> {
     Ok(report)
 }
 
-/// A report as the receiver has stored it.
 struct StoredReport {
-    /// The values by paths such as `cluster.nodeState`.
+    /// The values, keyed by a path such as `cluster.nodeState`.
     fields: Map<String, Value>,
 }
 
@@ -181,7 +178,7 @@ impl StoredReport {
         Ok(Self { fields: serde_json::from_value(report["fields"].take())? })
     }
 
-    /// Returns the top-level names of the report.
+    /// Returns the report's top-level keys.
     fn sections(&self) -> BTreeSet<&str> {
         self.fields.keys().filter_map(|path| path.split('.').next()).collect()
     }

@@ -17,7 +17,7 @@ pub(super) fn both_kinds_of_library_have_their_sections() -> Result<()> {
     check("dev", "staticlib", &["-Wl,--whole-archive", "-l:libc_host.a", "-Wl,--no-whole-archive"])
 }
 
-/// With `lto = "fat"`, the library has only one object, so the linker can drop none.
+/// With `lto = "fat"`, the library is a single object file, so it works without `--whole-archive`.
 pub(super) fn the_smallest_library_has_them_too() -> Result<()> {
     check("smallest", "staticlib", &["-l:libc_host.a"])
 }

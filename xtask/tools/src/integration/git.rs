@@ -1,7 +1,7 @@
 //! An agent that depends on this workspace by a git URL.
 //!
-//! For such a dependency, Cargo reads every `Cargo.toml` in the repository. It complains about an invalid one, or about two
-//! packages with one name, in each build of each user, although nothing depends on them.
+//! Cargo parses every `Cargo.toml` in a Git dependency. An invalid manifest or a duplicate package name produces a
+//! diagnostic in every user's build, even if nothing depends on that package.
 
 use std::fs;
 use std::io::Read;
@@ -14,7 +14,7 @@ use xshell::cmd;
 use super::outside::{Package, built_program, isolated, output_of};
 use crate::workspace::{self, root, target};
 
-/// How the fixture's manifest names the repository.
+/// The placeholder for the repository in the fixture's manifest.
 const PLACEHOLDER: &str = r#"git = "https://git.example.com/telemetry.git", rev = "COMMIT""#;
 
 pub(super) fn an_agent_builds_quietly_and_sends_through_its_own_sink() -> Result<()> {
@@ -31,7 +31,7 @@ pub(super) fn an_agent_builds_quietly_and_sends_through_its_own_sink() -> Result
     let has_complained = printed.lines().any(|line| is_complaint(line) && !line.contains("spurious network error"));
     ensure!(!has_complained, "Cargo complains:\n{printed}");
 
-    // The system accepts the agent's connection, and keeps the report until it is read here.
+    // No server thread is needed: the kernel accepts the connection and buffers the report until it is read below.
     let relay = TcpListener::bind("127.0.0.1:0")?;
     let directory = tempfile::tempdir()?;
     let mut agent = isolated(&built_program("git-agent")?);
@@ -47,13 +47,13 @@ pub(super) fn an_agent_builds_quietly_and_sends_through_its_own_sink() -> Result
     Ok(())
 }
 
-/// Commits the files of the workspace, with their uncommitted changes, to a new repository. Returns the commit.
+/// Commits the working tree, including uncommitted changes, to a new repository. Returns the commit hash.
 fn commit_working_files(repository: &Path) -> Result<String> {
     let shell = workspace::shell()?;
     shell.remove_path(repository)?;
     cmd!(shell, "git init --quiet --bare {repository}").quiet().run()?;
 
-    // With a fixed author and time, the same files make the same commit, which Cargo need not compile again.
+    // A fixed author and date make the hash reproducible, so Cargo can reuse its previous build.
     shell.set_var("GIT_DIR", repository);
     shell.set_var("GIT_INDEX_FILE", repository.join("index"));
     shell.set_var("GIT_WORK_TREE", root()?);

@@ -38,7 +38,7 @@ pub(super) fn a_server_has_the_section_and_the_sink_of_others() -> Result<()> {
     ensure!(report["version"] == "3.2.1", "{report}");
     ensure!(report["acmeGpu"]["deviceCount"].is_u64(), "{report}");
 
-    // The section `uptime` can read the start of a process only on Linux.
+    // The `uptime` provider can read the process start time only on Linux.
     if cfg!(target_os = "linux") {
         ensure!(sections(&report) == ["acmeGpu", "uptime", "version"], "{report}");
     }
@@ -73,7 +73,7 @@ pub(super) fn a_server_has_a_page_with_a_switch() -> Result<()> {
     let page = printed.next().context("the server exited during startup")??;
     use_page(&page)?;
 
-    // Windows has no signal that lets the server stop by itself.
+    // Windows has no signal for a graceful shutdown.
     if cfg!(unix) {
         server.stop()?;
         let stopped = printed.next().context("the server did not stop telemetry")??;
@@ -82,7 +82,7 @@ pub(super) fn a_server_has_a_page_with_a_switch() -> Result<()> {
     Ok(())
 }
 
-/// Imports a file, sees it counted in the page's report, and switches reports off.
+/// Imports a file, checks that the settings page's report counts it, and turns reports off.
 fn use_page(page: &str) -> Result<()> {
     let shell = workspace::shell()?;
     let origin = page.trim_end_matches("/usage-reports");
@@ -100,7 +100,7 @@ fn use_page(page: &str) -> Result<()> {
     Ok(())
 }
 
-/// Graviola, the default cryptography, needs AVX2. Its debug builds can be told to ignore that feature of a processor.
+/// Graviola, the default crypto provider, needs AVX2. In debug builds, an environment variable simulates its absence.
 pub(super) fn a_server_without_tls_says_so_at_its_start() -> Result<()> {
     ensure!(cfg!(target_arch = "x86_64"), Skipped("it needs an x86-64 processor".to_owned()));
 
@@ -117,7 +117,7 @@ pub(super) fn a_server_without_tls_says_so_at_its_start() -> Result<()> {
     Ok(())
 }
 
-/// Returns the top-level names of a report, in alphabetical order.
+/// Returns the report's top-level keys in alphabetical order.
 fn sections(report: &Value) -> Vec<&str> {
     report.as_object().into_iter().flat_map(serde_json::Map::keys).map(String::as_str).collect()
 }

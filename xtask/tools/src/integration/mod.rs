@@ -13,7 +13,7 @@ use xtask::Case;
 
 use crate::checking::{Tally, begin};
 
-/// The cases that every change can break.
+/// The cases that CI runs for every change.
 const USUAL_CASES: [Case; 13] = [
     Case::WholeAgent,
     Case::ChosenSections,
@@ -30,8 +30,8 @@ const USUAL_CASES: [Case; 13] = [
     Case::OldProcessor,
 ];
 
-/// The cases that compile all crates again, with other flags or TLS libraries. The core's test `features.rs` checks
-/// most of the same in seconds.
+/// The cases that rebuild all crates with different flags or TLS libraries. The core's `features.rs` test covers most
+/// of the same ground in seconds.
 const SLOW_CASES: [Case; 3] = [Case::CHostSmallest, Case::HostRing, Case::HostTls];
 
 /// Runs one case, or all of them.
@@ -46,13 +46,12 @@ pub(crate) fn run(tally: &mut Tally, only: Option<Case>) -> Result<()> {
     Ok(())
 }
 
-/// Runs the cases that every change can break. The agent and the receiver must have been built.
+/// Runs `USUAL_CASES`. The agent and the receiver must already be built.
 pub(crate) fn run_hosts(tally: &mut Tally) {
     begin("Build programs that embed telemetry, and run them", Some("2 min"));
     run_cases(tally, &USUAL_CASES);
 }
 
-/// Runs the cases that take minutes.
 pub(crate) fn run_slow_hosts(tally: &mut Tally) {
     begin("Build hosts with other flags and TLS libraries", Some("4 min"));
     run_cases(tally, &SLOW_CASES);

@@ -19,14 +19,14 @@ pub(super) struct Package {
 }
 
 impl Package {
-    /// The package in this directory, with exactly the dependencies and features that its manifest names.
+    /// Uses the package in place, with exactly the dependencies and features in its manifest.
     pub(super) fn unchanged(directory: &str) -> Result<Self> {
         Ok(Self { directory: root()?.join(directory) })
     }
 
-    /// A copy of the package whose tests also depend on `workspace-hack`.
+    /// Copies the package and adds `workspace-hack` as a dev-dependency.
     ///
-    /// Other projects' crates then have the same features as in the workspace, so Cargo need not compile them again.
+    /// Third-party crates then have the same features as in the workspace, so Cargo doesn't recompile them.
     pub(super) fn sharing_dependencies(directory: &str) -> Result<Self> {
         let original = root()?.join(directory);
         let copy = original.join("target/sharing");
@@ -44,24 +44,23 @@ impl Package {
         Ok(Self { directory: copy })
     }
 
-    /// Replaces a text in the manifest. This is for a copy.
+    /// Replaces text in the manifest. Call this only on a copy made by `sharing_dependencies`.
     pub(super) fn replace_in_manifest(&self, old: &str, new: &str) -> Result<()> {
         let manifest = self.directory.join("Cargo.toml");
         Ok(fs::write(&manifest, fs::read_to_string(&manifest)?.replace(old, new))?)
     }
 
-    /// Runs Cargo with these arguments in the package.
     pub(super) fn cargo(&self, arguments: &[&str]) -> Result<()> {
         succeed(self.command(arguments)?.arg("--quiet"))
     }
 
-    /// Builds the package, and returns the path of its program with this name.
+    /// Builds the package and returns the path of the binary `name`.
     pub(super) fn build(&self, name: &str) -> Result<PathBuf> {
         self.cargo(BUILD)?;
         built_program(name)
     }
 
-    /// Builds the package, and returns what Cargo has printed, with the warnings that `--quiet` would hide.
+    /// Builds the package and returns Cargo's stderr, including the warnings that `--quiet` would hide.
     pub(super) fn build_aloud(&self) -> Result<String> {
         let output = self.command(BUILD)?.args(["--color", "never"]).output()?;
         let printed = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -92,7 +91,7 @@ pub(super) fn built_program(name: &str) -> Result<PathBuf> {
     Ok(target()?.join("debug").join(format!("{name}{EXE_SUFFIX}")))
 }
 
-/// Returns a command without the caller's variables, because one of them could opt out.
+/// Returns a command with a cleared environment, so that it can't inherit an opt-out variable.
 pub(super) fn isolated(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.env_clear();
@@ -112,7 +111,7 @@ pub(super) fn output_of(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8(output.stdout)?)
 }
 
-/// Copies a directory without its build results.
+/// Copies a directory recursively, skipping `target`.
 fn copy_package(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
 
@@ -121,7 +120,7 @@ fn copy_package(from: &Path, to: &Path) -> Result<()> {
         let copy = to.join(entry.file_name());
 
         if !entry.file_type()?.is_dir() {
-            // Unlike `fs::copy` on some systems, this gives the file a new time, so that Cargo never takes an old build.
+            // `fs::copy` preserves the mtime on some systems, which could make Cargo reuse a stale build.
             fs::write(copy, fs::read(entry.path())?)?;
         } else if entry.file_name() != "target" {
             copy_package(&entry.path(), &copy)?;

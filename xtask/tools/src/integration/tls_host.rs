@@ -29,14 +29,14 @@ pub(super) fn a_host_with_ring_leaves_graviola_out() -> Result<()> {
     build.check("rustls with Ring: HTTP/1.1 200 OK")
 }
 
-/// One way to build the fixture.
+/// A build configuration for the fixture.
 struct Build {
     features: &'static str,
     rustflags: Option<&'static str>,
 }
 
 impl Build {
-    /// The fixture has its own lock file, because it needs crates that the workspace lacks.
+    /// Returns a Cargo command for the fixture, which has its own lock file because it needs additional crates.
     fn cargo(&self, command: &str) -> Result<Command> {
         let mut cargo = Command::new("cargo");
         cargo.args([command, "--quiet", "--locked", "--features", self.features]);
@@ -48,7 +48,7 @@ impl Build {
         Ok(cargo)
     }
 
-    /// Runs the host with and without TLS for its report. It prints `own_request` before and after the report.
+    /// Runs the host against HTTPS and HTTP endpoints. It must print `client_output` before and after its report.
     fn check(&self, own_request: &str) -> Result<()> {
         succeed(&mut self.cargo("build")?)?;
         let authority = Authority::new()?;
@@ -59,7 +59,7 @@ impl Build {
             let mut host = isolated(&built_program("tls-host")?);
             host.args([&endpoint, &https.url(), &http.url()]).arg(authority.file());
 
-            // The system has no certificates, as in some container images.
+            // Simulate a system without CA certificates, like some container images.
             host.envs([("SSL_CERT_FILE", "/nowhere"), ("SSL_CERT_DIR", "/nowhere")]);
 
             let printed = output_of(&mut host)?;

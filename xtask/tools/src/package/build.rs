@@ -1,4 +1,4 @@
-//! Release builds of the programs. They are the same in each directory.
+//! Reproducible release builds, which don't depend on the build directory.
 
 use std::env;
 use std::env::consts::ARCH;
@@ -15,11 +15,10 @@ use crate::workspace;
 pub(super) enum Linkage {
     /// For Debian packages.
     Dynamic,
-    /// For images, which have no C library.
+    /// For container images, which have no C library.
     Static,
 }
 
-/// The directories of a build.
 pub(crate) struct BuildDirectories {
     pub(super) source: PathBuf,
     pub(super) target: PathBuf,
@@ -49,7 +48,6 @@ impl BuildDirectories {
         Ok(self.built(name, linkage))
     }
 
-    /// The path of a program after its build.
     pub(super) fn built(&self, name: &str, linkage: Linkage) -> PathBuf {
         self.target(linkage).join(triple()).join("release").join(name)
     }
@@ -61,7 +59,7 @@ impl BuildDirectories {
         })
     }
 
-    /// Removes this machine's directories from the program, and links it with the C library of `system`.
+    /// Returns the rustc flags that remap local paths and link against the C library in the sysroot `system`.
     fn flags(&self, target: &Path, linkage: Linkage, system: &Path) -> Result<String> {
         let folders = [(self.source.as_path(), "/source"), (&cargo_home()?, "/cargo"), (target, "/target")];
         let remapped = folders.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
@@ -76,9 +74,9 @@ impl BuildDirectories {
         let system = system.display();
         let c_library = [
             format!("-Clink-arg=--sysroot={system}"),
-            // `gcc` looks for libraries of this machine first.
+            // Without `-B`, `gcc` would prefer the build machine's libraries.
             format!("-Clink-arg=-B{system}/usr/lib/{ARCH}-linux-gnu"),
-            // The library's link to its dynamic linker is absolute, so it leads to the one of this machine.
+            // The sysroot's symlink to the dynamic linker is absolute, so it resolves to the build machine's.
             "-Clink-arg=-Wl,--allow-shlib-undefined".to_owned(),
         ];
 
@@ -86,12 +84,11 @@ impl BuildDirectories {
     }
 }
 
-/// The target triple of this machine.
 pub(super) fn triple() -> String {
     format!("{ARCH}-unknown-linux-gnu")
 }
 
-/// The time of the last commit. All files have it, so that each build is the same.
+/// Returns the last commit's timestamp, which is used for all files to make builds reproducible.
 pub(super) fn source_date_epoch() -> Result<String> {
     let shell = workspace::shell()?;
     Ok(cmd!(shell, "git log -1 --format=%ct").quiet().read()?)

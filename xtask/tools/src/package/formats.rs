@@ -1,4 +1,4 @@
-//! What users download: Debian packages, tarballs, images, lists of components, and sums.
+//! Builds the release artifacts: Debian packages, tarballs, container images, SBOMs and checksums.
 
 use std::env::consts::ARCH;
 use std::fs;
@@ -12,23 +12,21 @@ use crate::checking::{installed_tool, need_programs};
 use crate::terminal::line;
 use crate::workspace;
 
-/// The version of all crates here.
+/// The version shared by all workspace crates.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The versions of the tools to install.
 const CARGO_DEB: &str = "3.8.0";
 const CARGO_CYCLONEDX: &str = "0.5.10";
 
-/// The test of each program that writes its manual pages and completions.
+/// The name of the test that generates each program's man pages and shell completions.
 const MANUAL_PAGES: &str = "writes_manual_pages";
 
 /// The trusted certificates, from Debian's package `ca-certificates`.
 const CERTIFICATES: &str = "etc/ssl/certs/ca-certificates.crt";
 
-/// The file with the SHA-256 sums, as `sha256sum` writes and checks them.
+/// The checksum file, in `sha256sum` format.
 const SUMS: &str = "SHA256SUMS";
 
-/// The Debian package of a program.
 pub(super) fn debian(program: &str) -> Result<PathBuf> {
     let architectures = [("x86_64", "amd64"), ("aarch64", "arm64")];
     let found = architectures.into_iter().find(|(name, _)| *name == ARCH);
@@ -36,7 +34,7 @@ pub(super) fn debian(program: &str) -> Result<PathBuf> {
     Ok(downloads()?.join(format!("{program}_{VERSION}-1_{architecture}.deb")))
 }
 
-/// The image of a program, for `docker load`.
+/// Returns the path of a program's image archive for `docker load`.
 pub(super) fn image(program: &str) -> Result<PathBuf> {
     Ok(downloads()?.join(format!("{}-image.tar", stem(program))))
 }
@@ -45,7 +43,7 @@ fn stem(program: &str) -> String {
     format!("{program}-{VERSION}-{ARCH}-linux")
 }
 
-/// The directory with all files that users download, and their sums.
+/// Returns the directory for the release artifacts and their checksums.
 pub(crate) fn downloads() -> Result<PathBuf> {
     Ok(workspace::target()?.join("package/downloads"))
 }
@@ -74,7 +72,7 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
     Ok(pack.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().ignore_stdout().run()?)
 }
 
-/// Checks that the package does not ask for a newer C library than Ubuntu 22.04 has.
+/// Checks that the package doesn't require a newer glibc than Ubuntu 22.04 ships.
 pub(super) fn check_c_library(program: &str) -> Result<()> {
     const UBUNTU: u32 = 35;
     let shell = workspace::shell()?;
@@ -116,7 +114,7 @@ pub(super) fn make_tarball(program: &str) -> Result<()> {
     Ok(shell.remove_path(tree)?)
 }
 
-/// Builds the static program and the image, which has certificates, too.
+/// Builds a container image with the statically linked program and CA certificates.
 pub(super) fn build_image(program: &str) -> Result<()> {
     need_programs(&["buildah"])?;
     let shell = workspace::shell()?;
@@ -136,7 +134,7 @@ pub(super) fn build_image(program: &str) -> Result<()> {
     Ok(())
 }
 
-/// `buildah` needs neither a service nor a network.
+/// Returns a `buildah` command. Buildah is used because it needs neither a daemon nor network access.
 pub(super) fn buildah<'a>(shell: &'a Shell, arguments: &[&str]) -> Result<Cmd<'a>> {
     let images = workspace::target()?.join("package/images");
     let root = images.join("root");
@@ -165,7 +163,7 @@ fn write_image_files(program: &str, root: &Path) -> Result<()> {
     Ok(shell.write_file(root.join("etc/nsswitch.conf"), "hosts: files dns\n")?)
 }
 
-/// Lists all crates of the program, in `CycloneDX` format.
+/// Writes the program's software bill of materials (SBOM) in `CycloneDX` format.
 pub(super) fn list_components(program: &str) -> Result<()> {
     let tool = installed_tool("cargo-cyclonedx", CARGO_CYCLONEDX)?;
     let shell = workspace::shell()?;
@@ -173,7 +171,7 @@ pub(super) fn list_components(program: &str) -> Result<()> {
 
     let list = cmd!(shell, "{tool} cyclonedx --quiet --manifest-path {program}/Cargo.toml --target {triple}");
     let list = list.args(["--format", "json", "--spec-version", "1.5", "--no-build-deps"]);
-    // With it, the file has neither a time nor a random number.
+    // `SOURCE_DATE_EPOCH` keeps the current time and a random serial number out of the file.
     list.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().run()?;
 
     let made = workspace::root()?.join(program).join(format!("{program}.cdx.json"));
@@ -181,7 +179,7 @@ pub(super) fn list_components(program: &str) -> Result<()> {
     Ok(fs::remove_file(made)?)
 }
 
-/// Writes and prints the sums of all downloads.
+/// Writes and prints the checksums of all release artifacts.
 pub(crate) fn write_sums() -> Result<()> {
     let shell = workspace::shell()?;
     shell.change_dir(downloads()?);

@@ -1,4 +1,4 @@
-//! A small Debian system with systemd for tests of packages. Its network is not connected to any other.
+//! A minimal Debian container with systemd and an isolated network, for testing packages.
 
 use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};
@@ -15,17 +15,17 @@ use crate::system::{enter_network_of, is_root};
 use crate::terminal::line;
 use crate::workspace;
 
-/// The releases of Debian in which packages are tested, and the oldest one that they support. Programs are linked with its C library, so
-/// that they run there, on all newer systems, and on Ubuntu 22.04.
+/// The Debian releases that packages are tested on. Programs are linked against the oldest one's glibc, so that they
+/// also run on all newer releases and on Ubuntu 22.04.
 pub(super) const RELEASES: [&str; 2] = [OLDEST, "trixie"];
 pub(super) const OLDEST: &str = "bookworm";
 
 const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The running system. Changes of its files are temporary.
+/// A running container. Changes to its files are discarded on shutdown.
 pub(super) struct Machine {
     container: Child,
-    /// The process ID of the system's init, as seen from this machine.
+    /// The PID of the container's init process, as seen from the host.
     init: String,
 }
 
@@ -56,7 +56,7 @@ impl Machine {
         state.is_ok_and(|state| matches!(state.stdout.as_slice(), b"running\n" | b"degraded\n"))
     }
 
-    /// The path of a system's file on this machine.
+    /// Translates a path inside the container to a path on the host.
     pub(super) fn path(&self, path: &str) -> PathBuf {
         Path::new("/proc").join(&self.init).join("root").join(path.trim_start_matches('/'))
     }
@@ -84,7 +84,7 @@ impl Machine {
         nsenter
     }
 
-    /// Starts servers in the system's network. Their threads inherit it.
+    /// Runs `start` in the container's network namespace, which any server threads that it spawns inherit.
     pub(super) fn in_network<T: Send>(&self, start: impl FnOnce() -> Result<T> + Send) -> Result<T> {
         let start = || {
             enter_network_of(&self.init)?;
@@ -101,7 +101,7 @@ impl Drop for Machine {
     }
 }
 
-/// The files of a system, which are created once.
+/// Returns the root file system for a Debian release, creating it on first use.
 pub(super) fn system(release: &str) -> Result<PathBuf> {
     let shell = workspace::shell()?;
     let directory = workspace::target()?.join("package");
@@ -118,11 +118,10 @@ pub(super) fn system(release: &str) -> Result<PathBuf> {
     Ok(system)
 }
 
-/// The length of the header of a DNS message.
 const HEADER: usize = 12;
-/// Type A, class IN.
+/// The end of a DNS question for an IPv4 address: type A, class IN.
 const ADDRESS_WANTED: [u8; 4] = [0, 1, 0, 1];
-/// A pointer to the question's name, type A, class IN, a TTL of 60 s, and the length of the address.
+/// The start of a DNS answer: a pointer to the queried name, type A, class IN, a 60 s TTL, and the address length.
 const ANSWER: [u8; 12] = [0xc0, 0x0c, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4];
 
 /// Starts a name server on 127.0.0.1:53 that resolves each name to 127.0.0.1. It runs until this program ends.
@@ -141,7 +140,7 @@ fn answer_queries(socket: &UdpSocket) {
     }
 }
 
-/// Repeats the question. Adds the address if the question has type A.
+/// Builds a DNS response that echoes the question and, for an A query, adds 127.0.0.1.
 fn respond(query: &[u8]) -> Option<Vec<u8>> {
     let name = query.get(HEADER..)?.iter().position(|length| *length == 0)?;
     let question = query.get(HEADER..HEADER + name + 1 + ADDRESS_WANTED.len())?;

@@ -1,5 +1,5 @@
-//! `cargo xtask package`: builds what operators install, and tests it in small Debian systems, with the commands of the manual and the
-//! scripts in `packaging/tests`.
+//! `cargo xtask package`: builds the release artifacts, and tests them in Debian containers with the manual's commands
+//! and the scripts in `packaging/tests`.
 
 mod build;
 mod formats;
@@ -36,7 +36,7 @@ pub(crate) fn check(tally: &mut Tally, programs: &[impl AsRef<str>]) -> Result<(
     Ok(())
 }
 
-/// Writes the list of components, and checks that a build in another directory has the same result.
+/// Writes each program's SBOM, and checks that its build is reproducible.
 pub(crate) fn complete_release(tally: &mut Tally) {
     for program in PROGRAMS {
         tally.step(&format!("List the components of {program}"), None, || formats::list_components(program));
@@ -72,7 +72,7 @@ fn compare(first: &Path, second: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Directories of this machine would make other builds different.
+/// Fails if the binary contains the workspace or home directory, which would make the build unreproducible.
 fn contains_no_directory(program: &Path) -> Result<()> {
     let text = fs::read(program)?;
     let root = workspace::root()?;
@@ -108,7 +108,8 @@ fn build_and_test(program: &str, tally: &mut Tally) {
     }
 }
 
-/// Runs the commands as root. The agent's commands may need some time until they succeed, because an operator types slowly.
+/// A shell prelude for running the manual's commands as root. It retries our programs, because a script doesn't pause
+/// between commands as an operator would.
 const SHELL: &str = r#"
 sudo() { "$@"; }
 retry() {
@@ -119,7 +120,7 @@ telemetry-agent() { retry telemetry-agent "$@"; }
 telemetry-receiver() { retry telemetry-receiver "$@"; }
 "#;
 
-/// Installs and removes the package by the commands of the manual.
+/// Installs and removes the package using the manual's commands.
 fn check_manual(program: &str) -> Result<()> {
     let machine = Machine::boot(OLDEST)?;
     copy_downloads(&machine)?;
@@ -134,7 +135,7 @@ fn check_manual(program: &str) -> Result<()> {
     Ok(())
 }
 
-/// Upgrades an earlier package, then runs the package's script with a node and a receiver, in each release of Debian.
+/// Tests an upgrade from an earlier package, then runs the package's test script, on each Debian release.
 fn check_package(program: &str) -> Result<()> {
     RELEASES.into_iter().try_for_each(|release| check_in(release, program).with_context(|| release.to_owned()))
 }
@@ -150,7 +151,7 @@ fn check_in(release: &str, program: &str) -> Result<()> {
     run_script(&machine, &format!("{program}-package"), &[("NODE", &address), ("ENDPOINT", &endpoint)])
 }
 
-/// Runs the image's script with a name server, a node, and a receiver with a test certificate.
+/// Runs the image's test script against a name server, a node and a TLS collector.
 fn check_image(program: &str) -> Result<()> {
     let machine = Machine::boot(OLDEST)?;
     let authority = Authority::new()?;
@@ -187,7 +188,7 @@ fn run_script(machine: &Machine, name: &str, variables: &[(&str, &str)]) -> Resu
     machine.run(&fs::read_to_string(&script)?, variables).with_context(|| script.display().to_string())
 }
 
-/// Whether the block needs a Debian system, and names no other program.
+/// Returns `true` if the block needs a Debian system and mentions no packaged program other than `program`.
 fn is_about(program: &str, block: &CodeBlock) -> bool {
     let names_other = PROGRAMS.iter().any(|other| *other != program && block.text.contains(other));
     block.place() == Place::Debian && !names_other
