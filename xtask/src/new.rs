@@ -300,14 +300,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sink_is_not_called_a_file_twice() {
+    fn sink_type_name_drops_file_suffix() {
         assert_eq!(type_name(Kind::Sink, "acme-syslog-file"), "AcmeSyslog");
         assert_eq!(type_name(Kind::Sink, "acme-syslog"), "AcmeSyslog");
         assert_eq!(type_name(Kind::Section, "index-file"), "IndexFile");
     }
 
     #[test]
-    fn a_crate_depends_on_this_workspace_by_a_relative_path() {
+    fn workspace_path_is_relative_to_the_generated_crate() {
         let path_from = |from: &str| relative_path(Path::new("/home/ann/telemetry"), Path::new(from));
 
         assert_eq!(path_from("/home/ann/acme/disks"), "../../telemetry");
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lists_of_the_workspace_have_a_place_for_a_new_crate() {
+    fn insertion_anchors_exist_in_workspace_files() {
         for (file, anchor) in [
             ("Cargo.toml", "# Sections"),
             ("Cargo.toml", "# Libraries"),

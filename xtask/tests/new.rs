@@ -22,7 +22,7 @@ fn name_cannot_start_with_a_digit() {
 }
 
 #[test]
-fn empty_directory_is_used() {
+fn existing_empty_directory_is_accepted() {
     let directory = scratch("empty");
     fs::create_dir_all(&directory).unwrap();
 
@@ -55,7 +55,7 @@ fn cd_hint_works_in_a_shell() {
 }
 
 #[test]
-fn remote_sink_gets_its_own_names_and_tokio() {
+fn generated_remote_sink_is_renamed_and_depends_on_tokio() {
     let directory = scratch("remote");
 
     new(&["sink", "acme-nats", "--remote"], &directory).unwrap();

@@ -73,7 +73,7 @@ fn target(line: &str) -> Option<SocketAddr> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_proxy_connects_to_loopback_only() {
+    fn proxy_rejects_non_loopback_targets() {
         assert!(super::target("CONNECT 127.0.0.1:443 HTTP/1.1").is_some());
         assert_eq!(super::target("CONNECT 203.0.113.1:443 HTTP/1.1"), None);
     }

@@ -205,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_check_that_fails_beside_the_tests_is_named() {
+    fn failure_in_concurrent_check_is_reported() {
         let mut tally = Tally::default();
         tally.together(
             |tally| tally.check("tests", || Ok(())),

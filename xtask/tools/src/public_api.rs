@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listed_item_may_be_hidden_but_not_removed() {
+    fn released_item_may_be_hidden_but_not_removed() {
         let listed = items(&["pub fn acme::start()"]);
 
         assert!(compare(&api(&[], &["pub fn acme::start()"]), &listed).is_ok());
@@ -230,14 +230,14 @@ mod tests {
     }
 
     #[test]
-    fn only_documented_items_are_new() {
+    fn hidden_items_are_not_reported_as_new() {
         let api = api(&["pub fn acme::start()"], &["pub fn acme::helper_of_a_macro()"]);
 
         assert_eq!(compare(&api, &Items::new()).unwrap(), ["pub fn acme::start()"]);
     }
 
     #[test]
-    fn a_hidden_type_gets_no_new_variant() {
+    fn adding_a_variant_to_a_hidden_released_enum_is_breaking() {
         let listed = items(&["pub enum acme::State", "pub acme::State::On"]);
         let api = api(&[], &["pub enum acme::State", "pub acme::State::On", "pub acme::State::Off"]);
 
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn mentioned_types_lose_their_modules() {
+    fn module_paths_are_stripped_from_signature_types() {
         let item = "pub fn acme::disk::size(&std::path::Path) -> acme::units::Bytes";
 
         assert_eq!(without_modules(item, "acme"), "pub fn acme::disk::size(&Path) -> acme::Bytes");

@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_manual_and_the_manifests_name_this_version() {
+    fn docs_and_manifests_reference_the_current_version() {
         check_names().unwrap();
     }
 }

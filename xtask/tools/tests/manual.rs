@@ -16,7 +16,7 @@ const CONFIGURATION: &str = "docs/reference/configuration.md";
 const SERVER_OPTION: &str = "--no-telemetry";
 
 #[test]
-fn links_lead_to_files_and_headings() {
+fn links_resolve_to_existing_files_and_headings() {
     let pages = Page::all().unwrap();
     let anchors: BTreeMap<_, _> = pages.iter().map(|page| (PathBuf::from(&page.path), page.anchors())).collect();
     for page in &pages {
@@ -31,7 +31,7 @@ fn links_lead_to_files_and_headings() {
 }
 
 #[test]
-fn links_also_work_in_the_packages() {
+fn packaged_docs_link_only_to_packaged_files() {
     for program in xtask::PROGRAMS {
         let patterns = packaged_documents(program);
         let is_packaged = |file: &Path| patterns.iter().any(|pattern| matches(pattern, file));
@@ -46,7 +46,7 @@ fn links_also_work_in_the_packages() {
 }
 
 #[test]
-fn the_named_code_is_in_the_files_beside_it() {
+fn architecture_page_symbols_exist_in_linked_files() {
     let page = Page::read("ARCHITECTURE.md").unwrap();
     for line in page.text.lines().filter(|line| line.contains(".rs)")) {
         let line = Page { path: page.path.clone(), text: line.to_owned() };
@@ -60,7 +60,7 @@ fn the_named_code_is_in_the_files_beside_it() {
 }
 
 #[test]
-fn json_is_valid() {
+fn json_code_blocks_are_valid() {
     for page in Page::all().unwrap() {
         for block in page.code_blocks().iter().filter(|block| block.language == "json") {
             let read = serde_json::from_str::<serde_json::Value>(&block.text);
@@ -70,7 +70,7 @@ fn json_is_valid() {
 }
 
 #[test]
-fn options_are_those_of_the_page_about_configuration() {
+fn mentioned_options_appear_in_the_configuration_reference() {
     let known = Page::read(CONFIGURATION).unwrap().inline_code();
     let known: Vec<_> = known.iter().map(|code| name(code)).collect();
     for page in Page::manual().unwrap() {

@@ -23,7 +23,7 @@ fn tests_enable_no_extra_features_in_the_programs() {
 /// Linux-only, because other platforms enable different features from those in xtask's manifest.
 #[test]
 #[cfg(target_os = "linux")]
-fn xtask_alone_has_the_features_of_the_workspace() {
+fn standalone_xtask_build_matches_workspace_features() {
     let alone = crates(&["--package=xtask", "--edges=no-dev"]);
     let together = crates(&["--workspace", "--edges=no-dev"]);
 

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn output_differs_only_where_the_manual_leaves_it_out() {
+    fn output_must_match_except_for_ellipses_and_timestamps() {
         let block = console("$ status\nSent at 2026-12-01T08:00:00Z to …\n…\n3 reports (all)\n");
         let matches = |printed| block.check_output(printed).is_ok();
 

@@ -92,7 +92,7 @@ pub(super) fn third_party_section() -> Result<()> {
 }
 
 /// The agent turns on `rustls` for all `reqwest` clients in the program, which then panic without a crypto provider.
-pub(super) fn a_sinks_own_reqwest_client_works() -> Result<()> {
+pub(super) fn custom_sink_can_use_its_own_reqwest_client() -> Result<()> {
     let agent = Package::sharing_dependencies("xtask/fixtures/reqwest-agent")?.build("reqwest-agent")?;
     let endpoint = Collector::start()?;
     let webhook = Collector::start()?;
@@ -115,7 +115,7 @@ pub(super) fn a_sinks_own_reqwest_client_works() -> Result<()> {
     Ok(())
 }
 
-pub(super) fn a_renamed_agent_shows_its_notice_and_checks_under_its_name() -> Result<()> {
+pub(super) fn renamed_agent_uses_its_name_in_notice_and_check() -> Result<()> {
     let agent = Package::sharing_dependencies("xtask/fixtures/renamed-agent")?.build("renamed-agent")?;
     let directory = tempfile::tempdir()?;
     let receiver_program = built_program("telemetry-receiver")?;

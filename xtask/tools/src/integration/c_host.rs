@@ -10,7 +10,7 @@ use crate::workspace::{root, succeed, target};
 
 const FIXTURE: &str = "xtask/fixtures/c-host";
 
-pub(super) fn both_kinds_of_library_have_their_sections() -> Result<()> {
+pub(super) fn static_and_shared_libraries_keep_registered_sections() -> Result<()> {
     check("dev", "cdylib", &["-lc_host"])?;
 
     // Without `--whole-archive`, the linker drops the objects that only register a section.
@@ -18,7 +18,7 @@ pub(super) fn both_kinds_of_library_have_their_sections() -> Result<()> {
 }
 
 /// With `lto = "fat"`, the library is a single object file, so it works without `--whole-archive`.
-pub(super) fn the_smallest_library_has_them_too() -> Result<()> {
+pub(super) fn fat_lto_library_keeps_registered_sections() -> Result<()> {
     check("smallest", "staticlib", &["-l:libc_host.a"])
 }
 

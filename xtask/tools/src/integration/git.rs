@@ -17,7 +17,7 @@ use crate::workspace::{self, root, target};
 /// The placeholder for the repository in the fixture's manifest.
 const PLACEHOLDER: &str = r#"git = "https://git.example.com/telemetry.git", rev = "COMMIT""#;
 
-pub(super) fn an_agent_builds_quietly_and_sends_through_its_own_sink() -> Result<()> {
+pub(super) fn git_agent_builds_without_warnings_and_sends_reports() -> Result<()> {
     let repository = target()?.join("git-agent.git");
     let commit = commit_working_files(&repository)?;
     let path = repository.display().to_string().replace('\\', "/");

@@ -17,7 +17,7 @@ pub(super) fn released_programs_still_work() -> Result<()> {
     Package::sharing_dependencies("xtask/fixtures/user-programs")?.cargo(&["test", "--test", "programs"])
 }
 
-pub(super) fn a_server_has_the_section_and_the_sink_of_others() -> Result<()> {
+pub(super) fn server_uses_third_party_section_and_sink() -> Result<()> {
     Package::sharing_dependencies("examples/channel")?.cargo(&["test"])?;
     Package::sharing_dependencies("examples/relay")?.cargo(&["test"])?;
     let host = Package::sharing_dependencies("examples/host")?.build("acme-host")?;
@@ -45,7 +45,7 @@ pub(super) fn a_server_has_the_section_and_the_sink_of_others() -> Result<()> {
     Ok(())
 }
 
-pub(super) fn a_program_reads_two_sections_of_a_node() -> Result<()> {
+pub(super) fn program_reads_node_sections_without_the_agent() -> Result<()> {
     let program = Package::sharing_dependencies("examples/node")?.build("acme-node-report")?;
     let node = Node::recorded("25.0/cluster-leader").start()?;
 
@@ -59,7 +59,7 @@ pub(super) fn a_program_reads_two_sections_of_a_node() -> Result<()> {
     Ok(())
 }
 
-pub(super) fn a_server_has_a_page_with_a_switch() -> Result<()> {
+pub(super) fn settings_page_turns_reports_off() -> Result<()> {
     need_programs(&["curl"])?;
     let package = Package::sharing_dependencies("examples/server")?;
     package.cargo(&["test"])?;
@@ -101,7 +101,7 @@ fn use_page(page: &str) -> Result<()> {
 }
 
 /// Graviola, the default crypto provider, needs AVX2. In debug builds, an environment variable simulates its absence.
-pub(super) fn a_server_without_tls_says_so_at_its_start() -> Result<()> {
+pub(super) fn server_without_avx2_logs_that_tls_is_unavailable() -> Result<()> {
     ensure!(cfg!(target_arch = "x86_64"), Skipped("it needs an x86-64 processor".to_owned()));
 
     // With the workspace's features, the server would have `ring` to fall back on.

@@ -11,7 +11,7 @@ use crate::workspace::{root, succeed, target};
 
 const FIXTURE: &str = "xtask/fixtures/tls-host";
 
-pub(super) fn a_hosts_own_tls_stays_as_it_is() -> Result<()> {
+pub(super) fn host_tls_clients_are_unaffected() -> Result<()> {
     let openssl = Command::new("pkg-config").args(["--exists", "openssl"]).status();
     let has_openssl = openssl.is_ok_and(|status| status.success());
     ensure!(has_openssl, Skipped("no OpenSSL to build with (package libssl-dev)".to_owned()));
@@ -20,7 +20,7 @@ pub(super) fn a_hosts_own_tls_stays_as_it_is() -> Result<()> {
     Build { features: "plain", rustflags: None }.check("native-tls: HTTP/1.1 200 OK, reqwest: 200 OK")
 }
 
-pub(super) fn a_host_with_ring_leaves_graviola_out() -> Result<()> {
+pub(super) fn host_with_ring_builds_without_graviola() -> Result<()> {
     let build = Build { features: "ring", rustflags: Some("--cfg telemetry_without_graviola") };
 
     let crates = output_of(build.cargo("tree")?.args(["--prefix", "none"]))?;
