@@ -44,7 +44,7 @@ impl DashboardPage {
 
     /// Returns the text of each element that matches a CSS selector.
     pub fn texts(&self, selector: &str) -> Vec<String> {
-        select(self.html.root_element(), selector).into_iter().map(words).collect()
+        select(self.html.root_element(), selector).into_iter().map(normalized_text).collect()
     }
 
     /// Returns an attribute of each element that matches a CSS selector.
@@ -55,14 +55,14 @@ impl DashboardPage {
     /// Returns the number of the headline figure whose label starts with `name`.
     #[track_caller]
     pub fn number(&self, name: &str) -> String {
-        words(select(self.figure_element(name), "strong")[0])
+        normalized_text(select(self.figure_element(name), "strong")[0])
     }
 
     /// Like [`Self::number`], followed by the notes beside and below the number.
     #[track_caller]
     pub fn figure(&self, name: &str) -> String {
         let parts = self.figure_element(name).child_elements().skip(1);
-        parts.map(words).collect::<Vec<_>>().join(" | ")
+        parts.map(normalized_text).collect::<Vec<_>>().join(" | ")
     }
 
     /// Returns the first figure whose label starts with `name`, if the page has one. It must show a number.
@@ -76,17 +76,17 @@ impl DashboardPage {
     /// Returns a value's "Ever used" and "Stopped using" counts, from the last two columns of its row.
     pub fn history_of(&self, value: &str) -> Option<[usize; 2]> {
         let mut rows = select(self.html.root_element(), "table.history tbody tr").into_iter();
-        let row = rows.find(|row| words(select(*row, "th")[0]).eq_ignore_ascii_case(value))?;
-        Some(select(row, "td").last_chunk()?.map(|cell| leading_number(&words(cell)).unwrap()))
+        let row = rows.find(|row| normalized_text(select(*row, "th")[0]).eq_ignore_ascii_case(value))?;
+        Some(select(row, "td").last_chunk()?.map(|cell| leading_number(&normalized_text(cell)).unwrap()))
     }
 
     /// Returns the rows of all cards whose heading starts with `title`, such as `Debian | 12 40%`.
     pub fn rows(&self, title: &str) -> Vec<String> {
         let mut cards = select(self.html.root_element(), "article");
-        cards.retain(|card| select(*card, "h2").into_iter().any(|heading| words(heading).starts_with(title)));
+        cards.retain(|card| select(*card, "h2").into_iter().any(|heading| normalized_text(heading).starts_with(title)));
 
         let cells = |row: ElementRef<'_>| {
-            let cells = row.child_elements().map(words).filter(|text| !text.is_empty());
+            let cells = row.child_elements().map(normalized_text).filter(|text| !text.is_empty());
             cells.collect::<Vec<_>>().join(" | ")
         };
         cards.into_iter().flat_map(|card| select(card, "tbody tr")).map(cells).collect()
@@ -121,7 +121,7 @@ impl DashboardPage {
                 None if href.starts_with('?') => format!("{path}{href}"),
                 None => format!("{folder}/{href}"),
             };
-            Link { text: words(element), url }
+            Link { text: normalized_text(element), url }
         };
         select(self.html.root_element(), "[href]").into_iter().map(link).collect()
     }
@@ -129,7 +129,7 @@ impl DashboardPage {
     #[track_caller]
     fn figure_element(&self, name: &str) -> ElementRef<'_> {
         let figures = select(self.html.root_element(), ".figure");
-        let figure = figures.into_iter().find(|figure| words(*figure).starts_with(name));
+        let figure = figures.into_iter().find(|figure| normalized_text(*figure).starts_with(name));
         assert!(figure.is_some(), "{} has no figure {name}: {}", self.url, self.text());
         figure.unwrap()
     }
@@ -147,9 +147,9 @@ fn select<'a>(parent: ElementRef<'a>, selector: &str) -> Vec<ElementRef<'a>> {
     parent.select(&Selector::parse(selector).unwrap()).collect()
 }
 
-fn words(element: ElementRef<'_>) -> String {
-    let words: Vec<_> = element.text().flat_map(str::split_whitespace).collect();
-    words.join(" ").replace(" :", ":").replace(" ,", ",")
+fn normalized_text(element: ElementRef<'_>) -> String {
+    let parts: Vec<_> = element.text().flat_map(str::split_whitespace).collect();
+    parts.join(" ").replace(" :", ":").replace(" ,", ",")
 }
 
 fn leading_number<T: FromStr>(text: &str) -> Option<T> {

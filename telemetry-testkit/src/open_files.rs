@@ -9,10 +9,10 @@ pub fn allow_many_open_files() {
     {
         use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-        const ENOUGH: u64 = 4096;
+        const MIN_OPEN_FILES: u64 = 4096;
 
         let limit = getrlimit(Resource::Nofile);
-        let wanted = limit.maximum.unwrap_or(ENOUGH).min(ENOUGH);
+        let wanted = limit.maximum.unwrap_or(MIN_OPEN_FILES).min(MIN_OPEN_FILES);
         if limit.current.is_some_and(|current| current < wanted) {
             // Ignore errors: a test that runs out of descriptors fails with its own message.
             let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit });

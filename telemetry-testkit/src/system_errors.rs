@@ -9,21 +9,21 @@ pub fn file_not_found() -> io::Error {
 
 /// Returns this platform's version of `Connection refused (os error 111)`.
 pub fn connection_refused() -> io::Error {
-    Numbers { linux: 111, macos: 61, windows: 10061 }.error()
+    ErrorCodes { linux: 111, macos: 61, windows: 10061 }.error()
 }
 
 /// Returns this platform's version of `Connection reset by peer (os error 104)`.
 pub fn connection_reset() -> io::Error {
-    Numbers { linux: 104, macos: 54, windows: 10054 }.error()
+    ErrorCodes { linux: 104, macos: 54, windows: 10054 }.error()
 }
 
-struct Numbers {
+struct ErrorCodes {
     linux: i32,
     macos: i32,
     windows: i32,
 }
 
-impl Numbers {
+impl ErrorCodes {
     fn error(&self) -> io::Error {
         io::Error::from_raw_os_error(match std::env::consts::OS {
             "macos" => self.macos,

@@ -5,7 +5,7 @@
 use anyhow::Result;
 use serde_json::{Map, Value};
 
-use crate::peers::answer::{Answers, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, STATISTICS, SUBSCRIPTIONS};
+use crate::peers::answer::{FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, STATISTICS, SUBSCRIPTIONS};
 
 /// The marker strings that must never appear in any output.
 pub const CANARIES: [&str; 6] =
@@ -17,7 +17,7 @@ const MOUNT: &str = "/mnt/canary-volume";
 const FIELD: &str = "canary-field";
 
 /// The fields that reports need from each response.
-const NEEDED: [(&str, &[&str]); 7] = [
+const NEEDED_FIELDS: [(&str, &[&str]); 7] = [
     (INFO, &["dbVersion", "esVersion", "state", "type"]),
     (GOSSIP, &["instanceId", "state"]),
     (OPTIONS, &["name"]),
@@ -33,10 +33,10 @@ const NEEDED_OPTIONS: [&str; 10] = [
     "EnableExternalTcp", "Insecure", "RunProjections", "TelemetryOptout",
 ];
 
-pub(crate) fn apply(answers: &mut Answers) -> Result<()> {
-    for (path, needed) in NEEDED {
-        if answers.has_body(path) {
-            answers.edit(path, |json| Substitution { needed, used: 0 }.replace_in(json))?;
+pub(crate) fn apply(responses: &mut Responses) -> Result<()> {
+    for (path, needed) in NEEDED_FIELDS {
+        if responses.has_body(path) {
+            responses.edit(path, |json| Substitution { needed, used: 0 }.replace_in(json))?;
         }
     }
     Ok(())
@@ -52,7 +52,7 @@ struct Substitution {
 impl Substitution {
     fn replace_in(&mut self, value: &mut Value) {
         match value {
-            Value::String(text) => *text = self.instead_of(text),
+            Value::String(text) => *text = self.canary_for(text),
             Value::Array(items) => {
                 for item in items {
                     self.replace_in(item);
@@ -80,9 +80,9 @@ impl Substitution {
     }
 
     /// Returns the canary that replaces `text`. Keeps a leading `$`, which marks standard projections.
-    fn instead_of(&mut self, text: &str) -> String {
-        let sign = if text.starts_with('$') { "$" } else { "" };
-        format!("{sign}{}", self.next_canary())
+    fn canary_for(&mut self, text: &str) -> String {
+        let prefix = if text.starts_with('$') { "$" } else { "" };
+        format!("{prefix}{}", self.next_canary())
     }
 
     fn next_canary(&mut self) -> &'static str {

@@ -29,16 +29,16 @@ impl GrpcCall {
     pub fn all(release: &str) -> Result<BTreeMap<String, Self>> {
         let text = files::read(&files::root().join(release).join("grpc.json"))?;
         let calls: BTreeMap<String, Value> = serde_json::from_str(&text)?;
-        calls.into_iter().map(|(situation, call)| Ok((situation, Self::parse(&call)?))).collect()
+        calls.into_iter().map(|(scenario, call)| Ok((scenario, Self::parse(&call)?))).collect()
     }
 
     /// Returns the call for a scenario such as `defaults`. All recorded releases respond the same way.
-    pub fn recorded(situation: &str) -> Result<Self> {
-        Self::all("26.1")?.remove(situation).with_context(|| format!("no recorded call is called {situation}"))
+    pub fn recorded(scenario: &str) -> Result<Self> {
+        Self::all("26.1")?.remove(scenario).with_context(|| format!("no recorded call is called {scenario}"))
     }
 
     /// Returns the response with its epoch ID replaced by `epoch_id`, which must be the same length.
-    pub(super) fn answer_with(mut self, epoch_id: &str) -> Result<Answer> {
+    pub(super) fn response_with_epoch_id(mut self, epoch_id: &str) -> Result<Answer> {
         let recorded = self.first_epoch_id.context("the response has no event")?;
         let start = self.body.windows(recorded.len()).position(|bytes| bytes == recorded.as_bytes());
         let start = start.context("the event lacks its identifier")?;
@@ -52,10 +52,10 @@ impl GrpcCall {
 
         // gRPC responses always have HTTP status 200.
         let mut answer = Answer::status(200).with_body(body.clone());
-        for (name, value) in texts(&call["headers"]) {
+        for (name, value) in string_entries(&call["headers"]) {
             answer = answer.with_header(name, value);
         }
-        for (name, value) in texts(&call["trailers"]) {
+        for (name, value) in string_entries(&call["trailers"]) {
             answer = answer.with_trailer(name, value);
         }
 
@@ -64,7 +64,7 @@ impl GrpcCall {
     }
 }
 
-fn texts(object: &Value) -> impl Iterator<Item = (&str, &str)> {
+fn string_entries(object: &Value) -> impl Iterator<Item = (&str, &str)> {
     object.as_object().into_iter().flatten().filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
 }
 

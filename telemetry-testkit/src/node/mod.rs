@@ -20,12 +20,12 @@ use self::grpc::READ_STREAM;
 use self::recording::Recording;
 use self::release::{ClusterState, Release};
 use self::users::{Access, User};
-use crate::peers::answer::{Answer, Answers, OPTIONS, Pace, STATISTICS};
+use crate::peers::answer::{Answer, Latency, OPTIONS, Responses, STATISTICS};
 use crate::peers::certificate::Certificate;
 use crate::peers::collector::{HttpServer, Protocols, ReservedPort};
 use crate::peers::request::Request;
 use crate::peers::script::Script;
-use crate::peers::serving::BindAddress;
+use crate::peers::server_thread::BindAddress;
 
 /// A running node. Dropping it stops it.
 #[derive(Debug)]
@@ -42,7 +42,9 @@ impl Node {
     /// cluster members need no login.
     pub fn release(release: Release, state: ClusterState) -> NodeBuilder {
         let builder = NodeBuilder::new(format!("{}/{}", release.recorded(), state.recorded()));
-        builder.changed(move |answers| release.apply(answers)).changed(move |answers| state.apply(answers))
+        builder
+            .with_change(move |responses| release.apply(responses))
+            .with_change(move |responses| state.apply(responses))
     }
 }
 
@@ -65,18 +67,18 @@ pub struct NodeBuilder {
     bind_address: Option<BindAddress>,
     certificate: Option<Certificate>,
     protocols: Protocols,
-    pace: Pace,
+    latency: Latency,
 }
 
 /// An edit to the recorded responses.
-type Change = Box<dyn FnOnce(&mut Answers) -> Result<()>>;
+type Change = Box<dyn FnOnce(&mut Responses) -> Result<()>>;
 
 impl NodeBuilder {
     fn new(name: String) -> Self {
         Self { name, ..Self::default() }
     }
 
-    fn changed(mut self, change: impl FnOnce(&mut Answers) -> Result<()> + 'static) -> Self {
+    fn with_change(mut self, change: impl FnOnce(&mut Responses) -> Result<()> + 'static) -> Self {
         self.changes.push(Box::new(change));
         self
     }
@@ -114,14 +116,14 @@ impl NodeBuilder {
 
     /// Sets the node's uptime. It stays constant, because the node's clock is frozen.
     pub fn started_ago(self, time: Duration) -> Self {
-        self.changed(move |answers| {
+        self.with_change(move |responses| {
             let now = Timestamp::from_second(Timestamp::now().as_second())?;
             let start = now.checked_sub(time)?;
-            answers.edit(STATISTICS, |statistics| statistics["proc-startTime"] = node_time(start))?;
+            responses.edit(STATISTICS, |statistics| statistics["proc-startTime"] = node_time(start))?;
 
             // The agent reads the node's current time from the `Date` header.
-            if let Some(answer) = answers.get(STATISTICS) {
-                answers.set(STATISTICS, answer.with_header("date", &now.strftime("%a, %d %b %Y %T GMT").to_string()));
+            if let Some(answer) = responses.get(STATISTICS) {
+                responses.set(STATISTICS, answer.with_header("date", &now.strftime("%a, %d %b %Y %T GMT").to_string()));
             }
             Ok(())
         })
@@ -134,9 +136,9 @@ impl NodeBuilder {
             return self;
         }
 
-        self.changed(|answers| {
-            let start = start_of_this_process()?;
-            answers.edit(STATISTICS, |statistics| {
+        self.with_change(|responses| {
+            let start = process_start_time()?;
+            responses.edit(STATISTICS, |statistics| {
                 statistics["proc-startTime"] = node_time(start);
                 statistics["proc-id"] = std::process::id().into();
             })
@@ -148,9 +150,9 @@ impl NodeBuilder {
         let name = name.to_owned();
         let value = value.to_owned();
 
-        self.changed(move |answers| {
+        self.with_change(move |responses| {
             let mut is_known = false;
-            answers.edit(OPTIONS, |options| {
+            responses.edit(OPTIONS, |options| {
                 for option in options.as_array_mut().into_iter().flatten().filter(|option| option["name"] == *name) {
                     option["value"] = value.as_str().into();
                     is_known = true;
@@ -163,13 +165,13 @@ impl NodeBuilder {
 
     /// Replaces all text that reports don't need with [`CANARIES`](crate::CANARIES). Later edits are kept.
     pub fn canaries(self) -> Self {
-        self.changed(canaries::apply)
+        self.with_change(canaries::apply)
     }
 
     /// Overrides the response for a path and query with one [`Answer`], or with a sequence whose last entry repeats.
     /// The node still checks authorization first.
-    pub fn answering(mut self, path: &str, answers: impl Into<Script<Answer>>) -> Self {
-        self.scripts.insert(path.to_owned(), answers.into());
+    pub fn answering(mut self, path: &str, responses: impl Into<Script<Answer>>) -> Self {
+        self.scripts.insert(path.to_owned(), responses.into());
         self
     }
 
@@ -180,13 +182,13 @@ impl NodeBuilder {
 
     /// Delays each response.
     pub fn late(mut self, delay: Duration) -> Self {
-        self.pace.delay = delay;
+        self.latency.delay = delay;
         self
     }
 
     /// Serves the first `after` requests normally, then stalls all responses for `time`.
     pub fn stalling(mut self, after: usize, time: Duration) -> Self {
-        self.pace.stall = Some((after, time));
+        self.latency.stall = Some((after, time));
         self
     }
 
@@ -208,13 +210,13 @@ impl NodeBuilder {
         let address = self.bind_address.unwrap_or(BindAddress::Port(0));
         let access = self.users.or(recorded_users).map(|users| Access::new(users, &address)).transpose()?;
 
-        let mut answers = recording.answers()?;
+        let mut responses = recording.responses()?;
         for change in self.changes {
-            change(&mut answers)?;
+            change(&mut responses)?;
         }
 
-        let responder = Responder { access, scripts: self.scripts, answers, pace: self.pace };
-        let respond = move |request: &Request| responder.answer(request).after(responder.pace.next());
+        let responder = Responder { access, scripts: self.scripts, responses, latency: self.latency };
+        let respond = move |request: &Request| responder.respond(request).after(responder.latency.next_delay());
         Ok(Node(HttpServer::start(&address, self.certificate, self.protocols, respond)?))
     }
 }
@@ -225,19 +227,19 @@ struct Responder {
     access: Option<Access>,
     /// Scripted responses by path, which override the recorded ones.
     scripts: HashMap<String, Script<Answer>>,
-    answers: Answers,
-    pace: Pace,
+    responses: Responses,
+    latency: Latency,
 }
 
 impl Responder {
-    fn answer(&self, request: &Request) -> Answer {
-        if let Some(refusal) = self.access.as_ref().and_then(|access| access.refusal(request)) {
-            return refusal;
+    fn respond(&self, request: &Request) -> Answer {
+        if let Some(rejection) = self.access.as_ref().and_then(|access| access.rejection(request)) {
+            return rejection;
         }
 
         let scripted = self.scripts.get(&request.path).and_then(Script::next);
         let method = if request.path == READ_STREAM { "POST" } else { "GET" };
-        match scripted.or_else(|| self.answers.get(&request.path)) {
+        match scripted.or_else(|| self.responses.get(&request.path)) {
             Some(answer) if request.method == method => answer,
             Some(_) => Answer::status(405),
             None => Answer::status(404),
@@ -246,7 +248,7 @@ impl Responder {
 }
 
 /// Reads the current process's start time from `/proc`. Linux only; see proc(5).
-fn start_of_this_process() -> Result<Timestamp> {
+fn process_start_time() -> Result<Timestamp> {
     /// The index of `starttime` among the fields after the program's name. It counts hundredths of a second since boot.
     const START_TIME: usize = 19;
 

@@ -9,7 +9,7 @@ use regex_lite::Regex;
 use super::files::{read, root};
 use super::grpc::{GrpcCall, READ_STREAM};
 use crate::peers::answer::{
-    Answer, Answers, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, STATISTICS, SUBSCRIPTIONS,
+    Answer, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, STATISTICS, SUBSCRIPTIONS,
 };
 
 /// Maps each request path to the file with its recorded body.
@@ -40,7 +40,7 @@ impl Recording {
     /// Returns the sorted names of all recordings.
     pub fn names() -> Result<Vec<String>> {
         let mut names = Vec::new();
-        gather(&root(), &mut names)?;
+        collect_names(&root(), &mut names)?;
         names.sort();
         Ok(names)
     }
@@ -61,26 +61,26 @@ impl Recording {
         Ok(info["authentication"]["type"] != "insecure")
     }
 
-    pub(crate) fn answers(&self) -> Result<Answers> {
+    pub(crate) fn responses(&self) -> Result<Responses> {
         let rows = self.text("answers.tsv")?;
-        let mut answers = rows.lines().skip(1).map(|row| self.answer(row)).collect::<Result<Answers>>()?;
+        let mut responses = rows.lines().skip(1).map(|row| self.parse_row(row)).collect::<Result<Responses>>()?;
 
-        answers.set(READ_STREAM, self.grpc_answer()?);
-        Ok(answers)
+        responses.set(READ_STREAM, self.grpc_response()?);
+        Ok(responses)
     }
 
     /// Returns the gRPC response recorded from another node, with this node's epoch ID patched in if it is known.
-    fn grpc_answer(&self) -> Result<Answer> {
+    fn grpc_response(&self) -> Result<Answer> {
         let call = GrpcCall::recorded("defaults")?;
         let text = self.text("epoch-0.json").or_else(|_| self.text("own-telemetry.log.jsonl")).unwrap_or_default();
 
         match Regex::new(r#"(?:epochId|firstEpochId)[\\": ]+([0-9a-f-]{36})"#)?.captures(&text) {
-            Some(found) => call.answer_with(&found[1]),
+            Some(found) => call.response_with_epoch_id(&found[1]),
             None => Ok(call.answer),
         }
     }
 
-    fn answer(&self, row: &str) -> Result<(String, Answer)> {
+    fn parse_row(&self, row: &str) -> Result<(String, Answer)> {
         let cells: Vec<_> = row.split('\t').collect();
         let [path, status, content_type, _size] = cells[..] else { bail!("this row needs four cells: {row}") };
 
@@ -101,7 +101,7 @@ impl Recording {
     }
 }
 
-fn gather(folder: &Path, names: &mut Vec<String>) -> Result<()> {
+fn collect_names(folder: &Path, names: &mut Vec<String>) -> Result<()> {
     if folder.join("answers.tsv").is_file() {
         // Use forward slashes on Windows too.
         names.push(folder.strip_prefix(root())?.to_string_lossy().replace('\\', "/"));
@@ -110,14 +110,14 @@ fn gather(folder: &Path, names: &mut Vec<String>) -> Result<()> {
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
         if path.is_dir() {
-            gather(&path, names)?;
+            collect_names(&path, names)?;
         }
     }
     Ok(())
 }
 
 /// The top-level keys of KurrentDB's own telemetry messages.
-const TOP_LEVEL: [&str; 11] = [
+const TOP_LEVEL_KEYS: [&str; 11] = [
     "version", "tag", "edition", "uptime", "cluster", "configuration", "database", "environment", "gossip",
     "persistentSubscriptions", "projections",
 ];
@@ -140,7 +140,7 @@ pub fn without_added_fields(report: &str) -> String {
             (0, _) => is_in_added_section = false,
             (2, Some(key)) => {
                 section = key;
-                is_in_added_section = !TOP_LEVEL.contains(&key);
+                is_in_added_section = !TOP_LEVEL_KEYS.contains(&key);
             }
             _ => {}
         }

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use crate::peers::answer::{Answer, Answers, GOSSIP, INFO, OPTIONS, PROJECTIONS, SUBSCRIPTIONS};
+use crate::peers::answer::{Answer, GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, SUBSCRIPTIONS};
 
 /// A server release. 23.10 and 25.0 were recorded; the others are derived by applying their known differences.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,10 +40,10 @@ impl Release {
         if self < Self::V24_10 { "23.10" } else { "25.0" }
     }
 
-    pub(crate) fn apply(self, answers: &mut Answers) -> Result<()> {
-        answers.edit(INFO, |info| self.change_info(info))?;
-        answers.edit(GOSSIP, |gossip| self.change_gossip(gossip))?;
-        answers.edit(OPTIONS, |options| self.change_options(options))
+    pub(crate) fn apply(self, responses: &mut Responses) -> Result<()> {
+        responses.edit(INFO, |info| self.change_info(info))?;
+        responses.edit(GOSSIP, |gossip| self.change_gossip(gossip))?;
+        responses.edit(OPTIONS, |options| self.change_options(options))
     }
 
     fn change_info(self, info: &mut Value) {
@@ -87,7 +87,7 @@ fn disable_tls() -> Value {
 }
 
 /// The identifier of a member or an epoch that the node does not know.
-const NOBODY: &str = "00000000-0000-0000-0000-000000000000";
+const NIL_UUID: &str = "00000000-0000-0000-0000-000000000000";
 
 /// The state of a node. The first three were recorded. The others are derived from them, as observed on nodes that started,
 /// held an election or died.
@@ -114,10 +114,10 @@ pub enum ClusterState {
 }
 
 /// A cluster member's state and reachability, as listed in `/gossip`.
-type Member = (&'static str, Contact);
+type Member = (&'static str, Reachability);
 
 #[derive(Debug, Clone, Copy)]
-enum Contact {
+enum Reachability {
     Alive,
     /// Alive, but without an epoch.
     New,
@@ -136,10 +136,10 @@ impl ClusterState {
         }
     }
 
-    pub(crate) fn apply(self, answers: &mut Answers) -> Result<()> {
+    pub(crate) fn apply(self, responses: &mut Responses) -> Result<()> {
         if let members @ [(own_state, _), ..] = self.members() {
-            answers.edit(INFO, |info| info["state"] = own_state.to_lowercase().into())?;
-            answers.edit(GOSSIP, |gossip| change_members(gossip, members))?;
+            responses.edit(INFO, |info| info["state"] = own_state.to_lowercase().into())?;
+            responses.edit(GOSSIP, |gossip| change_members(gossip, members))?;
         }
 
         // Requests for projections and subscriptions fail unless the cluster has a leader.
@@ -148,14 +148,14 @@ impl ClusterState {
             Self::LeaderDied => (Answer::status(500), Answer::status(500)),
             _ => (Answer::never(), Answer::json("[]").with_status(503)),
         };
-        answers.set(PROJECTIONS, projections);
-        answers.set(SUBSCRIPTIONS, subscriptions);
+        responses.set(PROJECTIONS, projections);
+        responses.set(SUBSCRIPTIONS, subscriptions);
         Ok(())
     }
 
     /// Returns the gossip members, starting with the node itself. Empty if the recording needs no changes.
     fn members(self) -> &'static [Member] {
-        use Contact::{Alive, Dead, Never, New};
+        use Reachability::{Alive, Dead, Never, New};
 
         match self {
             Self::Single | Self::Leader | Self::Follower => &[],
@@ -180,19 +180,19 @@ fn change_members(gossip: &mut Value, states: &[Member]) {
     }
 }
 
-fn change_member(member: &mut Value, (state, contact): Member) {
+fn change_member(member: &mut Value, (state, reachability): Member) {
     member["state"] = state.into();
     member["isReadOnlyReplica"] = state.starts_with("ReadOnly").into();
-    member["isAlive"] = matches!(contact, Contact::Alive | Contact::New).into();
+    member["isAlive"] = matches!(reachability, Reachability::Alive | Reachability::New).into();
 
-    if matches!(contact, Contact::New | Contact::Never) {
+    if matches!(reachability, Reachability::New | Reachability::Never) {
         member["epochPosition"] = json!(-1);
         member["epochNumber"] = json!(-1);
-        member["epochId"] = json!(NOBODY);
+        member["epochId"] = json!(NIL_UUID);
     }
 
-    if matches!(contact, Contact::Never) {
-        member["instanceId"] = json!(NOBODY);
+    if matches!(reachability, Reachability::Never) {
+        member["instanceId"] = json!(NIL_UUID);
         member["esVersion"] = json!("unknown_version");
         for position in ["lastCommitPosition", "writerCheckpoint", "chaserCheckpoint"] {
             member[position] = json!(-1);

@@ -6,14 +6,14 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use super::grpc::{GrpcCall, READ_STREAM};
 use crate::peers::answer::{Answer, FIRST_EPOCH};
 use crate::peers::request::Request;
-use crate::peers::serving::BindAddress;
+use crate::peers::server_thread::BindAddress;
 
 /// The response status for each path and user, recorded from release 23.10.
-const TABLE: &str = include_str!("../../recorded/23.10/access.tsv");
+const ACCESS_TABLE: &str = include_str!("../../recorded/23.10/access.tsv");
 /// The table's column for requests without credentials.
-const NOBODY: &str = "none";
+const NO_CREDENTIALS: &str = "none";
 /// The table's column for requests with wrong credentials.
-const UNKNOWN: &str = "wrong";
+const WRONG_CREDENTIALS: &str = "wrong";
 
 /// The rights of a user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +69,7 @@ pub(crate) struct Access {
     anonymous: &'static str,
     /// The recorded gRPC error responses.
     wrong_password: Answer,
-    missing_right: Answer,
+    access_denied: Answer,
 }
 
 impl Access {
@@ -78,23 +78,23 @@ impl Access {
         let anonymous = match bind_address {
             #[cfg(unix)]
             BindAddress::Socket(_) => Rights::Admins.column(),
-            BindAddress::Port(_) => NOBODY,
+            BindAddress::Port(_) => NO_CREDENTIALS,
         };
 
         let wrong_password = GrpcCall::recorded("secured-wrong-password")?.answer;
-        let missing_right = GrpcCall::recorded("secured-ops")?.answer;
-        Ok(Self { users, anonymous, wrong_password, missing_right })
+        let access_denied = GrpcCall::recorded("secured-ops")?.answer;
+        Ok(Self { users, anonymous, wrong_password, access_denied })
     }
 
     /// Returns an error response if the request is not allowed.
-    pub(super) fn refusal(&self, request: &Request) -> Option<Answer> {
+    pub(super) fn rejection(&self, request: &Request) -> Option<Answer> {
         let column = self.column(request);
         if request.path == READ_STREAM {
-            return self.grpc_refusal(column);
+            return self.grpc_rejection(column);
         }
 
         match (column, recorded_status(&request.path, column)) {
-            (UNKNOWN, Some("401") | None) => {
+            (WRONG_CREDENTIALS, Some("401") | None) => {
                 Some(Answer::status(401).with_header("www-authenticate", "X-Basic realm=\"ESDB\""))
             }
             (_, Some("401")) => Some(Answer::status(401)),
@@ -103,10 +103,10 @@ impl Access {
     }
 
     /// Returns an error response if the gRPC call is not allowed. It needs the same rights as reading over HTTP.
-    fn grpc_refusal(&self, column: &str) -> Option<Answer> {
+    fn grpc_rejection(&self, column: &str) -> Option<Answer> {
         match (column, recorded_status(FIRST_EPOCH, column)) {
-            (UNKNOWN, _) => Some(self.wrong_password.clone()),
-            (_, Some("401")) => Some(self.missing_right.clone()),
+            (WRONG_CREDENTIALS, _) => Some(self.wrong_password.clone()),
+            (_, Some("401")) => Some(self.access_denied.clone()),
             _ => None,
         }
     }
@@ -114,12 +114,12 @@ impl Access {
     fn column(&self, request: &Request) -> &'static str {
         let Some(header) = request.header("authorization") else { return self.anonymous };
         let user = self.users.iter().find(|user| user.authorization() == header);
-        user.map_or(UNKNOWN, |user| user.rights.column())
+        user.map_or(WRONG_CREDENTIALS, |user| user.rights.column())
     }
 }
 
 fn recorded_status(path: &str, column: &str) -> Option<&'static str> {
-    let mut rows = TABLE.lines().map(|row| row.split('\t'));
+    let mut rows = ACCESS_TABLE.lines().map(|row| row.split('\t'));
     let index = rows.next()?.position(|name| name == column)?;
     rows.find(|row| row.clone().next() == Some(path))?.nth(index)
 }

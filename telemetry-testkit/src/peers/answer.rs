@@ -103,7 +103,7 @@ impl Answer {
     }
 
     /// Waits for the delay, then builds the response. Fails if it is invalid HTTP, such as status 0.
-    pub(crate) async fn give(self) -> Result<Response<Bytes>> {
+    pub(crate) async fn into_response(self) -> Result<Response<Bytes>> {
         tokio::time::sleep(self.delay).await;
         let Some(status) = self.status else { return pending().await };
 
@@ -125,9 +125,9 @@ pub(crate) const FIRST_EPOCH: &str = "/streams/%24epoch-information/0";
 
 /// The response for each known path and query.
 #[derive(Debug, Default)]
-pub(crate) struct Answers(BTreeMap<String, Answer>);
+pub(crate) struct Responses(BTreeMap<String, Answer>);
 
-impl Answers {
+impl Responses {
     pub(crate) fn get(&self, path: &str) -> Option<Answer> {
         self.0.get(path).cloned()
     }
@@ -151,14 +151,14 @@ impl Answers {
     }
 }
 
-impl FromIterator<(String, Answer)> for Answers {
-    fn from_iter<I: IntoIterator<Item = (String, Answer)>>(answers: I) -> Self {
-        Self(answers.into_iter().collect())
+impl FromIterator<(String, Answer)> for Responses {
+    fn from_iter<I: IntoIterator<Item = (String, Answer)>>(responses: I) -> Self {
+        Self(responses.into_iter().collect())
     }
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Pace {
+pub(crate) struct Latency {
     /// The delay before every response.
     pub(crate) delay: Duration,
     /// The number of requests to serve before stalling, and the stall's duration.
@@ -167,8 +167,8 @@ pub(crate) struct Pace {
     stall_end: OnceLock<Instant>,
 }
 
-impl Pace {
-    pub(crate) fn next(&self) -> Duration {
+impl Latency {
+    pub(crate) fn next_delay(&self) -> Duration {
         let earlier_requests = self.requests.fetch_add(1, Ordering::Relaxed);
 
         match self.stall {
@@ -183,16 +183,16 @@ impl Pace {
     }
 }
 
-const PAGE: &str = "<!DOCTYPE html><html><body><h1>502 Bad Gateway</h1></body></html>";
+const ERROR_PAGE: &str = "<!DOCTYPE html><html><body><h1>502 Bad Gateway</h1></body></html>";
 
 /// Invalid responses with status 200.
 pub fn wrong_answers() -> [Answer; 12] {
     let utf_16: Vec<_> = "\u{feff}{}".encode_utf16().flat_map(u16::to_le_bytes).collect();
     [
-        Answer::status(200).with_header("content-type", "text/html").with_body(PAGE),
+        Answer::status(200).with_header("content-type", "text/html").with_body(ERROR_PAGE),
         Answer::status(200).with_header("content-type", "application/xml").with_body("<info/>"),
         Answer::status(200),
-        Answer::json(PAGE),
+        Answer::json(ERROR_PAGE),
         Answer::json(""),
         Answer::json(r#"{"esVersion": "23.10.0.0", "state": "lea"#),
         Answer::json("\u{feff}{}"),

@@ -16,9 +16,9 @@ use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{RootCertStore, ServerConfig};
 
 /// The subject alternative names of all simulated servers. The manual's examples use the last one.
-const NAMES: [&str; 3] = ["127.0.0.1", "localhost", "db.example.com"];
+const SERVER_NAMES: [&str; 3] = ["127.0.0.1", "localhost", "db.example.com"];
 /// `rustls` accepts at most six intermediate certificates.
-const TOO_MANY: usize = 8;
+const TOO_MANY_INTERMEDIATES: usize = 8;
 
 type Issuer = CertifiedIssuer<'static, KeyPair>;
 
@@ -33,7 +33,7 @@ impl Authority {
     /// Creates a CA with a new name and key.
     pub fn new() -> Result<Self> {
         let key = KeyPair::generate()?;
-        Self::with(authority(&key), key)
+        Self::from_params(ca_params(&key), key)
     }
 
     /// Creates a CA with a new key, but the same name as one of Mozilla's root CAs.
@@ -45,21 +45,21 @@ impl Authority {
         ];
 
         let key = KeyPair::generate()?;
-        let mut params = authority(&key);
+        let mut params = ca_params(&key);
         params.distinguished_name = DistinguishedName::new();
         for (kind, text) in name {
             // Names are compared byte for byte, so the ASN.1 string type must match too.
             params.distinguished_name.push(kind, DnValue::PrintableString(text.try_into()?));
         }
-        Self::with(params, key)
+        Self::from_params(params, key)
     }
 
     /// Creates a CA with the same name and a new key.
     pub fn again(&self) -> Result<Self> {
-        Self::with(self.params.clone(), KeyPair::generate()?)
+        Self::from_params(self.params.clone(), KeyPair::generate()?)
     }
 
-    fn with(params: CertificateParams, key: KeyPair) -> Result<Self> {
+    fn from_params(params: CertificateParams, key: KeyPair) -> Result<Self> {
         let issuer = CertifiedIssuer::self_signed(params.clone(), key)?;
         let file = NamedTempFile::new()?;
         fs::write(&file, issuer.pem())?;
@@ -76,7 +76,7 @@ impl Authority {
         let key = KeyPair::generate()?;
         let params = flaw.params()?;
         let intermediates = self.intermediates(match flaw {
-            Flaw::TooLongChain => TOO_MANY,
+            Flaw::TooLongChain => TOO_MANY_INTERMEDIATES,
             Flaw::MissingIntermediate => 1,
             _ => 0,
         })?;
@@ -96,13 +96,13 @@ impl Authority {
 
     /// Creates a chain of intermediate CAs. This CA signs the first, and each one signs the next.
     fn intermediates(&self, count: usize) -> Result<Vec<Issuer>> {
-        let mut made: Vec<Issuer> = Vec::new();
+        let mut chain: Vec<Issuer> = Vec::new();
         for _ in 0..count {
             let key = KeyPair::generate()?;
-            let next = CertifiedIssuer::signed_by(authority(&key), key, made.last().unwrap_or(&self.issuer))?;
-            made.push(next);
+            let next = CertifiedIssuer::signed_by(ca_params(&key), key, chain.last().unwrap_or(&self.issuer))?;
+            chain.push(next);
         }
-        Ok(made)
+        Ok(chain)
     }
 }
 
@@ -140,7 +140,7 @@ impl Flaw {
         let names = match self {
             Self::WrongName => vec!["elsewhere.example"],
             Self::NoName => Vec::new(),
-            _ => NAMES.to_vec(),
+            _ => SERVER_NAMES.to_vec(),
         };
         let mut params = CertificateParams::new(names.into_iter().map(str::to_owned).collect::<Vec<_>>())?;
         match self {
@@ -161,10 +161,10 @@ pub struct Certificate {
 }
 
 impl Certificate {
-    /// Makes the server require a client certificate issued by `authority`.
-    pub fn requiring_client_certificates(mut self, authority: &Authority) -> Result<Self> {
+    /// Makes the server require a client certificate issued by `ca`.
+    pub fn requiring_client_certificates(mut self, ca: &Authority) -> Result<Self> {
         let mut roots = RootCertStore::empty();
-        roots.add(authority.issuer.der().clone())?;
+        roots.add(ca.issuer.der().clone())?;
         let provider = Arc::new(ring::default_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build()?;
 
@@ -188,7 +188,7 @@ impl Certificate {
 }
 
 /// Returns the parameters for a CA certificate. Its name includes the key identifier to make it unique.
-fn authority(key: &KeyPair) -> CertificateParams {
+fn ca_params(key: &KeyPair) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.distinguished_name.push(DnType::CommonName, format!("authority {:x?}", params.key_identifier(key)));

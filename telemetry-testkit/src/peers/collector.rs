@@ -20,7 +20,7 @@ use super::certificate::Certificate;
 use super::http2;
 use super::request::Request;
 use super::script::Script;
-use super::serving::{BindAddress, Serving, Stream};
+use super::server_thread::{BindAddress, ServerThread, Stream};
 use super::steps::{Connection, FirstBytes, Step};
 use super::watched::Watched;
 
@@ -44,15 +44,15 @@ impl Collector {
 
     fn open(certificate: Option<Certificate>) -> Result<Self> {
         let script = Arc::new(Script::default());
-        let answers = Arc::clone(&script);
-        let answer = move |_: &Request| answers.next().unwrap_or_else(|| Answer::status(200));
+        let responses = Arc::clone(&script);
+        let handler = move |_: &Request| responses.next().unwrap_or_else(|| Answer::status(200));
 
-        Ok(Self { script, server: HttpServer::start(&BindAddress::Port(0), certificate, Protocols::Http1, answer)? })
+        Ok(Self { script, server: HttpServer::start(&BindAddress::Port(0), certificate, Protocols::Http1, handler)? })
     }
 
     /// Sends these responses in turn, and then repeats the last one.
-    pub fn answering_with(&self, answers: Vec<Answer>) {
-        self.script.replace(answers);
+    pub fn answering_with(&self, responses: Vec<Answer>) {
+        self.script.replace(responses);
     }
 
     /// Returns all requests received so far.
@@ -73,7 +73,7 @@ impl Deref for Collector {
 #[derive(Debug)]
 pub struct HttpServer {
     state: Arc<State>,
-    serving: Serving,
+    server_thread: ServerThread,
 }
 
 /// The HTTP versions that a server supports.
@@ -89,11 +89,11 @@ struct State {
     protocols: Protocols,
     /// The certificate for new connections, or `None` for plain HTTP.
     certificate: Watched<Option<Certificate>>,
-    seen: Watched<Seen>,
+    traffic: Watched<Traffic>,
 }
 
 #[derive(Debug, Default)]
-struct Seen {
+struct Traffic {
     requests: Vec<Request>,
     connections: usize,
     open_connections: usize,
@@ -104,24 +104,24 @@ impl HttpServer {
         address: &BindAddress,
         certificate: Option<Certificate>,
         protocols: Protocols,
-        answer: impl Fn(&Request) -> Answer + Send + Sync + 'static,
+        handler: impl Fn(&Request) -> Answer + Send + Sync + 'static,
     ) -> Result<Self> {
-        let state = Arc::new(State { protocols, certificate: Watched::new(certificate), seen: Watched::default() });
-        let answer = Arc::new(answer);
+        let state = Arc::new(State { protocols, certificate: Watched::new(certificate), traffic: Watched::default() });
+        let handler = Arc::new(handler);
 
         let server_state = Arc::clone(&state);
-        let serving = Serving::start(address, move |stream, connection| {
+        let server_thread = ServerThread::start(address, move |stream, connection| {
             let state = Arc::clone(&server_state);
-            let answer = Arc::clone(&answer);
-            async move { state.serve(stream, connection, answer.as_ref()).await }
+            let handler = Arc::clone(&handler);
+            async move { state.serve(stream, connection, handler.as_ref()).await }
         })?;
-        Ok(Self { state, serving })
+        Ok(Self { state, server_thread })
     }
 
     /// Returns `http(s)://127.0.0.1:PORT`, or `http://localhost` for a Unix socket.
     pub fn url(&self) -> String {
         let scheme = if self.state.certificate.read(Option::is_some) { "https" } else { "http" };
-        format!("{scheme}://{}", self.serving.host)
+        format!("{scheme}://{}", self.server_thread.host)
     }
 
     /// Changes the certificate for new connections.
@@ -131,80 +131,81 @@ impl HttpServer {
 
     /// Returns all requests received so far, including those still awaiting a response.
     pub fn requests(&self) -> Vec<Request> {
-        self.state.seen.read(|seen| seen.requests.clone())
+        self.state.traffic.read(|traffic| traffic.requests.clone())
     }
 
     /// Returns the number of connections accepted so far, including those that sent no request.
     pub fn connections(&self) -> usize {
-        self.state.seen.read(|seen| seen.connections)
+        self.state.traffic.read(|traffic| traffic.connections)
     }
 
     /// Waits until at least `count` requests have arrived, and returns all of them.
     pub fn wait_for(&self, count: usize, limit: Duration) -> Result<Vec<Request>> {
-        let enough = |seen: &Seen| (seen.requests.len() >= count).then(|| seen.requests.clone());
-        let found = self.state.seen.wait(limit, enough);
+        let enough = |traffic: &Traffic| (traffic.requests.len() >= count).then(|| traffic.requests.clone());
+        let found = self.state.traffic.wait(limit, enough);
         found.with_context(|| format!("{} of {count} requests came within {limit:?}", self.requests().len()))
     }
 
     /// Waits until each of these paths has been requested.
     pub fn wait_for_paths(&self, paths: &[&str], limit: Duration) -> Result<()> {
-        let has_all = |seen: &Seen| paths.iter().all(|path| seen.requests.iter().any(|request| request.path == *path));
-        let found = self.state.seen.wait(limit, |seen| has_all(seen).then_some(()));
+        let has_all =
+            |traffic: &Traffic| paths.iter().all(|path| traffic.requests.iter().any(|request| request.path == *path));
+        let found = self.state.traffic.wait(limit, |traffic| has_all(traffic).then_some(()));
         found.with_context(|| format!("not all of {paths:?} were requested within {limit:?}"))
     }
 
     /// Waits until all connections are closed.
     pub fn wait_until_left(&self, limit: Duration) -> Result<()> {
-        let left = self.state.seen.wait(limit, |seen| (seen.open_connections == 0).then_some(()));
-        left.with_context(|| format!("a connection was still open after {limit:?}"))
+        let closed = self.state.traffic.wait(limit, |traffic| (traffic.open_connections == 0).then_some(()));
+        closed.with_context(|| format!("a connection was still open after {limit:?}"))
     }
 }
 
 impl State {
     /// Serves a connection until the client closes it.
-    async fn serve(&self, stream: Box<dyn Stream>, connection: usize, answer: &(impl Fn(&Request) -> Answer + Sync)) {
-        self.seen.change(|seen| {
-            seen.connections += 1;
-            seen.open_connections += 1;
+    async fn serve(&self, stream: Box<dyn Stream>, connection: usize, handler: &(impl Fn(&Request) -> Answer + Sync)) {
+        self.traffic.change(|traffic| {
+            traffic.connections += 1;
+            traffic.open_connections += 1;
         });
 
-        let answer = |request: Request| {
-            let answer = answer(&request);
-            self.seen.change(|seen| seen.requests.push(request));
+        let handler = |request: Request| {
+            let answer = handler(&request);
+            self.traffic.change(|traffic| traffic.requests.push(request));
             answer
         };
         // An error closes the connection.
         let _ = match self.certificate.read(Clone::clone) {
-            None => self.converse_plain(stream, connection, &answer).await,
-            Some(certificate) => self.converse_encrypted(stream, &certificate, connection, &answer).await,
+            None => self.serve_plain(stream, connection, &handler).await,
+            Some(certificate) => self.serve_tls(stream, &certificate, connection, &handler).await,
         };
 
-        self.seen.change(|seen| seen.open_connections -= 1);
+        self.traffic.change(|traffic| traffic.open_connections -= 1);
     }
 
     /// Serves a plaintext connection, detecting HTTP/2 by its connection preface.
-    async fn converse_plain(
+    async fn serve_plain(
         &self,
         stream: Box<dyn Stream>,
         connection: usize,
-        answer: &impl Fn(Request) -> Answer,
+        handler: &impl Fn(Request) -> Answer,
     ) -> Result<()> {
         let mut stream = BufReader::new(stream);
 
         if self.protocols == Protocols::Http1And2 && stream.fill_buf().await?.starts_with(b"PRI ") {
-            http2::converse(stream, connection, answer).await
+            http2::serve(stream, connection, handler).await
         } else {
-            converse(stream, connection, answer).await
+            serve_http1(stream, connection, handler).await
         }
     }
 
     /// Serves a TLS connection, negotiating the protocol with ALPN.
-    async fn converse_encrypted(
+    async fn serve_tls(
         &self,
         stream: Box<dyn Stream>,
         certificate: &Certificate,
         connection: usize,
-        answer: &impl Fn(Request) -> Answer,
+        handler: &impl Fn(Request) -> Answer,
     ) -> Result<()> {
         let mut config = ServerConfig::clone(&certificate.config);
         config.alpn_protocols = match self.protocols {
@@ -214,21 +215,21 @@ impl State {
         let stream = TlsAcceptor::from(Arc::new(config)).accept(stream).await?;
 
         if stream.get_ref().1.alpn_protocol() == Some(b"h2") {
-            http2::converse(stream, connection, answer).await
+            http2::serve(stream, connection, handler).await
         } else {
-            converse(stream, connection, answer).await
+            serve_http1(stream, connection, handler).await
         }
     }
 }
 
-async fn converse(
+async fn serve_http1(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     connection: usize,
-    answer: &impl Fn(Request) -> Answer,
+    handler: &impl Fn(Request) -> Answer,
 ) -> Result<()> {
     let service = service_fn(|request| async move {
         let request = Request::read(request, connection).await?;
-        anyhow::Ok(answer(request).give().await?.map(Full::new))
+        anyhow::Ok(handler(request).into_response().await?.map(Full::new))
     });
     Ok(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await?)
 }
@@ -237,7 +238,7 @@ async fn converse(
 #[derive(Debug)]
 pub struct Listener {
     first_bytes: Arc<FirstBytes>,
-    serving: Serving,
+    server_thread: ServerThread,
 }
 
 impl Listener {
@@ -252,19 +253,19 @@ impl Listener {
         let first_bytes = Arc::new(FirstBytes::default());
 
         let shared = Arc::clone(&first_bytes);
-        let serving = Serving::start(&BindAddress::Port(0), move |stream, number| {
+        let server_thread = ServerThread::start(&BindAddress::Port(0), move |stream, number| {
             shared.change(|first_bytes| first_bytes.push(Vec::new()));
             let mut connection = Connection { stream, number, first_bytes: Arc::clone(&shared) };
             let steps = script.next().unwrap_or_default();
             // The client may close the connection too early.
             async move { drop(connection.run(&steps).await) }
         })?;
-        Ok(Self { first_bytes, serving })
+        Ok(Self { first_bytes, server_thread })
     }
 
     /// Returns `http://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
-        format!("http://{}", self.serving.host)
+        format!("http://{}", self.server_thread.host)
     }
 
     /// Returns the number of connections accepted so far.

@@ -12,7 +12,7 @@ pub fn broken() -> Vec<HostilePeer> {
         HostilePeer::new("closes at once", Lost, vec![]),
         HostilePeer::new("closes after the request", Closed, vec![Step::Read]),
         HostilePeer::new("closes in the head", Closed, answer("HTTP/1.1 200 OK\r\nContent-Len")),
-        HostilePeer::new("closes in the body", Answered, answer(&(with_length(100) + "too short"))),
+        HostilePeer::new("closes in the body", Answered, answer(&(head_with_length(100) + "too short"))),
         HostilePeer::new("resets after the request", Reset, vec![Step::Read, Step::Reset]),
         HostilePeer::new("resets in the head", Reset, [answer("HTTP/1.1 200 OK\r\nConte"), vec![Step::Reset]].concat()),
         HostilePeer::new("resets at once", Lost, vec![Step::Reset]),
@@ -37,15 +37,15 @@ pub fn endless() -> Vec<HostilePeer> {
     vec![
         HostilePeer::new("silence", Unanswered, vec![Step::Read, Step::Wait]),
         HostilePeer::new("half-closed silence", Closed, vec![Step::Read, Step::HalfClose, Step::Wait]),
-        HostilePeer::new("silence after the head", Answered, answered(&with_length(9), Step::Wait)),
-        HostilePeer::new("a dripping head", Unanswered, answered("HTTP/1.1 200 OK\r\nX-Drip: ", drip("a"))),
-        HostilePeer::new("a dripping body", Answered, answered(&with_length(1_000_000), drip("a"))),
-        HostilePeer::new("dripping chunks", Answered, answered(CHUNKED, drip("1\r\na\r\n"))),
-        HostilePeer::new("endless headers", too_large, answered("HTTP/1.1 200 OK\r\n", flood(header))),
-        HostilePeer::new("an endless header", too_large, answered("HTTP/1.1 200 OK\r\nX-Flood: ", flood(part))),
-        HostilePeer::new("endless interim answers", Unanswered, answered("", flood(interim))),
-        HostilePeer::new("endless chunks", Answered, answered(CHUNKED, flood("8\r\naaaaaaaa\r\n"))),
-        HostilePeer::new("endless garbage", NO_VERSION, answered("", flood("\u{1b}\0\u{7f}\u{2028}"))),
+        HostilePeer::new("silence after the head", Answered, respond_then(&head_with_length(9), Step::Wait)),
+        HostilePeer::new("a dripping head", Unanswered, respond_then("HTTP/1.1 200 OK\r\nX-Drip: ", drip("a"))),
+        HostilePeer::new("a dripping body", Answered, respond_then(&head_with_length(1_000_000), drip("a"))),
+        HostilePeer::new("dripping chunks", Answered, respond_then(CHUNKED, drip("1\r\na\r\n"))),
+        HostilePeer::new("endless headers", too_large, respond_then("HTTP/1.1 200 OK\r\n", flood(header))),
+        HostilePeer::new("an endless header", too_large, respond_then("HTTP/1.1 200 OK\r\nX-Flood: ", flood(part))),
+        HostilePeer::new("endless interim answers", Unanswered, respond_then("", flood(interim))),
+        HostilePeer::new("endless chunks", Answered, respond_then(CHUNKED, flood("8\r\naaaaaaaa\r\n"))),
+        HostilePeer::new("endless garbage", NO_VERSION, respond_then("", flood("\u{1b}\0\u{7f}\u{2028}"))),
     ]
 }
 
@@ -67,12 +67,12 @@ pub fn status(code: &str, headers: &str) -> Vec<Step> {
     answer(&format!("HTTP/1.1 {code} Status\r\n{headers}Content-Length: 0\r\n\r\n"))
 }
 
-fn with_length(length: u64) -> String {
+fn head_with_length(length: u64) -> String {
     format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n")
 }
 
 /// Reads the request, sends the start of a response, and then runs `rest`.
-fn answered(start: &str, rest: Step) -> Vec<Step> {
+fn respond_then(start: &str, rest: Step) -> Vec<Step> {
     [answer(start), vec![rest]].concat()
 }
 

@@ -14,17 +14,17 @@ use super::answer::{Answer, Interruption};
 use super::request::Request;
 
 /// Responds to one request, and then waits until the client closes the connection.
-pub(super) async fn converse(
+pub(super) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     connection: usize,
-    answer: &impl Fn(Request) -> Answer,
+    handler: &impl Fn(Request) -> Answer,
 ) -> Result<()> {
     let mut server = h2::server::handshake(stream).await?;
     let Some((request, mut sender)) = server.accept().await.transpose()? else { return Ok(()) };
 
     // `h2` drives the connection's I/O only while `accept` is being polled.
     let answer = tokio::select! {
-        request = read(request, connection) => answer(request?),
+        request = read(request, connection) => handler(request?),
         _ = server.accept() => return Ok(()),
     };
 
@@ -60,7 +60,7 @@ async fn respond(answer: Answer, mut sender: SendResponse<Bytes>) -> Result<()> 
     for (name, value) in &answer.trailers {
         trailers.append(name.parse::<HeaderName>()?, value.parse()?);
     }
-    let (head, body) = answer.give().await?.into_parts();
+    let (head, body) = answer.into_response().await?.into_parts();
 
     let has_only_headers = body.is_empty() && trailers.is_empty();
     let mut stream = sender.send_response(hyper::Response::from_parts(head, ()), has_only_headers)?;

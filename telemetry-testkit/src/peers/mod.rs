@@ -8,7 +8,7 @@ mod http2;
 pub(crate) mod proxy;
 pub(crate) mod request;
 pub(crate) mod script;
-pub(crate) mod serving;
+pub(crate) mod server_thread;
 pub(crate) mod silent_port;
 pub(crate) mod steps;
 mod watched;

@@ -8,14 +8,14 @@ use anyhow::Result;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::TcpStream;
 
-use super::serving::{BindAddress, Serving, Stream};
+use super::server_thread::{BindAddress, ServerThread, Stream};
 use super::watched::Watched;
 
 /// A running `CONNECT` proxy that rejects all but loopback targets. It stops when dropped.
 #[derive(Debug)]
 pub struct Proxy {
-    asked: Arc<Requests>,
-    serving: Serving,
+    request_lines: Arc<Requests>,
+    server_thread: ServerThread,
 }
 
 /// The first line of the first request of each connection.
@@ -24,28 +24,28 @@ type Requests = Watched<Vec<String>>;
 impl Proxy {
     /// Starts a proxy on a free loopback port.
     pub fn start() -> Result<Self> {
-        let asked = Arc::new(Requests::default());
-        let kept = Arc::clone(&asked);
-        let serving = Serving::start(&BindAddress::Port(0), move |stream, _| {
-            let kept = Arc::clone(&kept);
+        let request_lines = Arc::new(Requests::default());
+        let shared = Arc::clone(&request_lines);
+        let server_thread = ServerThread::start(&BindAddress::Port(0), move |stream, _| {
+            let shared = Arc::clone(&shared);
             // Errors can be ignored here, because the client and the server both see the broken connection.
-            async move { drop(forward(stream, &kept).await) }
+            async move { drop(forward(stream, &shared).await) }
         })?;
-        Ok(Self { asked, serving })
+        Ok(Self { request_lines, server_thread })
     }
 
     /// Returns `http://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
-        format!("http://{}", self.serving.host)
+        format!("http://{}", self.server_thread.host)
     }
 
     /// The first request line of each connection, such as `CONNECT 127.0.0.1:443 HTTP/1.1`.
     pub fn asked(&self) -> Vec<String> {
-        self.asked.read(Clone::clone)
+        self.request_lines.read(Clone::clone)
     }
 }
 
-async fn forward(mut stream: Box<dyn Stream>, asked: &Requests) -> io::Result<()> {
+async fn forward(mut stream: Box<dyn Stream>, request_lines: &Requests) -> io::Result<()> {
     // Read byte by byte to avoid consuming the tunnelled data after the headers.
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
@@ -53,8 +53,8 @@ async fn forward(mut stream: Box<dyn Stream>, asked: &Requests) -> io::Result<()
     }
 
     let line = String::from_utf8_lossy(&head).lines().next().unwrap_or_default().to_owned();
-    let target = target(&line);
-    asked.change(|asked| asked.push(line));
+    let target = parse_target(&line);
+    request_lines.change(|request_lines| request_lines.push(line));
 
     let Some(target) = target else {
         return stream.write_all(b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n").await;
@@ -65,7 +65,7 @@ async fn forward(mut stream: Box<dyn Stream>, asked: &Requests) -> io::Result<()
 }
 
 /// Parses the target of a `CONNECT` request. Returns `None` for other methods and for non-loopback addresses.
-fn target(line: &str) -> Option<SocketAddr> {
+fn parse_target(line: &str) -> Option<SocketAddr> {
     let address: SocketAddr = line.strip_prefix("CONNECT ")?.split(' ').next()?.parse().ok()?;
     address.ip().is_loopback().then_some(address)
 }
@@ -74,7 +74,7 @@ fn target(line: &str) -> Option<SocketAddr> {
 mod tests {
     #[test]
     fn proxy_rejects_non_loopback_targets() {
-        assert!(super::target("CONNECT 127.0.0.1:443 HTTP/1.1").is_some());
-        assert_eq!(super::target("CONNECT 203.0.113.1:443 HTTP/1.1"), None);
+        assert!(super::parse_target("CONNECT 127.0.0.1:443 HTTP/1.1").is_some());
+        assert_eq!(super::parse_target("CONNECT 203.0.113.1:443 HTTP/1.1"), None);
     }
 }

@@ -13,11 +13,11 @@ pub struct Script<T>(Watched<VecDeque<T>>);
 impl<T: Clone> Script<T> {
     /// Returns the next entry, or `None` if the script is empty.
     pub(crate) fn next(&self) -> Option<T> {
-        self.0.change(|left| if left.len() > 1 { left.pop_front() } else { left.front().cloned() })
+        self.0.change(|remaining| if remaining.len() > 1 { remaining.pop_front() } else { remaining.front().cloned() })
     }
 
     pub(crate) fn replace(&self, entries: Vec<T>) {
-        self.0.change(|left| *left = entries.into());
+        self.0.change(|remaining| *remaining = entries.into());
     }
 }
 

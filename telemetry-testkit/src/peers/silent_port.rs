@@ -27,7 +27,7 @@ impl SilentPort {
     pub fn new() -> Result<Self> {
         // Use Tokio, because the standard library can't set the backlog.
         let runtime = Builder::new_current_thread().enable_io().build()?;
-        let _inside = runtime.enter();
+        let _runtime_guard = runtime.enter();
         let socket = TcpSocket::new_v4()?;
         socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
         let listener = socket.listen(BACKLOG)?.into_std()?;

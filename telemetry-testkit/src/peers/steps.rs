@@ -8,14 +8,14 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::sleep;
 
-use super::serving::Stream;
+use super::server_thread::Stream;
 use super::watched::Watched;
 
 /// A count for [`Step::Repeat`] that loops until the client closes the connection.
 pub const ENDLESS: u64 = u64::MAX;
 
 /// The maximum number of bytes recorded per connection.
-const FIRST_BYTES: usize = 64 * 1024;
+const MAX_RECORDED_BYTES: usize = 64 * 1024;
 
 /// The first bytes of each connection.
 pub(crate) type FirstBytes = Watched<Vec<Vec<u8>>>;
@@ -55,7 +55,7 @@ impl Connection {
     pub(super) async fn run(&mut self, steps: &[Step]) -> io::Result<()> {
         for step in steps {
             match step {
-                Step::Read => self.read_until(is_whole).await?,
+                Step::Read => self.read_until(is_complete).await?,
                 Step::ReadSome => self.read_until(|received| !received.is_empty()).await?,
                 Step::ReadToEnd => self.read_until(|_| false).await?,
                 Step::Send(bytes) => self.stream.write_all(bytes).await?,
@@ -68,7 +68,7 @@ impl Connection {
                 }
                 Step::HalfClose => self.stream.shutdown().await?,
                 Step::Reset => {
-                    self.stream.reset_at_end()?;
+                    self.stream.reset_on_close()?;
                     return Err(io::ErrorKind::ConnectionReset.into());
                 }
             }
@@ -88,8 +88,8 @@ impl Connection {
 
             received.extend_from_slice(bytes);
             self.first_bytes.change(|first_bytes| {
-                let kept = &mut first_bytes[self.number];
-                kept.extend(bytes.iter().take(FIRST_BYTES - kept.len()));
+                let recorded = &mut first_bytes[self.number];
+                recorded.extend(bytes.iter().take(MAX_RECORDED_BYTES - recorded.len()));
             });
         }
         Ok(())
@@ -97,7 +97,7 @@ impl Connection {
 }
 
 /// Whether the request is complete, according to its `Content-Length`.
-fn is_whole(request: &[u8]) -> bool {
+fn is_complete(request: &[u8]) -> bool {
     let Some(end) = request.windows(4).position(|bytes| bytes == b"\r\n\r\n") else { return false };
     let head = String::from_utf8_lossy(&request[..end]).to_lowercase();
     let length = head.lines().find_map(|line| line.strip_prefix("content-length:")?.trim().parse().ok());

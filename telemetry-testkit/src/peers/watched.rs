@@ -14,8 +14,8 @@ impl<T> Watched<T> {
         Self { value: Mutex::new(value), changed: Condvar::new() }
     }
 
-    pub(crate) fn read<R>(&self, look: impl FnOnce(&T) -> R) -> R {
-        look(&self.lock())
+    pub(crate) fn read<R>(&self, inspect: impl FnOnce(&T) -> R) -> R {
+        inspect(&self.lock())
     }
 
     pub(crate) fn change<R>(&self, change: impl FnOnce(&mut T) -> R) -> R {

@@ -10,13 +10,13 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// A shell wrapper that maps stdin and stdout to descriptors 3 and 4, which Chromium uses for commands and responses.
-const START: &str = r#"exec "$0" "$@" 3<&0 4>&1 < /dev/null > /dev/null 2> /dev/null"#;
+const LAUNCH_SCRIPT: &str = r#"exec "$0" "$@" 3<&0 4>&1 < /dev/null > /dev/null 2> /dev/null"#;
 
 /// A script that runs in the page and lists its layout and accessibility problems.
-const FLAWS: &str = include_str!("flaws.js");
+const AUDIT_SCRIPT: &str = include_str!("flaws.js");
 
 /// Browser events that indicate an error on the page.
-const MESSAGES: [&str; 3] = ["Log.entryAdded", "Runtime.exceptionThrown", "Runtime.consoleAPICalled"];
+const ERROR_EVENTS: [&str; 3] = ["Log.entryAdded", "Runtime.exceptionThrown", "Runtime.consoleAPICalled"];
 
 /// A key for keyboard navigation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,9 +32,9 @@ pub enum Key {
 pub struct Browser {
     child: Child,
     commands: ChildStdin,
-    answers: BufReader<ChildStdout>,
+    responses: BufReader<ChildStdout>,
     session: Option<String>,
-    last_command: u64,
+    last_id: u64,
     events: Vec<Value>,
     _profile: TempDir,
 }
@@ -45,16 +45,18 @@ impl Browser {
         let profile = tempfile::tempdir()?;
 
         let mut command = Command::new("sh");
-        command.args(["-c", START, "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars"]);
+        command.args([
+            "-c", LAUNCH_SCRIPT, "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars",
+        ]);
         command.args(["--disable-background-networking", "--disable-component-update", "--disable-sync"]);
         command.args(["--disable-quic", "--no-first-run", "--remote-debugging-pipe"]);
         command.arg(format!("--user-data-dir={}", profile.path().display()));
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
 
         let commands = child.stdin.take().context("no pipe for commands")?;
-        let answers = BufReader::new(child.stdout.take().context("no pipe for answers")?);
+        let responses = BufReader::new(child.stdout.take().context("no pipe for answers")?);
         let mut browser =
-            Self { child, commands, answers, session: None, last_command: 0, events: Vec::new(), _profile: profile };
+            Self { child, commands, responses, session: None, last_id: 0, events: Vec::new(), _profile: profile };
 
         let target = browser.run("Target.createTarget", &json!({ "url": "about:blank" }))?["targetId"].take();
         let attach = json!({ "targetId": target, "flatten": true });
@@ -111,18 +113,18 @@ impl Browser {
 
     /// Evaluates JavaScript in the page and returns the result.
     pub fn evaluate(&mut self, script: &str) -> Result<Value> {
-        let mut answer = self.run("Runtime.evaluate", &json!({ "expression": script, "returnByValue": true }))?;
-        ensure!(answer["exceptionDetails"].is_null(), "{script}: {answer}");
-        Ok(answer["result"]["value"].take())
+        let mut response = self.run("Runtime.evaluate", &json!({ "expression": script, "returnByValue": true }))?;
+        ensure!(response["exceptionDetails"].is_null(), "{script}: {response}");
+        Ok(response["result"]["value"].take())
     }
 
     /// Fails if the page has clipped or low-contrast text, ambiguous accessible names, or console messages.
     pub fn check(&mut self) -> Result<()> {
-        let flaws = self.evaluate(FLAWS)?;
+        let flaws = self.evaluate(AUDIT_SCRIPT)?;
         ensure!(flaws == json!([]), "{flaws:#}");
 
         let messages: Vec<_> =
-            self.events.iter().filter(|event| MESSAGES.iter().any(|name| event["method"] == *name)).collect();
+            self.events.iter().filter(|event| ERROR_EVENTS.iter().any(|name| event["method"] == *name)).collect();
         ensure!(messages.is_empty(), "{messages:?}");
         Ok(())
     }
@@ -135,8 +137,8 @@ impl Browser {
     }
 
     fn run(&mut self, method: &str, parameters: &Value) -> Result<Value> {
-        self.last_command += 1;
-        let mut command = json!({ "id": self.last_command, "method": method, "params": parameters });
+        self.last_id += 1;
+        let mut command = json!({ "id": self.last_id, "method": method, "params": parameters });
         if let Some(session) = &self.session {
             command["sessionId"] = session.as_str().into();
         }
@@ -144,21 +146,21 @@ impl Browser {
 
         // Events can arrive before the response. Save them for `check` and `wait_for_page`.
         loop {
-            let mut answer = self.read()?;
-            if answer["id"] == self.last_command {
-                ensure!(answer["error"].is_null(), "{method}: {answer}");
-                return Ok(answer["result"].take());
+            let mut response = self.read()?;
+            if response["id"] == self.last_id {
+                ensure!(response["error"].is_null(), "{method}: {response}");
+                return Ok(response["result"].take());
             }
-            self.events.push(answer);
+            self.events.push(response);
         }
     }
 
     fn read(&mut self) -> Result<Value> {
-        let mut answer = Vec::new();
-        self.answers.read_until(0, &mut answer)?;
+        let mut response = Vec::new();
+        self.responses.read_until(0, &mut response)?;
         // Each message ends with a zero byte.
-        answer.pop().context("Chromium ended: install it with `apt-get install chromium`")?;
-        Ok(serde_json::from_slice(&answer)?)
+        response.pop().context("Chromium ended: install it with `apt-get install chromium`")?;
+        Ok(serde_json::from_slice(&response)?)
     }
 
     fn wait_for_page(&mut self) -> Result<()> {

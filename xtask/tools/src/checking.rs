@@ -39,7 +39,7 @@ impl Tally {
     pub(crate) fn run(checks: impl FnOnce(&mut Self) -> Result<()>) -> Result<()> {
         let mut tally = Self::default();
         checks(&mut tally)?;
-        tally.end()
+        tally.finish()
     }
 
     /// Runs a single check under its own heading.
@@ -83,15 +83,15 @@ impl Tally {
         self.step(name, usual_time, || {
             let mut passed = 0;
             let mut failed_runs = 0;
-            for output in run_tests_at_once(runs, variables)? {
-                let printed = String::from_utf8_lossy(&output.stdout);
-                let errors = String::from_utf8_lossy(&output.stderr);
+            for output in run_tests_in_parallel(runs, variables)? {
+                let stdout = String::from_utf8_lossy(&output.stdout);
+                let stderr = String::from_utf8_lossy(&output.stderr);
 
-                passed += workspace::passed_tests(&printed);
-                skipped.extend(errors.lines().filter(|text| text.starts_with("Skipped")).map(str::to_owned));
+                passed += workspace::passed_tests(&stdout);
+                skipped.extend(stderr.lines().filter(|text| text.starts_with("Skipped")).map(str::to_owned));
                 if !output.status.success() {
                     failed_runs += 1;
-                    print_failures(&printed, &errors);
+                    print_failures(&stdout, &stderr);
                 }
             }
 
@@ -107,7 +107,7 @@ impl Tally {
     }
 
     /// Runs `test` and `compile` concurrently, because tests mostly wait. `compile` gets a lower CPU priority.
-    pub(crate) fn together(&mut self, test: impl FnOnce(&mut Self), compile: impl FnOnce(&mut Self) + Send) {
+    pub(crate) fn run_concurrently(&mut self, test: impl FnOnce(&mut Self), compile: impl FnOnce(&mut Self) + Send) {
         let mut compiled = Self::default();
         thread::scope(|scope| {
             scope.spawn(|| {
@@ -124,10 +124,10 @@ impl Tally {
 
     /// Ends the run here if a check failed.
     pub(crate) fn stop_if_failed(&mut self) -> Result<()> {
-        if self.failed.is_empty() { Ok(()) } else { std::mem::take(self).end() }
+        if self.failed.is_empty() { Ok(()) } else { std::mem::take(self).finish() }
     }
 
-    fn end(self) -> Result<()> {
+    fn finish(self) -> Result<()> {
         if !self.skipped.is_empty() {
             line(format_args!("\n{} skipped:\n{}", self.skipped.len(), self.skipped.join("\n")));
         }
@@ -138,13 +138,13 @@ impl Tally {
     }
 
     /// Ends the run, treating skipped checks as failures.
-    pub(crate) fn end_complete(mut self) -> Result<()> {
+    pub(crate) fn finish_without_skips(mut self) -> Result<()> {
         self.failed.append(&mut self.skipped);
-        self.end()
+        self.finish()
     }
 }
 
-fn run_tests_at_once(runs: &[Vec<&str>], variables: &[(&str, &str)]) -> Result<Vec<Output>> {
+fn run_tests_in_parallel(runs: &[Vec<&str>], variables: &[(&str, &str)]) -> Result<Vec<Output>> {
     thread::scope(|scope| {
         let threads: Vec<_> = runs.iter().map(|arguments| scope.spawn(|| run_tests(arguments, variables))).collect();
         threads.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))).collect()
@@ -152,9 +152,9 @@ fn run_tests_at_once(runs: &[Vec<&str>], variables: &[(&str, &str)]) -> Result<V
 }
 
 /// Prints stderr, and the output of every test binary without an "ok" result, which includes those that crashed.
-fn print_failures(printed: &str, errors: &str) {
-    line(errors);
-    for program in printed.split("\nrunning ") {
+fn print_failures(stdout: &str, stderr: &str) {
+    line(stderr);
+    for program in stdout.split("\nrunning ") {
         if !program.contains("test result: ok") {
             line(program);
         }
@@ -168,7 +168,7 @@ fn run_tests(arguments: &[&str], variables: &[(&str, &str)]) -> Result<Output> {
 }
 
 /// Skips the check if one of these programs is not in `PATH`.
-pub(crate) fn need_programs(tools: &[&str]) -> Result<()> {
+pub(crate) fn require_programs(tools: &[&str]) -> Result<()> {
     let path = env::var_os("PATH").unwrap_or_default();
     let is_missing = |tool: &&&str| {
         !env::split_paths(&path).any(|directory| directory.join(format!("{tool}{}", env::consts::EXE_SUFFIX)).is_file())
@@ -180,13 +180,13 @@ pub(crate) fn need_programs(tools: &[&str]) -> Result<()> {
 }
 
 /// Returns the path of a tool from crates.io. If this version is missing, installs it into the target directory.
-pub(crate) fn installed_tool(name: &str, version: &str) -> Result<PathBuf> {
+pub(crate) fn ensure_installed(name: &str, version: &str) -> Result<PathBuf> {
     let shell = workspace::shell()?;
     let root = workspace::target()?.join("tools");
     let tool = root.join("bin").join(name);
 
-    let printed = cmd!(shell, "{tool} --version").quiet().ignore_stderr().read();
-    if printed.is_ok_and(|printed| printed.split_whitespace().any(|word| word == version)) {
+    let stdout = cmd!(shell, "{tool} --version").quiet().ignore_stderr().read();
+    if stdout.is_ok_and(|stdout| stdout.split_whitespace().any(|word| word == version)) {
         return Ok(tool);
     }
 
@@ -207,12 +207,12 @@ mod tests {
     #[test]
     fn failure_in_concurrent_check_is_reported() {
         let mut tally = Tally::default();
-        tally.together(
+        tally.run_concurrently(
             |tally| tally.check("tests", || Ok(())),
             |tally| tally.check("compiling", || Err(anyhow::anyhow!("a warning"))),
         );
 
         assert_eq!(tally.passed, 1);
-        assert_eq!(tally.end().unwrap_err().to_string(), "failed: compiling");
+        assert_eq!(tally.finish().unwrap_err().to_string(), "failed: compiling");
     }
 }

@@ -8,11 +8,11 @@ use telemetry_testkit::{CodeBlock, Node, Page, Place};
 use xshell::cmd;
 use xtask::{Half, PROGRAMS};
 
-use crate::checking::{Tally, begin, installed_tool, need_programs};
+use crate::checking::{Tally, begin, ensure_installed, require_programs};
 use crate::workspace::{self, ALL};
 use crate::{cross, integration, libraries, package, public_api};
 
-const CARGO_DENY: &str = "0.20.2";
+const CARGO_DENY_VERSION: &str = "0.20.2";
 
 /// The slowest integration test binaries. Each gets its own parallel `cargo test` run.
 const SLOWEST_TESTS: [&str; 3] = ["agent", "postgres", "receiver"];
@@ -35,7 +35,7 @@ pub(crate) fn all(tally: &mut Tally) -> Result<()> {
         check_code(tally);
     };
     // These two jobs take about equally long.
-    tally.together(test_and_check, integration::run_hosts);
+    tally.run_concurrently(test_and_check, integration::run_hosts);
     Ok(())
 }
 
@@ -100,11 +100,11 @@ fn build_tests(tally: &mut Tally) -> Result<()> {
 /// Runs the unit tests, the doctests, and the integration tests in `targets`.
 fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
     let targets = targets.iter().map(String::as_str);
-    let (longest, others): (Vec<_>, Vec<_>) = targets.partition(|name| SLOWEST_TESTS.contains(name));
+    let (slowest, others): (Vec<_>, Vec<_>) = targets.partition(|name| SLOWEST_TESTS.contains(name));
 
     let others = others.into_iter().flat_map(|name| ["--test", name]);
     let mut runs = vec![["--lib", "--bins"].into_iter().chain(others).collect(), vec!["--doc"]];
-    runs.extend(longest.into_iter().map(|name| vec!["--test", name]));
+    runs.extend(slowest.into_iter().map(|name| vec!["--test", name]));
 
     let runs: Vec<_> = runs.iter().map(|run| [&ALL[..], run].concat()).collect();
     tally.tests("Run all tests", Some("6 min"), &runs, &[]);
@@ -123,7 +123,7 @@ fn check_code(tally: &mut Tally) {
 /// Runs all `cargo deny` checks except advisories, whose database some machines can't download.
 fn check_dependencies() -> Result<()> {
     let shell = workspace::shell()?;
-    let cargo_deny = installed_tool("cargo-deny", CARGO_DENY)?;
+    let cargo_deny = ensure_installed("cargo-deny", CARGO_DENY_VERSION)?;
     Ok(cmd!(shell, "{cargo_deny} --locked check licenses sources bans").run()?)
 }
 
@@ -135,7 +135,7 @@ fn start_without_bundled_roots() -> Result<()> {
 }
 
 fn open_pages() -> Result<()> {
-    need_programs(&["chromium"])?;
+    require_programs(&["chromium"])?;
     let shell = workspace::shell()?;
     let pages = ["--test", "receiver", "--test", "page", "--", "--ignored", "browser"];
     Ok(cmd!(shell, "cargo test --quiet {ALL...} {pages...}").quiet().run()?)
@@ -155,10 +155,10 @@ fn lint(packages: &[&str]) -> Result<()> {
 }
 
 /// The node URL that the manual's commands use.
-const NODE: &str = "http://127.0.0.1:2113";
+const NODE_URL: &str = "http://127.0.0.1:2113";
 
 /// A shell prelude that skips the test and packaging commands, because CI runs them as separate steps.
-const SHELL: &str = r#"
+const SHELL_PRELUDE: &str = r#"
 cargo() { [ "$*" = "test --workspace" ] || [ "$*" = "xtask package" ] || command cargo "$@"; }
 "#;
 
@@ -179,14 +179,14 @@ fn run_block(block: &CodeBlock) -> Result<()> {
     let node = Node::recorded("25.0/defaults").start()?;
     let scratch = tempfile::tempdir()?;
     let crate_directory = scratch.path().join("crate").display().to_string();
-    let commands = block.text.replace(NODE, &node.url()).replace("DIR", &crate_directory);
+    let commands = block.text.replace(NODE_URL, &node.url()).replace("DIR", &crate_directory);
 
     let mut shell = Command::new("bash");
-    shell.args(["-euc", &format!("exec 2>&1\n{SHELL}{commands}")]).current_dir(&root);
+    shell.args(["-euc", &format!("exec 2>&1\n{SHELL_PRELUDE}{commands}")]).current_dir(&root);
     shell.env("CARGO_TARGET_DIR", root.join("target")).env("CARGO_INSTALL_ROOT", scratch.path());
 
     let output = shell.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "{printed}");
-    block.check_output(&printed.replace(&node.url(), NODE))
+    block.check_output(&printed.replace(&node.url(), NODE_URL))
 }

@@ -55,7 +55,7 @@ fn packages_with_features() -> Result<Vec<(String, Vec<String>)>> {
 
         let name = package["name"].as_str().context("a package has no name")?;
         let manifest = package["manifest_path"].as_str().context("a package has no manifest")?;
-        let sources = files_below(&Path::new(manifest).with_file_name("src"))?;
+        let sources = list_files_recursively(&Path::new(manifest).with_file_name("src"))?;
         let sources = sources.iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs"));
         let code = sources.map(fs::read_to_string).collect::<Result<String, _>>()?;
 
@@ -86,13 +86,13 @@ fn compile_with(package: &str, features: &[&str]) -> Result<()> {
     Ok(())
 }
 
-fn files_below(directory: &Path) -> Result<Vec<PathBuf>> {
+fn list_files_recursively(directory: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
 
     for entry in fs::read_dir(directory)? {
         let path = entry?.path();
         if path.is_dir() {
-            files.extend(files_below(&path)?);
+            files.extend(list_files_recursively(&path)?);
         } else {
             files.push(path);
         }
@@ -138,7 +138,7 @@ fn keep_only_libraries(manifest: &Path) -> Result<()> {
 
 /// Removes `[dev-dependencies]` from all manifests, assuming that each table ends at a blank line.
 fn remove_dev_dependencies(directory: &Path) -> Result<()> {
-    for manifest in files_below(directory)?.iter().filter(|file| file.ends_with("Cargo.toml")) {
+    for manifest in list_files_recursively(directory)?.iter().filter(|file| file.ends_with("Cargo.toml")) {
         let text = fs::read_to_string(manifest)?;
         let tables = text.split_inclusive("\n\n").filter(|table| !table.starts_with("[dev-dependencies]"));
         fs::write(manifest, tables.collect::<String>())?;

@@ -10,7 +10,7 @@ use crate::terminal::{headline, line};
 use crate::{system, workspace};
 
 /// The paths to search for versioned package and image names.
-const NAMING: [&str; 3] = ["README.md", "docs", "packaging"];
+const VERSIONED_PATHS: [&str; 3] = ["README.md", "docs", "packaging"];
 
 /// Creates the release tag without pushing it.
 pub(crate) fn tag(version: &str) -> Result<()> {
@@ -27,21 +27,21 @@ pub(crate) fn prepare(version: &str, checks: fn(&mut Tally) -> Result<()>) -> Re
     );
 
     ensure!(system::is_root(), "the package tests require root");
-    check_tree()?;
+    check_clean_tree()?;
     check_tag(version)?;
-    check_names()?;
+    check_versioned_names()?;
 
     let mut tally = Tally::default();
     checks(&mut tally)?;
-    tally.end_complete()?;
+    tally.finish_without_skips()?;
 
     headline(format_args!("v{version} is ready"));
     line(package::downloads()?.display());
-    package::write_sums()
+    package::write_checksums()
 }
 
 /// Fails if the working tree has uncommitted changes.
-fn check_tree() -> Result<()> {
+fn check_clean_tree() -> Result<()> {
     let shell = workspace::shell()?;
     let changed = cmd!(shell, "git status --porcelain").quiet().read()?;
     ensure!(changed.is_empty(), "these files are not committed:\n{changed}");
@@ -54,20 +54,20 @@ fn check_tag(version: &str) -> Result<()> {
     let tag = format!("v{version}");
 
     let tagged = cmd!(shell, "git tag --list {tag}").quiet().read()?;
-    let here = cmd!(shell, "git tag --points-at HEAD").quiet().read()?;
+    let head_tags = cmd!(shell, "git tag --points-at HEAD").quiet().read()?;
 
-    let is_here = here.lines().any(|own| own == tag);
-    ensure!(tagged.is_empty() || is_here, "the tag {tag} points to a different commit");
+    let is_at_head = head_tags.lines().any(|name| name == tag);
+    ensure!(tagged.is_empty() || is_at_head, "the tag {tag} points to a different commit");
     Ok(())
 }
 
 /// Checks that documented package and image names have the current version, because users copy them verbatim.
-fn check_names() -> Result<()> {
+fn check_versioned_names() -> Result<()> {
     let shell = workspace::shell()?;
     for program in PROGRAMS {
         // Matches the versioned names in `telemetry-agent_0.1.0-1_amd64.deb`, `telemetry-agent:0.1.0` and tarballs.
         let name = format!("{program}[-_:][0-9][0-9A-Za-z.+-]*");
-        let search = cmd!(shell, "git grep --only-matching {name} -- {NAMING...}");
+        let search = cmd!(shell, "git grep --only-matching {name} -- {VERSIONED_PATHS...}");
         let names = search.quiet().ignore_status().read()?;
 
         let other = names.lines().find(|name| !name.contains(VERSION));
@@ -82,6 +82,6 @@ mod tests {
 
     #[test]
     fn docs_and_manifests_reference_the_current_version() {
-        check_names().unwrap();
+        check_versioned_names().unwrap();
     }
 }

@@ -72,10 +72,10 @@ fn json_code_blocks_are_valid() {
 #[test]
 fn mentioned_options_appear_in_the_configuration_reference() {
     let known = Page::read(CONFIGURATION).unwrap().inline_code();
-    let known: Vec<_> = known.iter().map(|code| name(code)).collect();
+    let known: Vec<_> = known.iter().map(|code| option_name(code)).collect();
     for page in Page::manual().unwrap() {
         for code in page.inline_code().iter().filter(|code| code.starts_with("--")) {
-            let is_known = known.contains(&name(code)) || code == SERVER_OPTION;
+            let is_known = known.contains(&option_name(code)) || code == SERVER_OPTION;
             assert!(is_known, "{}: {code} is not in {CONFIGURATION}", page.path);
         }
     }
@@ -126,7 +126,7 @@ fn matches(pattern: &str, file: &Path) -> bool {
 }
 
 /// Strips an option's value, turning `--node URL` into `--node`.
-fn name(option: &str) -> &str {
+fn option_name(option: &str) -> &str {
     option.split([' ', '=']).next().unwrap_or_default()
 }
 

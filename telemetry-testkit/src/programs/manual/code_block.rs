@@ -13,7 +13,7 @@ use regex_lite::Regex;
 const OMITTED: &str = "…";
 
 /// Patterns for text that varies between runs.
-const CHANGING: [&str; 5] = [
+const VOLATILE_PATTERNS: [&str; 5] = [
     r"\d{4}-\d\d-\d\d(T[\d:.]+Z)?",
     r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b",
     // The size of a report, before its hash in `history`.
@@ -65,7 +65,7 @@ impl CodeBlock {
         let Some(shown) = &self.output else { return Ok(()) };
 
         let mut pattern = String::new();
-        for line in comparable(shown)?.lines() {
+        for line in normalize(shown)?.lines() {
             if line == OMITTED {
                 pattern += "(.*\n)*";
             } else {
@@ -74,7 +74,7 @@ impl CodeBlock {
             }
         }
 
-        let is_same = Regex::new(&format!("^{pattern}$"))?.is_match(&comparable(printed)?);
+        let is_same = Regex::new(&format!("^{pattern}$"))?.is_match(&normalize(printed)?);
         ensure!(is_same, "the manual shows:\n{shown}\nbut the commands print:\n{printed}");
         Ok(())
     }
@@ -103,12 +103,12 @@ impl CodeBlock {
 }
 
 /// Removes empty lines, collapses whitespace, and masks text that varies between runs.
-fn comparable(output: &str) -> Result<String> {
+fn normalize(output: &str) -> Result<String> {
     let lines = output.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
     let mut text: String = lines.filter(|line| !line.is_empty()).map(|line| line + "\n").collect();
 
-    for changing in CHANGING {
-        text = Regex::new(changing)?.replace_all(&text, "CHANGING").into_owned();
+    for pattern in VOLATILE_PATTERNS {
+        text = Regex::new(pattern)?.replace_all(&text, "CHANGING").into_owned();
     }
     Ok(text)
 }

@@ -15,7 +15,7 @@ pub use self::options::check_manual;
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Directories that hold no product documentation. Other tests rewrite the pages in `generated`.
-const OTHERS: [&str; 4] = ["target", "templates", "fixtures", "generated"];
+const IGNORED_DIRECTORIES: [&str; 4] = ["target", "templates", "fixtures", "generated"];
 
 /// A Markdown page.
 #[derive(Debug)]
@@ -37,8 +37,8 @@ impl Page {
 
     /// The pages for users: the README, and those in `docs`.
     pub fn manual() -> Result<Vec<Self>> {
-        let is_of_manual = |page: &Self| page.path == "README.md" || page.path.starts_with("docs/");
-        Ok(Self::all()?.into_iter().filter(is_of_manual).collect())
+        let is_in_manual = |page: &Self| page.path == "README.md" || page.path.starts_with("docs/");
+        Ok(Self::all()?.into_iter().filter(is_in_manual).collect())
     }
 
     /// Reads the page at this path, such as `docs/agent/install.md`.
@@ -123,7 +123,7 @@ fn collect(directory: &str, pages: &mut Vec<Page>) -> Result<()> {
     for entry in fs::read_dir(Path::new(ROOT).join(directory))? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        if name.starts_with('.') || OTHERS.contains(&name.as_str()) {
+        if name.starts_with('.') || IGNORED_DIRECTORIES.contains(&name.as_str()) {
             continue;
         }
 
@@ -154,12 +154,12 @@ fn arguments(command: &str, program: &str) -> Option<Vec<String>> {
         _ => return None,
     };
 
-    let arguments: Vec<_> = words.into_iter().skip(start + 1).map(example).collect();
+    let arguments: Vec<_> = words.into_iter().skip(start + 1).map(fill_placeholder).collect();
     (!arguments.is_empty()).then_some(arguments)
 }
 
 /// Returns a sample value if `word` is a placeholder, or else the word without quotes.
-fn example(word: &str) -> String {
+fn fill_placeholder(word: &str) -> String {
     match word {
         "URL" => "http://127.0.0.1:2113".to_owned(),
         "DATE" => "2026-11-28".to_owned(),

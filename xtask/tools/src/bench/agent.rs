@@ -31,21 +31,21 @@ type Log = Lines<BufReader<ChildStderr>>;
 
 pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
     let program = build("telemetry-agent", &[])?;
-    let authority = Authority::new()?;
-    let node = Node::recorded("23.10/single-loaded").encrypted(authority.certificate(Flaw::None)?).start()?;
-    let collector = Collector::encrypted(authority.certificate(Flaw::None)?)?;
+    let ca = Authority::new()?;
+    let node = Node::recorded("23.10/single-loaded").encrypted(ca.certificate(Flaw::None)?).start()?;
+    let collector = Collector::encrypted(ca.certificate(Flaw::None)?)?;
 
     let mut command = Command::new(&program);
     command.args(["run", "--node-optout", "ignore", "--node", &node.url(), "--endpoint", &collector.url()]);
     // Also load the system's CA certificates, as most real deployments do.
-    command.env_clear().env("SSL_CERT_FILE", authority.file()).env("SSL_CERT_DIR", "/etc/ssl/certs");
+    command.env_clear().env("SSL_CERT_FILE", ca.file()).env("SSL_CERT_DIR", "/etc/ssl/certs");
     // Match the packaged systemd unit.
     command.env("MALLOC_ARENA_MAX", "1");
 
     headline("Agent (release build)");
     let megabytes = fs::metadata(&program)?.len() as f64 / 1e6;
     show("program", megabytes, "MB   posthog-rs 3.2, node_exporter 13.7; tokio 0.38");
-    measure_start_and_end(&mut command, budgets)?;
+    measure_startup_and_shutdown(&mut command, budgets)?;
 
     command.args(["--first-report", "1s"]);
     measure_idle(&mut command, budgets)?;
@@ -59,21 +59,21 @@ pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
     Ok(())
 }
 
-fn measure_start_and_end(command: &mut Command, budgets: &mut Budgets) -> Result<()> {
-    let mut starts = Vec::new();
-    let mut ends = Vec::new();
+fn measure_startup_and_shutdown(command: &mut Command, budgets: &mut Budgets) -> Result<()> {
+    let mut startup_times = Vec::new();
+    let mut shutdown_times = Vec::new();
     for _ in 0..STARTS {
-        let began = Instant::now();
+        let started = Instant::now();
         let (mut agent, _log) = start(command, WAITING)?;
-        starts.push(milliseconds(began.elapsed()));
+        startup_times.push(milliseconds(started.elapsed()));
 
-        let began = Instant::now();
+        let started = Instant::now();
         agent.stop()?;
-        ends.push(milliseconds(began.elapsed()));
+        shutdown_times.push(milliseconds(started.elapsed()));
     }
 
-    show("start", median(starts), "ms   collectd 3, node_exporter 12.7; tokio 0.8");
-    budgets.check("shutdown time after SIGTERM", median(ends), "ms", 2_000.0, "");
+    show("start", median(startup_times), "ms   collectd 3, node_exporter 12.7; tokio 0.8");
+    budgets.check("shutdown time after SIGTERM", median(shutdown_times), "ms", 2_000.0, "");
     Ok(())
 }
 
@@ -85,9 +85,9 @@ fn measure_idle(command: &mut Command, budgets: &mut Budgets) -> Result<()> {
     line("Measuring one idle minute");
     // Let the report's worker threads exit first.
     sleep(Duration::from_secs(2));
-    let sleeps_before = process::sleeps(agent)?;
+    let switches_before = process::context_switches(agent)?;
     sleep(IDLE_TIME);
-    let wake_ups = process::sleeps(agent)? - sleeps_before;
+    let wake_ups = process::context_switches(agent)? - switches_before;
 
     let memory = process::mebibytes(agent, "VmRSS")?;
     let own_memory = process::mebibytes(agent, "RssAnon")?;

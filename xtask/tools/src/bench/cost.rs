@@ -15,14 +15,14 @@ const PAGE: &str = "docs/reference/benchmarks.md";
 /// How much the CPU time of identical builds can vary on a shared machine.
 const NOISE_PERCENT: u64 = 20;
 
-pub(super) struct Cost {
+pub(super) struct BuildCost {
     crates: usize,
     pub(super) bytes: u64,
     /// The build time, summed over all cores.
     cpu_seconds: u64,
 }
 
-impl Cost {
+impl BuildCost {
     /// Measures a clean build of `program` with only `features`. `shell` must be in the program's workspace.
     pub(super) fn measure(shell: &Shell, program: &str, features: &str) -> Result<Self> {
         let scratch = tempfile::tempdir_in(workspace::target()?)?;
@@ -49,7 +49,7 @@ impl Cost {
     }
 
     /// Formats a table row that shows the increase over `baseline`.
-    pub(super) fn row_above(&self, name: &str, baseline: &Self) -> String {
+    pub(super) fn delta_row(&self, name: &str, baseline: &Self) -> String {
         let crates = self.crates - baseline.crates;
         let kilobytes = (self.bytes as f64 - baseline.bytes as f64) / 1e3;
         let seconds = self.cpu_seconds.saturating_sub(baseline.cpu_seconds);

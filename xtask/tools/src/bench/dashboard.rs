@@ -17,8 +17,8 @@ use crate::terminal::headline;
 use crate::workspace::{self, Receiver};
 
 /// The size of the seed fleet, whose installations are duplicated up to a million.
-const COPIED_INSTALLATIONS: u32 = 370;
-const COPIED_DAYS: u32 = 90;
+const SEED_INSTALLATIONS: u32 = 370;
+const SEED_DAYS: u32 = 90;
 
 /// A fleet of this size produces a million reports per year.
 const INSTALLATIONS: u32 = 1_400;
@@ -33,7 +33,7 @@ const ROUNDS: usize = 11;
 const MEMORY_LIMIT: f64 = 256.0;
 
 /// The interval between reports sent in the background.
-const PAUSE: Duration = Duration::from_millis(10);
+const SEND_INTERVAL: Duration = Duration::from_millis(10);
 
 const PAGES: [&str; 15] = [
     "/",
@@ -65,7 +65,7 @@ const PAGES_WITH_COUNTERS: [&str; 6] = [
 
 pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> Result<()> {
     let program = build("telemetry-receiver", &["--bins", "--example", "million"])?;
-    let fleet = Fleet::until_yesterday(COPIED_INSTALLATIONS, COPIED_DAYS);
+    let fleet = Fleet::until_yesterday(SEED_INSTALLATIONS, SEED_DAYS);
 
     headline("Dashboard with a million installations per day for 90 days");
     measure_installations(&program, other_receiver, &fleet, &PAGES, budgets)?;
@@ -85,11 +85,11 @@ fn measure_installations(
     budgets: &mut Budgets,
 ) -> Result<()> {
     let copier = program.with_file_name("examples/million");
-    let own = Million::start(program, &copier, fleet)?;
-    let other = other_receiver.map(|program| Million::start(program, &copier, fleet)).transpose()?;
+    let current = LargeReceiver::start(program, &copier, fleet)?;
+    let other = other_receiver.map(|program| LargeReceiver::start(program, &copier, fleet)).transpose()?;
 
     for page in pages {
-        let time = median_time(&own.receiver, page)?;
+        let time = median_time(&current.receiver, page)?;
         show(page, time, "ms");
         if let Some(other) = &other {
             let other_time = median_time(&other.receiver, page)?;
@@ -97,7 +97,7 @@ fn measure_installations(
         }
     }
 
-    budgets.check("memory afterwards", own.memory()?, "MiB", MEMORY_LIMIT, "");
+    budgets.check("memory afterwards", current.memory()?, "MiB", MEMORY_LIMIT, "");
     if let Some(other) = &other {
         show("  the other receiver", other.memory()?, "MiB");
     }
@@ -105,12 +105,12 @@ fn measure_installations(
 }
 
 /// A running receiver with a million installations.
-struct Million {
+struct LargeReceiver {
     receiver: Receiver,
     _directory: TempDir,
 }
 
-impl Million {
+impl LargeReceiver {
     /// Imports a fleet and runs `copier` to multiply its installations. Each receiver binary does its own rollup,
     /// because the stored data differs between releases.
     fn start(program: &Path, copier: &Path, fleet: &Fleet) -> Result<Self> {
@@ -134,10 +134,10 @@ fn measure_reports(program: &Path) -> Result<()> {
     let directory = tempfile::tempdir()?;
     let start = |options: &[&str]| Receiver::start(program, directory.path(), &[&RETENTION, options].concat());
 
-    let began = Instant::now();
+    let started = Instant::now();
     start(&[])?.import(&Fleet::until_yesterday(INSTALLATIONS, DAYS).repeating(REPEATS), &RETENTION)?;
-    show("import", began.elapsed().as_secs_f64(), "s");
-    show("overview, first load after startup", time(&start(&["--public"])?, "/")?, "ms");
+    show("import", started.elapsed().as_secs_f64(), "s");
+    show("overview, first load after startup", load_time(&start(&["--public"])?, "/")?, "ms");
 
     let receiver = start(&[])?;
     let is_done = AtomicBool::new(false);
@@ -158,15 +158,15 @@ fn show_times(receiver: &Receiver, pages: &[&str]) -> Result<()> {
 }
 
 fn median_time(receiver: &Receiver, page: &str) -> Result<f64> {
-    let times = (0..ROUNDS).map(|_| time(receiver, page)).collect::<Result<Vec<_>>>();
+    let times = (0..ROUNDS).map(|_| load_time(receiver, page)).collect::<Result<Vec<_>>>();
     Ok(median(times.with_context(|| format!("can't read {page}"))?))
 }
 
 /// Returns a page's load time in milliseconds.
-fn time(receiver: &Receiver, page: &str) -> Result<f64> {
-    let began = Instant::now();
+fn load_time(receiver: &Receiver, page: &str) -> Result<f64> {
+    let started = Instant::now();
     Connection::open(&receiver.urls[1])?.get(page)?;
-    Ok(milliseconds(began.elapsed()))
+    Ok(milliseconds(started.elapsed()))
 }
 
 /// Sends today's reports in a loop until `is_done` is set, and returns how many were sent.
@@ -181,7 +181,7 @@ fn send_until(receiver: &Receiver, is_done: &AtomicBool) -> Result<u64> {
         let line: serde_json::Value = serde_json::from_str(line)?;
         connection.post(sent, line["text"].as_str().context("found a line without a report")?)?;
         sent += 1;
-        sleep(PAUSE);
+        sleep(SEND_INTERVAL);
     }
     Ok(sent)
 }

@@ -4,7 +4,7 @@ use std::thread::available_parallelism;
 
 use anyhow::Result;
 
-use super::cost::{Cost, replace_table};
+use super::cost::{BuildCost, replace_table};
 use crate::terminal::line;
 use crate::{libraries, workspace};
 
@@ -15,13 +15,13 @@ pub(super) fn measure() -> Result<()> {
     line(format_args!("{} builds from nothing: this takes up to an hour on two cores.", features.len() + 2));
 
     let shell = workspace::shell()?;
-    let none = Cost::measure(&shell, AGENT, "")?;
-    let all = Cost::measure(&shell, AGENT, &features.join(","))?;
+    let none = BuildCost::measure(&shell, AGENT, "")?;
+    let all = BuildCost::measure(&shell, AGENT, &features.join(","))?;
 
     let mut table = "| Feature | Crates | Binary size | Build time |\n|---|---:|---:|---:|\n".to_owned();
     table += &none.row("none");
     for feature in features {
-        table += &Cost::measure(&shell, AGENT, &feature)?.row_above(&format!("`{feature}`"), &none);
+        table += &BuildCost::measure(&shell, AGENT, &feature)?.delta_row(&format!("`{feature}`"), &none);
     }
     table += &all.row("all");
     table += &format!(

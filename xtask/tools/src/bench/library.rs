@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use super::Budgets;
-use super::cost::{Cost, replace_table};
+use super::cost::{BuildCost, replace_table};
 use crate::terminal::line;
 use crate::workspace;
 
@@ -17,18 +17,18 @@ pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
     shell.copy_file("Cargo.lock", &fixture)?;
     shell.change_dir(fixture);
 
-    let none = Cost::measure(&shell, SERVER, "")?;
-    let counters = Cost::measure(&shell, SERVER, "counters")?;
-    let light = Cost::measure(&shell, SERVER, "light")?;
-    let full = Cost::measure(&shell, SERVER, "full")?;
+    let none = BuildCost::measure(&shell, SERVER, "")?;
+    let counters = BuildCost::measure(&shell, SERVER, "counters")?;
+    let light = BuildCost::measure(&shell, SERVER, "light")?;
+    let full = BuildCost::measure(&shell, SERVER, "full")?;
 
     let added_megabytes = (light.bytes - none.bytes) as f64 / 1e6;
     budgets.check("size that the light build adds", added_megabytes, "MB", 2.0, "");
 
     let mut table = "| Build | Crates | Binary size | Build time |\n|---|---:|---:|---:|\n".to_owned();
     table += &none.row("without telemetry");
-    table += &counters.row_above("counters only, with telemetry compiled out", &none);
-    table += &light.row_above("`usage-telemetry-light` without `environment`", &none);
-    table += &full.row_above("`usage-telemetry` with its default features", &none);
+    table += &counters.delta_row("counters only, with telemetry compiled out", &none);
+    table += &light.delta_row("`usage-telemetry-light` without `environment`", &none);
+    table += &full.delta_row("`usage-telemetry` with its default features", &none);
     replace_table("library", &table)
 }

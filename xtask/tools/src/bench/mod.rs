@@ -65,8 +65,8 @@ fn describe_machine() -> Result<String> {
 }
 
 /// Prints a measured value with its unit.
-fn show(what: &str, value: f64, unit: &str) {
-    line(format_args!("{what:<54} {value:>10.2} {unit}"));
+fn show(label: &str, value: f64, unit: &str) {
+    line(format_args!("{label:<54} {value:>10.2} {unit}"));
 }
 
 /// Counts the values that are over their budget.
@@ -77,13 +77,13 @@ struct Budgets {
 
 impl Budgets {
     /// Prints a measurement with its budget and figures from similar programs, and counts it if it is over budget.
-    fn check(&mut self, what: &str, value: f64, unit: &str, most: f64, others: &str) {
+    fn check(&mut self, label: &str, value: f64, unit: &str, budget: f64, comparison: &str) {
         let mut mark = "";
-        if value > most {
+        if value > budget {
             self.exceeded += 1;
             mark = "OVER ";
         }
-        show(what, value, format!("{unit:<4} {mark}≤ {most}  {others}").trim_end());
+        show(label, value, format!("{unit:<4} {mark}≤ {budget}  {comparison}").trim_end());
     }
 }
 

@@ -10,10 +10,10 @@ use anyhow::{Context, Result};
 const TICK: Duration = Duration::from_millis(10);
 
 /// The index of `utime` among the fields after the program's name. `stime` follows it.
-const OWN_TIMES: usize = 11;
+const UTIME_INDEX: usize = 11;
 
 /// The index of `cutime`. `cstime` follows it.
-const TIMES_OF_CHILDREN: usize = 13;
+const CUTIME_INDEX: usize = 13;
 
 /// Reads a number from the `status` file of a process or thread, which has lines such as `Threads:  2`.
 pub(super) fn status(directory: &Path, name: &str) -> Result<f64> {
@@ -36,7 +36,7 @@ pub(super) fn peak_memory(directory: &Path) -> Result<f64> {
 }
 
 /// Returns the number of voluntary context switches across all threads.
-pub(super) fn sleeps(directory: &Path) -> Result<f64> {
+pub(super) fn context_switches(directory: &Path) -> Result<f64> {
     let mut total = 0.0;
     for thread in fs::read_dir(directory.join("task"))? {
         total += status(&thread?.path(), "voluntary_ctxt_switches")?;
@@ -46,12 +46,12 @@ pub(super) fn sleeps(directory: &Path) -> Result<f64> {
 
 /// Returns a process's user and system CPU time.
 pub(super) fn cpu_time(directory: &Path) -> Result<Duration> {
-    user_and_system_time(directory, OWN_TIMES)
+    user_and_system_time(directory, UTIME_INDEX)
 }
 
 /// Returns the total CPU time of this process's terminated descendants.
 pub(super) fn cpu_time_of_children() -> Result<Duration> {
-    user_and_system_time(Path::new("/proc/self"), TIMES_OF_CHILDREN)
+    user_and_system_time(Path::new("/proc/self"), CUTIME_INDEX)
 }
 
 fn user_and_system_time(directory: &Path, first_field: usize) -> Result<Duration> {

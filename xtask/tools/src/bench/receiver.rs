@@ -22,7 +22,7 @@ use crate::workspace::{self, Receiver, Running};
 const ROUNDS: usize = 5;
 
 /// How long each program is measured in a round.
-const TIME: Duration = Duration::from_secs(3);
+const ROUND_TIME: Duration = Duration::from_secs(3);
 
 /// The concurrency levels to measure. Each sender has one request in flight at a time.
 const SENDERS: [usize; 2] = [64, 256];
@@ -37,8 +37,8 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     for senders in SENDERS {
         headline(format_args!("Receiver with SQLite and {senders} senders on the same machine"));
         compare("axum", budgets, || {
-            let stored = store_bodies(&program.with_file_name("examples/raw"), &reports, senders)?;
-            Ok(Round { stored, receiver: measure_receiver(&program, &[], &reports, senders)? })
+            let baseline = measure_baseline(&program.with_file_name("examples/raw"), &reports, senders)?;
+            Ok(Round { baseline, receiver: measure_receiver(&program, &[], &reports, senders)? })
         })?;
     }
 
@@ -46,8 +46,8 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
         let senders = SENDERS[0];
         headline(format_args!("Both receivers with SQLite and {senders} senders on the same machine"));
         compare("the other", budgets, || {
-            let stored = measure_receiver(other_receiver, &[], &reports, senders)?.taken;
-            Ok(Round { stored, receiver: measure_receiver(&program, &[], &reports, senders)? })
+            let baseline = measure_receiver(other_receiver, &[], &reports, senders)?.rate;
+            Ok(Round { baseline, receiver: measure_receiver(&program, &[], &reports, senders)? })
         })?;
     }
 
@@ -64,10 +64,10 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
         compare("pgbench", budgets, || {
             // As in production, a commit returns only after the report is on disk.
             let server = Postgres::with(&["-c", "fsync=on"]);
-            let stored = insert_rate(&server, &bodies, senders, TIME)?;
+            let baseline = insert_rate(&server, &bodies, senders, ROUND_TIME)?;
             let options =
                 ["--database", &server.url("postgres"), "--key-file", key.path().to_str().context("no UTF-8")?];
-            Ok(Round { stored, receiver: measure_receiver(&program, &options, &reports, senders)? })
+            Ok(Round { baseline, receiver: measure_receiver(&program, &options, &reports, senders)? })
         })?;
     }
     Ok(())
@@ -96,13 +96,13 @@ fn identifier(number: u64) -> String {
 /// One measurement each of the receiver and the baseline.
 struct Round {
     /// The baseline's throughput, in request bodies per second.
-    stored: f64,
-    receiver: Intake,
+    baseline: f64,
+    receiver: Measurement,
 }
 
-struct Intake {
+struct Measurement {
     /// Reports accepted per second.
-    taken: f64,
+    rate: f64,
     /// The peak memory usage in MiB.
     memory: f64,
 }
@@ -112,23 +112,23 @@ fn compare(other: &str, budgets: &mut Budgets, round: impl Fn() -> Result<Round>
     let rounds = (0..ROUNDS).map(|_| round()).collect::<Result<Vec<_>>>()?;
     let median = |value: fn(&Round) -> f64| median(rounds.iter().map(value).collect());
 
-    show("reports per second", median(|round| round.receiver.taken), "");
-    show(&format!("bodies per second stored by {other}"), median(|round| round.stored), "");
-    let ratio = median(|round| round.stored / round.receiver.taken);
+    show("reports per second", median(|round| round.receiver.rate), "");
+    show(&format!("bodies per second stored by {other}"), median(|round| round.baseline), "");
+    let ratio = median(|round| round.baseline / round.receiver.rate);
     budgets.check(&format!("bodies stored by {other} per report stored"), ratio, "", 1.33, "");
     budgets.check("most memory", median(|round| round.receiver.memory), "MiB", 64.0, "");
     Ok(())
 }
 
-fn measure_receiver(program: &Path, options: &[&str], reports: &[Vec<String>], senders: usize) -> Result<Intake> {
+fn measure_receiver(program: &Path, options: &[&str], reports: &[Vec<String>], senders: usize) -> Result<Measurement> {
     let directory = tempfile::tempdir_in(workspace::target()?)?;
     let receiver = Receiver::start(program, directory.path(), options)?;
-    let taken = send(&receiver.urls[0], reports, senders)?;
-    Ok(Intake { taken, memory: process::peak_memory(&receiver.process.directory())? })
+    let rate = send(&receiver.urls[0], reports, senders)?;
+    Ok(Measurement { rate, memory: process::peak_memory(&receiver.process.directory())? })
 }
 
 /// Returns the requests per second of the baseline server, which only stores the bodies in SQLite.
-fn store_bodies(program: &Path, reports: &[Vec<String>], senders: usize) -> Result<f64> {
+fn measure_baseline(program: &Path, reports: &[Vec<String>], senders: usize) -> Result<f64> {
     let directory = tempfile::tempdir_in(workspace::target()?)?;
     let mut command = Command::new(program);
     let mut process = Running(command.arg(directory.path().join("raw.sqlite")).stdout(Stdio::piped()).spawn()?);
@@ -141,10 +141,10 @@ fn store_bodies(program: &Path, reports: &[Vec<String>], senders: usize) -> Resu
 /// Sends reports for one round, each from a different node, and returns the number accepted per second.
 fn send(url: &str, reports: &[Vec<String>], senders: usize) -> Result<f64> {
     let next = AtomicU64::new(0);
-    let began = Instant::now();
+    let started = Instant::now();
     let send = || -> Result<()> {
         let mut connection = Connection::open(url)?;
-        while began.elapsed() < TIME {
+        while started.elapsed() < ROUND_TIME {
             let number = next.fetch_add(1, Ordering::Relaxed);
             let report = reports[number as usize % reports.len()].join(&identifier(number));
             connection.post(number.wrapping_mul(KEY_FACTOR), &report)?;
@@ -157,5 +157,5 @@ fn send(url: &str, reports: &[Vec<String>], senders: usize) -> Result<f64> {
         senders.into_iter().try_for_each(|sender| sender.join().unwrap_or_else(|_| bail!("a sender panicked")))
     })?;
 
-    Ok(next.into_inner() as f64 / began.elapsed().as_secs_f64())
+    Ok(next.into_inner() as f64 / started.elapsed().as_secs_f64())
 }

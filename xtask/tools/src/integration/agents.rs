@@ -100,9 +100,9 @@ pub(super) fn custom_sink_can_use_its_own_reqwest_client() -> Result<()> {
     let (_, webhook_port) = webhook_url.rsplit_once(':').context("the URL has no port")?;
 
     // The sink's client also panics without any CA certificate, and this machine may have none.
-    let authority = Authority::new()?;
+    let ca = Authority::new()?;
     let mut send = isolated(&agent);
-    send.env("SSL_CERT_FILE", authority.file()).env("WEBHOOK_PORT", webhook_port);
+    send.env("SSL_CERT_FILE", ca.file()).env("WEBHOOK_PORT", webhook_port);
     let output = send.args(["send", "--no-node", "--endpoint", &endpoint.url()]).output()?;
 
     let log = String::from_utf8_lossy(&output.stderr);

@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 
 use super::outside::{Package, output_of};
-use crate::checking::{Skipped, need_programs};
+use crate::checking::{Skipped, require_programs};
 use crate::workspace::{root, succeed, target};
 
 const FIXTURE: &str = "xtask/fixtures/c-host";
@@ -24,7 +24,7 @@ pub(super) fn fat_lto_library_keeps_registered_sections() -> Result<()> {
 
 fn check(profile: &str, crate_type: &str, linker_flags: &[&str]) -> Result<()> {
     ensure!(cfg!(target_os = "linux"), Skipped("it uses Linux linker flags".to_owned()));
-    need_programs(&["gcc"])?;
+    require_programs(&["gcc"])?;
 
     Package::unchanged(FIXTURE)?.cargo(&["rustc", "--profile", profile, "--crate-type", crate_type])?;
     let libraries = target()?.join(if profile == "dev" { "debug" } else { profile });

@@ -25,11 +25,11 @@ pub(super) fn git_agent_builds_without_warnings_and_sends_reports() -> Result<()
 
     let package = Package::sharing_dependencies("xtask/fixtures/git-agent")?;
     package.replace_in_manifest(PLACEHOLDER, &source)?;
-    let printed = package.build_aloud()?;
+    let stderr = package.build_with_warnings()?;
 
-    let is_complaint = |line: &str| line.starts_with("error") || line.starts_with("warning");
-    let has_complained = printed.lines().any(|line| is_complaint(line) && !line.contains("spurious network error"));
-    ensure!(!has_complained, "Cargo complains:\n{printed}");
+    let is_diagnostic = |line: &str| line.starts_with("error") || line.starts_with("warning");
+    let has_diagnostics = stderr.lines().any(|line| is_diagnostic(line) && !line.contains("spurious network error"));
+    ensure!(!has_diagnostics, "Cargo complains:\n{stderr}");
 
     // No server thread is needed: the kernel accepts the connection and buffers the report until it is read below.
     let relay = TcpListener::bind("127.0.0.1:0")?;

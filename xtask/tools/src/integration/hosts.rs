@@ -10,7 +10,7 @@ use telemetry_testkit::{Collector, Node};
 use xshell::cmd;
 
 use super::outside::{Package, built_program, isolated, output_of};
-use crate::checking::{Skipped, need_programs};
+use crate::checking::{Skipped, require_programs};
 use crate::workspace::{self, Running};
 
 pub(super) fn released_programs_still_work() -> Result<()> {
@@ -60,7 +60,7 @@ pub(super) fn program_reads_node_sections_without_the_agent() -> Result<()> {
 }
 
 pub(super) fn settings_page_turns_reports_off() -> Result<()> {
-    need_programs(&["curl"])?;
+    require_programs(&["curl"])?;
     let package = Package::sharing_dependencies("examples/server")?;
     package.cargo(&["test"])?;
 

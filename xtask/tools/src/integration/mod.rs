@@ -14,7 +14,7 @@ use xtask::Case;
 use crate::checking::{Tally, begin};
 
 /// The cases that CI runs for every change.
-const USUAL_CASES: [Case; 13] = [
+const DEFAULT_CASES: [Case; 13] = [
     Case::WholeAgent,
     Case::ChosenSections,
     Case::ThirdPartySection,
@@ -46,10 +46,10 @@ pub(crate) fn run(tally: &mut Tally, only: Option<Case>) -> Result<()> {
     Ok(())
 }
 
-/// Runs `USUAL_CASES`. The agent and the receiver must already be built.
+/// Runs `DEFAULT_CASES`. The agent and the receiver must already be built.
 pub(crate) fn run_hosts(tally: &mut Tally) {
     begin("Build programs that embed telemetry, and run them", Some("2 min"));
-    run_cases(tally, &USUAL_CASES);
+    run_cases(tally, &DEFAULT_CASES);
 }
 
 pub(crate) fn run_slow_hosts(tally: &mut Tally) {

@@ -49,21 +49,21 @@ impl Build {
     }
 
     /// Runs the host against HTTPS and HTTP endpoints. It must print `client_output` before and after its report.
-    fn check(&self, own_request: &str) -> Result<()> {
+    fn check(&self, client_output: &str) -> Result<()> {
         succeed(&mut self.cargo("build")?)?;
-        let authority = Authority::new()?;
-        let https = Collector::encrypted(authority.certificate(Flaw::None)?)?;
+        let ca = Authority::new()?;
+        let https = Collector::encrypted(ca.certificate(Flaw::None)?)?;
         let http = Collector::start()?;
 
         for endpoint in [https.url(), http.url()] {
             let mut host = isolated(&built_program("tls-host")?);
-            host.args([&endpoint, &https.url(), &http.url()]).arg(authority.file());
+            host.args([&endpoint, &https.url(), &http.url()]).arg(ca.file());
 
             // Simulate a system without CA certificates, like some container images.
             host.envs([("SSL_CERT_FILE", "/nowhere"), ("SSL_CERT_DIR", "/nowhere")]);
 
             let printed = output_of(&mut host)?;
-            let expected = format!("{own_request}\nTelemetry report sent to {endpoint}: HTTP 200\n{own_request}\n");
+            let expected = format!("{client_output}\nTelemetry report sent to {endpoint}: HTTP 200\n{client_output}\n");
             ensure!(printed == expected, "with the features {}, the host printed:\n{printed}", self.features);
         }
         Ok(())

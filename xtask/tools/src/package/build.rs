@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
-use super::machine::{OLDEST, system};
+use super::machine::{OLDEST_RELEASE, sysroot};
 use crate::workspace;
 
 /// How a program is linked with the C library.
@@ -32,24 +32,24 @@ impl BuildDirectories {
     /// Builds a program and returns its path.
     pub(super) fn program(&self, name: &str, linkage: Linkage) -> Result<PathBuf> {
         let shell = Shell::new()?;
-        let triple = triple();
+        let triple = target_triple();
         let target = self.target(linkage);
-        let system = system(OLDEST)?;
+        let sysroot = sysroot(OLDEST_RELEASE)?;
         shell.change_dir(&self.source);
 
         // With `--target`, the flags don't apply to build scripts and macros, which can't be linked statically.
         let build = cmd!(shell, "cargo build --quiet --locked --release --package {name} --target {triple}");
         let c_flags_variable = format!("CFLAGS_{}", triple.replace('-', "_"));
         let build =
-            build.env("CARGO_TARGET_DIR", &target).env(c_flags_variable, format!("--sysroot={}", system.display()));
-        let build = build.env("CARGO_ENCODED_RUSTFLAGS", self.flags(&target, linkage, &system)?);
+            build.env("CARGO_TARGET_DIR", &target).env(c_flags_variable, format!("--sysroot={}", sysroot.display()));
+        let build = build.env("CARGO_ENCODED_RUSTFLAGS", self.flags(&target, linkage, &sysroot)?);
         build.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().run()?;
 
-        Ok(self.built(name, linkage))
+        Ok(self.binary_path(name, linkage))
     }
 
-    pub(super) fn built(&self, name: &str, linkage: Linkage) -> PathBuf {
-        self.target(linkage).join(triple()).join("release").join(name)
+    pub(super) fn binary_path(&self, name: &str, linkage: Linkage) -> PathBuf {
+        self.target(linkage).join(target_triple()).join("release").join(name)
     }
 
     pub(super) fn target(&self, linkage: Linkage) -> PathBuf {
@@ -59,8 +59,8 @@ impl BuildDirectories {
         })
     }
 
-    /// Returns the rustc flags that remap local paths and link against the C library in the sysroot `system`.
-    fn flags(&self, target: &Path, linkage: Linkage, system: &Path) -> Result<String> {
+    /// Returns the rustc flags that remap local paths and link against the C library in `sysroot`.
+    fn flags(&self, target: &Path, linkage: Linkage, sysroot: &Path) -> Result<String> {
         let folders = [(self.source.as_path(), "/source"), (&cargo_home()?, "/cargo"), (target, "/target")];
         let remapped = folders.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
 
@@ -71,11 +71,11 @@ impl BuildDirectories {
         };
         let linkage: Vec<_> = linkage.iter().copied().map(str::to_owned).collect();
 
-        let system = system.display();
+        let sysroot = sysroot.display();
         let c_library = [
-            format!("-Clink-arg=--sysroot={system}"),
+            format!("-Clink-arg=--sysroot={sysroot}"),
             // Without `-B`, `gcc` would prefer the build machine's libraries.
-            format!("-Clink-arg=-B{system}/usr/lib/{ARCH}-linux-gnu"),
+            format!("-Clink-arg=-B{sysroot}/usr/lib/{ARCH}-linux-gnu"),
             // The sysroot's symlink to the dynamic linker is absolute, so it resolves to the build machine's.
             "-Clink-arg=-Wl,--allow-shlib-undefined".to_owned(),
         ];
@@ -84,7 +84,7 @@ impl BuildDirectories {
     }
 }
 
-pub(super) fn triple() -> String {
+pub(super) fn target_triple() -> String {
     format!("{ARCH}-unknown-linux-gnu")
 }
 

@@ -7,27 +7,27 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use xshell::{Cmd, Shell, cmd};
 
-use super::build::{BuildDirectories, Linkage, source_date_epoch, triple};
-use crate::checking::{installed_tool, need_programs};
+use super::build::{BuildDirectories, Linkage, source_date_epoch, target_triple};
+use crate::checking::{ensure_installed, require_programs};
 use crate::terminal::line;
 use crate::workspace;
 
 /// The version shared by all workspace crates.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-const CARGO_DEB: &str = "3.8.0";
-const CARGO_CYCLONEDX: &str = "0.5.10";
+const CARGO_DEB_VERSION: &str = "3.8.0";
+const CARGO_CYCLONEDX_VERSION: &str = "0.5.10";
 
 /// The name of the test that generates each program's man pages and shell completions.
-const MANUAL_PAGES: &str = "writes_manual_pages";
+const MAN_PAGE_TEST: &str = "writes_manual_pages";
 
 /// The trusted certificates, from Debian's package `ca-certificates`.
 const CERTIFICATES: &str = "etc/ssl/certs/ca-certificates.crt";
 
 /// The checksum file, in `sha256sum` format.
-const SUMS: &str = "SHA256SUMS";
+const CHECKSUM_FILE: &str = "SHA256SUMS";
 
-pub(super) fn debian(program: &str) -> Result<PathBuf> {
+pub(super) fn debian_path(program: &str) -> Result<PathBuf> {
     let architectures = [("x86_64", "amd64"), ("aarch64", "arm64")];
     let found = architectures.into_iter().find(|(name, _)| *name == ARCH);
     let (_, architecture) = found.with_context(|| format!("unsupported architecture {ARCH}"))?;
@@ -35,7 +35,7 @@ pub(super) fn debian(program: &str) -> Result<PathBuf> {
 }
 
 /// Returns the path of a program's image archive for `docker load`.
-pub(super) fn image(program: &str) -> Result<PathBuf> {
+pub(super) fn image_path(program: &str) -> Result<PathBuf> {
     Ok(downloads()?.join(format!("{}-image.tar", stem(program))))
 }
 
@@ -52,17 +52,17 @@ pub(crate) fn downloads() -> Result<PathBuf> {
 pub(super) fn build_debian(program: &str) -> Result<()> {
     let directories = BuildDirectories::new()?;
     directories.program(program, Linkage::Dynamic)?;
-    pack_debian(program, &directories, &debian(program)?)
+    pack_debian(program, &directories, &debian_path(program)?)
 }
 
 /// Writes the Debian package of a built program. cargo-deb reads the table `package.metadata.deb` of the program's manifest.
 pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &Path) -> Result<()> {
-    let cargo_deb = installed_tool("cargo-deb", CARGO_DEB)?;
+    let cargo_deb = ensure_installed("cargo-deb", CARGO_DEB_VERSION)?;
     let shell = Shell::new()?;
-    let triple = triple();
+    let triple = target_triple();
     shell.change_dir(&directories.source);
     shell.remove_path(file)?;
-    workspace::run_test(&shell, program, MANUAL_PAGES)?;
+    workspace::run_test(&shell, program, MAN_PAGE_TEST)?;
 
     let pack = cmd!(
         shell,
@@ -74,10 +74,10 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
 
 /// Checks that the package doesn't require a newer glibc than Ubuntu 22.04 ships.
 pub(super) fn check_c_library(program: &str) -> Result<()> {
-    const UBUNTU: u32 = 35;
+    const UBUNTU_GLIBC_MINOR: u32 = 35;
     let shell = workspace::shell()?;
-    let file = debian(program)?;
-    let program = BuildDirectories::new()?.built(program, Linkage::Dynamic);
+    let file = debian_path(program)?;
+    let program = BuildDirectories::new()?.binary_path(program, Linkage::Dynamic);
 
     let depends = cmd!(shell, "dpkg-deb --field {file} Depends").quiet().read()?;
     let symbols = cmd!(shell, "objdump --private-headers {program}").quiet().read()?;
@@ -90,7 +90,10 @@ pub(super) fn check_c_library(program: &str) -> Result<()> {
     let [Some(package), Some(program)] = versions else { bail!("no glibc version found in {needed}") };
 
     let needed = package.max(program);
-    ensure!(needed <= UBUNTU, "the package needs glibc 2.{needed}, but Ubuntu 22.04 has 2.{UBUNTU}");
+    ensure!(
+        needed <= UBUNTU_GLIBC_MINOR,
+        "the package needs glibc 2.{needed}, but Ubuntu 22.04 has 2.{UBUNTU_GLIBC_MINOR}"
+    );
     line(format_args!("         needs glibc 2.{needed}"));
     Ok(())
 }
@@ -100,26 +103,26 @@ pub(super) fn make_tarball(program: &str) -> Result<()> {
     let shell = workspace::shell()?;
     let directory = downloads()?;
     let stem = stem(program);
-    let debian = debian(program)?;
+    let debian = debian_path(program)?;
     let tree = directory.join(&stem);
     cmd!(shell, "dpkg-deb --extract {debian} {tree}").quiet().run()?;
 
     let tarball = directory.join(format!("{stem}.tar.gz"));
     let time = source_date_epoch()?;
-    let same = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--format=ustar"];
+    let reproducible_flags = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--format=ustar"];
     let pack =
         cmd!(shell, "tar --create --file {tarball} --use-compress-program 'gzip --no-name --best' --mtime=@{time}");
-    pack.args(same).arg("--directory").arg(&directory).arg(&stem).quiet().run()?;
+    pack.args(reproducible_flags).arg("--directory").arg(&directory).arg(&stem).quiet().run()?;
 
     Ok(shell.remove_path(tree)?)
 }
 
 /// Builds a container image with the statically linked program and CA certificates.
 pub(super) fn build_image(program: &str) -> Result<()> {
-    need_programs(&["buildah"])?;
+    require_programs(&["buildah"])?;
     let shell = workspace::shell()?;
     let tag = format!("{program}:{VERSION}");
-    let file = image(program)?;
+    let file = image_path(program)?;
 
     let files = workspace::target()?.join("package").join(program);
     shell.remove_path(&files)?;
@@ -164,31 +167,31 @@ fn write_image_files(program: &str, root: &Path) -> Result<()> {
 }
 
 /// Writes the program's software bill of materials (SBOM) in `CycloneDX` format.
-pub(super) fn list_components(program: &str) -> Result<()> {
-    let tool = installed_tool("cargo-cyclonedx", CARGO_CYCLONEDX)?;
+pub(super) fn write_sbom(program: &str) -> Result<()> {
+    let tool = ensure_installed("cargo-cyclonedx", CARGO_CYCLONEDX_VERSION)?;
     let shell = workspace::shell()?;
-    let triple = triple();
+    let triple = target_triple();
 
     let list = cmd!(shell, "{tool} cyclonedx --quiet --manifest-path {program}/Cargo.toml --target {triple}");
     let list = list.args(["--format", "json", "--spec-version", "1.5", "--no-build-deps"]);
     // `SOURCE_DATE_EPOCH` keeps the current time and a random serial number out of the file.
     list.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().run()?;
 
-    let made = workspace::root()?.join(program).join(format!("{program}.cdx.json"));
-    fs::copy(&made, downloads()?.join(format!("{}.cdx.json", stem(program))))?;
-    Ok(fs::remove_file(made)?)
+    let generated = workspace::root()?.join(program).join(format!("{program}.cdx.json"));
+    fs::copy(&generated, downloads()?.join(format!("{}.cdx.json", stem(program))))?;
+    Ok(fs::remove_file(generated)?)
 }
 
 /// Writes and prints the checksums of all release artifacts.
-pub(crate) fn write_sums() -> Result<()> {
+pub(crate) fn write_checksums() -> Result<()> {
     let shell = workspace::shell()?;
     shell.change_dir(downloads()?);
-    shell.remove_path(SUMS)?;
+    shell.remove_path(CHECKSUM_FILE)?;
 
     let files = shell.read_dir(".")?;
     let names = files.iter().filter_map(|file| file.file_name());
     let sums = cmd!(shell, "sha256sum -- {names...}").quiet().read()?;
-    shell.write_file(SUMS, format!("{sums}\n"))?;
+    shell.write_file(CHECKSUM_FILE, format!("{sums}\n"))?;
 
     for (sum, file) in sums.lines().zip(&files) {
         line(format_args!("         {sum} ({} bytes)", fs::metadata(file)?.len()));

@@ -15,8 +15,8 @@ use xtask::PROGRAMS;
 
 use self::build::{BuildDirectories, Linkage};
 use self::formats::buildah;
-pub(crate) use self::formats::{VERSION, downloads, write_sums};
-use self::machine::{Machine, OLDEST, RELEASES, start_name_server};
+pub(crate) use self::formats::{VERSION, downloads, write_checksums};
+use self::machine::{Machine, OLDEST_RELEASE, RELEASES, start_name_server};
 use crate::checking::{Tally, begin};
 use crate::terminal::line;
 use crate::workspace;
@@ -39,7 +39,7 @@ pub(crate) fn check(tally: &mut Tally, programs: &[impl AsRef<str>]) -> Result<(
 /// Writes each program's SBOM, and checks that its build is reproducible.
 pub(crate) fn complete_release(tally: &mut Tally) {
     for program in PROGRAMS {
-        tally.step(&format!("List the components of {program}"), None, || formats::list_components(program));
+        tally.step(&format!("List the components of {program}"), None, || formats::write_sbom(program));
         let name = format!("Rebuild {program} in a different directory");
         tally.step(&name, Some("5 min"), || check_reproducible(program));
     }
@@ -55,13 +55,13 @@ fn check_reproducible(name: &str) -> Result<()> {
     let first = BuildDirectories::new()?;
     for linkage in [Linkage::Dynamic, Linkage::Static] {
         let program = first.program(name, linkage)?;
-        contains_no_directory(&program)?;
+        check_no_local_paths(&program)?;
         compare(&program, &directories.program(name, linkage)?)?;
     }
 
-    let repeated = again.join("again.deb");
-    formats::pack_debian(name, &directories, &repeated)?;
-    compare(&formats::debian(name)?, &repeated)
+    let rebuilt = again.join("again.deb");
+    formats::pack_debian(name, &directories, &rebuilt)?;
+    compare(&formats::debian_path(name)?, &rebuilt)
 }
 
 fn compare(first: &Path, second: &Path) -> Result<()> {
@@ -73,13 +73,14 @@ fn compare(first: &Path, second: &Path) -> Result<()> {
 }
 
 /// Fails if the binary contains the workspace or home directory, which would make the build unreproducible.
-fn contains_no_directory(program: &Path) -> Result<()> {
+fn check_no_local_paths(program: &Path) -> Result<()> {
     let text = fs::read(program)?;
     let root = workspace::root()?;
     let homes = [Some(root), env::home_dir()];
     for folder in homes.into_iter().flatten().map(|folder| folder.into_os_string().into_encoded_bytes()) {
-        let is_named = text.windows(folder.len() + 1).any(|found| found.starts_with(&folder) && found.ends_with(b"/"));
-        ensure!(!is_named, "{} contains the directory {}", program.display(), String::from_utf8_lossy(&folder));
+        let is_embedded =
+            text.windows(folder.len() + 1).any(|found| found.starts_with(&folder) && found.ends_with(b"/"));
+        ensure!(!is_embedded, "{} contains the directory {}", program.display(), String::from_utf8_lossy(&folder));
     }
     Ok(())
 }
@@ -97,7 +98,7 @@ fn build_and_test(program: &str, tally: &mut Tally) {
         ("can be installed on Ubuntu 22.04", formats::check_c_library),
         ("tarball", formats::make_tarball),
         ("image", formats::build_image),
-        ("sums", |_| write_sums()),
+        ("sums", |_| write_checksums()),
         ("installed with the manual's commands", check_manual),
         ("installed, run, upgraded and removed", check_package),
         ("run from its image", check_image),
@@ -110,7 +111,7 @@ fn build_and_test(program: &str, tally: &mut Tally) {
 
 /// A shell prelude for running the manual's commands as root. It retries our programs, because a script doesn't pause
 /// between commands as an operator would.
-const SHELL: &str = r#"
+const SHELL_PRELUDE: &str = r#"
 sudo() { "$@"; }
 retry() {
     for _ in {1..100}; do command "$@" && return; sleep 0.1; done
@@ -122,14 +123,14 @@ telemetry-receiver() { retry telemetry-receiver "$@"; }
 
 /// Installs and removes the package using the manual's commands.
 fn check_manual(program: &str) -> Result<()> {
-    let machine = Machine::boot(OLDEST)?;
+    let machine = Machine::boot(OLDEST_RELEASE)?;
     copy_downloads(&machine)?;
     let _node = machine.in_network(|| Node::recorded("25.0/defaults").at_usual_port().start())?;
     fs::write(machine.path("/root/password.txt"), "changeit\n")?;
 
     for page in Page::manual()? {
         for CodeBlock { text, .. } in page.code_blocks().iter().filter(|block| is_about(program, block)) {
-            machine.run(&format!("{SHELL}{text}"), &[]).with_context(|| format!("{}:\n{text}", page.path))?;
+            machine.run(&format!("{SHELL_PRELUDE}{text}"), &[]).with_context(|| format!("{}:\n{text}", page.path))?;
         }
     }
     Ok(())
@@ -137,10 +138,10 @@ fn check_manual(program: &str) -> Result<()> {
 
 /// Tests an upgrade from an earlier package, then runs the package's test script, on each Debian release.
 fn check_package(program: &str) -> Result<()> {
-    RELEASES.into_iter().try_for_each(|release| check_in(release, program).with_context(|| release.to_owned()))
+    RELEASES.into_iter().try_for_each(|release| check_on_release(release, program).with_context(|| release.to_owned()))
 }
 
-fn check_in(release: &str, program: &str) -> Result<()> {
+fn check_on_release(release: &str, program: &str) -> Result<()> {
     let machine = Machine::boot(release)?;
     copy_downloads(&machine)?;
     run_script(&machine, "upgrade", &[("PROGRAM", program)])?;
@@ -153,19 +154,19 @@ fn check_in(release: &str, program: &str) -> Result<()> {
 
 /// Runs the image's test script against a name server, a node and a TLS collector.
 fn check_image(program: &str) -> Result<()> {
-    let machine = Machine::boot(OLDEST)?;
-    let authority = Authority::new()?;
+    let machine = Machine::boot(OLDEST_RELEASE)?;
+    let ca = Authority::new()?;
     let shell = workspace::shell()?;
     let copy = machine.path("/root/image");
 
-    let archive = format!("docker-archive:{}", formats::image(program)?.display());
+    let archive = format!("docker-archive:{}", formats::image_path(program)?.display());
     let container = buildah(&shell, &["from", "--quiet", &archive])?.read()?;
     let root = buildah(&shell, &["mount", &container])?.read()?;
     cmd!(shell, "cp --archive {root} {copy}").quiet().run()?;
     buildah(&shell, &["rm", &container])?.read()?;
 
-    fs::copy(authority.file(), machine.path("/root/authority.pem"))?;
-    let certificate = authority.certificate(Flaw::None)?;
+    fs::copy(ca.file(), machine.path("/root/authority.pem"))?;
+    let certificate = ca.certificate(Flaw::None)?;
     let (node, collector) = machine.in_network(|| {
         start_name_server()?;
         Ok((Node::recorded("25.0/defaults").start()?, Collector::encrypted(certificate)?))
@@ -190,6 +191,6 @@ fn run_script(machine: &Machine, name: &str, variables: &[(&str, &str)]) -> Resu
 
 /// Returns `true` if the block needs a Debian system and mentions no packaged program other than `program`.
 fn is_about(program: &str, block: &CodeBlock) -> bool {
-    let names_other = PROGRAMS.iter().any(|other| *other != program && block.text.contains(other));
-    block.place() == Place::Debian && !names_other
+    let mentions_other = PROGRAMS.iter().any(|other| *other != program && block.text.contains(other));
+    block.place() == Place::Debian && !mentions_other
 }

@@ -25,7 +25,7 @@ pub(crate) enum BindAddress {
 /// A TCP or Unix socket connection.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
     /// Makes closing the connection send a TCP reset. A no-op for Unix sockets.
-    fn reset_at_end(&self) -> io::Result<()> {
+    fn reset_on_close(&self) -> io::Result<()> {
         Ok(())
     }
 }
@@ -34,14 +34,14 @@ pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {
 impl Stream for tokio::net::UnixStream {}
 
 impl Stream for TcpStream {
-    fn reset_at_end(&self) -> io::Result<()> {
+    fn reset_on_close(&self) -> io::Result<()> {
         self.set_zero_linger()
     }
 }
 
 /// A running server. Dropping it closes its connections and ends its thread.
 #[derive(Debug)]
-pub(crate) struct Serving {
+pub(crate) struct ServerThread {
     /// The server's address, such as `127.0.0.1:40000`, or `localhost` for a Unix socket.
     pub(crate) host: String,
     /// Dropping this sender stops the thread.
@@ -49,7 +49,7 @@ pub(crate) struct Serving {
     thread: Option<JoinHandle<()>>,
 }
 
-impl Serving {
+impl ServerThread {
     /// Starts a thread that passes each connection to `serve`, with its index.
     pub(crate) fn start<F>(
         address: &BindAddress,
@@ -74,7 +74,7 @@ impl Serving {
     }
 }
 
-impl Drop for Serving {
+impl Drop for ServerThread {
     fn drop(&mut self) {
         drop(self.stop_signal.take());
         // If the thread panicked, the test has failed already.
@@ -89,7 +89,7 @@ enum Socket {
 }
 
 fn bind(runtime: &Runtime, address: &BindAddress) -> io::Result<(Socket, String)> {
-    let _inside = runtime.enter();
+    let _runtime_guard = runtime.enter();
     match address {
         BindAddress::Port(number) => {
             // The standard library sets `SO_REUSEADDR`, which a reserved port needs.
