@@ -3,23 +3,24 @@
 //! They don't change before a restart. So a running agent keeps them in its status file, where `check` compares them with
 //! its own.
 
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 use telemetry_core::{Consent, Destination};
 
 use crate::findings::Effect;
 use crate::options::Options;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub(crate) struct Sending {
     /// Where the remote sinks send: the endpoint, and the destinations of third parties' sinks.
     pub(crate) destinations: Vec<String>,
+    /// Whether the environment and the host allow sending. This is also `false` if consent is unknown.
+    has_consent: bool,
+    has_user: bool,
     /// Whether the node's own opt-out stops reports.
     pub(crate) honours_node: bool,
-    is_opted_out: bool,
-    /// Whether the variables and the program allow sending. Consent can also be unknown, without an opt-out.
-    has_consent: bool,
     is_logged: bool,
-    has_user: bool,
+    is_opted_out: bool,
 }
 
 impl Sending {
@@ -33,29 +34,6 @@ impl Sending {
             is_logged: options.log.level.has_reports(),
             has_user: options.node.has_user(),
         }
-    }
-
-    /// Reads what [`Sending::json`] has written. The status file of an earlier release lacks it.
-    pub(crate) fn from_json(json: &Value) -> Option<Self> {
-        Some(Self {
-            destinations: serde_json::from_value(json["destinations"].clone()).ok()?,
-            honours_node: json["honoursNode"].as_bool()?,
-            is_opted_out: json["isOptedOut"].as_bool()?,
-            has_consent: json["hasConsent"].as_bool()?,
-            is_logged: json["isLogged"].as_bool()?,
-            has_user: json["hasUser"].as_bool()?,
-        })
-    }
-
-    pub(crate) fn json(&self) -> Value {
-        json!({
-            "destinations": self.destinations,
-            "hasConsent": self.has_consent,
-            "hasUser": self.has_user,
-            "honoursNode": self.honours_node,
-            "isLogged": self.is_logged,
-            "isOptedOut": self.is_opted_out,
-        })
     }
 
     /// Whether reports are sent, unless the node or a failure prevents it.

@@ -2,9 +2,9 @@
 
 use std::time::SystemTime;
 
-use serde_json::Value;
 use telemetry_core::{Absence, DeliveryStatus, Outcome};
 
+use super::file::ReportCounts;
 use super::progress::Progress;
 use crate::output;
 
@@ -16,13 +16,10 @@ pub(super) fn render(progress: &Progress) -> String {
     let node = format!("node_address=\"{}\"", escaped(node_address));
     let version = env!("CARGO_PKG_VERSION");
 
-    let count = |value: &Value| value.as_u64().unwrap_or(0);
-    let sent = count(&status["reports"]["sent"]);
-    let not_delivered = count(&status["reports"]["notDelivered"]);
-    let not_sent = count(&status["reports"]["notSent"]);
-    let failures = count(&status["failuresInRow"]);
+    let ReportCounts { not_delivered, not_sent, sent } = *status.reports;
+    let failures = status.failures_in_row;
 
-    let last_success = status["lastSuccess"].as_str().and_then(output::parse).map_or(0, seconds);
+    let last_success = status.last_success.as_deref().and_then(output::parse).map_or(0, seconds);
     // Without a schedule, the next report is never overdue.
     let next_report = progress.next_due().map_or_else(|| "+Inf".to_owned(), |due| seconds(due).to_string());
 

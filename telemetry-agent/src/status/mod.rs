@@ -1,6 +1,7 @@
 //! The command `status`. It reads the file that a running agent keeps in the state directory, which `writer` writes.
 
 mod earlier;
+mod file;
 mod known;
 mod metrics;
 mod progress;
@@ -13,11 +14,12 @@ use std::process::ExitCode;
 use std::time::{Duration, SystemTime};
 
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use self::file::{Report, SEND_STATUS, STATUS, StatusFile, Verbatim};
 pub(crate) use self::known::KnownAgent;
 pub(crate) use self::progress::fix;
-use self::progress::{SEND_STATUS, STATUS, monotonic, read_of_any_user};
+use self::progress::monotonic;
 pub(crate) use self::writer::StatusFiles;
 use crate::options::StateDirOption;
 use crate::state::folders::{self, LOCK, UnreadableError};
@@ -83,10 +85,8 @@ enum StatusError {
 
 struct Status {
     folder: PathBuf,
-    /// The content of the status file, or `null` if it is damaged. It stays JSON, because another release may have written it.
-    file: Value,
-    /// The report of the last `send`, or `null` if there was none.
-    last_send: Value,
+    file: Verbatim<StatusFile>,
+    last_send: Option<Verbatim<Report>>,
     is_running: bool,
     is_overdue: bool,
 }
@@ -106,7 +106,7 @@ impl Status {
     }
 
     fn started(&self) -> Option<SystemTime> {
-        output::parse(self.file["process"]["started"].as_str()?)
+        output::parse(self.file.process.started.as_ref()?)
     }
 
     fn all(state_dir: &Path, now: SystemTime) -> Result<Vec<Self>, UnreadableError> {
@@ -116,15 +116,16 @@ impl Status {
     }
 
     fn read(folder: PathBuf, now: SystemTime) -> io::Result<Self> {
-        let mut file = read_of_any_user(&folder.join(STATUS))?;
+        let read = |name| files::bytes_of_any_user(&folder.join(name)).map(|bytes| Verbatim::parse(&bytes));
+        let mut file = read(STATUS)?;
         let is_running = files::is_locked(&folder, LOCK)?;
-        let last_send = read_of_any_user(&folder.join(SEND_STATUS)).unwrap_or_default()["lastReport"].clone();
+        let last_send = read(SEND_STATUS).unwrap_or_default().last_report.clone();
 
         let mut is_overdue = false;
         if let Some(due) = next_due(&file, now) {
             is_overdue = now.duration_since(due).is_ok_and(|late| late > OVERDUE);
             if is_running {
-                file["nextDue"] = json!(output::format(due));
+                file.correct_next_due(output::format(due));
             }
         }
 
@@ -133,15 +134,15 @@ impl Status {
 
     /// The folder and the node's address.
     fn named(&self) -> String {
-        format!("{} (node: {})", self.folder.display(), self.file["node"].as_str().unwrap_or("unknown"))
+        format!("{} (node: {})", self.folder.display(), text_or_unknown(&self.file.node))
     }
 
     fn has_failed(&self) -> bool {
-        self.file.is_null() || self.file["lastReport"]["isBroken"] == true
+        self.file.is_corrupt() || self.file.last_report.as_ref().is_some_and(|report| report.is_broken)
     }
 
     fn text(&self) -> String {
-        let lines = if self.file.is_null() { self.lines_for_damaged_file() } else { self.lines() };
+        let lines = if self.file.is_corrupt() { self.lines_for_damaged_file() } else { self.lines() };
         lines.iter().map(|line| format!("{line}\n")).collect()
     }
 
@@ -157,24 +158,23 @@ impl Status {
     fn lines(&self) -> Vec<String> {
         let mut lines = vec![self.process()];
         if self.is_running {
-            let notice = self.file["notice"].as_array().into_iter().flatten();
-            lines.extend(notice.filter_map(Value::as_str).map(str::to_owned));
+            lines.extend_from_slice(&self.file.notice);
         }
 
-        let last_report = &self.file["lastReport"];
-        if last_report.is_null() {
-            lines.push("No scheduled report yet".to_owned());
-        } else {
+        if let Some(last_report) = &self.file.last_report {
             lines.push(format!("Last scheduled report {}", result(last_report)));
             lines.extend(self.absent());
+        } else {
+            lines.push("No scheduled report yet".to_owned());
         }
 
-        let last_failure = &self.file["lastFailure"];
-        if !last_failure.is_null() && last_failure != last_report {
+        if let Some(last_failure) = &self.file.last_failure
+            && self.file.last_failure != self.file.last_report
+        {
             lines.push(format!("Last failure {}", result(last_failure)));
         }
-        if !self.last_send.is_null() {
-            lines.push(format!("Last `send` {}", result(&self.last_send)));
+        if let Some(last_send) = &self.last_send {
+            lines.push(format!("Last `send` {}", result(last_send)));
         }
 
         lines.push(self.next_report());
@@ -183,15 +183,15 @@ impl Status {
 
     fn process(&self) -> String {
         let running = if self.is_running { "An agent is running" } else { "No agent is running. Last run" };
-        let process = &self.file["process"];
-        let version = text_or_unknown(&process["version"]);
-        let started = text_or_unknown(&process["started"]);
+        let process = &self.file.process;
+        let version = text_or_unknown(&process.version);
+        let started = text_or_unknown(&process.started);
 
-        format!("{running}: process {}, version {version}, started at {started}", process["id"])
+        format!("{running}: process {}, version {version}, started at {started}", process.id)
     }
 
     fn next_report(&self) -> String {
-        let due = text_or_unknown(&self.file["nextDue"]);
+        let due = text_or_unknown(&self.file.next_due);
 
         if !self.is_running {
             "No reports are scheduled until the agent is started".to_owned()
@@ -199,7 +199,7 @@ impl Status {
             format!("The next report is overdue (it was due at {due})")
         } else if output::parse(due).is_some_and(|due| due < SystemTime::now()) {
             format!("A report has been in progress since {due}")
-        } else if self.file["lastReport"]["isPostponed"] == true {
+        } else if self.file.last_report.as_ref().is_some_and(|report| report.is_postponed) {
             format!("The next report is due as soon as the node responds, or at {due}")
         } else {
             format!("The next report is due at {due}")
@@ -210,8 +210,8 @@ impl Status {
     fn absent(&self) -> Vec<String> {
         // A list and not a map, so that the causes keep the order of the report.
         let mut paths_by_cause: Vec<(&str, Vec<&str>)> = Vec::new();
-        for absence in self.file["absent"].as_array().into_iter().flatten() {
-            let (Some(cause), Some(path)) = (absence["cause"].as_str(), absence["path"].as_str()) else { continue };
+        for absence in &self.file.absent {
+            let (Some(cause), Some(path)) = (&absence.cause, &absence.path) else { continue };
             match paths_by_cause.iter_mut().find(|(known, _)| *known == cause) {
                 Some((_, paths)) => paths.push(path),
                 None => paths_by_cause.push((cause, vec![path])),
@@ -226,32 +226,32 @@ impl Status {
     fn json(&self) -> String {
         let Self { file, last_send, is_running, is_overdue, .. } = self;
         let mut object = json!({ "isOverdue": is_overdue, "isRunning": is_running, "status": file });
-        if !last_send.is_null() {
-            object["lastSend"] = last_send.clone();
+        if last_send.is_some() {
+            object["lastSend"] = json!(last_send);
         }
         format!("{object:#}\n")
     }
 }
 
 /// The time of a report, its outcome and the fix.
-fn result(report: &Value) -> String {
-    let time = text_or_unknown(&report["time"]);
-    let outcome = stored::brief(text_or_unknown(&report["outcome"]));
+fn result(report: &Report) -> String {
+    let time = text_or_unknown(&report.time);
+    let outcome = stored::brief(text_or_unknown(&report.outcome));
 
-    match report["fix"].as_str() {
+    match &report.fix {
         Some(fix) => format!("at {time}: {outcome}. Fix: {fix}"),
         None => format!("at {time}: {outcome}"),
     }
 }
 
-fn text_or_unknown(value: &Value) -> &str {
-    value.as_str().unwrap_or("unknown")
+fn text_or_unknown(text: &Option<String>) -> &str {
+    text.as_deref().unwrap_or("unknown")
 }
 
 /// When the next report is due by the wall clock, which may have been set since the agent wrote the file.
-fn next_due(file: &Value, now: SystemTime) -> Option<SystemTime> {
-    let written = output::parse(file["nextDue"].as_str()?)?;
-    let Some(due) = file["nextDueMonotonic"].as_i64() else { return Some(written) };
+fn next_due(file: &StatusFile, now: SystemTime) -> Option<SystemTime> {
+    let written = output::parse(file.next_due.as_ref()?)?;
+    let Some(due) = file.next_due_monotonic else { return Some(written) };
 
     let seconds_left = due.saturating_sub(monotonic());
     let span = Duration::from_secs(seconds_left.unsigned_abs());

@@ -1,32 +1,15 @@
 //! What the status file of a running agent says, and how events change it.
 
-use std::io;
-use std::path::Path;
 use std::process;
 use std::time::SystemTime;
 
-use serde_json::{Value, json};
-use telemetry_core::{Absence, DeliverError, DeliveryStatus, Line, NotSent, Notice, Outcome};
+use serde_json::json;
+use telemetry_core::{Absence, DeliverError, DeliveryStatus, NotSent, Notice, Outcome};
 
+use super::file::{Omission, Process, Report, ReportCounts, ReportResult, StatusFile, Verbatim};
 use crate::options::node::NodeOptions;
 use crate::sending::Sending;
-use crate::{files, output, system};
-
-/// The status file of the running agent.
-pub(super) const STATUS: &str = "status.json";
-
-/// The status file of the last `send`, which must not replace that of the running agent.
-pub(super) const SEND_STATUS: &str = "send-status.json";
-
-/// The content of a status file; `null` if it is damaged.
-pub(super) fn read(path: &Path) -> io::Result<Value> {
-    Ok(serde_json::from_slice(&files::bytes(path)?).unwrap_or_default())
-}
-
-/// Like [`read`], for commands that describe an agent, which may run as another user.
-pub(super) fn read_of_any_user(path: &Path) -> io::Result<Value> {
-    Ok(serde_json::from_slice(&files::bytes_of_any_user(path)?).unwrap_or_default())
-}
+use crate::{output, system};
 
 /// A clock in seconds that all processes share. Where the system has none that follows the timer of the next report, it
 /// is the wall clock.
@@ -38,7 +21,7 @@ pub(super) fn monotonic() -> i64 {
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
     /// The status file. It begins with the reports of the previous process.
-    pub(super) status: Value,
+    pub(super) status: StatusFile,
     /// The last outcome of this process.
     pub(super) last: Option<Outcome>,
     /// The node's address, which tells several agents on one machine apart.
@@ -47,115 +30,108 @@ pub(crate) struct Progress {
 
 impl Progress {
     /// The progress at the start, after a previous process wrote this status.
-    pub(super) fn starting(node: &NodeOptions, sending: &Sending, previous: &Value, started: SystemTime) -> Self {
-        let status = json!({
-            "absent": previous.get("absent").cloned().unwrap_or_else(|| json!([])),
-            "failuresInRow": previous["failuresInRow"].as_u64().unwrap_or(0),
-            "gone": [],
-            "isGone": false,
-            "isPasswordWrong": false,
-            "isRefusedByNode": false,
-            "lastFailure": previous["lastFailure"],
-            "lastReport": previous["lastReport"],
-            "lastSuccess": last_success(previous),
-            "nextDue": null,
-            "nextDueMonotonic": null,
-            "node": node.described(),
-            "notice": [],
-            "process": {
-                "id": process::id(),
-                "started": output::format(started),
-                "user": system::user(),
-                "version": env!("CARGO_PKG_VERSION"),
-            },
-            "reports": { "notDelivered": 0, "notSent": 0, "sent": 0 },
-            "settings": sending.json(),
-        });
+    pub(super) fn starting(node: &NodeOptions, sending: &Sending, previous: &StatusFile, started: SystemTime) -> Self {
+        let status = StatusFile {
+            absent: previous.absent.clone(),
+            failures_in_row: previous.failures_in_row,
+            gone: Some(Vec::new()),
+            is_password_wrong: Some(false),
+            is_refused_by_node: Some(false),
+            last_failure: previous.last_failure.clone(),
+            last_report: previous.last_report.clone(),
+            last_success: last_success(previous).map(str::to_owned),
+            node: Some(node.described()),
+            process: Verbatim::new(Process {
+                id: process::id().into(),
+                started: output::format(started),
+                user: Some(system::user()),
+                version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+            }),
+            reports: Verbatim::new(ReportCounts::default()),
+            settings: Some(sending.clone()),
+            ..StatusFile::default()
+        };
         Self { status, last: None, node_address: node.address() }
     }
 
     /// Keeps the lines about opting out and about the receiver. `status` only shows them, and nothing else depends on them.
     pub(super) fn notice(&mut self, notice: &Notice) {
-        self.status["notice"] = notice.summary().map(Line::as_str).collect();
+        self.status.notice = notice.summary().map(|line| line.as_str().to_owned()).collect();
         self.set_next_due(notice.next_due());
     }
 
     /// Stores the time by both clocks, so that `status` can correct it after the wall clock was set.
     pub(super) fn set_next_due(&mut self, until: Option<SystemTime>) {
         let left = until.map(|until| until.duration_since(SystemTime::now()).unwrap_or_default().as_secs());
-        self.status["nextDue"] = json!(until.and_then(output::format));
-        self.status["nextDueMonotonic"] = json!(left.map(|left| monotonic().saturating_add_unsigned(left)));
+        self.status.next_due = until.and_then(output::format);
+        self.status.next_due_monotonic = left.map(|left| monotonic().saturating_add_unsigned(left));
     }
 
     pub(super) fn report(&mut self, outcome: &Outcome, now: SystemTime) {
-        let (result, counter) = match outcome.status() {
+        let mut counts = *self.status.reports;
+        let (result, count) = match outcome.status() {
             // The next process makes a report that was stopped.
             DeliveryStatus::NotSent(NotSent::Stopped) => return,
-            _ if outcome.is_delivered() => ("sent", "sent"),
-            DeliveryStatus::NotSent(_) => ("not_sent", "notSent"),
-            _ => ("not_delivered", "notDelivered"),
+            _ if outcome.is_delivered() => (ReportResult::Sent, &mut counts.sent),
+            DeliveryStatus::NotSent(_) => (ReportResult::NotSent, &mut counts.not_sent),
+            _ => (ReportResult::NotDelivered, &mut counts.not_delivered),
         };
+        *count += 1;
 
         if let Some(due) = outcome.next_due() {
             self.set_next_due(Some(due));
         }
 
-        let has_failed = has_failed(outcome);
-        let report = json!({
-            "cause": outcome.status().not_sent().map(NotSent::name),
-            "fix": fix(outcome),
-            "idempotencyKey": outcome.idempotency_key().map(|key| key.to_string()),
-            "isBroken": has_failed,
-            "isPostponed": outcome.is_postponed(),
-            "outcome": outcome.to_string(),
-            "result": result,
-            "time": output::format(now),
-            "undelivered": undelivered(outcome),
+        let report = Verbatim::new(Report {
+            cause: outcome.status().not_sent().map(|cause| cause.name().to_owned()),
+            fix: fix(outcome).map(str::to_owned),
+            idempotency_key: outcome.idempotency_key().map(|key| key.to_string()),
+            is_broken: has_failed(outcome),
+            is_postponed: outcome.is_postponed(),
+            outcome: Some(outcome.to_string()),
+            result: Some(result),
+            time: output::format(now),
+            undelivered: Some(undelivered(outcome)),
         });
 
         let status = &mut self.status;
-        let failures = status["failuresInRow"].as_u64().unwrap_or(0);
-        status["failuresInRow"] = json!(if has_failed { failures + 1 } else { 0 });
-        status["reports"][counter] = json!(status["reports"][counter].as_u64().unwrap_or(0) + 1);
-        if has_failed {
-            status["lastFailure"] = report.clone();
+        status.failures_in_row = if report.is_broken { status.failures_in_row + 1 } else { 0 };
+        status.reports = Verbatim::new(counts);
+        if report.is_broken {
+            status.last_failure = Some(report.clone());
         }
-        if result == "sent" {
-            status["lastSuccess"] = report["time"].clone();
+        if result == ReportResult::Sent {
+            status.last_success = report.time.clone();
         }
 
         // A receiver that is gone has no result in later reports, which can still go to others.
         for delivery in outcome.status().results() {
-            if let (Err(DeliverError::Gone(_)), Some(gone)) = (delivery.result(), status["gone"].as_array_mut()) {
-                gone.push(json!(delivery.destination().to_string()));
+            if let Err(DeliverError::Gone(_)) = delivery.result() {
+                status.gone.get_or_insert_default().push(delivery.destination().to_string());
             }
         }
 
-        status["isGone"] = json!(is_gone(outcome));
-        status["lastReport"] = report;
-        status["absent"] = outcome.absent().iter().map(absence).collect();
+        status.is_gone = is_gone(outcome);
+        status.last_report = Some(report);
+        status.absent = outcome.absent().iter().map(omission).collect();
         self.last = Some(outcome.clone());
     }
 
     /// When the next report is due.
     pub(super) fn next_due(&self) -> Option<SystemTime> {
-        output::parse(self.status["nextDue"].as_str()?)
+        output::parse(self.status.next_due.as_ref()?)
     }
 
     /// One object, with its keys in alphabetical order.
     pub(super) fn json(&self) -> String {
-        format!("{:#}\n", self.status)
+        format!("{:#}\n", json!(self.status))
     }
 }
 
 /// When a receiver last took a report. The status of an earlier release lacks this key, but its last report may tell.
-fn last_success(status: &Value) -> Option<&str> {
-    let last = &status["lastReport"];
-    let time = match status["lastSuccess"].as_str() {
-        Some(time) => time,
-        None if last["result"] == "sent" => last["time"].as_str()?,
-        None => return None,
-    };
+fn last_success(status: &StatusFile) -> Option<&str> {
+    let last_sent = status.last_report.as_ref().filter(|report| report.result == Some(ReportResult::Sent));
+    let time = status.last_success.as_deref().or_else(|| last_sent?.time.as_deref())?;
     output::parse(time).is_some().then_some(time)
 }
 
@@ -194,8 +170,8 @@ pub(crate) fn fix(outcome: &Outcome) -> Option<&'static str> {
     }
 }
 
-fn absence(absence: &Absence) -> Value {
-    json!({ "cause": absence.cause().to_string(), "path": absence.path() })
+fn omission(absence: &Absence) -> Verbatim<Omission> {
+    Verbatim::new(Omission { cause: Some(absence.cause().to_string()), path: Some(absence.path().to_owned()) })
 }
 
 #[cfg(test)]
@@ -204,13 +180,15 @@ mod tests {
 
     #[test]
     fn the_last_success_comes_from_the_status_of_any_release() {
-        let check = |status: Value, expected: Option<&str>| assert_eq!(last_success(&status), expected, "{status}");
+        let check = |json: serde_json::Value, expected: Option<&str>| {
+            assert_eq!(last_success(&Verbatim::<StatusFile>::from(json.clone())), expected, "{json}");
+        };
         let time = "2026-01-01T00:00:00Z";
         let last = |result: &str| json!({ "result": result, "time": "2026-01-02T00:00:00Z" });
         check(json!({ "lastSuccess": time, "lastReport": last("not_delivered") }), Some(time));
         check(json!({ "lastReport": last("sent") }), Some("2026-01-02T00:00:00Z"));
         check(json!({ "lastReport": last("not_sent") }), None);
         check(json!({ "lastSuccess": "yesterday" }), None);
-        check(Value::Null, None);
+        check(json!(null), None);
     }
 }

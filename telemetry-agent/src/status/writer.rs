@@ -6,8 +6,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use telemetry_core::LogEvent;
 
+use super::file::{SEND_STATUS, STATUS, Verbatim};
 use super::metrics;
-use super::progress::{Progress, SEND_STATUS, STATUS, read};
+use super::progress::Progress;
 use crate::files::{self, BrokenFiles};
 #[cfg(feature = "kurrentdb")]
 use crate::node::NodeProblem;
@@ -36,7 +37,8 @@ impl StatusFiles {
         };
         let status = folder.map(|folder| folder.join(name));
 
-        let previous = status.as_deref().and_then(|status| read(status).ok()).unwrap_or_default();
+        let previous = status.as_deref().and_then(|status| files::bytes(status).ok()).unwrap_or_default();
+        let previous = Verbatim::parse(&previous);
         let progress = Mutex::new(Progress::starting(&options.node, sending, &previous, SystemTime::now()));
         Self { progress, status, metrics, broken: BrokenFiles::default() }
     }
@@ -54,8 +56,8 @@ impl StatusFiles {
     #[cfg(feature = "kurrentdb")]
     pub(crate) fn note_node(&self, problem: Option<&NodeProblem>) {
         let status = &mut self.progress().status;
-        status["isPasswordWrong"] = problem.is_some_and(NodeProblem::is_wrong_password).into();
-        status["isRefusedByNode"] = problem.is_some_and(|problem| !problem.is_temporary()).into();
+        status.is_password_wrong = Some(problem.is_some_and(NodeProblem::is_wrong_password));
+        status.is_refused_by_node = Some(problem.is_some_and(|problem| !problem.is_temporary()));
     }
 
     /// Corrects the time of the next report. It changes if the machine sleeps or its clock is set.
@@ -101,15 +103,13 @@ impl StatusFiles {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
     fn the_metrics_show_the_next_report_also_after_the_machine_slept() {
         let folder = tempfile::tempdir().unwrap();
         let metrics = folder.path().join("metrics");
-        let progress = Progress { status: json!({}), last: None, node_address: String::new() };
+        let progress = Progress { status: Default::default(), last: None, node_address: String::new() };
         let files = StatusFiles {
             progress: Mutex::new(progress),
             status: None,
