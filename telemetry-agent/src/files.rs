@@ -1,4 +1,4 @@
-//! Files and directories that no other user can replace, and those that systemd supplies.
+//! File access that guards against tampering by other users, and lookup of the paths that systemd provides.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, Metadata, TryLockError};
@@ -11,15 +11,15 @@ use std::{env, process, thread};
 
 use crate::system::{self, USE_ALL_RIGHTS};
 
-/// More bytes than a file of the agent needs.
+/// The read limit, which is well above the size of any state file.
 const LARGEST: u64 = 1024 * 1024;
 
-/// Reads a small file.
+/// Reads a small file, after checking its owner.
 pub(crate) fn bytes(path: &Path) -> io::Result<Vec<u8>> {
     content(open(path, telemetry_files::Access::Read)?)
 }
 
-/// Reads a small file of an agent that may run as another user, only to describe that agent.
+/// Reads a small file without checking its owner. Use this only to describe an agent, which may run as another user.
 pub(crate) fn bytes_of_any_user(path: &Path) -> io::Result<Vec<u8>> {
     content(telemetry_files::open_path(path, telemetry_files::Access::Read)?)
 }
@@ -30,7 +30,6 @@ fn content(file: File) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads the text of a small file.
 pub(crate) fn text(path: &Path) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes(path)?).into_owned())
 }
@@ -42,14 +41,14 @@ pub(crate) fn append(path: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-/// Replaces the text of a file in its place. A reader can see a part of it.
+/// Overwrites a file in place. This isn't atomic, so a reader may see partial contents.
 pub(crate) fn overwrite(path: &Path, text: &str) -> io::Result<()> {
     let mut file = append(path)?;
     system::truncate(&file, path)?;
     file.write_all(text.as_bytes())
 }
 
-/// Gives a file created by root to the owner of its directory.
+/// When running as root, changes the file's owner to that of its directory.
 fn give_to_owner(file: &File, path: &Path) {
     if let Ok(directory) = directory(path) {
         telemetry_files::give_to_owner(file, &directory);
@@ -62,22 +61,20 @@ fn open(path: &Path, access: telemetry_files::Access) -> io::Result<File> {
     Ok(file)
 }
 
-/// The directory of a file.
 fn directory(path: &Path) -> io::Result<Metadata> {
     fs::metadata(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))
 }
 
-/// The mode of a file that only its owner can read.
 pub(crate) const OWNER_ONLY: u32 = 0o600;
 
-/// Replaces a file with this text and mode. A reader sees the old text or the new one, also after a crash.
+/// Replaces a file atomically. Readers see either the old or the new contents, even after a crash.
 pub(crate) fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
-    // `run` and `send` may write the same file at once. The name is random, because in containers both can have the ID 1.
+    // `run` and `send` may write concurrently. The suffix is random, because in containers both can have PID 1.
     let ending = format!(".new-{:016x}", RandomState::new().hash_one(()));
     telemetry_files::replace(path, &ending, text.as_bytes(), mode)
 }
 
-/// Why a directory for logs or for the state can't be used. Its name is `log` or `state`.
+/// Why the log or state directory can't be used. `name` is `log` or `state`.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DirectoryError {
     #[error("can't write to the {name} directory {}: {cause}{}", path.display(), remedy(name, cause))]
@@ -91,7 +88,7 @@ impl DirectoryError {
         move |cause| Self::Unwritable { name, path: path.to_owned(), cause }
     }
 
-    /// Whether the directory may be usable later, such as after a full disk has space again.
+    /// Returns `true` if the error may be transient, such as a full disk.
     pub(crate) fn is_temporary(&self) -> bool {
         use io::ErrorKind::{AlreadyExists, InvalidFilename, NotADirectory, NotFound, Other, PermissionDenied};
 
@@ -104,10 +101,10 @@ impl DirectoryError {
     }
 }
 
-/// The end of a message about a directory that can't be written.
+/// Returns the "Fix: …" suffix for an error about an unwritable directory.
 fn remedy(name: &str, cause: &io::Error) -> String {
     match cause.kind() {
-        // `telemetry_files` has refused a file in the directory, and names its own fix.
+        // `telemetry_files` rejected a file in the directory, and its error already includes a fix.
         io::ErrorKind::Other => String::new(),
         io::ErrorKind::PermissionDenied => format!(". Fix: {USE_ALL_RIGHTS} or change --{name}-dir"),
         io::ErrorKind::StorageFull => format!(". Fix: free up disk space or change --{name}-dir"),
@@ -116,7 +113,7 @@ fn remedy(name: &str, cause: &io::Error) -> String {
     }
 }
 
-/// The end of a message about a file that can't be read.
+/// Returns the "Fix: …" suffix for a permission error, or an empty string for other errors.
 pub(crate) fn rights_hint(cause: &io::Error) -> String {
     match cause.kind() {
         io::ErrorKind::PermissionDenied => format!(". Fix: {USE_ALL_RIGHTS}"),
@@ -124,7 +121,7 @@ pub(crate) fn rights_hint(cause: &io::Error) -> String {
     }
 }
 
-/// Creates the directory and its missing parents with mode 0700. Root gives them to the owner of the parent.
+/// Creates a directory and its missing parents with mode 0700. When run as root, each inherits its parent's owner.
 pub(crate) fn create(path: &Path) -> io::Result<()> {
     let missing: Vec<_> = path.ancestors().take_while(|part| !part.as_os_str().is_empty() && !part.exists()).collect();
     for part in missing.into_iter().rev() {
@@ -134,7 +131,7 @@ pub(crate) fn create(path: &Path) -> io::Result<()> {
     if path.is_dir() { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
 }
 
-/// Checks whether files can be written there, with room for a report. Leaves everything as it was, and ignores locks.
+/// Checks that a directory is writable and has space for a report. Leaves nothing behind, and ignores locks.
 pub(crate) fn probe(name: &'static str, path: &Path) -> Result<(), DirectoryError> {
     let missing: Vec<PathBuf> = path.ancestors().take_while(|part| !part.exists()).map(Path::to_owned).collect();
     let result = create(path).and_then(|()| write_test_file(path, &[0; ROOM]));
@@ -146,10 +143,9 @@ pub(crate) fn probe(name: &'static str, path: &Path) -> Result<(), DirectoryErro
     result.map_err(DirectoryError::unwritable(name, path))
 }
 
-/// More bytes than a usual report needs.
+/// The free space to test for, which is more than a typical report needs.
 const ROOM: usize = 16 * 1024;
 
-/// Checks whether files can be created there.
 pub(crate) fn check_writable(path: &Path) -> io::Result<()> {
     write_test_file(path, &[])
 }
@@ -162,12 +158,12 @@ fn write_test_file(path: &Path, content: &[u8]) -> io::Result<()> {
     written
 }
 
-/// Locks a directory with a file of this name while the file is open; `None` if another process holds the lock. Always succeeds
-/// on file systems without locks.
+/// Locks the file `name` in a directory until the returned handle is dropped. Returns `None` if another process holds
+/// the lock. Always succeeds on file systems that don't support locking.
 pub(crate) fn lock(path: &Path, name: &str) -> io::Result<Option<File>> {
     let file = append(&path.join(name))?;
 
-    // `is_locked` takes the lock for a moment, too, so one failure does not show that another agent runs.
+    // Retry, because `is_locked` also holds the lock briefly, so one failure doesn't prove that an agent is running.
     for _ in 0..ATTEMPTS {
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => thread::sleep(PAUSE),
@@ -180,13 +176,13 @@ pub(crate) fn lock(path: &Path, name: &str) -> io::Result<Option<File>> {
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Whether another process, of any user, has locked the directory with a file of this name.
+/// Returns `true` if another process, run by any user, holds the lock file `name` in this directory.
 pub(crate) fn is_locked(path: &Path, name: &str) -> io::Result<bool> {
     let file = found(telemetry_files::open_path(&path.join(name), telemetry_files::Access::Read))?;
     Ok(file.is_some_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock))))
 }
 
-/// `None` if nothing is there; other errors are returned.
+/// Converts a "not found" error to `Ok(None)`.
 pub(crate) fn found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(cause) if matches!(cause.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(None),
@@ -207,7 +203,7 @@ impl BrokenFiles {
         }
     }
 
-    /// Why this write failed, if the one before it did not.
+    /// Records the result of a write, and returns its error unless the previous write to `path` also failed.
     pub(crate) fn new_failure<'a>(&self, path: &Path, written: &'a io::Result<()>) -> Option<&'a io::Error> {
         let mut broken = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match written {
@@ -220,20 +216,20 @@ impl BrokenFiles {
     }
 }
 
-/// The first directory in a variable such as `STATE_DIRECTORY`.
+/// Returns the first directory listed in an environment variable such as `STATE_DIRECTORY`.
 pub(crate) fn service_directory(variable: &str) -> Option<PathBuf> {
     env::split_paths(&env::var_os(variable)?).next().filter(|path| !path.as_os_str().is_empty())
 }
 
-/// The files that the documented drop-ins load as credentials of the service.
+/// The directory from which the documented drop-ins load the service's credentials.
 pub(crate) const CREDENTIALS: &str = "/etc/telemetry-agent";
 
-/// The file of a credential, if the service has it.
+/// Returns the path of a systemd credential, if it exists.
 pub(crate) fn service_credential(name: &str) -> Option<PathBuf> {
     service_directory("CREDENTIALS_DIRECTORY").map(|directory| directory.join(name)).filter(|file| file.exists())
 }
 
-/// The warning for a file with secrets that all users can read.
+/// Returns a warning if a file that contains secrets is world-readable.
 #[cfg(any(feature = "kurrentdb", feature = "http-sink"))]
 pub(crate) fn exposure(what: &str, path: &Path) -> Option<String> {
     let shown = path.display();

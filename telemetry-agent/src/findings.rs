@@ -1,12 +1,12 @@
-//! What `check` can find: settings, problems with their fixes, and what the node responded.
+//! The findings of `check`: settings, problems with their fixes, and the node's responses.
 
-/// The fix if the node refuses the agent's user.
+/// The suggested fix when the node rejects the agent's credentials.
 pub(crate) const WRONG_PASSWORD: &str = "correct --user or the password, then restart the agent";
 
 /// A row in the table of settings, with the reason if this setting prevents sending.
 #[derive(Debug)]
 pub(crate) struct Setting {
-    /// The name in the JSON. It is released, and stays.
+    /// The name in the JSON output. It is a stable interface and must not change.
     pub(crate) name: String,
     /// The name in the table, which can be reworded.
     pub(crate) title: String,
@@ -16,25 +16,23 @@ pub(crate) struct Setting {
 
 /// How a setting prevents sending.
 ///
-/// The order matters. If several settings prevent it, `check` names the one whose effect comes last here, and among equal
-/// effects the first setting.
+/// Variants are in ascending order of priority. If several settings prevent sending, `check` reports the one with the
+/// highest priority, and the first of those on a tie.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Effect {
     /// The endpoint can't be reached, or refuses reports.
     NoReceiver,
-    /// A report has no section, and an empty one is never sent.
+    /// The report has no sections, and empty reports are never sent.
     EmptyReport,
     /// Reports can't be logged, and an unlogged report is never sent.
     NotLogged,
-    /// It is unknown whether somebody has opted out.
     ConsentUnknown,
-    /// The service is not running, or the agent hangs.
+    /// The service isn't running, or the agent is hung.
     NotRunning,
-    /// No endpoint is set.
     NoEndpoint,
     /// The operator or the node has opted out.
     OptOut,
-    /// The running agent is set to send, but has other settings than this command. So the command's problems are not its own.
+    /// The running agent is sending with different settings, so the problems that `check` found don't apply to it.
     OtherSettings,
 }
 
@@ -44,7 +42,7 @@ pub(crate) enum Effect {
 pub(crate) struct Problem {
     pub(crate) reason: String,
     pub(crate) fix: String,
-    /// An opt-out is a choice and not a fault, so its advice is not called a fix.
+    /// An opt-out is a choice rather than a fault, so its advice isn't prefixed with "Fix:".
     is_opt_out: bool,
 }
 
@@ -90,30 +88,30 @@ impl Problem {
 #[derive(Debug)]
 pub(crate) struct NodeSummary {
     pub(crate) settings: Vec<Setting>,
-    /// Why nothing of it could be read.
+    /// The problem, if none of the node's endpoints could be read.
     pub(crate) unread: Option<Problem>,
-    /// The error of the first request, for JSON.
+    /// The first request's error, for the JSON output.
     pub(crate) error: Option<String>,
-    /// Each endpoint; empty if the node was not asked before the report was complete.
+    /// The result for each endpoint. Empty if the report finished before the node was queried.
     pub(crate) endpoints: Vec<EndpointSummary>,
     /// Messages about the node for its operator.
     pub(crate) messages: Vec<String>,
-    /// All lines for its operator in the text output, including those messages.
+    /// The notes for the text output, which include `messages`.
     pub(crate) notes: Vec<String>,
     /// The number of causes for missing values. A node that can't be read at all counts as one.
     pub(crate) missing: usize,
 }
 
-/// The result of an endpoint.
+/// The result of querying one of the node's endpoints.
 #[derive(Debug)]
 pub(crate) struct EndpointSummary {
     pub(crate) path: &'static str,
-    /// The sections and fields that need it.
+    /// The sections and fields that depend on this endpoint.
     pub(crate) feeds: Vec<&'static str>,
-    /// The result as the JSON has it, such as `read` or `not asked`. These values are released, and stay.
+    /// The result in the JSON output, such as `read` or `not asked`. These values are stable and must not change.
     pub(crate) state: &'static str,
     /// The result as the table shows it, such as `read` or `skipped`.
     pub(crate) shown_state: &'static str,
-    /// Why it was not read.
+    /// Why the endpoint wasn't read.
     pub(crate) reason: Option<String>,
 }

@@ -18,18 +18,18 @@ use crate::status::{self, KnownAgent, StatusFiles};
 use crate::system::{self, USE_ALL_RIGHTS};
 use crate::{files, node, output};
 
-/// The host for `check` and `preview`. Applies the same rules as `run`, but writes no state.
+/// Configures the builder for `check` and `preview`. Applies the same rules as `run`, but writes no state.
 pub(crate) fn read_only(builder: Builder, options: &Options) -> Result<Builder, Box<dyn Error>> {
     Ok(without_node(builder, options)?.schedule(schedule(options)?))
 }
 
-/// Composes the report that would be sent now. Writes and sends nothing.
+/// Collects the report that would be sent now, without writing or sending anything.
 pub(crate) fn preview(builder: Builder) -> Result<Preview, Box<dyn Error>> {
     builder.check()?;
     Ok(builder.preview().map_err(|error| format!("can't collect a report: {error}"))?)
 }
 
-/// The host without a node.
+/// Applies the state directory and the endpoint, machine and report options.
 fn without_node(mut builder: Builder, options: &Options) -> Result<Builder, Box<dyn Error>> {
     if let Some(folder) = state::folder(options)? {
         builder = builder.state_dir(folder);
@@ -52,7 +52,7 @@ fn schedule(options: &Options) -> Result<Schedule, Box<dyn Error>> {
     Ok(if spread.is_zero() { schedule } else { schedule.spread(spread, &folders::identity(options)) })
 }
 
-/// Telemetry and its log before the start.
+/// Telemetry and its log, configured but not yet started.
 pub(crate) struct Prepared {
     builder: Builder,
     log: Log,
@@ -69,12 +69,12 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
     let log = Log::open(&options.log, reports)?;
     let mut builder = with_record(log.configure(without_node(builder, options)?), options, folder);
 
-    // A third party's local sink would still take reports, but the operator was told that this level stops them.
+    // A third-party local sink would still log reports, but `--log-level off` is documented to stop sending.
     if !options.log.level.has_reports() {
         builder = builder.consent(async |_| Consent::Unknown(Doubt::WarnedByHost("since --log-level is off")));
     }
 
-    // Third parties' sinks can send, too, so the options alone don't tell who gets the reports.
+    // Third-party sinks can also send, so get the destinations from the builder rather than the options.
     let destinations = builder.destinations();
     let product = options.endpoint.with_company(*builder.product(), &destinations);
     let how_to_see_fields =
@@ -88,7 +88,7 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
 
     builder = match reports {
         Reports::Scheduled => builder.schedule(schedule(options)?),
-        // With the time of the last report, the core lets at most one report an hour go to another machine.
+        // The core needs the time of the last report to enforce the hourly limit on reports to other machines.
         Reports::One => {
             let since_last = state_dir.as_ref().and_then(StateDir::since_posted);
             let schedule = since_last.map_or_else(Schedule::default, |since| Schedule::default().resumed(since));
@@ -96,7 +96,7 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
         }
     };
 
-    // The observer keeps the state directory, and with it the lock, as long as telemetry runs.
+    // The observer owns the `StateDir`, so the lock is held for as long as telemetry runs.
     if let Some(state_dir) = state_dir {
         builder = builder.observe(move |event| state_dir.observe(event));
     }
@@ -106,7 +106,7 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
     Ok(Prepared { builder, log, sending, status })
 }
 
-/// Adds the record in this folder. With the log off there is none, because a record alone would allow sending.
+/// Enables the report history unless logging is off, because as a local sink it would be enough to allow sending.
 #[cfg(feature = "record-sink")]
 fn with_record(builder: Builder, options: &Options, folder: Option<&Path>) -> Builder {
     if options.log.level.has_reports() { state::record::keep(builder, folder) } else { builder }
@@ -117,7 +117,7 @@ fn with_record(builder: Builder, _options: &Options, _folder: Option<&Path>) -> 
     builder
 }
 
-/// `send` can run beside an agent, and must not leave files that the agent can't write.
+/// Fails if another user owns the state or the log, because `send` would leave files that their agent can't write.
 fn check_owner(options: &Options) -> Result<(), Box<dyn Error>> {
     let log = options.log.directory.as_deref().map(log::lock);
     for path in [state::folder(options)?, log].into_iter().flatten() {
@@ -132,10 +132,10 @@ fn check_owner(options: &Options) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Shows the user who waits for the report each failed attempt, and then the fix.
+/// Logs each failed attempt and then the suggested fix, for the user who is waiting on `send`.
 fn log_for_user(event: &LogEvent) {
     match event {
-        // At debug level the log has it already.
+        // At debug level, attempts are already logged.
         LogEvent::Attempt(attempt) if !tracing::enabled!(target: "telemetry", tracing::Level::DEBUG) => {
             tracing::info!(target: "telemetry", "{attempt}");
         }
@@ -180,11 +180,11 @@ fn check(options: &Options, builder: &Builder) -> Result<(), Box<dyn Error>> {
     }
 }
 
-/// Checks whether `run` would start and could log, and returns the builder with the record. Creates nothing.
+/// Checks that `run` could start and log, and returns the builder with the report history enabled. Creates nothing.
 ///
-/// Which existing files an agent accepts depends on its user. So they are not tried if `agent` runs as another user.
+/// Access to existing files depends on the user, so they aren't checked if `agent` runs as a different user.
 pub(crate) fn dry_run(builder: Builder, options: &Options, agent: &KnownAgent) -> Result<Builder, Box<dyn Error>> {
-    // The node's folder can belong to another user than the directory that has it.
+    // The node's folder can have a different owner from the state directory.
     let folder = state::folder(options)?.filter(|folder| folder.exists());
     for directory in options.times.state_dir.iter().chain(&folder) {
         files::probe("state", directory)?;
@@ -200,7 +200,7 @@ pub(crate) fn dry_run(builder: Builder, options: &Options, agent: &KnownAgent) -
     let builder = with_record(builder, options, folder.as_deref());
     check(options, &builder)?;
 
-    // `run` starts in spite of such a file, and sends again as soon as the operator has fixed it.
+    // `run` skips this check: it starts with an unwritable history, and resumes sending once that is fixed.
     #[cfg(feature = "record-sink")]
     if let Some(folder) = &folder
         && options.log.level.has_reports()
@@ -211,19 +211,19 @@ pub(crate) fn dry_run(builder: Builder, options: &Options, agent: &KnownAgent) -
     Ok(builder)
 }
 
-/// The warnings of read-only commands. A running agent logs those about variables itself.
+/// Returns the warnings for read-only commands, including those on opt-out variables, which `run` gets from the engine.
 pub(crate) fn warnings_of_dry_run(options: &Options, builder: &Builder) -> Vec<String> {
     let variables = builder.opt_out_variables();
     let of_variables = variables.iter().filter_map(OptOutVariable::warning).map(|warning| warning.to_string());
     warnings(options).into_iter().chain(of_variables).collect()
 }
 
-/// Warnings about files that others can read, and about missing directories.
+/// Returns warnings about exposed credentials and missing directories.
 fn warnings(options: &Options) -> Vec<String> {
     [options.node.warnings(), options.endpoint.warnings(), options.machine.warnings()].concat()
 }
 
-/// The first line of the log.
+/// Formats the first line of the log.
 fn headline(options: &Options, sending: &Sending) -> String {
     let shown = |path: Option<&Path>| path.map_or_else(|| "none".to_owned(), |path| path.display().to_string());
     let endpoint = if sending.destinations.is_empty() { "none".to_owned() } else { sending.destinations.join(", ") };
@@ -237,7 +237,7 @@ fn headline(options: &Options, sending: &Sending) -> String {
     )
 }
 
-/// Sends a report. The exit code is 1 if it did not arrive, also if a signal stopped it.
+/// Sends one report. Exits with 1 if it wasn't delivered, including when a signal interrupted it.
 pub(crate) fn send(builder: Builder, options: &Options, mut warnings: Vec<String>) -> Result<ExitCode, Box<dyn Error>> {
     let signals = StopSignals::catch()?;
     check_owner(options)?;
@@ -258,7 +258,7 @@ pub(crate) fn send(builder: Builder, options: &Options, mut warnings: Vec<String
 const NO_STATE: &str =
     "can't enforce the limit of one report per hour: there is no state directory. Fix: set --state-dir DIR";
 
-/// A report that never started has no key and is not in the log.
+/// Returns `true` if the outcome was logged. A report that never started has no idempotency key, and isn't logged.
 fn is_in_log(outcome: &Outcome) -> bool {
     let is_unlogged = matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::NotLogged(_)));
     outcome.idempotency_key().is_some() && !is_unlogged

@@ -51,10 +51,10 @@ use options::{Options, PRODUCT, Reports};
 use signals::StopSignals;
 use telemetry_core::{Builder, Stopped, Telemetry};
 
-// Modules of optional sinks link their own crates.
+// The optional sinks are linked in the modules that use them.
 telemetry_core::link!(telemetry_providers);
 
-/// The longest time between a signal and the end, even if the log and the state directory hang.
+/// The maximum time from a stop signal to exit, even if writes to the log or the state directory hang.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Parses the command line, runs the command and returns its exit code.
@@ -86,7 +86,7 @@ pub fn main_with(configure: impl FnOnce(Builder) -> Builder) -> ExitCode {
         Err(usage) => return usage.report(),
     };
 
-    // The feature gives `rustls` to the `reqwest` clients of third parties, too, which panic without a provider.
+    // This feature also enables `rustls` in third-party `reqwest` clients, which panic without a crypto provider.
     #[cfg(feature = "reqwest")]
     telemetry_http_client::install_provider();
 
@@ -117,7 +117,7 @@ fn dispatch(command: Command, builder: Builder, warnings: Vec<String>) -> Result
     }
 }
 
-/// Sends reports on the schedule until a signal stops it. The exit code is 1 if a later start can succeed, so that systemd tries.
+/// Sends reports on schedule until stopped by a signal. Exits with 1 on transient errors, so that systemd retries.
 fn run(builder: Builder, options: &Options, warnings: Vec<String>) -> Result<ExitCode, Box<dyn Error>> {
     let signals = StopSignals::catch()?;
     let prepared = match host::prepare(builder, options, Reports::Scheduled) {
@@ -131,7 +131,7 @@ fn run(builder: Builder, options: &Options, warnings: Vec<String>) -> Result<Exi
     let status = Arc::clone(&prepared.status);
     let builder = prepared.begin_log(options, warnings);
 
-    // An agent that can't run telemetry keeps waiting. If it ended, its service manager would start it again and again.
+    // Keep running even if telemetry can't start. Exiting would put the service into a restart loop.
     let telemetry = if threads::are_available() { Some(builder.start()) } else { None };
     if !telemetry.as_ref().is_some_and(|telemetry| telemetry.status().is_running()) {
         log::log_with_timeout(|| {
@@ -146,7 +146,7 @@ fn run(builder: Builder, options: &Options, warnings: Vec<String>) -> Result<Exi
         let Some(telemetry) = &telemetry else { return };
         let status = Arc::clone(&status);
         let next_due = telemetry.status().next_due();
-        // This writes files, and a signal can't wait for a disk that hangs.
+        // This writes files, and a hung disk must not block signal handling.
         threads::with_timeout(log::LOG_TIMEOUT, move || status.follow_clock(next_due));
     });
 
@@ -157,7 +157,7 @@ fn run(builder: Builder, options: &Options, warnings: Vec<String>) -> Result<Exi
 }
 
 fn stop(telemetry: &Telemetry) {
-    // The message about the signal and the warning below need the rest of the time.
+    // Reserve time for two log messages: the one about the signal, and the warning below.
     let limit = STOP_TIMEOUT - 2 * log::LOG_TIMEOUT;
 
     if telemetry.stop(limit) == Stopped::Abandoned {
@@ -167,8 +167,7 @@ fn stop(telemetry: &Telemetry) {
     }
 }
 
-/// Prints the text that would be sent now, with a line feed on a terminal. The exit code is 1 if the node can't be
-/// read.
+/// Prints the report that would be sent now. Exits with 1 if the node can't be read.
 fn preview(builder: Builder, options: &Options) -> Result<ExitCode, Box<dyn Error>> {
     let (builder, node) = node::inspect(host::read_only(builder, options)?, &options.node)?;
     let warnings = host::warnings_of_dry_run(options, &builder);
@@ -184,7 +183,7 @@ fn preview(builder: Builder, options: &Options) -> Result<ExitCode, Box<dyn Erro
         output::print_error(problem);
     }
 
-    // The report comes last, because it has no line feed at its end: in a file, it is the exact text that would be sent.
+    // Print the report last, because it has no trailing newline: redirected output is exactly what would be sent.
     output::print(report.text())?;
     if io::stdout().is_terminal() {
         output::print("\n")?;
@@ -195,7 +194,7 @@ fn preview(builder: Builder, options: &Options) -> Result<ExitCode, Box<dyn Erro
 
 /// Prints the fields that this build can send.
 fn fields(builder: &Builder, format: Format) -> Result<ExitCode, Box<dyn Error>> {
-    // The catalogue would lack a section with a conflict, and a receiver would then drop all its fields.
+    // A conflicting section would be missing from the catalogue, and a receiver would then drop all its fields.
     builder.check_sections()?;
 
     let catalogue = builder.catalogue();

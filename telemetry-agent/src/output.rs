@@ -1,4 +1,4 @@
-//! Prints text, tables and times, as people read them.
+//! Formats and prints human-readable text, tables and times.
 
 use std::io::{self, StderrLock, Write};
 use std::path::Path;
@@ -11,10 +11,10 @@ use tracing_subscriber::fmt::MakeWriter;
 
 use crate::system;
 
-/// The name of the agent in this project.
+/// The name of the standard agent binary.
 pub(crate) const AGENT: &str = "telemetry-agent";
 
-/// The name of this program. Others build an agent of their own.
+/// Returns the executable's name, which differs from [`AGENT`] for custom agents.
 pub(crate) fn program() -> String {
     let path = env::args_os().next().unwrap_or_default();
     let Some(name) = Path::new(&path).file_name() else { return AGENT.to_owned() };
@@ -23,14 +23,14 @@ pub(crate) fn program() -> String {
     name.strip_suffix(env::consts::EXE_SUFFIX).unwrap_or(&name).to_owned()
 }
 
-/// Such as `telemetry-agent 1.0.0`, or `acme-agent (telemetry-agent 1.0.0)`.
+/// Returns the version string, such as `telemetry-agent 1.0.0` or `acme-agent (telemetry-agent 1.0.0)`.
 pub(crate) fn program_with_version() -> String {
     let program = program();
     let version = env!("CARGO_PKG_VERSION");
     if program == AGENT { format!("{AGENT} {version}") } else { format!("{program} ({AGENT} {version})") }
 }
 
-/// Prints the output of a command. Ignores a closed pipe, such as that of `head`.
+/// Prints to standard output. Ignores a broken pipe, as when piping to `head`.
 pub(crate) fn print(text: &str) -> io::Result<()> {
     match io::stdout().lock().write_all(text.as_bytes()) {
         Err(cause) if cause.kind() != io::ErrorKind::BrokenPipe => {
@@ -53,13 +53,12 @@ pub(crate) fn escaped(text: &str) -> String {
     escaped
 }
 
-/// Starts the text with a capital, as a log line does.
 pub(crate) fn capitalized(text: &str) -> String {
     let mut characters = text.chars();
     characters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(characters).collect()
 }
 
-/// Prints a line. Ignores errors, because there is no other place to report them.
+/// Prints a line to standard error. Ignores write errors, because there is nowhere else to report them.
 pub(crate) fn print_error(line: impl fmt::Display) {
     let level = if system::writes_to_journal() { ERROR } else { "" };
     // A path can contain line feeds.
@@ -67,17 +66,17 @@ pub(crate) fn print_error(line: impl fmt::Display) {
     let _ = writeln!(io::stderr(), "{level}{}: {line}", program());
 }
 
-/// Prints warnings of commands without a log.
+/// Prints warnings to standard error, for commands that don't set up logging.
 pub(crate) fn warn(warnings: &[String]) {
     for warning in warnings {
         print_error(format_args!("warning: {warning}"));
     }
 }
 
-/// The prefix with which the journal of systemd takes a line as an error.
+/// The prefix that marks a line as an error in the systemd journal.
 const ERROR: &str = "<3>";
 
-/// Writes each event to standard error, with the prefix from which the journal takes its level.
+/// Writes each event to standard error, with a priority prefix for the systemd journal.
 pub(crate) struct Journal;
 
 impl MakeWriter<'_> for Journal {
@@ -96,13 +95,13 @@ impl MakeWriter<'_> for Journal {
         };
 
         let mut stderr = self.make_writer();
-        // If this fails, writing the event fails, too, and that is noticed.
+        // If this fails, so will writing the event, and that error is recorded.
         let _ = stderr.write_all(prefix.as_bytes());
         stderr
     }
 }
 
-/// The heading and the rows, one per line, with two blanks between columns.
+/// Formats a table with left-aligned columns separated by two spaces.
 pub(crate) fn aligned<const N: usize>(heading: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     let rows: Vec<_> = std::iter::once(heading.map(str::to_owned)).chain(rows).collect();
     let widths: [usize; N] = std::array::from_fn(|column| {
@@ -116,18 +115,18 @@ pub(crate) fn aligned<const N: usize>(heading: [&str; N], rows: impl IntoIterato
     rows.iter().map(line).collect()
 }
 
-/// The time in seconds precision; `None` before 1970 and after 9999.
+/// Formats a time as RFC 3339 in whole seconds. Returns `None` before 1970 or after 9999.
 pub(crate) fn format(time: SystemTime) -> Option<String> {
     let time = Timestamp::try_from(time).ok().filter(|time| !time.as_duration().is_negative())?;
     Some(time.strftime("%FT%TZ").to_string())
 }
 
-/// Reads a time such as `2026-11-28T12:00:00Z`.
+/// Parses a time such as `2026-11-28T12:00:00Z`.
 pub(crate) fn parse(text: &str) -> Option<SystemTime> {
     Some(text.trim().parse::<Timestamp>().ok()?.into())
 }
 
-/// A time span in whole seconds, such as `1h 30m`.
+/// Formats a duration in whole seconds, such as `1h 30m`.
 pub(crate) fn span(span: Duration) -> String {
     format!("{:#}", SignedDuration::from_secs(span.as_secs().try_into().unwrap_or(i64::MAX)))
 }

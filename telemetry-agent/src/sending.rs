@@ -1,7 +1,6 @@
 //! The settings that decide whether an agent sends reports, and where.
 //!
-//! They don't change before a restart. So a running agent keeps them in its status file, where `check` compares them with
-//! its own.
+//! They are fixed until a restart, so the agent stores them in its status file for `check` to compare with its own.
 
 use serde::{Deserialize, Serialize};
 use telemetry_core::{Consent, Destination};
@@ -12,7 +11,7 @@ use crate::options::Options;
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Sending {
-    /// Where the remote sinks send: the endpoint, and the destinations of third parties' sinks.
+    /// The endpoint and the destinations of any third-party sinks.
     pub(crate) destinations: Vec<String>,
     /// Whether the environment and the host allow sending. This is also `false` if consent is unknown.
     has_consent: bool,
@@ -24,7 +23,7 @@ pub(crate) struct Sending {
 }
 
 impl Sending {
-    /// The settings of this process. `consent` is that of its variables and its program, without the node's.
+    /// Captures this process's settings. `consent` comes from the environment and the host, and excludes the node's.
     pub(crate) fn new(options: &Options, consent: Consent, destinations: &[Destination]) -> Self {
         Self {
             destinations: destinations.iter().map(ToString::to_string).collect(),
@@ -41,7 +40,7 @@ impl Sending {
         self.why_off().is_none()
     }
 
-    /// The setting that prevents sending, in words that follow "was started".
+    /// Returns the setting that prevents sending, as a phrase that completes "the agent was started …".
     pub(crate) fn why_off(&self) -> Option<(Effect, &'static str)> {
         if self.is_opted_out {
             Some((Effect::OptOut, "with an opt-out"))
@@ -56,7 +55,7 @@ impl Sending {
         }
     }
 
-    /// The names of the settings in which the two differ.
+    /// Returns the names of the settings that differ.
     pub(crate) fn differences(&self, other: &Self) -> Vec<&'static str> {
         let settings = [
             ("opt-out", self.has_consent != other.has_consent),

@@ -1,4 +1,4 @@
-//! Waits for the signal to stop.
+//! Waits for a shutdown signal.
 
 use std::future::pending;
 use std::thread;
@@ -9,10 +9,10 @@ use tokio::sync::oneshot;
 use crate::log;
 use crate::system::Signals;
 
-/// The signals, caught from now on.
+/// The installed signal handlers.
 pub(crate) struct StopSignals(Signals);
 
-/// How often [`StopSignals::wait`] calls its function.
+/// How often [`StopSignals::wait`] calls `on_wake`.
 const WAKE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
 impl StopSignals {
@@ -20,7 +20,7 @@ impl StopSignals {
         Signals::catch(WAKE_INTERVAL).map(Self).map_err(|error| format!("can't install signal handlers: {error}"))
     }
 
-    /// Waits for a signal to stop, and logs it. Calls `regularly` after every other signal and every 15 minutes.
+    /// Blocks until a shutdown signal arrives, and logs it. Calls `on_wake` on any other signal and every 15 minutes.
     pub(crate) fn wait(mut self, regularly: impl Fn()) {
         let signal = loop {
             match self.0.wait() {
@@ -32,10 +32,10 @@ impl StopSignals {
         log::log_with_timeout(move || tracing::info!(target: "telemetry", "Received {signal}, shutting down"));
     }
 
-    /// Completes after a signal to stop. Never completes if there is no thread to wait for it.
+    /// Completes when a shutdown signal arrives. Never completes if the waiting thread can't be spawned.
     pub(crate) async fn received(self) {
         let (sender, receiver) = oneshot::channel();
-        // This thread ends with the process.
+        // The thread is detached, and may run until the process exits.
         let waiting = thread::Builder::new().name("signals".to_owned()).spawn(move || {
             self.wait(|| ());
             sender.send(())

@@ -1,12 +1,11 @@
-//! Shortens the outcome of a report as the status file and the report history store it: as one line of text.
+//! Shortens the one-line report outcomes stored in the status file and the report history.
 //!
-//! These files outlive the release that wrote them. So the phrases here are those of every release: add to them when the
-//! core rewords an outcome, and remove none.
+//! These files outlive the release that wrote them, so the phrases here must cover every release. When the core rewords
+//! an outcome, add the new phrase and keep the old one.
 
-/// What an outcome starts with.
 const SUBJECT: &str = "Telemetry report ";
 
-/// What follows the result: the omitted fields, and the hash in the report history.
+/// The markers that introduce the details after the result: the omitted fields and the history hash.
 const DETAILS: [&str; 4] = ["; omitted: ", "; history hash ", "; absent: ", "; record "];
 
 /// Returns only the result, such as `sent to http://127.0.0.1:8480: HTTP 202`.

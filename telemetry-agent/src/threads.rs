@@ -7,7 +7,6 @@ use std::time::Duration;
 /// The stack size in bytes, regardless of `RUST_MIN_STACK`.
 const STACK_SIZE: usize = 2 << 20;
 
-/// A thread that is not started yet.
 pub(crate) fn thread() -> Builder {
     Builder::new().stack_size(STACK_SIZE)
 }
@@ -20,7 +19,7 @@ pub(crate) fn with_timeout<T: Send + 'static>(
     call: impl FnOnce() -> T + Clone + Send + 'static,
 ) -> Option<T> {
     let (sender, receiver) = mpsc::channel();
-    // A failed `spawn` does not give the call back.
+    // A failed `spawn` consumes the closure, so keep a copy.
     let call_here = call.clone();
 
     match thread().spawn(move || sender.send(call())) {
@@ -29,8 +28,7 @@ pub(crate) fn with_timeout<T: Send + 'static>(
     }
 }
 
-/// Whether the process can start two more threads: telemetry's own, and one for the log. With only the first,
-/// telemetry would never log anything.
+/// Returns `true` if two more threads can be spawned: the engine's and the log's. Without both, nothing is logged.
 pub(crate) fn are_available() -> bool {
     // The first thread starts the second, so that both exist at the same time.
     let start_second = || thread().spawn(|| ()).is_ok();

@@ -1,4 +1,4 @@
-//! Builds without nodes report on this machine only, like `--no-node`.
+//! Stubs the `node` module in builds without the `kurrentdb` feature, which behave as if `--no-node` were set.
 
 use std::convert::Infallible;
 use std::sync::Arc;

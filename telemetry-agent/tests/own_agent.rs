@@ -1,6 +1,6 @@
-//! An agent with a third party's remote sink, in the session `own-agent.txt`.
+//! Tests a custom agent with a third-party remote sink, using the session `own-agent.txt`.
 //!
-//! That session runs this same program as its agent. It sets the variable `AGENT`, by which the program knows its role.
+//! The session runs this test binary as its agent. The `AGENT` environment variable selects that role.
 #![allow(clippy::panic, clippy::unwrap_used, reason = "tests")]
 
 #[cfg(target_os = "linux")]
@@ -69,7 +69,7 @@ struct Cores {
     core_count: u64,
 }
 
-/// The file that stands in for the socket of a relay.
+/// A file that stands in for a relay's socket.
 struct RelayFile(PathBuf);
 
 impl Setting for RelayFile {

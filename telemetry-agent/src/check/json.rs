@@ -1,4 +1,4 @@
-//! The findings for programs. The keys and the fixed values are released, and stay.
+//! The output of `check --json`. Its keys and enum values are a stable interface and must not change.
 
 use serde_json::{Value, json};
 use telemetry_core::{Absence, Consent};
@@ -7,7 +7,7 @@ use super::Findings;
 use super::receiver::Receiver;
 use crate::findings::{EndpointSummary, Problem};
 
-/// One object, with its keys in alphabetical order.
+/// Renders the findings as one JSON object with sorted keys.
 pub(super) fn render(findings: &Findings) -> String {
     let node = findings.node.as_ref();
     let problem = findings.obstacle().map(|obstacle| obstacle.problem);
@@ -40,7 +40,7 @@ pub(super) fn render(findings: &Findings) -> String {
     format!("{object:#}\n")
 }
 
-/// The endpoint, or without one the destinations of third parties' sinks. `inputs` has all of them.
+/// Describes the endpoint or, if there is none, the third-party destinations. The `inputs` key always lists both.
 fn receiver(receivers: &[Receiver]) -> Value {
     let Some(first) = receivers.first() else {
         return json!({ "address": null, "headers": null, "reason": null, "state": "none" });
@@ -56,7 +56,7 @@ fn receiver(receivers: &[Receiver]) -> Value {
     })
 }
 
-/// The consent as a word, and why reports are not sent.
+/// Returns the values of the `consent` and `consentReason` keys.
 fn consent(consent: Consent) -> (&'static str, Option<String>) {
     match consent {
         Consent::Granted => ("granted", None),

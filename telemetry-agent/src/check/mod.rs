@@ -1,6 +1,6 @@
-//! `telemetry-agent check`: whether reports will be sent, and what can be read of the node.
+//! The `check` command, which shows whether reports will be sent and what can be read from the node.
 //!
-//! It gathers every setting that bears on sending. Each can have a problem, and the most serious one decides the answer.
+//! It gathers every setting that affects sending. Each can have a problem, and the most serious decides the verdict.
 
 mod json;
 mod receiver;
@@ -34,7 +34,7 @@ pub(crate) struct CheckOptions {
 }
 
 impl CheckOptions {
-    /// Prints whether reports will be sent, and the details behind the answer.
+    /// Prints whether reports will be sent, followed by the details.
     pub(crate) fn run(&self, builder: Builder) -> Result<ExitCode, Box<dyn Error>> {
         let findings = Findings::gather(builder, &self.options)?;
         output::print(&if self.json { json::render(&findings) } else { text::render(&findings) })?;
@@ -43,7 +43,7 @@ impl CheckOptions {
     }
 }
 
-/// The results for the node, a report, the receivers and the settings.
+/// Everything that `check` found out about the node, the report, the receivers and the settings.
 struct Findings {
     /// `None` if no node is set.
     node: Option<NodeSummary>,
@@ -51,11 +51,11 @@ struct Findings {
     consent: Consent,
     is_logged: bool,
     receivers: Vec<Receiver>,
-    /// The problems that third parties' sinks expect. They are only notes, because a sink is tried in spite of them.
+    /// The obstacles reported by third-party sinks. They are only notes, because delivery is attempted regardless.
     sink_notes: Vec<String>,
-    /// When the running agent makes its next report.
+    /// When the running agent's next report is due.
     next_due: Option<String>,
-    /// Why the last report did not arrive, although the next one can.
+    /// Why the last report failed. The next one may still succeed.
     last_failure: Option<String>,
     settings: Vec<Setting>,
 }
@@ -68,7 +68,7 @@ impl Findings {
         let builder = host::dry_run(builder, options, &agent)?;
         output::warn(&host::warnings_of_dry_run(options, &builder));
 
-        // The preview uses up the builder, so its settings are read first.
+        // The preview consumes the builder, so read its settings first.
         let product = *builder.product();
         let variables = builder.opt_out_variables();
         let own_consent = builder.decided();
@@ -83,7 +83,7 @@ impl Findings {
             receiver.problem = agent.problem_with(&receiver.address);
         }
 
-        // This is the order of the output.
+        // Settings are printed in the order in which they are added here.
         let mut node = node.summary(&options.node);
         let mut all_settings = settings::configuration();
         all_settings.extend(variables.iter().map(settings::opt_out_variable));
@@ -117,14 +117,14 @@ impl Findings {
         })
     }
 
-    /// Whether reports don't go where the operator wants them to.
+    /// Returns `true` if reports won't be handled as the operator intends, in which case `check` exits with 1.
     fn is_failure(&self) -> bool {
         let mut effects = self.settings.iter().filter_map(|setting| Some(setting.problem.as_ref()?.0));
 
         match self.obstacle().map(|obstacle| obstacle.effect) {
             // An operator who has opted out, or set no endpoint, does not want reports to be sent.
             None | Some(Effect::NoEndpoint | Effect::OptOut) => false,
-            // The command need not repeat the agent's options, but an opt-out that the agent lacks must not pass.
+            // It's fine to omit the agent's options, but an opt-out that the agent hasn't picked up must fail.
             Some(Effect::OtherSettings) => {
                 effects.any(|effect| !matches!(effect, Effect::OtherSettings | Effect::NoEndpoint))
             }
@@ -132,7 +132,7 @@ impl Findings {
         }
     }
 
-    /// The destinations that get reports with the settings of this command. One that fails does not stop the others.
+    /// Returns the destinations that would receive reports. A failing destination doesn't affect the others.
     fn working_destinations(&self) -> Vec<&str> {
         if self.obstacle().is_some_and(|obstacle| obstacle.effect != Effect::NoReceiver) {
             return Vec::new();
@@ -142,12 +142,11 @@ impl Findings {
         working.map(|receiver| receiver.address.as_str()).collect()
     }
 
-    /// Whether the running agent sends reports with other settings than those of this command.
+    /// Returns `true` if the running agent is sending reports with different settings from this command's.
     fn has_other_sender(&self) -> bool {
         self.obstacle().is_some_and(|obstacle| obstacle.effect == Effect::OtherSettings)
     }
 
-    /// What prevents sending, if anything does.
     fn obstacle(&self) -> Option<Obstacle<'_>> {
         settings::obstacle(&self.settings)
     }
@@ -157,7 +156,6 @@ impl Findings {
         self.obstacle().is_some_and(|obstacle| obstacle.index == index)
     }
 
-    /// The number of problems to fix.
     fn missing(&self) -> usize {
         let of_node = self.node.as_ref().map_or(0, |node| node.missing);
         let is_consent_a_problem = match self.consent {
@@ -173,7 +171,7 @@ impl Findings {
     }
 }
 
-/// Asks third parties' remote sinks for their obstacles. The HTTP sink's obstacle is already the endpoint's problem.
+/// Collects the obstacles of third-party sinks. The HTTP sink's is already reported as the endpoint's problem.
 fn sink_notes(builder: &Builder) -> Vec<String> {
     let obstacles = builder.remote_obstacles(|sink| !settings::is_built_in(sink));
     obstacles.iter().map(|(destination, why)| format!("The sink for {destination} reports a problem: {why}")).collect()

@@ -1,4 +1,4 @@
-//! Whether the endpoint can be reached, and would take a report.
+//! Checks whether the endpoint is reachable and would accept a report.
 
 #[cfg(feature = "http-sink")]
 use telemetry_core::Line;
@@ -9,22 +9,22 @@ use telemetry_http_sink::{HttpEndpoint, Reached, ReceiverAnswer};
 use crate::findings::Problem;
 use crate::options::Options;
 
-/// The result for one destination.
+/// The result of checking one destination.
 pub(super) struct Receiver {
-    /// Whether it is that of `--endpoint`, and not that of a third party's sink.
+    /// `true` for `--endpoint`, and `false` for a third-party sink's destination.
     pub(super) is_endpoint: bool,
     /// `left alone`, `reached` or `unreachable`, as in the JSON.
     pub(super) state: &'static str,
     pub(super) address: String,
-    /// The result as a sentence, unless the problem says it.
+    /// The result as a sentence, or `None` if `problem` describes it.
     pub(super) description: Option<String>,
-    /// The names of the headers that the receiver gets.
+    /// The names of the headers sent to the receiver.
     pub(super) headers: Option<Vec<String>>,
     pub(super) problem: Option<Problem>,
 }
 
 impl Receiver {
-    /// The results for all destinations, with the endpoint first.
+    /// Checks all destinations, and returns the endpoint's result first.
     pub(super) fn all(options: &Options, product: &Product, consent: Consent, destinations: &[String]) -> Vec<Self> {
         let endpoint = Self::probe(options, product, consent);
         let is_other = |address: &&String| endpoint.as_ref().is_none_or(|endpoint| endpoint.address != **address);
@@ -46,7 +46,7 @@ impl Receiver {
         None
     }
 
-    /// Asks the endpoint, if there is one. Without consent, it makes no connection at all.
+    /// Probes the endpoint, if there is one. Never connects without consent.
     #[cfg(feature = "http-sink")]
     fn probe(options: &Options, product: &Product, consent: Consent) -> Option<Self> {
         let endpoint = options.endpoint.configured()?;
@@ -68,7 +68,7 @@ impl Receiver {
     }
 }
 
-/// Returns the result and the names of the headers. The result continues a sentence that begins with the address.
+/// Connects to the endpoint. Returns a phrase to print after its URL, and the names of the request headers.
 #[cfg(feature = "http-sink")]
 fn ask(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(&'static str, Vec<String>), Problem> {
     let diagnosis = endpoint.diagnose(product.name).map_err(|explanation| {
@@ -99,7 +99,7 @@ fn ask(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(&'s
     Ok((result, diagnosis.header_names))
 }
 
-/// Explains the status with which a `telemetry-receiver` refuses reports.
+/// Explains an HTTP error status from a `telemetry-receiver`.
 #[cfg(feature = "http-sink")]
 fn refusal(address: &str, status: u16) -> Problem {
     let (reason, fix) = match status {

@@ -1,4 +1,4 @@
-//! The settings that bear on sending, each with its problem if it has one.
+//! Builds the rows of the settings table: each setting that affects sending, and its problem, if any.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -15,25 +15,25 @@ use crate::service::{self, RESTART, UNIT};
 /// The problem that prevents sending.
 #[derive(Clone, Copy)]
 pub(super) struct Obstacle<'a> {
-    /// The index of its setting.
+    /// The index of the setting that causes the problem.
     pub(super) index: usize,
     pub(super) effect: Effect,
     pub(super) problem: &'a Problem,
 }
 
-/// The most serious problem, and among equal ones the first.
+/// Returns the most serious problem, preferring the first on a tie.
 pub(super) fn obstacle(settings: &[Setting]) -> Option<Obstacle<'_>> {
     let obstacles = settings.iter().enumerate().filter_map(|(index, setting)| {
         let (effect, problem) = setting.problem.as_ref()?;
         Some(Obstacle { index, effect: *effect, problem })
     });
 
-    // Among equals, `max_by_key` takes the last.
+    // Reversed, because `max_by_key` returns the last maximum.
     obstacles.rev().max_by_key(|obstacle| obstacle.effect)
 }
 
-/// Makes sure that `check` never promises reports without consent, also if no setting explains why that is missing.
-/// That is so if the program of an own agent has opted out.
+/// Adds a row for missing consent that no other setting explains, such as when a custom agent opts out in code.
+/// Otherwise, `check` would claim that reports will be sent.
 pub(super) fn explain_missing_consent(settings: &mut Vec<Setting>, consent: Consent) {
     if obstacle(settings).is_some() {
         return;
@@ -54,7 +54,7 @@ pub(super) fn explain_missing_consent(settings: &mut Vec<Setting>, consent: Cons
     }
 }
 
-/// If the service's settings have changed since its start, the operator may have fixed a problem already.
+/// Suggests a restart first if the service has unapplied settings, because they may already fix the problem.
 pub(super) fn advise_pending_restart(settings: &mut [Setting]) {
     let Some(restart) = service::pending_restart() else { return };
 
@@ -63,7 +63,7 @@ pub(super) fn advise_pending_restart(settings: &mut [Setting]) {
     }
 }
 
-/// Where the other settings come from: this command, or the service and its files.
+/// Returns rows that show where the settings come from: the command line, or the service and its files.
 pub(super) fn configuration() -> Vec<Setting> {
     let Some(unit) = service::in_use() else {
         return vec![Setting::new("configuration", "command line and environment")];
@@ -114,7 +114,7 @@ pub(super) fn opt_out_variable(variable: &OptOutVariable) -> Setting {
     }
 }
 
-/// A row for `--endpoint`, and one for each destination of a third party's sink.
+/// Returns a row for `--endpoint`, and one for each third-party destination.
 pub(super) fn destinations(receivers: &[Receiver]) -> Vec<Setting> {
     let without_endpoint = Setting::new("--endpoint", "none");
     if receivers.is_empty() {
@@ -138,7 +138,7 @@ pub(super) fn destinations(receivers: &[Receiver]) -> Vec<Setting> {
     rows
 }
 
-/// The row for a report without any section, which is never sent.
+/// Returns the row for a report with no sections, which is never sent.
 pub(super) fn empty_report() -> Setting {
     let problem = Problem::new(
         "no sections can be collected",
@@ -158,7 +158,7 @@ pub(super) fn log_level(options: &Options) -> Setting {
     setting.with(Effect::NotLogged, problem)
 }
 
-/// The sections and sinks that third parties have added to this program.
+/// Returns a row for each third-party section and sink.
 pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
     let mut sections = BTreeSet::new();
     for field in builder.catalogue().fields() {
@@ -172,7 +172,7 @@ pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
     sections.chain(sinks.map(|sink| Setting::new("channel", sink).titled("sink"))).collect()
 }
 
-/// Whether a part such as `uptime (telemetry-provider-uptime 0.1.0)` comes from a crate of this workspace.
+/// Returns `true` if a plugin such as `uptime (telemetry-provider-uptime 0.1.0)` comes from this workspace.
 pub(super) fn is_built_in(part: &str) -> bool {
     const SINKS: [&str; 3] = ["telemetry-http-sink", "telemetry-log-sink", "telemetry-record-sink"];
 
@@ -181,7 +181,7 @@ pub(super) fn is_built_in(part: &str) -> bool {
     SINKS.contains(&crate_name) || telemetry_providers::has_crate(crate_name)
 }
 
-/// The optional sinks and sources of this build.
+/// Returns the row that lists this build's Cargo features, other than those for sections.
 pub(super) fn features() -> Setting {
     let features = [
         ("http-sink", cfg!(feature = "http-sink")),

@@ -1,4 +1,4 @@
-//! The findings for people: the answer in the first line, then details, and two tables.
+//! The text output of `check`: a one-line verdict, followed by details and two tables.
 
 use super::Findings;
 use crate::findings::NodeSummary;
@@ -44,7 +44,7 @@ fn details(findings: &Findings) -> Vec<String> {
     }
     lines.extend(findings.last_failure.clone());
 
-    // The answer may name a more serious reason, such as a missing endpoint.
+    // The verdict may show a more serious problem instead, such as a missing endpoint.
     if let Some(problem) = why_node_is_unread
         && obstacle.is_none_or(|obstacle| obstacle.problem.reason != problem.reason)
     {
@@ -67,7 +67,7 @@ fn details(findings: &Findings) -> Vec<String> {
         None => lines.push("No node is configured, so reports will describe only this machine".to_owned()),
     }
 
-    // If the node can't be read, one line has said so, and a line for each of its sections would only repeat that.
+    // An unreadable node has already been reported, so don't repeat that for each of its sections.
     if why_node_is_unread.is_none() {
         for absent in findings.report.absent_by_cause() {
             lines.push(format!("Currently omitted from reports: {absent}"));

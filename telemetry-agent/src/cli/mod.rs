@@ -1,4 +1,4 @@
-//! The commands. Most of them take the options of `run`.
+//! Command-line parsing. Most commands accept the same options as `run`.
 
 #![expect(clippy::doc_markdown, reason = "these doc comments are what --help prints")]
 
@@ -94,15 +94,15 @@ pub(crate) enum Format {
     JsonSchema,
 }
 
-/// The groups of options that only reporting commands need. Other commands accept them, but `--help` hides them.
-/// Every command shows `--state-dir`, because new fields are held back until a state directory has seen them.
+/// The option groups that `preview` and `compare` accept, but hide from `--help`. They still show `--state-dir`,
+/// because the stored state determines which new fields are held back.
 const REPORTING_GROUPS: [&str; 3] = ["Endpoint", "Schedule", "Logging"];
 
 /// The options that only `run` needs.
 const SCHEDULE_OPTIONS: [&str; 4] = ["first_report", "interval", "spread", "metrics_file"];
 
 impl Command {
-    /// Reads the command line and the variables of this process. The warnings name unknown variables.
+    /// Parses the command line and environment. Also returns a warning for each unknown environment variable.
     pub(crate) fn read() -> Result<(Self, Vec<String>), Usage> {
         let command = definition();
         let known = known_variables(&command);
@@ -115,7 +115,7 @@ impl Command {
             return Err(help);
         }
 
-        // A wrong variable is reported before an error of the parser, because it is often the cause.
+        // Report an invalid environment variable before any parse error, because it is often the cause.
         let names =
             env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
         let names: Vec<_> = names.filter(|name| name.starts_with(PREFIX)).collect();
@@ -137,7 +137,7 @@ impl Command {
     }
 }
 
-/// The commands. Each shows only the options that matter to it.
+/// Returns the clap definition, with each subcommand's irrelevant options hidden.
 fn definition() -> clap::Command {
     Command::command().mut_subcommands(|command| {
         let name = command.get_name().to_owned();
@@ -154,7 +154,6 @@ fn definition() -> clap::Command {
     })
 }
 
-/// All variables that the agent reads.
 fn known_variables(command: &clap::Command) -> Vec<String> {
     let options = command.get_subcommands().flat_map(clap::Command::get_arguments);
     let of_options = options.filter_map(Arg::get_env).filter_map(OsStr::to_str);
@@ -165,7 +164,7 @@ fn known_variables(command: &clap::Command) -> Vec<String> {
         .collect()
 }
 
-/// An empty variable counts as not set. The directories and credentials of the systemd service are defaults.
+/// Treats an empty environment variable as unset, and uses systemd's directories and credentials as defaults.
 fn with_environment(arg: Arg) -> Arg {
     let is_empty = arg.get_env().and_then(env::var_os).is_some_and(|value| value.is_empty());
     let arg = if is_empty { arg.env(Resettable::Reset) } else { arg };
@@ -193,7 +192,7 @@ mod tests {
 
     use super::*;
 
-    /// A variable as a comment line for the environment file, with its default.
+    /// Formats a commented-out assignment for the environment file, preceded by the first sentence of its help.
     fn commented(name: &str, value: &str, help: &str) -> String {
         let first_sentence = help.split(". ").next().unwrap_or_default().trim_end_matches('.');
         format!("# {first_sentence}.\n#{name}={value}\n")
@@ -222,7 +221,7 @@ mod tests {
         check("telemetry-agent.env", &text);
     }
 
-    /// That file keeps later releases from removing them.
+    /// Listing an option in `released.txt` prevents later releases from removing it.
     #[test]
     fn the_released_command_line_has_every_option() {
         let released = include_str!("../../tests/agent/sessions/released.txt");
@@ -246,7 +245,7 @@ mod tests {
 
     const PACKAGING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging");
 
-    /// Compares a committed file. `UPDATE_EXPECT=1` writes it.
+    /// Asserts that a committed file contains exactly `text`. `UPDATE_EXPECT=1` updates the file.
     #[track_caller]
     fn check(file: &str, text: &str) {
         expect_file![Path::new(PACKAGING).join(file)].assert_eq(text);
@@ -258,7 +257,7 @@ mod tests {
         telemetry_testkit::write_manual_pages(&definition(), sections).unwrap();
     }
 
-    /// The agent does not start with a mistyped variable.
+    /// A misspelled variable would prevent the agent from starting.
     #[test]
     fn the_image_and_the_sidecar_set_known_variables() {
         let command = definition();
@@ -272,7 +271,7 @@ mod tests {
         }
     }
 
-    /// systemd would hide other processes, and with them the node's CPU limits.
+    /// These settings would hide the node's process, from which the agent reads its CPU limits.
     #[test]
     fn the_service_can_see_the_process_of_the_node() {
         let unit = std::fs::read_to_string(Path::new(PACKAGING).join("telemetry-agent.service")).unwrap();

@@ -11,11 +11,11 @@ use clap::{Arg, Command};
 use super::variables::PREFIX;
 use crate::output;
 
-/// Why the program ends without running a command.
+/// Why the program exits without running a command.
 pub(crate) enum Usage {
     /// The parser's help or version text.
     Help(clap::Error),
-    /// An error in one line.
+    /// A one-line error message.
     Mistake(String),
 }
 
@@ -29,7 +29,7 @@ impl Usage {
         }
     }
 
-    /// The exit code is 0 for help that the user asked for, and otherwise 2.
+    /// Prints the message. Returns exit code 0 if the user asked for help or the version, and 2 otherwise.
     pub(crate) fn report(&self) -> ExitCode {
         match self {
             Self::Help(help) if help.kind() == ErrorKind::DisplayVersion => {
@@ -49,7 +49,7 @@ impl Usage {
     }
 }
 
-/// The parser's error with a suggestion, in one line. Its own text would have several, with the usage.
+/// Condenses clap's multi-line error and usage text into one line with a suggestion.
 fn one_line(error: &clap::Error, command: &Command) -> String {
     let unknown = text(error, ContextKind::InvalidSubcommand).or_else(|| text(error, ContextKind::InvalidArg));
     if let Some(error) = unknown.and_then(explain_missing) {
@@ -70,13 +70,13 @@ fn is_option(word: &OsStr) -> bool {
     word.as_encoded_bytes().starts_with(b"-")
 }
 
-/// Repeats an invalid value, except if it may contain a password.
+/// Describes an invalid value, and quotes it unless it may contain a password.
 fn explain_value(error: &clap::Error, option: &Arg) -> String {
     let value = text(error, ContextKind::InvalidValue).unwrap_or_default();
     let name = source(option);
 
     let reason = match (error.source(), error.get(ContextKind::ValidValue)) {
-        // Docker and Kubernetes keep the quotes in a variable.
+        // Docker and Kubernetes don't strip quotes from environment variables.
         _ if is_quoted(value) => "expected a value without surrounding quotes".to_owned(),
         (Some(reason), _) => match reason.to_string().as_str() {
             "invalid digit found in string" => "expected a whole number".to_owned(),
@@ -101,7 +101,7 @@ fn is_quoted(value: &str) -> bool {
     ['"', '\''].iter().any(|quote| value.len() > 1 && value.starts_with(*quote) && value.ends_with(*quote))
 }
 
-/// Where the value of an option came from: its flag if the command line has that, or else its variable.
+/// Returns the option's flag if it is on the command line, and otherwise the name of its environment variable.
 fn source(option: &Arg) -> String {
     let flag = format!("--{}", option.get_long().unwrap_or_default());
     let is_flag = env::args_os().any(|argument| {
@@ -114,7 +114,7 @@ fn source(option: &Arg) -> String {
     }
 }
 
-/// The option for an error text such as `--interval <TIME>`.
+/// Finds an option by the way clap displays it in errors, such as `--interval <TIME>`.
 fn option<'a>(command: &'a Command, shown: &str) -> Option<&'a Arg> {
     let mut options = command.get_subcommands().flat_map(Command::get_arguments);
     options.find(|option| option.to_string() == shown)
@@ -137,7 +137,7 @@ fn suggestion(error: &clap::Error) -> String {
     meant.map(|meant| format!(" (did you mean '{meant}'?)")).unwrap_or_default()
 }
 
-/// The first paragraph has the error. The usage follows it.
+/// Returns the first paragraph of clap's message, which is the error without the usage text.
 fn first_paragraph(error: &clap::Error) -> String {
     let text = error.render().to_string();
     let paragraph: Vec<_> = text.lines().take_while(|line| !line.is_empty()).map(str::trim).collect();
@@ -148,11 +148,11 @@ fn first_paragraph(error: &clap::Error) -> String {
 struct Feature {
     name: &'static str,
     is_built: bool,
-    /// The options and commands that only builds with this feature have.
+    /// The options and commands that require this feature.
     brings: &'static [&'static str],
 }
 
-/// A build without a feature knows its options from this list, and can say why they are missing.
+/// The feature-gated options and commands, listed so that a build without them can explain why they are missing.
 static FEATURES: [Feature; 5] = [
     Feature { name: "environment", is_built: cfg!(feature = "environment"), brings: &["core-count", "data-dir"] },
     Feature {
@@ -168,18 +168,18 @@ static FEATURES: [Feature; 5] = [
     Feature { name: "record-sink", is_built: cfg!(feature = "record-sink"), brings: &["export", "history"] },
     Feature {
         name: "release",
-        // These options need a node, too. Without that, to add this feature would be the wrong advice.
+        // These options also require `kurrentdb`. Without it, advising the user to enable `release` wouldn't help.
         is_built: cfg!(feature = "release") || !cfg!(feature = "kurrentdb"),
         brings: &["edition", "tag"],
     },
 ];
 
-/// The error for an unknown word such as `--node`, `TELEMETRY_AGENT_NODE` or `compare`, if another build knows it.
+/// Returns an error if `name`, such as `--node`, `TELEMETRY_AGENT_NODE` or `compare`, requires a disabled feature.
 pub(crate) fn explain_missing(word: &str) -> Option<String> {
     Some(format!("{word} isn't available in this build. Fix: {}", fix_missing(word)?))
 }
 
-/// How to get an option, if this build lacks it.
+/// Returns advice on which feature to enable, if this build lacks the option.
 pub(crate) fn fix_missing(word: &str) -> Option<String> {
     let feature = feature_of(word)?;
     if feature.is_built {
@@ -188,7 +188,7 @@ pub(crate) fn fix_missing(word: &str) -> Option<String> {
     Some(format!("install a build with the `{}` feature", feature.name))
 }
 
-/// The feature that brings a flag, a variable or a command.
+/// Returns the feature that provides a flag, environment variable or command.
 fn feature_of(word: &str) -> Option<&'static Feature> {
     let name = word.trim_start_matches("--").trim_start_matches(PREFIX).to_lowercase().replace('_', "-");
     FEATURES.iter().find(|feature| feature.brings.contains(&name.as_str()))

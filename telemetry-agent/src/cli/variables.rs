@@ -1,4 +1,4 @@
-//! Finds mistyped variables with the prefix of the agent's own.
+//! Detects misspelled environment variables, and lines in environment files that systemd ignores.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -15,19 +15,18 @@ use crate::output;
 /// The variable for the password. There is no option for it, because other users can see the command line.
 pub(crate) const PASSWORD_VARIABLE: &str = "TELEMETRY_AGENT_PASSWORD";
 
-/// The prefix of the agent's variables.
 pub(crate) const PREFIX: &str = "TELEMETRY_AGENT_";
 
-/// The maximum number of edits between a mistyped name and the intended one.
+/// The maximum edit distance at which an unknown name is treated as a typo.
 const MISTYPED: usize = 2;
 
-/// The unknown variables. Fails if one is probably a mistyped known name.
+/// Returns the unknown variables. Fails if one looks like a misspelling of a known variable.
 pub(crate) fn unknown(mut names: Vec<String>, known: &[String]) -> Result<Vec<String>, String> {
     names.retain(|name| !known.contains(name) && !is_injected(name));
     names.sort();
 
     for name in &names {
-        // An opt-out that is ignored would send reports against the operator's will, however far its name is from the right one.
+        // Reject anything like an opt-out at any edit distance, because ignoring it would send unwanted reports.
         let meant = if is_opt_out(name) { Some(PRODUCT.opt_out) } else { closest(name, known) };
         if let Some(meant) = meant {
             return Err(format!("unknown environment variable {name} (did you mean {meant}?)"));
@@ -36,7 +35,7 @@ pub(crate) fn unknown(mut names: Vec<String>, known: &[String]) -> Result<Vec<St
     Ok(names)
 }
 
-/// Whether a name looks like an opt-out, also with `export` before it.
+/// Returns `true` if a name looks like an opt-out, even with a prefix such as `export`.
 pub(crate) fn is_opt_out(name: &str) -> bool {
     let letters = name.replace('_', "");
     ["OPTOUT", "DONOTTRACK"].iter().any(|words| letters.contains(words))
@@ -47,7 +46,6 @@ pub(crate) fn affects_consent(name: &str) -> bool {
     is_opt_out(name) || PRODUCT.is_opt_out_lookalike(name)
 }
 
-/// Whether the agent reads this variable.
 pub(crate) fn is_of_agent(name: &str) -> bool {
     name.starts_with(PREFIX) || affects_consent(name)
 }
@@ -57,7 +55,7 @@ fn closest<'a>(name: &str, known: &'a [String]) -> Option<&'a str> {
     distances.min().filter(|(distance, _)| *distance <= MISTYPED).map(|(_, known)| known.as_str())
 }
 
-/// Kubernetes sets these variables for a service called `telemetry-agent` or `telemetry-agent-metrics`.
+/// Matches the variables that Kubernetes injects for a service called `telemetry-agent` or `telemetry-agent-metrics`.
 fn is_injected(name: &str) -> bool {
     let of_protocol = ["_TCP", "_UDP", "_SCTP"].iter().any(|protocol| name.contains(protocol));
     name.ends_with("_SERVICE_HOST")
@@ -66,8 +64,8 @@ fn is_injected(name: &str) -> bool {
         || (name.contains("_PORT_") && of_protocol)
 }
 
-/// Runs `check-environment FILE`, with which the service finds lines that systemd ignores. Returns `None` if this process
-/// has another command. The parser does not know this one, because it must also work while an option is wrong.
+/// Runs `check-environment FILE`, which the service uses to find lines that systemd ignores. Returns `None` for any
+/// other command. It bypasses clap, because it must work even when an option is invalid.
 pub(crate) fn run() -> Option<ExitCode> {
     let mut words = env::args_os().skip(1);
     if words.next()? != "check-environment" {
@@ -85,7 +83,7 @@ pub(crate) fn run() -> Option<ExitCode> {
     Some(ExitCode::from(2))
 }
 
-/// Why the service does not start with this file, if it has an opt-out that systemd ignores.
+/// Returns a problem if the file contains an opt-out that systemd ignores, which stops the service from starting.
 pub(crate) fn ignored_opt_out(path: &Path, is_set: impl Fn(&str) -> bool) -> Option<Problem> {
     let line = *ignored_opt_outs(&fs::read(path).unwrap_or_default(), is_set).first()?;
 
@@ -101,7 +99,7 @@ pub(crate) fn ignored_opt_out(path: &Path, is_set: impl Fn(&str) -> bool) -> Opt
     ))
 }
 
-/// One warning for each option in this file that systemd ignores.
+/// Returns a warning for each option in the file that systemd ignores.
 pub(crate) fn ignored_options(path: &Path) -> Vec<String> {
     let is_option = |name: &str, _: &str| name.contains(PREFIX) && !is_opt_out(name) && !is_name(name.trim());
     let lines = lines_with(&fs::read(path).unwrap_or_default(), is_option);
@@ -111,8 +109,8 @@ pub(crate) fn ignored_options(path: &Path) -> Vec<String> {
     lines.into_iter().map(warning).collect()
 }
 
-/// The numbers of the lines with an opt-out that is not set. It can be in the value of another variable, if the line before it had no
-/// line feed.
+/// Returns the line numbers of opt-outs that didn't take effect. This includes an opt-out that became part of another
+/// variable's value because the preceding line had no trailing newline.
 fn ignored_opt_outs(file: &[u8], is_set: impl Fn(&str) -> bool) -> Vec<usize> {
     let opts_out = |name: &str, value: &str| is_opt_out(name) && is_true(value);
     lines_with(file, |name, value| {
@@ -121,15 +119,15 @@ fn ignored_opt_outs(file: &[u8], is_set: impl Fn(&str) -> bool) -> Vec<usize> {
     })
 }
 
-/// Whether the value of an opt-out does not clearly say no.
+/// Returns `true` unless an opt-out's value is empty or clearly false.
 pub(crate) fn is_true(value: &str) -> bool {
     let value = value.trim_matches([' ', '"', '\'']).to_lowercase();
     !["", "0", "false", "no", "off"].contains(&value.as_str())
 }
 
-/// The numbers of the lines with such a name and value.
+/// Returns the numbers of the non-comment lines whose name and value match `predicate`.
 fn lines_with(file: &[u8], is_meant: impl Fn(&str, &str) -> bool) -> Vec<usize> {
-    // UTF-16 has a NUL after each letter.
+    // Strip NUL bytes, so that ASCII text saved as UTF-16 also matches.
     let letters: Vec<_> = file.iter().copied().filter(|byte| *byte != 0).collect();
     let is_wanted = |line: &str| {
         let (name, value) = line.split_once('=').unwrap_or((line, "true"));

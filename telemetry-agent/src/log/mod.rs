@@ -1,4 +1,4 @@
-//! Writes the log to the console, and to one file per day. Telemetry's own thread writes it directly, so no queue can lose lines.
+//! Logs to the console and to daily files. Writes are synchronous, so there is no queue that could drop lines.
 
 mod daily_file;
 
@@ -31,7 +31,7 @@ use crate::{service, system, threads};
 #[cfg(feature = "log-sink")]
 telemetry_core::link!(telemetry_log_sink);
 
-/// Only the log sink reads the errors. The braces keep Clippy from objecting to the `default()` that both builds call.
+/// A stub for builds without the log sink. As a unit struct, it would make Clippy flag the shared `default()` calls.
 #[cfg(not(feature = "log-sink"))]
 #[derive(Clone, Debug, Default)]
 struct WriteErrors {}
@@ -41,13 +41,13 @@ impl WriteErrors {
     fn note(&self, _: &io::Error) {}
 }
 
-/// The time limit for log messages of the main thread.
+/// How long the main thread waits for a log write.
 pub(crate) const LOG_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The log before its first line.
+/// A log that has been opened, but not yet installed as the subscriber.
 pub(crate) struct Log {
     file: Option<DailyFile>,
-    /// The errors of the file, or without a file those of the console. A report is not sent after one.
+    /// Write errors from the log file, or from the console if there is no file. An error stops the report being sent.
     errors: WriteErrors,
 }
 
@@ -60,7 +60,7 @@ impl Log {
         Ok(Self { file, errors: WriteErrors::default() })
     }
 
-    /// Tells the log sink about write errors, so that an unlogged report is not sent, and which flag sets the filter.
+    /// Passes the log sink the write errors, so that unlogged reports aren't sent, and the advice about `--log-level`.
     #[cfg(feature = "log-sink")]
     pub(crate) fn configure(&self, builder: Builder) -> Builder {
         builder.setting(self.errors.clone()).setting(FilterFix("set --log-level to warn, info or debug"))
@@ -80,7 +80,7 @@ impl Log {
 
     /// Installs the `tracing` subscriber.
     pub(crate) fn start(self, options: &LogOptions) {
-        // With a file, a closed console does not keep reports from being sent, so nobody reads its errors.
+        // With a log file, a closed console must not block sending, so console errors are discarded.
         let console_errors = if self.file.is_some() { WriteErrors::default() } else { self.errors.clone() };
         let console = if system::writes_to_journal() {
             journal_layer(console_errors)
@@ -99,15 +99,14 @@ impl Log {
     }
 }
 
-/// Always logs the events that the log sink writes at INFO, because unlogged reports are not sent. They have the
-/// field `kind`.
+/// Creates the level filter. Unless logging is off, it passes the log sink's INFO events, identified by their `kind`
+/// field, because unlogged reports aren't sent.
 fn filter(level: LogLevel) -> FilterFn<impl Fn(&Metadata<'_>) -> bool> {
     let most = LevelFilter::from(level);
     let is_needed = move |event: &Metadata<'_>| level.has_reports() && event.fields().field("kind").is_some();
 
     filter_fn(move |event| {
-        // `h2` logs the frames of the gRPC call, which can have text of the node. `hyper_util` logs the connection pool of
-        // `reqwest`, which tells an operator nothing.
+        // `h2` logs gRPC frames, which can contain data from the node. `hyper_util` logs connection pool noise.
         let is_of_http = ["h2::", "hyper_util::"].iter().any(|prefix| event.target().starts_with(prefix));
         !is_of_http && (*event.level() <= most || (*event.level() <= Level::INFO && is_needed(event)))
     })
@@ -115,7 +114,7 @@ fn filter(level: LogLevel) -> FilterFn<impl Fn(&Metadata<'_>) -> bool> {
 
 type AnyLayer = Box<dyn Layer<Registry> + Send + Sync>;
 
-/// Text with levels that the journal knows. It has the time already.
+/// Creates a text layer with journald priority prefixes. It omits timestamps, because the journal adds its own.
 fn journal_layer(errors: WriteErrors) -> AnyLayer {
     let layer = fmt::layer().with_target(false).with_level(false).without_time().with_ansi(false);
     layer
@@ -126,7 +125,7 @@ fn journal_layer(errors: WriteErrors) -> AnyLayer {
 }
 
 fn console_layer(format: LogFormat, errors: WriteErrors) -> AnyLayer {
-    // The service's format is meant for its files, and not for the terminal of a user who runs `send`.
+    // The service's log format is meant for its files, not for the terminal of a user who runs `send`.
     let format = if service::is_in_use() { LogFormat::Text } else { format };
     let console = fmt::layer().with_target(false).with_ansi(system::has_colours());
     layer(format, console, NotingErrors { writer: io::stderr, errors })
@@ -160,7 +159,7 @@ impl<W: Write> Write for NotingErrors<W> {
     }
 }
 
-/// Drops a line that can't be written. Otherwise the formatter prints an error, and panics if that fails, too.
+/// Creates a layer that drops unwritable lines. By default, `tracing` would print an error, and panic if that failed.
 fn layer<W>(format: LogFormat, layer: fmt::Layer<Registry>, writer: W) -> AnyLayer
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
@@ -172,12 +171,12 @@ where
     }
 }
 
-/// Writes only the message of an event, because its other fields repeat the message for programs.
+/// Writes only an event's message, because the other fields are machine-readable copies of the same information.
 fn write_message(writer: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> std::fmt::Result {
     if field.name() == "message" { writer.write_str(&escaped(&format!("{value:?}"))) } else { Ok(()) }
 }
 
-/// Logs a message of the main thread, and continues after a timeout if the log is blocked.
+/// Logs from the main thread, giving up after [`LOG_TIMEOUT`] if the log is blocked.
 pub(crate) fn log_with_timeout(log: impl FnOnce() + Clone + Send + 'static) {
     threads::with_timeout(LOG_TIMEOUT, log);
 }

@@ -1,4 +1,4 @@
-//! `telemetry-agent compare`: the node's own telemetry message next to this agent's report.
+//! The `compare` command, which compares the node's built-in report (the *message*) with the agent's report.
 
 mod fields;
 mod node_log;
@@ -18,7 +18,7 @@ use crate::host;
 use crate::options::Options;
 use crate::output::{self, aligned};
 
-/// Prints both, field by field. The exit code is 1 if a difference is not explained.
+/// Prints the node's and the agent's reports side by side. Exits with 1 if any difference is unexplained.
 pub(crate) fn compare(builder: Builder, options: &Options, node_log: &Path) -> Result<ExitCode, Box<dyn Error>> {
     let message = last_message(node_log)?;
 
@@ -36,7 +36,7 @@ pub(crate) fn compare(builder: Builder, options: &Options, node_log: &Path) -> R
     Ok(if is_explained { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// One field of the message or the report.
+/// One field, with its values in the node's message and the agent's report.
 struct Row {
     path: String,
     in_message: String,
@@ -52,7 +52,7 @@ enum Comparison {
     Unexplained,
 }
 
-/// Returns the fields of both, in the order of the report. Undeclared fields come last.
+/// Returns a row for each field in either report, in catalogue order. Undeclared fields come last.
 fn rows(message: &Message, report: &Report) -> Result<Vec<Row>, serde_json::Error> {
     let declared: Vec<_> = Catalogue::of_linked().fields().map(|field| field.path).collect();
     let message_fields = flatten(&message.object, &declared);
@@ -80,7 +80,7 @@ fn compare_field(path: &str, in_message: Option<&Value>, in_report: Option<&Valu
         return Comparison::Equal;
     }
 
-    // If the report lacks the field, it knows best why.
+    // If the agent omitted the field, prefer the cause that it recorded.
     let absence = absent.iter().find(|absence| is_within(path, absence.path()));
     if let (None, Some(absence)) = (in_report, absence) {
         return Comparison::Explained(absence.cause().to_string());
@@ -122,10 +122,10 @@ const OTHER_WORD: &str = "the agent reports a label from a fixed list instead of
 const READ_HERE: &str = "read from this machine, because the node's API doesn't expose it";
 const COUNTS: &str = "may have changed since the node's report; only the leader reports these counts";
 
-/// What a node has as its leader until its first election. A read-only replica of release 23.10 never has one.
+/// The leader ID that a node reports until its first election. A 23.10 read-only replica always reports it.
 const NO_LEADER: &str = "00000000-0000-0000-0000-000000000000";
 
-/// A field or `section.*`, and why its values can differ.
+/// The fields and `section.*` patterns whose values may differ, each with the reason.
 const EXPECTED: [(&str, &str); 16] = [
     ("uptime", "measured at a different time"),
     ("cluster.*", RESTARTS),
@@ -145,7 +145,7 @@ const EXPECTED: [(&str, &str); 16] = [
     ("projections.*", COUNTS),
 ];
 
-/// The sections and top-level fields of a node's own message.
+/// The sections and top-level fields in a node's built-in report.
 const OF_NODES: [&str; 10] = [
     "cluster.*", "configuration.*", "database.*", "edition", "environment.*", "gossip.*", "persistentSubscriptions.*",
     "projections.*", "tag", "version",

@@ -1,4 +1,4 @@
-//! The user as whom the agent reads the node.
+//! Resolves the credentials for the node.
 
 use std::path::Path;
 use std::{env, io};
@@ -10,7 +10,7 @@ use super::NodeError;
 use crate::cli::variables::PASSWORD_VARIABLE;
 use crate::options::node::NodeOptions;
 
-/// Returns the user of the options, or else the one in the node's URL.
+/// Returns the credentials from the options, falling back to those in the node's URL.
 pub(super) fn from_options(address: &NodeAddress, options: &NodeOptions) -> Result<Option<Credentials>, NodeError> {
     let file = options.password_file.as_deref();
     let variable = password_in_variable()?;
@@ -30,7 +30,7 @@ fn check_encryption(address: &NodeAddress, credentials: Option<Credentials>) -> 
     Ok(credentials)
 }
 
-/// An empty variable counts as unset.
+/// Reads the password from the environment, treating an empty value as unset.
 fn password_in_variable() -> Result<Option<String>, NodeError> {
     let value = env::var_os(PASSWORD_VARIABLE).unwrap_or_default();
 
@@ -39,7 +39,7 @@ fn password_in_variable() -> Result<Option<String>, NodeError> {
     Ok(if password.is_empty() { None } else { Some(password.to_owned()) })
 }
 
-/// Takes the password from either the file or the variable.
+/// Creates credentials with the password from either the file or the environment variable, but not both.
 fn for_user(user: &str, file: Option<&Path>, variable: Option<String>) -> Result<Credentials, NodeError> {
     // HTTP separates user and password with a colon.
     if user.contains(':') {
@@ -54,7 +54,7 @@ fn for_user(user: &str, file: Option<&Path>, variable: Option<String>) -> Result
     }
 }
 
-/// For a file that this user may not read, the agent knows a fix that the library does not.
+/// Converts a password error, adding agent-specific advice if permission was denied.
 fn explain(error: PasswordError) -> NodeError {
     match error {
         PasswordError::Unreadable { path, cause } if cause.kind() == io::ErrorKind::PermissionDenied => {

@@ -1,4 +1,4 @@
-//! Errors in the options for the node, and in its log.
+//! Errors from validating the node options or reading the node's log.
 
 use std::io;
 use std::path::PathBuf;

@@ -14,7 +14,7 @@ pub(super) fn is_possible(node: &Node) -> bool {
     is_23_10 && node.last_optout() == Some(OptionsProbe::NotOptedOut)
 }
 
-/// Returns an observer that logs the exception once.
+/// Returns an observer that logs the caveat about the undetectable opt-out once.
 ///
 /// Usually it follows the notice. If the node hasn't responded by then, it follows the first report, which is sent only after
 /// the observers have returned.
@@ -28,7 +28,7 @@ pub(super) fn observer(node: Arc<Node>) -> impl Fn(&LogEvent) {
     }
 }
 
-/// With the field `kind`, the line is logged at every level that the notice is.
+/// Logs the caveat. The `kind` field lets it through the same level filter as the startup notice.
 fn log(node: &Node) {
     tracing::info!(
         target: "telemetry",

@@ -22,7 +22,7 @@ use crate::options::{Options, Reports};
 use crate::sending::Sending;
 use crate::status::StatusFiles;
 
-/// Adds the node to the host for `run` or `send`. `run` also warns about a node that prevents sending.
+/// Adds the node to the builder for `run` or `send`. `run` also warns when the node prevents sending.
 pub(crate) fn add(
     mut builder: Builder,
     options: &Options,
@@ -51,11 +51,11 @@ pub(crate) fn add(
     }))
 }
 
-/// Adds the node to the host of a read-only command, which can afterwards ask what the report found.
+/// Adds the node to the builder for a read-only command, and returns a handle for inspecting the results.
 pub(crate) fn inspect(builder: Builder, options: &NodeOptions) -> Result<(Builder, InspectedNode), NodeError> {
     let (sender, messages) = mpsc::channel();
     let node = configure(options, move |message| {
-        // `check` shows missing rights in its table of endpoints.
+        // `check` already shows denied requests in its endpoint table.
         if !matches!(message, NodeMessage::Refused { .. }) {
             let _ = sender.send(message.to_string());
         }
@@ -65,7 +65,7 @@ pub(crate) fn inspect(builder: Builder, options: &NodeOptions) -> Result<(Builde
     Ok((builder, InspectedNode { node, messages }))
 }
 
-/// Gives the node to the sections, and makes consent depend on it. `decide` gets each answer of the node: its problem, or `None`.
+/// Supplies the node to the providers and as a consent source. `decide` maps the node's problem, if any, to consent.
 fn supply(
     builder: Builder,
     options: &NodeOptions,
@@ -97,7 +97,7 @@ fn consent(problem: Option<&NodeProblem>, reports: Reports) -> Consent {
     problem.map_or(Consent::Granted, |problem| problem.consent(reports))
 }
 
-/// Returns the node of these options, or `None` with `--no-node`.
+/// Creates the node client, or returns `None` with `--no-node`.
 fn configure(
     options: &NodeOptions,
     listener: impl Fn(&NodeMessage) + Send + Sync + 'static,
@@ -126,7 +126,7 @@ fn configure(
 /// Logs a message. It is a warning only if an operator has to act.
 pub(crate) fn log(message: &NodeMessage) {
     match message {
-        // Each outcome names the missing fields already.
+        // Each outcome already lists the omitted fields.
         NodeMessage::Refused { .. } | NodeMessage::SocketNeedsNoUser | NodeMessage::InsecureNeedsNoUser => {
             tracing::debug!(target: "telemetry", "{message}");
         }

@@ -1,7 +1,7 @@
 //! Logs the state of the node while the agent runs.
 //!
-//! The log gets the node's release as soon as the node responds, a warning once a week while the node prevents sending,
-//! and one line when it has recovered.
+//! It logs the node's version as soon as the node responds, a weekly warning while the node prevents sending, and one
+//! line on recovery.
 
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 use std::thread;
@@ -18,13 +18,13 @@ use crate::threads;
 
 const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// After a boot, the node may start later than the agent.
+/// How long to wait before warning about an unreachable node, which may start later than the agent after a boot.
 const GRACE_PERIOD: Duration = Duration::from_secs(60);
 
-/// The shortest pause between two probes of a node that does not respond.
+/// The minimum delay between probes of an unresponsive node.
 const MIN_PAUSE: Duration = Duration::from_secs(2);
 
-/// Watches the node. It gets every telemetry event.
+/// Tracks the node's availability by observing telemetry events.
 pub(crate) struct NodeMonitor {
     node: Arc<Node>,
     has_user: bool,
@@ -32,7 +32,7 @@ pub(crate) struct NodeMonitor {
     /// Whether reports are sent unless the node prevents it.
     is_sending: bool,
     failure: Mutex<Option<Failure>>,
-    /// The first notice starts the probing. The notice itself is repeated until a log takes it.
+    /// Starts probing on the first notice only, because the notice is repeated until a sink has logged it.
     probing: Once,
 }
 
@@ -59,7 +59,7 @@ impl NodeMonitor {
         match event {
             LogEvent::Notice(_) => self.probing.call_once(|| {
                 let monitor = Arc::clone(self);
-                // Without a free thread, the first report logs the same.
+                // If the thread can't be spawned, the first report will log any problem instead.
                 let _ = threads::thread().spawn(move || monitor.probe_until_ready());
             }),
             LogEvent::Outcome(outcome) => self.review(outcome),
@@ -67,7 +67,7 @@ impl NodeMonitor {
         }
     }
 
-    /// Probes the node until it responds, so that the log shows problems at the start and not after an hour.
+    /// Probes the node until it responds, so that problems are logged at startup rather than an hour later.
     fn probe_until_ready(&self) {
         if self.has_wrong_credentials() {
             return self.update(NodeProblem::of_report(&self.node, self.has_user).as_ref(), 0);
@@ -84,7 +84,7 @@ impl NodeMonitor {
                 Err(error) => NodeProblem::unread(&self.node, error),
             };
 
-            // A node that is still starting deserves no warning, but a wrong password or certificate does at once.
+            // Don't warn while the node may still be starting, unless the password or certificate is wrong.
             let waited = started.elapsed();
             if waited >= GRACE_PERIOD || probe.as_ref().is_err_and(is_lasting) {
                 self.update(Some(&problem), 0);
@@ -97,7 +97,7 @@ impl NodeMonitor {
         }
     }
 
-    /// Whether the node refused the password when it was asked for the notice. Sending it again could lock the account.
+    /// Returns `true` if the node rejected the password in the startup consent check. Retrying could lock the account.
     fn has_wrong_credentials(&self) -> bool {
         matches!(self.node.read_error(), Some(ReadError::WrongCredentials))
             || self.node.last_optout() == Some(OptionsProbe::WrongCredentials)
@@ -111,8 +111,7 @@ impl NodeMonitor {
         NodeProblem::new(&self.node, probe.options, self.has_user)
     }
 
-    /// Logs the state of the node. If it is opted out, the same line says how to send anyway. If that is unknown, a
-    /// warning follows.
+    /// Logs the node's state, with advice on sending anyway if it is opted out, or a warning if its opt-out is unknown.
     fn log_probe(&self, probe: &Probe, problem: Option<NodeProblem>) {
         let advice = match &problem {
             Some(optout) if !optout.is_doubt() => format!(". {}", optout.problem.advice()),
@@ -123,7 +122,7 @@ impl NodeMonitor {
         self.update(problem.filter(NodeProblem::is_doubt).as_ref(), 0);
     }
 
-    /// Looks at what a report found out about the node.
+    /// Updates the node's availability from a report's outcome.
     fn review(&self, outcome: &Outcome) {
         let is_blocked = match outcome.status() {
             // Telemetry was stopped before the node responded, which says nothing about the node.
@@ -141,7 +140,7 @@ impl NodeMonitor {
         self.update(problem.as_ref(), unsent);
     }
 
-    /// Logs a warning if one is due, or else that an earlier problem is gone.
+    /// Logs a warning about `problem` if one is due. Without a problem, logs the recovery from any earlier one.
     fn update(&self, problem: Option<&NodeProblem>, unsent: u32) {
         let Some(NodeProblem { problem, .. }) = problem else { return self.log_recovery() };
 
@@ -157,7 +156,7 @@ impl NodeMonitor {
         self.failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins or continues a failure, and counts the unsent reports. Returns whether a warning is due.
+    /// Starts or extends an outage, and counts its unsent reports. Returns `true` if a warning is due.
     fn record_failure(&self, unsent: u32, now: Instant) -> bool {
         let mut failure = self.failure();
         let is_due = failure.as_ref().is_none_or(|failure| now.duration_since(failure.last_warning) >= WEEK);

@@ -1,4 +1,4 @@
-//! Why the node prevents sending, and how to fix that. The log, `check` and `status` say the same.
+//! Explains why the node prevents sending and how to fix it. The log, `check` and `status` share these messages.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -14,28 +14,27 @@ use crate::options::Reports;
 pub(crate) struct NodeProblem {
     pub(crate) problem: Problem,
     kind: Kind,
-    /// What the reason needs in front of it to follow "since".
+    /// The grammatical subject to insert between "since" and the reason, if the reason has none.
     subject: &'static str,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
-    /// The node is opted out.
     OptOut,
-    /// Its opt-out is unknown, and only the operator can change that.
+    /// The node's opt-out is unknown until the operator intervenes.
     Doubt,
-    /// Its opt-out is unknown, because it refuses the user name or the password.
+    /// The node's opt-out is unknown, because it rejects the credentials.
     WrongPassword,
-    /// Its opt-out is unknown, but asking again may help. Wrong credentials don't count: that could lock the account.
+    /// The node's opt-out is unknown, but a retry may help. Excludes bad credentials: retries could lock the account.
     TemporaryDoubt,
 }
 
-/// The service can't read a file of root, so it gets its password from systemd through a drop-in.
+/// The fix for missing credentials. The service can't read root's files, so systemd passes the password via a drop-in.
 const PASSWORD: &str = "set --user and --password-file (for the service, use the password.conf drop-in)";
 const WAIT: &str = "check the node's log and wait for it to respond";
 
 impl NodeProblem {
-    /// Returns the problem that this state of the node's opt-out means, or `None` if reports may be sent.
+    /// Converts the result of the opt-out probe to a problem, or returns `None` if reports may be sent.
     pub(crate) fn new(node: &Node, optout: OptionsProbe, has_user: bool) -> Option<Self> {
         let problem =
             |kind, reason: &str, fix: &str| Some(Self { problem: Problem::new(reason, fix), kind, subject: "" });
@@ -67,7 +66,7 @@ impl NodeProblem {
                 &unknown_optout(node),
                 "allow /info/options in the node's proxy or set --node-optout=ignore",
             ),
-            // In the remaining cases, an error of the whole node is the better explanation.
+            // In the remaining cases, a node-wide read error is the better explanation.
             (_, Some(error)) => Some(Self::unread(node, &error)),
             (OptionsProbe::WrongCredentials, _) => {
                 problem(Kind::WrongPassword, "the node rejected the credentials", WRONG_PASSWORD)
@@ -87,7 +86,7 @@ impl NodeProblem {
         }
     }
 
-    /// Returns the problem of a node that can't be read at all.
+    /// Creates the problem for a node that can't be read at all.
     pub(crate) fn unread(node: &Node, error: &ReadError) -> Self {
         let reason = format!("can't query the node at {} ({error})", node.address());
 
@@ -99,7 +98,7 @@ impl NodeProblem {
         Self { problem: Problem::new(reason, fix(error)), kind, subject: "the agent " }
     }
 
-    /// Returns the consent that telemetry gets.
+    /// Converts the problem to a `Consent` for the engine.
     ///
     /// For a single report, its outcome warns the operator. For scheduled ones, the
     /// [monitor](super::monitor::NodeMonitor) does, so telemetry must not warn as well.
@@ -119,23 +118,21 @@ impl NodeProblem {
         if self.is_doubt() { Effect::ConsentUnknown } else { Effect::OptOut }
     }
 
-    /// Whether the node's opt-out is unknown.
     pub(crate) fn is_doubt(&self) -> bool {
         self.kind != Kind::OptOut
     }
 
-    /// Whether the node refuses the user name or the password.
     pub(crate) fn is_wrong_password(&self) -> bool {
         self.kind == Kind::WrongPassword
     }
 
-    /// Whether it makes sense to ask the node again soon.
+    /// Returns `true` if retrying soon may succeed.
     pub(crate) fn is_temporary(&self) -> bool {
         self.kind == Kind::TemporaryDoubt
     }
 }
 
-/// Returns the reason to show if the node has not said whether it is opted out.
+/// Returns the message for a node whose opt-out setting couldn't be read.
 fn unknown_optout(node: &Node) -> String {
     let reason = "the node's opt-out setting can't be read";
     let options = node.findings().into_iter().find(|finding| finding.path == "/info/options");
@@ -146,10 +143,10 @@ fn unknown_optout(node: &Node) -> String {
     }
 }
 
-/// A text can quote the node's certificate, so there is no natural limit to their number.
+/// The cap on interned strings. Messages can quote the node's certificate, so their number is otherwise unbounded.
 const MAX_TEXTS: usize = 100;
 
-/// Keeps a text until the process ends, because a `Consent` holds a `&'static str`.
+/// Interns a string for the life of the process, because `Consent` holds a `&'static str`.
 fn intern(text: String) -> &'static str {
     static TEXTS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
 
@@ -204,7 +201,7 @@ fn fix_connection(error: &ConnectError) -> &'static str {
     }
 }
 
-/// Whether the error will outlast the node's start, because a password or a certificate is wrong.
+/// Returns `true` for credential and certificate errors, which waiting for the node to start won't resolve.
 pub(crate) fn is_lasting(error: &ReadError) -> bool {
     match error {
         ReadError::WrongCredentials | ReadError::Status(401) => true,

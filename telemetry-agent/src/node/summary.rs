@@ -1,4 +1,4 @@
-//! Summarizes what was read of the node.
+//! Summarizes the results of querying the node.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::findings::{EndpointSummary, NodeSummary, Problem, Setting};
 use crate::options::node::{NodeOptions, NodeOptout};
 use crate::options::word;
 
-/// The node that a command reads.
+/// The node as queried by a read-only command, such as `check`.
 pub(crate) struct InspectedNode {
     /// `None` with `--no-node`.
     pub(crate) node: Option<Arc<Node>>,
@@ -22,12 +22,12 @@ pub(crate) struct InspectedNode {
 }
 
 impl InspectedNode {
-    /// Returns why nothing of the node could be read, or `None` if any endpoint could.
+    /// Returns the problem if none of the node's endpoints could be read.
     pub(crate) fn unread(&self) -> Option<Problem> {
         Some(unread(self.node.as_ref()?)?.problem)
     }
 
-    /// Summarizes the last report. This takes the messages, so a second call has none.
+    /// Summarizes the last report. This drains `messages`, so a second call returns none of them.
     pub(crate) fn summary(&self, options: &NodeOptions) -> Option<NodeSummary> {
         let node = self.node.as_ref()?;
         let findings = node.findings();
@@ -49,7 +49,7 @@ impl InspectedNode {
     }
 }
 
-/// Returns the rows about the node in the table of settings.
+/// Returns the node's rows for the settings table.
 fn settings(node: &Node, options: &NodeOptions, unread: Option<&NodeProblem>) -> Vec<Setting> {
     let mut settings = vec![with_problem(Setting::new("--node", options.described()), unread)];
     if let Some(file) = options.original_password_file() {
@@ -57,7 +57,7 @@ fn settings(node: &Node, options: &NodeOptions, unread: Option<&NodeProblem>) ->
     }
     settings.push(Setting::new("--node-optout", word(&options.node_optout)));
 
-    // If the node can't be read at all, the row of `--node` already has that problem.
+    // If the node can't be read at all, the `--node` row already shows the problem.
     let is_honoured = options.node_optout == NodeOptout::Honour;
     let problem = if is_honoured && unread.is_none() { NodeProblem::of_report(node, options.has_user()) } else { None };
     let value = if is_honoured { describe_optout(node.last_optout()) } else { "not checked" };
@@ -101,7 +101,7 @@ fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> 
     notes
 }
 
-/// Says that the node reports to its vendor, because its options show no opt-out. Releases before 23.10 have no such report.
+/// Returns a note that the node also sends its own report to its vendor. Versions before 23.10 have no such report.
 fn own_report(node: &Node) -> Option<String> {
     if node.last_version().is_some_and(|version| !version.is_at_least(&[23, 10])) {
         return None;
@@ -131,7 +131,7 @@ fn endpoint(Finding { path, feeds, found }: Finding) -> EndpointSummary {
     EndpointSummary { path, feeds, state, shown_state, reason: reason(found) }
 }
 
-/// Features that a node doesn't have are not missing.
+/// Returns the error that caused missing values. A feature that the node doesn't have isn't an error.
 fn cause_of_missing(found: Found) -> Option<CollectError> {
     match found {
         Found::Not(CollectError::NotThere(_)) | Found::Read | Found::NotAsked(_) => None,
@@ -155,7 +155,7 @@ fn unread(node: &Node) -> Option<NodeProblem> {
         return None;
     }
 
-    // Without an error, the report was complete before the node responded.
+    // If there is no error, the report finished before the node responded.
     let error = node.read_error().unwrap_or(ReadError::Late);
     Some(NodeProblem::unread(node, &error))
 }

@@ -54,7 +54,7 @@ impl EndpointOptions {
         }
     }
 
-    /// Checks whether the files of the endpoint can be read.
+    /// Checks that the CA file and header file are readable.
     pub(crate) fn check(&self) -> Result<(), OpenError> {
         self.configured().map_or(Ok(()), |endpoint| endpoint.check_files())
     }
@@ -64,8 +64,7 @@ impl EndpointOptions {
         files::exposure("header file", file).into_iter().collect()
     }
 
-    /// The product, with the company that gets the reports and its page, if they are known. Without a company, the notice names the
-    /// hosts of the destinations.
+    /// Sets the receiving company and its privacy page, if known. With no company, the notice shows destination hosts.
     pub(crate) fn with_company(&self, product: Product, destinations: &[Destination]) -> Product {
         let is_of_kurrent = |destination: &Destination| destination.host().is_some_and(is_kurrent);
         let goes_to_kurrent = !destinations.is_empty() && destinations.iter().all(is_of_kurrent);
@@ -80,7 +79,7 @@ impl EndpointOptions {
         Product { company, page, ..product }
     }
 
-    /// The endpoint with its certificates, proxy and headers.
+    /// Returns the endpoint with the CA file, proxy and header file applied.
     pub(crate) fn configured(&self) -> Option<HttpEndpoint> {
         let mut endpoint = self.endpoint.clone()?;
         if let Some(file) = &self.endpoint_ca_file {
@@ -96,7 +95,7 @@ impl EndpointOptions {
     }
 }
 
-/// The library logs that there is no endpoint, but does not know the option.
+/// Logs a hint about `--endpoint`. The core logs that there is no endpoint, but doesn't know the flag's name.
 fn log_missing_option(event: &LogEvent) {
     if let LogEvent::Outcome(outcome) = event
         && matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::NoEndpoint))
@@ -112,7 +111,7 @@ fn is_kurrent(host: &str) -> bool {
         .any(|own| host.strip_suffix(own).is_some_and(|rest| rest.is_empty() || rest.ends_with('.')))
 }
 
-/// The notice can only show printable ASCII.
+/// Validates a company name. The startup notice can only show printable ASCII.
 fn company(name: &str) -> Result<String, &'static str> {
     let name = name.trim();
     let is_printable = name.bytes().all(|byte| matches!(byte, b' '..=b'~'));
@@ -137,7 +136,7 @@ mod tests {
 
     const KURRENT: &str = "https://kurrent.io/telemetry";
 
-    /// The product of an agent with these options, whose other sinks have these destinations.
+    /// Returns the `Product` for an agent with these arguments and additional destinations.
     fn product(arguments: &[&str], others: &[Destination]) -> Product {
         #[derive(clap::Parser)]
         struct Agent {

@@ -1,4 +1,4 @@
-//! The options of `run`. Each is also a variable.
+//! The options of `run`. Each can also be set through an environment variable.
 
 #![expect(clippy::doc_markdown, reason = "these doc comments are what --help prints")]
 
@@ -37,12 +37,12 @@ pub(crate) struct Options {
     pub(crate) machine: MachineOptions,
 }
 
-/// How many reports a command makes.
+/// How many reports a command produces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reports {
-    /// Until it is stopped, as the only agent of its node.
+    /// `run` reports until it is stopped, and must be the node's only agent.
     Scheduled,
-    /// One, perhaps beside a running agent.
+    /// A single report, possibly alongside a running agent.
     One,
 }
 
@@ -61,7 +61,7 @@ impl ReportOptions {
     }
 }
 
-/// The time limit for a file system that does not answer.
+/// How long to wait for an unresponsive file system.
 const LOOK_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]
@@ -79,12 +79,12 @@ pub(crate) struct MachineOptions {
 }
 
 impl MachineOptions {
-    /// Warns if the directory is missing. The agent looks again for each report.
+    /// Returns a warning if the data directory is missing. The agent checks again for each report.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let Some(directory) = self.data_dir.clone() else { return Vec::new() };
         let shown = directory.display().to_string();
 
-        // The file system may never answer.
+        // The file system may hang.
         match threads::with_timeout(LOOK_TIMEOUT, move || directory.is_dir()) {
             Some(false) => {
                 vec![format!("the data directory {shown} doesn't exist; the agent will check again before each report")]
@@ -149,7 +149,7 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
         "hourly" => Ok(Duration::from_secs(3600)),
         "daily" => Ok(Duration::from_secs(24 * 3600)),
         "weekly" => Ok(Duration::from_secs(7 * 24 * 3600)),
-        // The text as it is comes first, because `M` is a month, and `m` a minute.
+        // Try the original case first, because `M` means months and `m` means minutes.
         _ => humantime::parse_duration(text.trim())
             .or_else(|_| humantime::parse_duration(&lower))
             .map_err(|_| "expected a duration, such as 24h or 30min"),
@@ -187,7 +187,7 @@ pub(crate) struct LogOptions {
     pub(crate) format: LogFormat,
 }
 
-/// In other programs, `-` is standard output.
+/// Rejects `-`, which users may expect to mean standard output.
 fn file(path: PathBuf) -> Result<PathBuf, &'static str> {
     if path == Path::new("-") {
         Err("expected a file path (metrics can't be written to standard output)")
@@ -196,7 +196,7 @@ fn file(path: PathBuf) -> Result<PathBuf, &'static str> {
     }
 }
 
-/// The value's name on the command line.
+/// Returns an enum value's name on the command line.
 pub(crate) fn word(value: &impl ValueEnum) -> String {
     value.to_possible_value().map_or_else(String::new, |word| word.get_name().to_owned())
 }
@@ -254,7 +254,7 @@ impl StateDirOption {
     }
 }
 
-/// The older opt-out variables still count. So does the one that users may expect from this program's name.
+/// The product to report on. The extra opt-outs are the legacy name and one that users may guess from the agent's name.
 pub(crate) const PRODUCT: Product = Product {
     name: "KurrentDB",
     company: "Kurrent, Inc.",
@@ -263,7 +263,7 @@ pub(crate) const PRODUCT: Product = Product {
     older_opt_outs: &["EVENTSTORE_TELEMETRY_OPTOUT", "TELEMETRY_AGENT_TELEMETRY_OPTOUT"],
 };
 
-/// A build without the HTTP sink. Reports are only logged.
+/// Stubs for builds without the HTTP sink, which only log reports.
 #[cfg(not(feature = "http-sink"))]
 mod endpoint {
     use clap::Args;
@@ -291,7 +291,7 @@ mod endpoint {
     }
 }
 
-/// Builds without nodes have no options for one.
+/// Stubs for builds without the `kurrentdb` feature, which have no node options.
 #[cfg(not(feature = "kurrentdb"))]
 pub(crate) mod node {
     use clap::Args;
@@ -334,7 +334,7 @@ pub(crate) mod node {
 mod tests {
     use super::*;
 
-    /// Every spelling that a release accepted stays valid.
+    /// Any format that an earlier release accepted must stay valid.
     #[test]
     fn times_have_many_spellings() {
         let check = |text: &str, expected: f64| {

@@ -68,7 +68,7 @@ impl NodeOptions {
         [in_address, file].into_iter().flatten().collect()
     }
 
-    /// The node's address and whether a user reads it. The log does not show the user's name.
+    /// Returns the node's address and whether credentials are set. It omits the user name, which must not be logged.
     pub(crate) fn described(&self) -> String {
         match (&self.address, self.has_user()) {
             (None, _) => self.address(),
@@ -77,7 +77,7 @@ impl NodeOptions {
         }
     }
 
-    /// The password file that an operator edits. A service has a copy of it.
+    /// Returns the password file that the operator edits, rather than systemd's copy of it.
     pub(crate) fn original_password_file(&self) -> Option<PathBuf> {
         let file = self.password_file.as_deref()?;
         let is_copy = files::service_credential("password").is_some_and(|copy| copy == file);
@@ -85,7 +85,7 @@ impl NodeOptions {
         Some(if is_copy && original.exists() { original } else { file.to_owned() })
     }
 
-    /// The node's address without credentials, or `none`.
+    /// Returns the node's address without credentials, or `none`.
     pub(crate) fn address(&self) -> String {
         self.address.as_ref().map_or_else(|| "none".to_owned(), ToString::to_string)
     }
@@ -100,7 +100,7 @@ impl NodeOptions {
         self.address.is_some() && self.node_optout == NodeOptout::Honour
     }
 
-    /// Identifies the node. State directories of all releases are named after a hash of this text.
+    /// Returns the node's identity. Its format must not change, because the node's state folder is named by its hash.
     pub(crate) fn identity(&self) -> Vec<u8> {
         let address = self.address.as_ref().map(|address| format!("Some(NodeAddress({address}))"));
         address.unwrap_or_else(|| "None".to_owned()).into_bytes()

@@ -1,7 +1,7 @@
 //! The installed systemd service. Commands such as `check` use its configuration, unless the user sets an option or variable.
 //!
-//! Libraries read their own variables, such as `SSL_CERT_FILE`. So the configuration is not passed around: the command
-//! starts itself again with the service's variables, and [`SERVICE_VARIABLE`] tells the second process that it has them.
+//! Libraries read environment variables such as `SSL_CERT_FILE` directly, so the configuration can't be passed as a
+//! value. Instead, the command re-executes itself in the service's environment, with [`SERVICE_VARIABLE`] as a marker.
 
 mod unit;
 
@@ -16,33 +16,32 @@ use crate::cli::variables::{self, PASSWORD_VARIABLE, affects_consent};
 use crate::options::PRODUCT;
 use crate::{output, system};
 
-/// The name of the unit in the package.
 pub(crate) const UNIT: &str = "telemetry-agent.service";
 
-/// Works after every change of the service's settings.
+/// The advice for applying changed service settings, whichever file they are in.
 pub(crate) const RESTART: &str = "run `systemctl daemon-reload` and `systemctl restart telemetry-agent.service`";
 
-/// Marks a process with the service's variables. The value names the settings that a restart would change.
+/// Marks a process re-executed in the service's environment. Its value lists the settings that a restart would change.
 pub(crate) const SERVICE_VARIABLE: &str = "TELEMETRY_AGENT_INSTALLED_SERVICE";
 
-/// Whether this process has the service's variables.
+/// Returns `true` if this process was re-executed in the service's environment.
 pub(crate) fn is_in_use() -> bool {
     env::var_os(SERVICE_VARIABLE).is_some()
 }
 
-/// The service whose variables this process has.
+/// Returns the systemd unit, if this process is using its environment.
 pub(crate) fn in_use() -> Option<Unit> {
     if is_in_use() { Unit::show() } else { None }
 }
 
-/// How to make the running service use settings that have changed since its start, if there are any.
+/// Returns advice to restart the service, if its settings have changed since it started.
 pub(crate) fn pending_restart() -> Option<String> {
     let changes = env::var_os(SERVICE_VARIABLE).filter(|changes| !changes.is_empty())?;
     Some(format!("{RESTART} to apply the changes to {}", changes.display()))
 }
 
-/// Lets a command use the configuration of the installed service. Returns if none is installed, or if the user set an option
-/// or variable: the service's password must not reach another node.
+/// Re-executes the command with the installed service's configuration. Does nothing if there is no service, or if the
+/// user set any option or variable, because the service's password must not be sent to a different node.
 pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) -> io::Result<()> {
     let opt_outs = match command {
         "check" | "preview" | "send" => [&[PRODUCT.opt_out, "DO_NOT_TRACK"], PRODUCT.older_opt_outs].concat(),
@@ -80,7 +79,7 @@ pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) ->
     })
 }
 
-/// A variable that opts out.
+/// An environment variable that is set to opt out.
 struct OptOut {
     name: &'static str,
     value: String,
@@ -93,7 +92,7 @@ impl OptOut {
     }
 }
 
-/// Runs this command again with the variables and options of the running agent. Returns only if that fails.
+/// Re-executes this command with the running agent's environment and options. Returns only on failure.
 fn run_like_process(
     command: &str,
     run: &clap::Command,
@@ -110,7 +109,7 @@ fn run_like_process(
     let mut variables = process.variables;
     variables.extend(options(run, &process.arguments));
 
-    // The running agent may not know of an opt-out yet. That of this process stays, and `send` obeys a configured one at once.
+    // The running agent may predate an opt-out. Keep the shell's opt-out, and make `send` obey a newly configured one.
     if let Some(OptOut { name, value }) = own_opt_out {
         variables.insert(name.to_owned(), value);
     }
@@ -121,14 +120,14 @@ fn run_like_process(
     run_again(&with_own_lookalikes(command, variables), &changes)
 }
 
-/// Runs this command again with the variables that the stopped service would start with. Returns only if that fails.
+/// Re-executes this command with the environment that the stopped service would start with. Returns only on failure.
 fn run_like_next_start(command: &str, unit: &Unit, configured: &Variables) -> io::Error {
     let needs_credentials = matches!(command, "check" | "preview" | "send");
     if needs_credentials && let Some(problem) = unit.missing_credential() {
         return io::Error::other(problem.to_string());
     }
 
-    // `check` has the obstacle in its answer.
+    // `check` reports the obstacle in its own output.
     if command != "check"
         && let Some(obstacle) = unit.obstacle(|name| configured.contains_key(name))
     {
@@ -138,8 +137,8 @@ fn run_like_next_start(command: &str, unit: &Unit, configured: &Variables) -> io
     run_again(&with_own_lookalikes(command, configured.clone()), "")
 }
 
-/// Passes a shell's variables such as `KURRENTDB_TELEMETRY=false` on to `send`, which must not ignore a "no". The other
-/// commands only describe the service.
+/// Forwards the shell's opt-out lookalikes, such as `KURRENTDB_TELEMETRY=false`, to `send`, which must not ignore them.
+/// The other commands only describe the service.
 fn with_own_lookalikes(command: &str, mut variables: Variables) -> Variables {
     if command != "send" {
         return variables;
@@ -153,7 +152,7 @@ fn with_own_lookalikes(command: &str, mut variables: Variables) -> Variables {
     variables
 }
 
-/// The options on the command line of the service, as variables.
+/// Converts the service's command-line options to the equivalent environment variables.
 fn options(run: &clap::Command, arguments: &[String]) -> Vec<(String, String)> {
     let Some(words) = arguments.get(1..) else { return Vec::new() };
     let Ok(matches) = run.clone().try_get_matches_from(words) else { return Vec::new() };
@@ -171,7 +170,7 @@ fn is_given(matches: &ArgMatches, option: &clap::Arg) -> bool {
     matches.try_contains_id(id).unwrap_or(false) && matches.value_source(id) != Some(ValueSource::DefaultValue)
 }
 
-/// Replaces this process. Returns only if that fails.
+/// Re-executes this command with `variables` as its environment. Returns only on failure.
 fn run_again(variables: &Variables, changes: &str) -> io::Error {
     let program = match env::current_exe() {
         Ok(program) => program,

@@ -1,4 +1,4 @@
-//! What systemd knows about the installed service: its files, its variables, its process, and why it does not run.
+//! Queries systemd for the installed service's files, environment, process and last failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,33 +17,33 @@ use crate::{output, threads};
 const PROPERTIES: &str = "--property=LoadState,ActiveState,MainPID,NeedDaemonReload,FragmentPath,DropInPaths,Environment,\
                           EnvironmentFiles,ExecStart,InvocationID,Result,ExecMainStatus";
 
-/// The time limit for a service manager that does not answer.
+/// How long to wait for `systemctl` or `journalctl`.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The directories of a stopped service.
+/// The directory variables to assume while the service is stopped.
 const DIRECTORIES: [(&str, &str); 3] = [
     ("STATE_DIRECTORY", "/var/lib/telemetry-agent"),
     ("LOGS_DIRECTORY", "/var/log/telemetry-agent"),
     ("CREDENTIALS_DIRECTORY", CREDENTIALS),
 ];
 
-/// Only logins read this file.
+/// The environment file that applies to login sessions, but not to services.
 const LOGIN_ENVIRONMENT: &str = "/etc/environment";
 
 pub(super) type Variables = BTreeMap<String, String>;
 
-/// The running agent of the service.
+/// The service's main process.
 pub(super) struct Process {
     pub(super) variables: Variables,
-    /// Its command line, with the program first.
+    /// The command line, starting with the program name.
     pub(super) arguments: Vec<String>,
 }
 
-/// The answer of `systemctl show`: a line such as `MainPID=7` for each property.
+/// The output of `systemctl show`: one line per property, such as `MainPID=7`.
 pub(crate) struct Unit(String);
 
 impl Unit {
-    /// `None` if the unit is not installed, or if systemd does not answer.
+    /// Runs `systemctl show`. Returns `None` if the unit isn't installed or systemd doesn't respond.
     pub(super) fn show() -> Option<Self> {
         let unit = Self(output("systemctl", &["show", UNIT, PROPERTIES])?);
         (unit.value("LoadState") == "loaded").then_some(unit)
@@ -53,7 +53,7 @@ impl Unit {
         self.value("MainPID") != "0"
     }
 
-    /// Why the service does not run, if it should. `is_set` tells which variables a start would use.
+    /// Returns why the service failed or can't start. `is_set` tests whether a variable would be set at startup.
     pub(crate) fn obstacle(&self, is_set: impl Fn(&str) -> bool + Copy) -> Option<Problem> {
         let ignored = self.environment_files().find_map(|file| variables::ignored_opt_out(file.as_ref(), is_set));
         if let Some(problem) = ignored.or_else(|| self.missing_credential()) {
@@ -64,7 +64,7 @@ impl Unit {
         Some(Problem::new(reason, format!("resolve the error, then {RESTART}")))
     }
 
-    /// Without the file of a credential, the service can't start. systemd does not say which one is missing.
+    /// Finds a missing credential file. It prevents the service from starting, but systemd doesn't say which it is.
     pub(super) fn missing_credential(&self) -> Option<Problem> {
         let files = iter::once(self.value("FragmentPath")).chain(self.value("DropInPaths").split_whitespace());
         let units: String = files.filter_map(|path| fs::read_to_string(path).ok()).collect();
@@ -76,16 +76,16 @@ impl Unit {
         Some(Problem::new(reason, format!("create the file, then {RESTART}")))
     }
 
-    /// The last error in the journal since this start, or else the exit status. `None` if the service did not fail.
+    /// If the service failed, returns its last error from the journal, falling back to the exit status.
     fn failure(&self) -> Option<String> {
         let result = self.value("Result");
         let status = self.value("ExecMainStatus");
-        // A service that systemd starts again and again is `activating`.
+        // A service in a restart loop is `activating`.
         if !["failed", "activating"].contains(&self.value("ActiveState")) || ["", "success"].contains(&result) {
             return None;
         }
 
-        // Both the agent and systemd write messages for this start, systemd if it can't run the agent.
+        // The invocation ID matches the agent's messages, and also systemd's if it couldn't execute the agent.
         let start = format!("_SYSTEMD_INVOCATION_ID={}", self.value("InvocationID"));
         let last = ["--priority=err", "--lines=1", "--output=cat", "--quiet", &start];
         let line = output("journalctl", &last).unwrap_or_default();
@@ -96,7 +96,7 @@ impl Unit {
         })
     }
 
-    /// Says that the service does not have the opt-out of this process, and how to opt it out.
+    /// Explains that an opt-out in this shell doesn't affect the service, and how to opt the service out.
     pub(super) fn explain_opt_out_here(&self, name: &str, command: &str) -> String {
         let place = if assigns(LOGIN_ENVIRONMENT, name) { LOGIN_ENVIRONMENT } else { "this shell" };
         let file = self.environment_file();
@@ -106,7 +106,7 @@ impl Unit {
         )
     }
 
-    /// Where the service gets a variable from.
+    /// Describes where one of the service's environment variables is set.
     pub(crate) fn source(&self, name: &str) -> Option<String> {
         // In the order of their precedence: files, then the unit, then the defaults for all services.
         if let Some(file) = self.environment_files().filter(|path| assigns(path, name)).last() {
@@ -133,19 +133,19 @@ impl Unit {
         self.values("EnvironmentFiles").map(|file| file.rsplit_once(" (").map_or(file, |(path, _)| path))
     }
 
-    /// The file for the options.
+    /// Returns the file in which operators should set options.
     pub(super) fn environment_file(&self) -> &str {
         self.environment_files().next().unwrap_or(UNIT)
     }
 
-    /// Each file that an operator edits, with the time of its last change.
+    /// Returns the environment files and drop-ins, with their modification times.
     pub(crate) fn files(&self) -> impl Iterator<Item = (&str, String)> {
         let changed = |path| output::format(fs::metadata(path).ok()?.modified().ok()?);
         let files = self.environment_files().chain(self.value("DropInPaths").split_whitespace());
         files.filter_map(move |path| Some((path, changed(path)?)))
     }
 
-    /// The running agent, if there is one.
+    /// Reads the running agent's environment and arguments from `/proc`, if there is one.
     pub(super) fn process(&self) -> io::Result<Option<Process>> {
         let directory = Path::new("/proc").join(self.value("MainPID"));
         let Some(environment) = read(&directory.join("environ"))? else { return Ok(None) };
@@ -157,12 +157,12 @@ impl Unit {
         }))
     }
 
-    /// A warning for each option in the environment files that systemd ignores.
+    /// Returns a warning for each option in the environment files that systemd ignores.
     pub(super) fn ignored_options(&self) -> Vec<String> {
         self.environment_files().flat_map(|file| variables::ignored_options(file.as_ref())).collect()
     }
 
-    /// The variables that a start would use now.
+    /// Returns the environment that the service would get if it started now.
     pub(super) fn variables(&self) -> io::Result<Variables> {
         let directories = DIRECTORIES.map(|(name, path)| (name.to_owned(), path.to_owned()));
         let mut variables: Variables =
@@ -174,26 +174,26 @@ impl Unit {
         Ok(variables)
     }
 
-    /// The variables in the unit's files.
+    /// Returns the variables set with `Environment=`.
     fn own_variables(&self) -> impl Iterator<Item = (String, String)> {
         systemd::assignments(self.value("Environment"))
     }
 
-    /// Whether systemd has to read the unit's files again. It does not see a new directory of drop-ins.
+    /// Returns `true` if `daemon-reload` is needed. `NeedDaemonReload` alone misses a newly created drop-in directory.
     fn has_changed(&self) -> bool {
         let drop_ins = fs::read_dir(format!("/etc/systemd/system/{UNIT}.d")).into_iter().flatten().flatten();
         let mut new = drop_ins.map(|file| file.path().display().to_string()).filter(|path| path.ends_with(".conf"));
         self.value("NeedDaemonReload") == "yes" || new.any(|path| !self.value("DropInPaths").contains(&path))
     }
 
-    /// Names the settings that a restart would change. It shows no values, because they can be passwords.
+    /// Lists the settings that a restart would change. Values are omitted, because they can be passwords.
     pub(super) fn changes(&self, process: &Process, configured: &Variables) -> String {
         let of_agent = |variables: &Variables| -> BTreeSet<(String, String)> {
             let set = variables.clone().into_iter().filter(|(_, value)| !value.is_empty());
             set.filter(|(name, _)| variables::is_of_agent(name)).collect()
         };
 
-        // A changed variable is in the difference twice: with its old value, and with its new one.
+        // A changed variable appears twice in the symmetric difference, with its old and new values.
         let differing = &of_agent(&process.variables) ^ &of_agent(configured);
         let mut names: Vec<_> = differing.into_iter().map(|(name, _)| name).collect();
         names.dedup();
@@ -209,7 +209,7 @@ impl Unit {
     }
 }
 
-/// The credentials whose files have changed since systemd copied them for the running agent.
+/// Returns the credentials whose files have changed since systemd copied them for the running agent.
 fn changed_credentials(running: &Variables) -> impl Iterator<Item = String> {
     let copies = running.get("CREDENTIALS_DIRECTORY").and_then(|directory| fs::read_dir(directory).ok());
     copies.into_iter().flatten().flatten().filter_map(|copy| {
@@ -219,14 +219,14 @@ fn changed_credentials(running: &Variables) -> impl Iterator<Item = String> {
     })
 }
 
-/// The agent's variables that systemd sets for all services.
+/// Returns the agent-related variables that systemd sets for all services.
 fn manager_variables() -> impl Iterator<Item = (String, String)> {
     let manager = Unit(output("systemctl", &["show", "--property=Environment"]).unwrap_or_default());
     let own: Vec<_> = manager.own_variables().filter(|(name, _)| variables::is_of_agent(name)).collect();
     own.into_iter()
 }
 
-/// The output of a program; `None` if it does not answer.
+/// Runs a program and returns its standard output, or `None` if it can't be started or times out.
 fn output(program: &'static str, arguments: &[&str]) -> Option<String> {
     let arguments: Vec<_> = arguments.iter().map(ToString::to_string).collect();
     let run = move || Command::new(program).args(arguments).stdin(Stdio::null()).output();
@@ -235,7 +235,7 @@ fn output(program: &'static str, arguments: &[&str]) -> Option<String> {
     Some(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// `None` if there is no such file.
+/// Reads a text file, or returns `None` if it doesn't exist.
 fn read(path: &Path) -> io::Result<Option<String>> {
     match found(fs::read(path)) {
         Ok(bytes) => Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())),

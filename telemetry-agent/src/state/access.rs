@@ -1,9 +1,9 @@
 //! Finds out whether a running agent can still write the files that a report needs. Linux only.
 //!
-//! `check` can't find that out by trying, because root can write everything. The status file doesn't show it either, because
-//! an agent that has lost its directory can't update that file. So this module compares owners and modes with the agent's
-//! user. It reads them through `/proc/PID/root`, because a service with `DynamicUser=` can have an ID-mapped mount, and then
-//! sees other owners than the rest of the system.
+//! `check` can't simply try to write, because root can write anywhere. Nor does the status file help, because an agent
+//! that has lost access can't update it. This module therefore checks owners and modes against the agent's user. It
+//! reads them through `/proc/PID/root`, because a service with `DynamicUser=` can have an ID-mapped mount, where it
+//! sees different owners from the rest of the system.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -18,7 +18,7 @@ use super::record::RECORD;
 use crate::findings::Problem;
 use crate::log;
 
-/// Returns why the agent with this folder and process ID can't send its next report; `None` if it can, or if that is unknown.
+/// Returns the file access problem that will block the agent's next report, or `None` if none can be detected.
 pub(crate) fn problem(folder: &Path, process_id: u64) -> Option<Problem> {
     let agent = Agent::holding(folder, PathBuf::from(format!("/proc/{process_id}")))?;
 
@@ -37,12 +37,11 @@ const READ: u32 = 0o4;
 const WRITE: u32 = 0o2;
 const SEARCH: u32 = 0o1;
 
-/// The bit of the capability that overrides all modes.
+/// The capability that bypasses file permission checks.
 const CAP_DAC_OVERRIDE: u64 = 1 << 1;
 
-/// A running agent.
 struct Agent {
-    /// Its directory in `/proc`.
+    /// The agent's `/proc/PID` directory.
     process: PathBuf,
     user: u32,
     groups: Vec<u32>,
@@ -50,11 +49,11 @@ struct Agent {
     folder: Location,
 }
 
-/// A file or directory of the agent.
+/// A file or directory that the agent uses.
 struct Location {
-    /// The path that leads there through the agent's own mounts.
+    /// The path under `/proc/PID/root`, which resolves in the agent's mount namespace.
     path: PathBuf,
-    /// The path for messages.
+    /// The path to show in messages.
     shown: PathBuf,
 }
 
@@ -69,10 +68,10 @@ impl Location {
 }
 
 impl Agent {
-    /// Reads the agent from its directory in `/proc`.
+    /// Reads the agent's user, groups and capabilities from its `/proc/PID` directory.
     ///
-    /// An agent in a container has stored an ID that belongs to another process here. So the process has to have the folder's
-    /// lock file open.
+    /// Returns `None` unless the process has the folder's lock file open. An agent in a container stores a PID from its
+    /// own namespace, which belongs to an unrelated process here.
     fn holding(folder: &Path, process: PathBuf) -> Option<Self> {
         let lock = open_files(&process).find(|file| is_same_file(&file.path, &folder.join(LOCK)))?;
         let folder = Location { shown: folder.to_owned(), ..lock.parent()? };
@@ -82,13 +81,13 @@ impl Agent {
         let capabilities = u64::from_str_radix(values("CapEff:")?.next()?, 16).ok()?;
         let overrides_modes = capabilities & CAP_DAC_OVERRIDE != 0;
 
-        // Of the four IDs in each line, the last one applies to files.
+        // Each line lists four IDs, of which the last is the filesystem ID.
         let user = values("Uid:")?.next_back()?.parse().ok()?;
         let groups = values("Groups:")?.chain(values("Gid:")?.next_back()).filter_map(|id| id.parse().ok()).collect();
         Some(Self { process, user, groups, overrides_modes, folder })
     }
 
-    /// Names the outermost path of the report history that the agent can't use.
+    /// Checks access to the report history, and reports the outermost path that the agent can't use.
     #[cfg(feature = "record-sink")]
     fn history_problem(&self) -> Option<Problem> {
         let history = self.folder.join(RECORD);
@@ -101,7 +100,7 @@ impl Agent {
             .or_else(|| self.append_problem(&history.join(newest_file(&history.path)?.file_name()?)))
     }
 
-    /// The core pauses until it can open its lock file, and then keeps it open.
+    /// Checks access to the core's lock file. The core waits until it can open that file, and then keeps it open.
     fn state_lock_problem(&self) -> Option<Problem> {
         let lock = self.folder.join(STATE_LOCK);
         if open_files(&self.process).any(|file| is_same_file(&file.path, &lock.path)) {
@@ -110,7 +109,7 @@ impl Agent {
         self.mode_problem(&lock, READ | WRITE)
     }
 
-    /// Finds the log directory by its lock file, because `check` need not repeat the agent's `--log-dir`.
+    /// Checks access to the log directory. It is found by its open lock file, so `check` doesn't need `--log-dir`.
     fn log_problem(&self) -> Option<Problem> {
         // Without the log sink, reports don't depend on the log.
         if !cfg!(feature = "log-sink") {
@@ -161,7 +160,7 @@ impl Agent {
         let granted = if file.uid() == self.user {
             file.mode() >> 6
         } else if has_access_control_list(path) {
-            // The list can grant more than the mode shows.
+            // An ACL can grant more than the mode shows.
             return false;
         } else if self.groups.contains(&file.gid()) {
             file.mode() >> 3
@@ -172,7 +171,7 @@ impl Agent {
     }
 }
 
-/// The files that a process has open, and that are still where it opened them. `process` is its directory in `/proc`.
+/// Returns a process's open files, except moved or deleted ones. `process` is its `/proc/PID` directory.
 fn open_files(process: &Path) -> impl Iterator<Item = Location> {
     let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
 
@@ -193,13 +192,13 @@ fn has_access_control_list(path: &Path) -> bool {
     getxattr(path, "system.posix_acl_access", &mut [0_u8; 0]).is_ok()
 }
 
-/// The file that the history continues. Earlier months may belong to earlier users.
+/// Returns the history file that is being appended to. Older files may belong to users that the agent ran as before.
 #[cfg(feature = "record-sink")]
 fn newest_file(history: &Path) -> Option<PathBuf> {
     let paths = fs::read_dir(history).ok()?.flatten().map(|entry| entry.path());
     let months = paths.filter(|path| path.extension().is_some_and(|extension| extension == "jsonl"));
 
-    // `2026-11.jsonl` continues in `2026-11.2.jsonl`, so within a month, the longer name is the later one.
+    // `2026-11.jsonl` rolls over to `2026-11.2.jsonl`, so within a month, longer names are newer.
     months.max_by_key(|path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         (name.split('.').next().map(str::to_owned), name.len(), name)

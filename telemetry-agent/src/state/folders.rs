@@ -1,4 +1,4 @@
-//! The folders of nodes in a state directory.
+//! Finds, versions and migrates the per-node folders in a state directory.
 
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -23,8 +23,7 @@ pub(crate) enum UnreadableError {
     NewerFormat(#[from] NewerFormatError),
 }
 
-/// The folders that have a file of this name: the state directory itself, or folders in it. Fails if a newer release wrote
-/// one of them.
+/// Returns the state directory if it contains `name`, or else its subfolders that do. Fails on a newer format.
 pub(crate) fn with_file(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, UnreadableError> {
     let folders =
         find(state_dir, name).map_err(|cause| UnreadableError::System { path: state_dir.to_owned(), cause })?;
@@ -35,8 +34,8 @@ pub(crate) fn with_file(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, Un
     Ok(folders)
 }
 
-/// Skips unreadable folders such as `lost+found`, except if there are no others. Includes folders of newer releases, which
-/// may name their files differently.
+/// Finds the folders that contain `name` or have a newer format, in which files may be named differently. Unreadable
+/// folders such as `lost+found` are an error only if nothing is found.
 fn find(state_dir: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
     let is_newer = |folder: &Path| check(folder).is_err();
     let has = |folder: &Path| found(fs::metadata(folder.join(name))).map(|found| found.is_some() || is_newer(folder));
@@ -64,15 +63,15 @@ fn find(state_dir: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
 /// The core's state file.
 const STATE: &str = "telemetry.json";
 
-// The files in which earlier releases kept what the core's file has.
+// The state files of earlier releases, superseded by the core's state file.
 const LAST_REPORT: &str = "last-report";
 const SEEN_FIELDS: &str = "seen-fields";
 const NOTICE: &str = "notice";
 
-/// Moves the content of earlier releases' files into the core's file.
+/// Migrates the state files of earlier releases to the core's state file.
 pub(crate) fn adopt(root: &Path, folder: &Path) -> io::Result<()> {
-    // The first release kept the time of the last report in the state directory itself. A directory with a lock belongs to a node, and
-    // so do its files.
+    // The first release stored `last-report` directly in the state directory. But if that directory has a lock file, it
+    // is itself a node's folder, so leave its files alone.
     let of_root = root.join(LAST_REPORT);
     if !root.join(LOCK).exists() && of_root.exists() {
         fs::rename(of_root, folder.join(LAST_REPORT))?;
@@ -92,7 +91,7 @@ pub(crate) fn adopt(root: &Path, folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// A line has the path of a field. If the field was new, the time of the first notice that named it follows.
+/// Parses a line of `seen-fields`: a field's path and, for a new field, the time when a notice first announced it.
 fn field(line: &str) -> (String, Value) {
     let (path, named) = line.split_once(' ').unwrap_or((line, ""));
     (path.to_owned(), json!(seconds(named)))
@@ -103,10 +102,10 @@ fn seconds(time: &str) -> Option<u64> {
     Some(time.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs())
 }
 
-/// The file with the version of the folder's format.
+/// The file that stores the folder's format version.
 const FORMAT_FILE: &str = "format";
 
-/// Older releases refuse a higher version. Without the file, the version is 1.
+/// The current format version. A release rejects folders with a higher version. A missing file means version 1.
 const VERSION: u32 = 1;
 
 /// A newer release wrote the folder.
@@ -128,7 +127,7 @@ pub(crate) fn check(folder: &Path) -> Result<(), NewerFormatError> {
     if found > VERSION { Err(NewerFormatError { file, found }) } else { Ok(()) }
 }
 
-/// Writes the version if it changed.
+/// Writes the format version, unless the file is already up to date.
 pub(crate) fn write(folder: &Path) -> io::Result<()> {
     let file = folder.join(FORMAT_FILE);
     let text = format!("{VERSION}\n");
@@ -139,7 +138,7 @@ pub(crate) fn write(folder: &Path) -> io::Result<()> {
     }
 }
 
-/// The machine's identity and the node's address.
+/// Returns bytes that identify this machine and node, from which the agent's `--spread` offset is derived.
 pub(crate) fn identity(options: &Options) -> Vec<u8> {
     [system::machine_identity(), options.node.identity()].concat()
 }

@@ -1,4 +1,4 @@
-//! The record of all reports. The agent keeps one if it has a state directory.
+//! The report history, which the agent keeps if it has a state directory, and the `history` and `export` commands.
 
 use std::collections::{HashMap, HashSet};
 use std::error::Error;
@@ -20,7 +20,7 @@ use crate::stored::brief;
 
 telemetry_core::link!(telemetry_record_sink);
 
-/// Records reports in a node's state directory.
+/// Enables the report history in the node's folder, if there is one.
 pub(crate) fn keep(builder: Builder, folder: Option<&Path>) -> Builder {
     match folder {
         Some(folder) => builder.setting(RecordDirectory::new(folder.join(RECORD))),
@@ -28,25 +28,25 @@ pub(crate) fn keep(builder: Builder, folder: Option<&Path>) -> Builder {
     }
 }
 
-/// Fails if a newer release wrote the record in that place.
+/// Fails if a newer release wrote the report history in `folder`.
 pub(crate) fn check(folder: &Path) -> Result<(), Box<dyn Error>> {
     Ok(RecordDirectory::new(folder.join(RECORD)).check()?)
 }
 
-/// Fails if this user can't continue the files of the record in that place.
+/// Fails if the current user can't append to the report history in `folder`.
 pub(crate) fn check_files(folder: &Path) -> Result<(), Box<dyn Error>> {
     Ok(RecordDirectory::new(folder.join(RECORD)).check_files()?)
 }
 
-/// The record of a state directory, or of one node in it, or of a server with `usage-telemetry`. A node has several if its address
-/// has changed.
+/// Opens the history in a state directory, a node's folder or the data directory of a server with `usage-telemetry`.
+/// Multiple histories, as left by a change of the node's address, are merged.
 fn open(state_dir: &Path) -> Result<Record, Box<dyn Error>> {
     let mut records = records_named(state_dir, RECORD)?;
     if records.is_empty() {
         records = records_named(state_dir, RECORD_OF_SERVER)?;
     }
 
-    // Events have whole seconds. Within one, the older record comes first.
+    // Timestamps have one-second resolution, so break ties by putting the older history first.
     records.sort_by_key(|record| fs::metadata(record).and_then(|record| record.modified()).ok());
 
     match records.as_slice() {
@@ -61,10 +61,10 @@ fn records_named(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, Box<dyn E
     Ok(folders::with_file(state_dir, name)?.into_iter().map(|folder| folder.join(name)).collect())
 }
 
-/// The folder of the record in a node's state directory.
+/// The history's subdirectory in a node's folder.
 pub(super) const RECORD: &str = "record";
 
-/// The folder of the record in the data directory of a server with `usage-telemetry`.
+/// The history's subdirectory in the data directory of a server that embeds `usage-telemetry`.
 const RECORD_OF_SERVER: &str = "telemetry-reports";
 
 #[derive(Debug, Subcommand)]
@@ -82,14 +82,14 @@ pub(crate) enum RecordCommand {
 }
 
 impl RecordCommand {
-    /// Warns if the record was changed. The exit code is 1 then.
+    /// Runs the command. Warns and exits with 1 if the history has been modified.
     pub(crate) fn run(&self) -> Result<ExitCode, Box<dyn Error>> {
         let (Self::History(HistoryOptions { state_dir, .. }) | Self::Export(ExportOptions { state_dir, .. })) = self;
         let record = open(state_dir.path()?)?;
 
         match self {
             Self::History(options) if options.verify || options.head.is_some() => return verify(&record, options.head),
-            // A record that somebody has changed can contain control characters, which must not reach the terminal.
+            // A tampered history can contain control characters, which must not reach the terminal.
             Self::History(options) => print(&escaped(&history(&record, options)?))?,
             Self::Export(options) => export(&record, options)?,
         }
@@ -120,7 +120,7 @@ fn export(record: &Record, options: &ExportOptions) -> Result<(), Box<dyn Error>
     })
 }
 
-/// Leaves no file if writing fails, so that nobody takes a part for the whole export.
+/// Writes a new file. Removes it on failure, so that a partial export can't be mistaken for a complete one.
 fn write_new_file(path: &Path, text: &str) -> io::Result<()> {
     let mut file = telemetry_files::create_private(path)?;
 
@@ -132,7 +132,7 @@ fn write_new_file(path: &Path, text: &str) -> io::Result<()> {
     written
 }
 
-/// The list of events, or one report.
+/// Renders the list of events, or a single report with `--show`.
 fn history(record: &Record, options: &HistoryOptions) -> Result<String, String> {
     if let Some(prefix) = &options.show {
         let report = find_report(record, prefix)?;
@@ -150,7 +150,7 @@ fn history(record: &Record, options: &HistoryOptions) -> Result<String, String> 
     })
 }
 
-/// The events that `--since` and `--with` select.
+/// Returns the events that match `--since` and `--with`.
 fn selected_events<'a>(record: &'a Record, options: &HistoryOptions) -> Vec<RecordedEvent<'a>> {
     let mut events: Vec<_> = record.events_since(options.since.unwrap_or(SystemTime::UNIX_EPOCH)).collect();
 
@@ -163,13 +163,12 @@ fn selected_events<'a>(record: &'a Record, options: &HistoryOptions) -> Vec<Reco
     events
 }
 
-/// Whether a report has this section or field.
 fn has(report: &str, path: &str) -> bool {
     let report: Value = serde_json::from_str(report).unwrap_or_default();
     report.pointer(&format!("/{}", path.replace('.', "/"))).is_some()
 }
 
-/// The items that `--last` selects.
+/// Applies the `--last` limit.
 fn last<'a, T>(all: &'a [T], options: &HistoryOptions) -> &'a [T] {
     let surplus = options.last.map_or(0, |last| all.len().saturating_sub(last));
     all.get(surplus..).unwrap_or_default()
@@ -179,7 +178,7 @@ fn json(event: &RecordedEvent<'_>) -> String {
     format!("{}\n", event.json())
 }
 
-/// The report whose line or text has a hash that starts with these digits.
+/// Finds the report whose line hash or text hash starts with `prefix`.
 fn find_report<'a>(record: &'a Record, prefix: &str) -> Result<RecordedEvent<'a>, String> {
     let digits = prefix.to_ascii_lowercase();
     let has_prefix = |hash: Sha256| hash.to_string().starts_with(&digits);
@@ -195,7 +194,7 @@ fn find_report<'a>(record: &'a Record, prefix: &str) -> Result<RecordedEvent<'a>
     }
 }
 
-/// Lists the damaged lines.
+/// Verifies the history's hash chain, and prints any corrupt lines.
 fn verify(record: &Record, head: Option<Sha256>) -> Result<ExitCode, Box<dyn Error>> {
     let mut problems: Vec<_> = record.verify().iter().map(ToString::to_string).collect();
     if let Some(Err(error @ HeadError::NotFound(_))) = head.map(|head| record.verify_head(head)) {
@@ -264,7 +263,7 @@ pub(crate) struct ExportOptions {
     output: PathBuf,
 }
 
-/// Reads a day in UTC, or a time.
+/// Parses a timestamp, or a date as midnight UTC.
 fn moment(text: &str) -> Result<SystemTime, &'static str> {
     let midnight = format!("{text}T00:00:00Z");
     output::parse(text)
@@ -275,17 +274,16 @@ fn moment(text: &str) -> Result<SystemTime, &'static str> {
 /// One line of `history`.
 struct Row {
     time: String,
-    /// The bytes of a report. Other events have no size.
+    /// The report's size in bytes, or `None` for other events.
     size: Option<usize>,
-    /// The start of the hash of the event's line.
+    /// The abbreviated hash of the event's line.
     hash: String,
     outcome: String,
 }
 
-/// The number of displayed digits of a hash.
 const LISTED_DIGITS: usize = 12;
 
-/// One row for each event, except that a report and its outcome share one.
+/// Returns one row per event, merging each report with its outcome.
 fn rows(events: &[RecordedEvent<'_>]) -> Vec<Row> {
     let of_kind = |kind| events.iter().filter(move |event| event.kind() == kind);
     let report_keys: HashSet<_> = of_kind(LineKind::Report).filter_map(RecordedEvent::idempotency_key).collect();

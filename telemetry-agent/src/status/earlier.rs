@@ -1,10 +1,10 @@
-//! Reads facts from the status files of earlier releases, which have them only in their messages.
+//! Fallbacks for status files from earlier releases, which record some facts only as message text.
 //!
-//! The phrases here are those that these releases wrote. They stay as they are when a message is reworded.
+//! The phrases must match what those releases wrote, so don't update them when a message is reworded.
 
 use super::file::{Report, StatusFile};
 
-/// Whether this destination did not take the report, although it wants reports.
+/// Returns `true` if delivery to `destination` failed for a reason other than HTTP 410.
 pub(super) fn has_missed(report: &Report, destination: &str) -> bool {
     let outcome = report.outcome.as_deref().unwrap_or_default();
     let is_gone = report.fix.as_deref() == Some("restart the agent when the receiver takes reports again");
@@ -12,12 +12,12 @@ pub(super) fn has_missed(report: &Report, destination: &str) -> bool {
     outcome.contains(&format!("not delivered to {destination}:")) && !is_gone
 }
 
-/// Whether the node refused the agent's password. `report` is the last one of that process.
+/// Returns `true` if the node rejected the agent's password. `report` is that process's last report.
 pub(super) fn is_password_wrong(file: &StatusFile, report: Option<&Report>) -> bool {
     latest_message(file, report).contains("correct --user or the password, and restart the agent")
 }
 
-/// Whether the agent lacks consent. `report` is the last one of that process.
+/// Returns `true` if the agent lacks consent. `report` is that process's last report.
 pub(super) fn is_refused(file: &StatusFile, report: Option<&Report>) -> bool {
     let refusals = ["not sent: consent unknown", "not sent: opted out", "Telemetry reports would otherwise go"];
 
@@ -25,7 +25,7 @@ pub(super) fn is_refused(file: &StatusFile, report: Option<&Report>) -> bool {
     refusals.iter().any(|refusal| message.contains(refusal))
 }
 
-/// The outcome of the report. Before the first one, the notice tells what the node has answered.
+/// Returns the report's outcome or, before the first report, the startup notice, which also shows the node's consent.
 fn latest_message(file: &StatusFile, report: Option<&Report>) -> String {
     report.map_or_else(|| file.notice.join("\n"), |report| report.outcome.clone().unwrap_or_default())
 }

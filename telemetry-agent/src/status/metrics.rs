@@ -1,4 +1,4 @@
-//! The metrics of the running agent, in the text format of Prometheus.
+//! The running agent's metrics, in the Prometheus text format.
 
 use std::time::SystemTime;
 
@@ -8,8 +8,8 @@ use super::file::ReportCounts;
 use super::progress::Progress;
 use crate::output;
 
-/// All metrics of this process. Each time series has the label `node_address`, because `node_exporter` drops equal series
-/// of two agents on one machine.
+/// Renders all metrics. Every series has a `node_address` label, because `node_exporter` would otherwise drop the
+/// duplicate series of two agents on one machine.
 pub(super) fn render(progress: &Progress) -> String {
     let Progress { status, last, node_address } = progress;
     let last = last.as_ref();
@@ -59,7 +59,6 @@ telemetry_sending{{{node},reason="{reason}"}} {is_sending}
     )
 }
 
-/// Escapes the value of a label.
 fn escaped(value: &str) -> String {
     value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n")
 }

@@ -1,4 +1,4 @@
-//! The command `status`. It reads the file that a running agent keeps in the state directory, which `writer` writes.
+//! The `status` command, which reads the status file that `writer` maintains in the state directory.
 
 mod earlier;
 mod file;
@@ -25,13 +25,13 @@ use crate::options::StateDirOption;
 use crate::state::folders::{self, LOCK, UnreadableError};
 use crate::{files, output, stored};
 
-/// A report that is this late means that the agent hangs, because collecting and sending take minutes at most.
+/// How late a report must be for the agent to be considered hung. Collecting and sending take minutes at most.
 const OVERDUE: Duration = Duration::from_secs(3600);
 
 /// The exit code if the last report failed.
 const FAILED: u8 = 1;
 
-/// The exit code if no agent runs, or its report is overdue.
+/// The exit code if no agent is running, or its report is overdue.
 const NOT_ALIVE: u8 = 3;
 
 #[derive(Args, Debug)]
@@ -49,10 +49,10 @@ pub(crate) struct StatusOptions {
 }
 
 impl StatusOptions {
-    /// Prints the status and returns the exit code that the help text promises.
+    /// Prints the status and returns the exit code documented in `--help`.
     pub(crate) fn run(&self) -> Result<ExitCode, Box<dyn Error>> {
         let status = match Status::find(self.state_dir.path()?, SystemTime::now()) {
-            // For a liveness probe, no status means that no agent runs.
+            // For a liveness probe, a missing status means that no agent is running.
             Err(error @ (StatusError::None(_) | StatusError::Several { .. })) if self.alive => {
                 output::print_error(error);
                 return Ok(ExitCode::from(NOT_ALIVE));
@@ -92,7 +92,7 @@ struct Status {
 }
 
 impl Status {
-    /// The status of the running agent, or else of the last one.
+    /// Returns the status of the running agent, falling back to the most recently started one.
     fn find(state_dir: &Path, now: SystemTime) -> Result<Self, StatusError> {
         let mut statuses = Self::all(state_dir, now)?;
         statuses.sort_by_key(|status| (status.is_running, status.started()));
@@ -132,7 +132,6 @@ impl Status {
         Ok(Self { folder, file, last_send, is_running, is_overdue })
     }
 
-    /// The folder and the node's address.
     fn named(&self) -> String {
         format!("{} (node: {})", self.folder.display(), text_or_unknown(&self.file.node))
     }
@@ -206,9 +205,9 @@ impl Status {
         }
     }
 
-    /// One line for each cause of missing fields in the last report.
+    /// Lists the fields omitted from the last report, with one line per cause.
     fn absent(&self) -> Vec<String> {
-        // A list and not a map, so that the causes keep the order of the report.
+        // A `Vec` rather than a map, to keep the causes in report order.
         let mut paths_by_cause: Vec<(&str, Vec<&str>)> = Vec::new();
         for absence in &self.file.absent {
             let (Some(cause), Some(path)) = (&absence.cause, &absence.path) else { continue };
@@ -233,7 +232,7 @@ impl Status {
     }
 }
 
-/// The time of a report, its outcome and the fix.
+/// Formats a report's time, outcome and suggested fix.
 fn result(report: &Report) -> String {
     let time = text_or_unknown(&report.time);
     let outcome = stored::brief(text_or_unknown(&report.outcome));
@@ -248,7 +247,7 @@ fn text_or_unknown(text: &Option<String>) -> &str {
     text.as_deref().unwrap_or("unknown")
 }
 
-/// When the next report is due by the wall clock, which may have been set since the agent wrote the file.
+/// Returns the wall-clock time of the next report, corrected for any clock change since the file was written.
 fn next_due(file: &StatusFile, now: SystemTime) -> Option<SystemTime> {
     let written = output::parse(file.next_due.as_ref()?)?;
     let Some(due) = file.next_due_monotonic else { return Some(written) };
@@ -257,7 +256,7 @@ fn next_due(file: &StatusFile, now: SystemTime) -> Option<SystemTime> {
     let span = Duration::from_secs(seconds_left.unsigned_abs());
     let due = if seconds_left < 0 { now.checked_sub(span) } else { now.checked_add(span) }?;
 
-    // Both times are rounded to seconds, so a small difference does not mean that the clock was set.
+    // Both times are rounded to seconds, so a small difference doesn't indicate a clock change.
     let difference = due.duration_since(written).unwrap_or_else(|earlier| earlier.duration());
     Some(if difference < Duration::from_secs(3) { written } else { due })
 }

@@ -1,4 +1,4 @@
-//! What the status file of a running agent says, and how events change it.
+//! Updates the running agent's status in response to telemetry events.
 
 use std::process;
 use std::time::SystemTime;
@@ -11,25 +11,22 @@ use crate::options::node::NodeOptions;
 use crate::sending::Sending;
 use crate::{output, system};
 
-/// A clock in seconds that all processes share. Where the system has none that follows the timer of the next report, it
-/// is the wall clock.
+/// Returns the system-wide monotonic time in seconds, or wall-clock time if no such clock matches the report timer.
 pub(super) fn monotonic() -> i64 {
     system::monotonic_seconds().unwrap_or_else(|| jiff::Timestamp::now().as_second())
 }
 
-/// The reports of this process.
+/// The in-memory state behind the status file and the metrics.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
-    /// The status file. It begins with the reports of the previous process.
     pub(super) status: StatusFile,
-    /// The last outcome of this process.
     pub(super) last: Option<Outcome>,
-    /// The node's address, which tells several agents on one machine apart.
+    /// The node's address, which distinguishes agents on the same machine.
     pub(super) node_address: String,
 }
 
 impl Progress {
-    /// The progress at the start, after a previous process wrote this status.
+    /// Creates the initial state, carrying over the last results from the previous process.
     pub(super) fn starting(node: &NodeOptions, sending: &Sending, previous: &StatusFile, started: SystemTime) -> Self {
         let status = StatusFile {
             absent: previous.absent.clone(),
@@ -54,13 +51,13 @@ impl Progress {
         Self { status, last: None, node_address: node.address() }
     }
 
-    /// Keeps the lines about opting out and about the receiver. `status` only shows them, and nothing else depends on them.
+    /// Stores the notice's lines about the opt-out and the receiver. They are used only for display by `status`.
     pub(super) fn notice(&mut self, notice: &Notice) {
         self.status.notice = notice.summary().map(|line| line.as_str().to_owned()).collect();
         self.set_next_due(notice.next_due());
     }
 
-    /// Stores the time by both clocks, so that `status` can correct it after the wall clock was set.
+    /// Stores the due time as both wall-clock and monotonic time, so that `status` can correct for clock changes.
     pub(super) fn set_next_due(&mut self, until: Option<SystemTime>) {
         let left = until.map(|until| until.duration_since(SystemTime::now()).unwrap_or_default().as_secs());
         self.status.next_due = until.and_then(output::format);
@@ -70,7 +67,7 @@ impl Progress {
     pub(super) fn report(&mut self, outcome: &Outcome, now: SystemTime) {
         let mut counts = *self.status.reports;
         let (result, count) = match outcome.status() {
-            // The next process makes a report that was stopped.
+            // The next process will redo a report that was interrupted by shutdown.
             DeliveryStatus::NotSent(NotSent::Stopped) => return,
             _ if outcome.is_delivered() => (ReportResult::Sent, &mut counts.sent),
             DeliveryStatus::NotSent(_) => (ReportResult::NotSent, &mut counts.not_sent),
@@ -104,7 +101,7 @@ impl Progress {
             status.last_success = report.time.clone();
         }
 
-        // A receiver that is gone has no result in later reports, which can still go to others.
+        // Accumulate these, because a destination that returned HTTP 410 doesn't appear in later outcomes.
         for delivery in outcome.status().results() {
             if let Err(DeliverError::Gone(_)) = delivery.result() {
                 status.gone.get_or_insert_default().push(delivery.destination().to_string());
@@ -117,25 +114,23 @@ impl Progress {
         self.last = Some(outcome.clone());
     }
 
-    /// When the next report is due.
     pub(super) fn next_due(&self) -> Option<SystemTime> {
         output::parse(self.status.next_due.as_ref()?)
     }
 
-    /// One object, with its keys in alphabetical order.
     pub(super) fn json(&self) -> String {
         format!("{:#}\n", json!(self.status))
     }
 }
 
-/// When a receiver last took a report. The status of an earlier release lacks this key, but its last report may tell.
+/// Returns when a receiver last accepted a report. Earlier releases lack that key, so this falls back to `lastReport`.
 fn last_success(status: &StatusFile) -> Option<&str> {
     let last_sent = status.last_report.as_ref().filter(|report| report.result == Some(ReportResult::Sent));
     let time = status.last_success.as_deref().or_else(|| last_sent?.time.as_deref())?;
     output::parse(time).is_some().then_some(time)
 }
 
-/// Whether the operator has to fix something. This includes unknown consent, and a receiver that gets no more reports.
+/// Returns `true` if the operator needs to act. This includes unknown consent, and sending having stopped on HTTP 410.
 fn has_failed(outcome: &Outcome) -> bool {
     let is_unsent = matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::ConsentUnknown(_) | NotSent::Gone));
     outcome.is_broken() || is_unsent
@@ -146,22 +141,21 @@ fn is_gone(outcome: &Outcome) -> bool {
         || matches!(error(outcome), Some(DeliverError::Gone(_)))
 }
 
-/// The destinations that did not take the report, except those that want no more reports.
+/// Returns the destinations where delivery failed for a reason other than HTTP 410.
 fn undelivered(outcome: &Outcome) -> Vec<String> {
     let results = outcome.status().results().iter();
     let failed = results.filter(|delivery| !matches!(delivery.result(), Ok(_) | Err(DeliverError::Gone(_))));
     failed.map(|delivery| delivery.destination().to_string()).collect()
 }
 
-/// Why a receiver did not take the report.
 fn error(outcome: &Outcome) -> Option<&DeliverError> {
     outcome.status().results().iter().find_map(|delivery| delivery.result().err())
 }
 
-/// The fix after status 410.
+/// The suggested fix for HTTP 410.
 pub(super) const GONE: &str = "restart the agent once the receiver is accepting reports again";
 
-/// How to fix a failed delivery. The other reasons have their fixes.
+/// Returns the fix for a failed delivery, for the errors whose message doesn't already include one.
 pub(crate) fn fix(outcome: &Outcome) -> Option<&'static str> {
     match error(outcome)? {
         DeliverError::Gone(_) => Some(GONE),

@@ -1,4 +1,4 @@
-//! Writes the files of the running agent: its status and its metrics.
+//! Writes the running agent's status file and metrics file.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,21 +15,21 @@ use crate::node::NodeProblem;
 use crate::options::{Options, Reports};
 use crate::sending::Sending;
 
-/// By how much the time of the next report can be wrong. Clocks are corrected a little all the time.
+/// How far the stored due time may drift before it is rewritten. Small clock adjustments happen all the time.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 
-/// Updates both files at the start, after each report, when a report has to wait, and after the machine slept.
+/// Updates the status and metrics files at startup, after each report or delay, and after the machine resumes.
 #[derive(Debug)]
 pub(crate) struct StatusFiles {
     progress: Mutex<Progress>,
-    /// In the node's folder.
+    /// The path of the status file, in the node's folder.
     status: Option<PathBuf>,
     metrics: Option<PathBuf>,
     broken: BrokenFiles,
 }
 
 impl StatusFiles {
-    /// The files of `run`, or of `send`, which has no metrics.
+    /// Creates the writer for `run`, or for `send`, which writes no metrics.
     pub(crate) fn new(options: &Options, sending: &Sending, folder: Option<&Path>, reports: Reports) -> Self {
         let (name, metrics) = match reports {
             Reports::Scheduled => (STATUS, options.log.metrics_file.clone()),
@@ -52,7 +52,7 @@ impl StatusFiles {
         }
     }
 
-    /// Keeps the node's answer to the question of consent. The notice or the outcome that follows it writes the files.
+    /// Records the result of the node's consent check. It is written to disk with the next notice or outcome.
     #[cfg(feature = "kurrentdb")]
     pub(crate) fn note_node(&self, problem: Option<&NodeProblem>) {
         let status = &mut self.progress().status;
@@ -60,9 +60,9 @@ impl StatusFiles {
         status.is_refused_by_node = Some(problem.is_some_and(|problem| !problem.is_temporary()));
     }
 
-    /// Corrects the time of the next report. It changes if the machine sleeps or its clock is set.
+    /// Updates the stored due time, which shifts when the machine is suspended or its clock is changed.
     pub(crate) fn follow_clock(&self, next_due: Option<Instant>) {
-        // A report in progress has no time left, and its outcome sets the next one.
+        // A due time in the past means that a report is in progress. Its outcome will set the next due time.
         let Some(left) = next_due.and_then(|due| due.checked_duration_since(Instant::now())) else { return };
         let Some(due) = SystemTime::now().checked_add(left) else { return };
         let Some(written) = self.progress().next_due() else { return };
@@ -77,7 +77,7 @@ impl StatusFiles {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Changes the progress, and writes both files.
+    /// Applies `change` and rewrites both files.
     fn write(&self, change: impl FnOnce(&mut Progress)) {
         // The lock is released before the files are written, because a disk can hang.
         let progress = {
@@ -87,7 +87,7 @@ impl StatusFiles {
         };
 
         self.replace(self.status.as_deref(), files::OWNER_ONLY, || progress.json());
-        // The collector of Prometheus runs as another user.
+        // World-readable, because the Prometheus textfile collector runs as a different user.
         self.replace(self.metrics.as_deref(), 0o644, || metrics::render(&progress));
     }
 

@@ -1,4 +1,4 @@
-//! What differs between Unix and Windows. Both modules have the same items; `unix.rs` documents them.
+//! Platform-specific code. Both modules export the same items, which `unix.rs` documents.
 
 #[cfg(unix)]
 mod unix;

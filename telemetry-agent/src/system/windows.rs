@@ -1,4 +1,4 @@
-//! Windows, where files inherit the access rights of their directory. `unix.rs` says what each item is for.
+//! The implementation for Windows, where files inherit their directory's permissions. `unix.rs` documents each item.
 
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
@@ -24,7 +24,7 @@ pub(crate) fn monotonic_seconds() -> Option<i64> {
     None
 }
 
-/// The console of Windows Server would print the codes of the colours.
+/// Always `false`, because the Windows Server console would print ANSI escape codes literally.
 pub(crate) fn has_colours() -> bool {
     false
 }
@@ -33,14 +33,14 @@ pub(crate) fn writes_to_journal() -> bool {
     false
 }
 
-/// Only the service of systemd needs this.
+/// Unsupported, because only the systemd integration needs it.
 pub(crate) fn replace_process(_command: &mut Command) -> io::Error {
     io::ErrorKind::Unsupported.into()
 }
 
 pub(crate) fn make_new_files_private() {}
 
-/// A handle for appending has no right to shorten its file, so this opens another one.
+/// Truncates through a second handle, because an append-only handle isn't allowed to.
 pub(crate) fn truncate(_file: &File, path: &Path) -> io::Result<()> {
     File::options().write(true).open(path)?.set_len(0)
 }
@@ -53,7 +53,7 @@ pub(crate) fn other_owner(_path: &Path) -> Option<u32> {
     None
 }
 
-/// The events of the console, which a thread waits for.
+/// Receives console control events from a background thread.
 pub(crate) struct Signals {
     stop_requests: mpsc::Receiver<&'static str>,
     timeout: Duration,
@@ -77,7 +77,7 @@ impl Signals {
     }
 }
 
-/// The future completes with the name of the first request to stop.
+/// Installs the console handlers, and returns a future that resolves to the name of the first shutdown event.
 fn catch_stop_request() -> io::Result<impl Future<Output = &'static str>> {
     let mut interrupt = ctrl_c()?;
     let mut break_key = ctrl_break()?;

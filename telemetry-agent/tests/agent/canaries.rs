@@ -1,4 +1,4 @@
-//! Nodes, users and peers that break the protocol have secret words in all their texts. No output of the agent shows one.
+//! Plants canary strings in nodes, credentials and malformed responses, and checks that none leaks into any output.
 
 use std::sync::Mutex;
 use std::thread;
@@ -21,7 +21,7 @@ const PATHS: [&str; 7] = [
     "/streams/%24epoch-information/0",
 ];
 
-/// Answers with secrets in places that errors might quote.
+/// Returns responses with secrets in places that error messages might quote.
 fn telling_answers() -> [Answer; 4] {
     let secret = "canary-host.example";
     [
@@ -47,8 +47,8 @@ fn no_output_has_a_secret() {
     let with_user_in_url =
         |peer: &Listener| agent().option("--node", peer.url().replace("//", "//canary-admin:canary-password@"));
 
-    // Each case is an agent, and the text up to which its log is checked. A report on a silent peer takes 15 s, and its
-    // preview says the same, so that log is checked only up to the start.
+    // Each case is an agent and the log line to wait for. A report on a silent peer takes 15 s and shows no more than
+    // its preview, so those cases wait only for startup.
     let reported = "Telemetry report not sent";
     let mut cases = Vec::new();
     cases.extend(silent_peers.iter().map(|peer| (with_user_in_url(peer), "Telemetry reports will be collected")));
@@ -58,7 +58,7 @@ fn no_output_has_a_secret() {
         cases.extend(ACCESS[2..].iter().map(|fewer_rights| (reading(working_node, *fewer_rights), reported)));
     }
 
-    // Many of the agents wait for a node. All at once would leave no time for other tests.
+    // Run cases concurrently, because many just wait for a node, but limit the threads to avoid starving other tests.
     let cases = Mutex::new(cases.into_iter());
     let next_case = || cases.lock().unwrap().next();
     thread::scope(|scope| {
@@ -74,7 +74,7 @@ fn no_output_has_a_secret() {
     assert!(nodes[0].requests().iter().any(Request::has_credentials), "there was no secret");
 }
 
-/// Nodes full of secrets. The first three work; the others have a wrong certificate or wrong responses.
+/// Starts nodes that contain canaries. The first three work; the rest have bad certificates or responses.
 fn nodes(authority: &Authority) -> Vec<Node> {
     let node = || Node::release(Release::V26_2, ClusterState::Leader).users(users()).canaries();
     let encrypted = |authority: &Authority, flaw| node().encrypted(authority.certificate(flaw).unwrap());
@@ -94,7 +94,7 @@ fn nodes(authority: &Authority) -> Vec<Node> {
     nodes.into_iter().map(|node| node.start().unwrap()).collect()
 }
 
-/// Servers that break HTTP, two of them with a secret where a parser might quote it.
+/// Returns scripts for servers that send malformed HTTP. Two include a secret where a parse error might quote it.
 fn broken_scripts() -> Vec<Vec<Step>> {
     let quotable = ["HTTP/1.1 200 canary\r\ncanary user: a\r\n\r\n", "HTTP/canary 200 OK\r\n\r\n"].map(hostile::answer);
     hostile::broken().into_iter().map(|peer| peer.steps).chain(quotable).collect()
@@ -104,7 +104,7 @@ fn listeners(scripts: Vec<Vec<Step>>) -> Vec<Listener> {
     scripts.into_iter().map(|steps| Listener::scripted(steps).unwrap()).collect()
 }
 
-/// Checks the log until this text, and a preview.
+/// Asserts that neither the log, up to `end`, nor a preview contains a secret or a panic.
 fn check(agent: &Agent, end: &str) {
     let running = agent.clone().option("--first-report", "0s").option("--log-level", "debug").start().unwrap();
     let preview = agent.to_its_end(&["preview"]).unwrap();

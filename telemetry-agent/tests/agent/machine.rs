@@ -1,4 +1,4 @@
-//! The limits of this machine that only a real kernel has.
+//! Tests the agent under real kernel resource limits: cgroups and ulimits.
 
 use std::fs;
 use std::path::Path;
@@ -6,21 +6,20 @@ use std::process::Command;
 
 use telemetry_testkit::{Collector, Node, required_variables};
 
-/// Starts the agent in a group below this one.
+/// A script that runs `preview` in a child of the cgroup `$0`.
 const PREVIEW: &str = r#"echo $$ > "$0/inner/cgroup.procs" && exec "$1" preview --no-node"#;
 
-/// The limits of a control group count as the machine's, also in a group below it.
 #[test]
 fn control_groups() {
     for (tree, file, limit, expected) in [
-        // Version 1 has a tree for each controller.
+        // cgroup v1 has a separate hierarchy for each controller.
         ("/sys/fs/cgroup/memory", "memory.limit_in_bytes", "134217728", "\"totalMemory\": 134217728"),
         ("/sys/fs/cgroup/cpu", "cpu.cfs_quota_us", "50000", "\"coreCount\": 1"),
         ("/sys/fs/cgroup", "memory.max", "134217728", "\"totalMemory\": 134217728"),
         ("/sys/fs/cgroup", "cpu.max", "50000 100000", "\"coreCount\": 1"),
     ] {
         let group = Path::new(tree).join(format!("telemetry-test-{}", std::process::id()));
-        // Without the right or the controller, there is no such file.
+        // Skip this case if creating cgroups isn't permitted or the controller is unavailable.
         if fs::create_dir_all(group.join("inner")).is_ok() && group.join(file).exists() {
             fs::write(group.join(file), limit).unwrap();
             let mut preview = Command::new("sh");
@@ -32,7 +31,7 @@ fn control_groups() {
     }
 }
 
-/// The main thread has 1 MiB on Windows, and a shell on macOS allows 256 files.
+/// The main thread's stack is 1 MiB on Windows, and macOS shells allow only 256 open files.
 #[test]
 fn a_small_stack_and_few_open_files_are_enough() {
     let node = Node::recorded("25.0/defaults").option("TelemetryOptout", "false").start().unwrap();

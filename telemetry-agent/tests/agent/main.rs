@@ -1,4 +1,4 @@
-//! Tests that run the agent. `cargo test --test agent NAME` runs those with this word in their name.
+//! End-to-end tests of the agent binary. Filter them with `cargo test --test agent NAME`.
 #![allow(clippy::panic, clippy::unwrap_used, reason = "tests")]
 
 mod node;
@@ -6,7 +6,7 @@ mod released;
 mod report;
 mod schema;
 
-// These need Linux: its control groups and Unix sockets, the GNU tools, and a clock that `LD_PRELOAD` stops.
+// These need Linux for cgroups, Unix sockets, GNU tools and freezing the clock with `LD_PRELOAD`.
 #[cfg(target_os = "linux")]
 mod canaries;
 #[cfg(target_os = "linux")]
@@ -22,17 +22,16 @@ use std::time::Duration;
 
 use telemetry_testkit::{Agent, Collector, Node};
 
-/// The agent, with options and variables that a test adds.
 fn agent() -> Agent {
     Agent::new(env!("CARGO_BIN_EXE_telemetry-agent").as_ref())
 }
 
-/// The recorded node of the specified message. It has users and is not opted out.
+/// Starts the recorded node behind the specification's example report. It has users and isn't opted out.
 fn specified_node() -> Node {
     Node::recorded("specified").started_ago(Duration::from_secs(71)).start().unwrap()
 }
 
-/// An agent for this node, with its administrator. The first report is due at once.
+/// Returns an agent that reads `node` as its administrator, and reports to `collector` immediately.
 fn beside(node: &Node, collector: &Collector) -> Agent {
     agent()
         .option("--node", node.url())

@@ -1,4 +1,4 @@
-//! The values and missing fields of reports for each release, state and user. `UPDATE_EXPECT=1` writes the files.
+//! Snapshots of the report for each node version, cluster state and user. `UPDATE_EXPECT=1` updates them.
 
 use std::collections::BTreeMap;
 use std::process::Output;
@@ -12,7 +12,7 @@ use telemetry_testkit::{
 
 use crate::{agent, report};
 
-/// The ways to read a node, from most to fewest rights: a name, the user and the password.
+/// The access levels as (name, user, password), from most to least privileged.
 pub(crate) const ACCESS: [(&str, &str, &str); 6] = [
     ("Admin", "canary-admin", PASSWORD),
     ("Socket", "", ""),
@@ -29,7 +29,7 @@ pub(crate) fn users() -> [User; 3] {
     users.map(|(name, rights)| User::new(name, PASSWORD, rights))
 }
 
-/// Fails if the text has a word of the node or of a user, also in base64.
+/// Panics if the text contains a canary string or a user's base64-encoded credentials.
 #[track_caller]
 pub(crate) fn check_silent(text: &str) {
     let sent = users().map(|user| user.authorization().replace("Basic ", ""));
@@ -38,7 +38,7 @@ pub(crate) fn check_silent(text: &str) {
     }
 }
 
-/// The states with different reports for each user. `telemetry-kurrentdb` tests the others.
+/// The cluster states in which the report depends on the user. `telemetry-kurrentdb` tests the others.
 const STATES: [ClusterState; 5] = [
     ClusterState::Single,
     ClusterState::Leader,
@@ -47,7 +47,7 @@ const STATES: [ClusterState; 5] = [
     ClusterState::NoQuorum,
 ];
 
-/// `= value` or `absent: cause` for each path.
+/// Maps each field's path to `= value` or `absent: cause`.
 type Findings = BTreeMap<String, String>;
 
 #[test]
@@ -63,7 +63,7 @@ fn reports_for_each_release_state_and_user() {
     }
 }
 
-/// The reports on a node in this state, for each access. Only a leader has subscriptions; a follower forwards the request.
+/// Previews a report at each access level. Only a leader has subscriptions; a follower forwards the request to it.
 fn reports(release: Release, state: ClusterState, authority: &Authority) -> [Findings; 6] {
     use ClusterState::{Follower, Leader, ReadOnlyReplica};
     let node = || -> NodeBuilder {
@@ -87,10 +87,10 @@ fn reports(release: Release, state: ClusterState, authority: &Authority) -> [Fin
     })
 }
 
-/// The values that come from this machine, whatever the node is.
+/// The fields that are always read from the local machine rather than the node.
 const OF_THIS_MACHINE: [&str; 3] = ["isContainer", "isKubernetes", "processorArchitecture"];
 
-/// The values of this machine that a container does not know of a node.
+/// The locally read fields that are omitted if the agent runs in a container.
 const NOT_IN_CONTAINERS: [&str; 3] = ["coreCount", "os", "osVersion"];
 
 fn findings(preview: &Output) -> Findings {
@@ -126,14 +126,14 @@ fn findings(preview: &Output) -> Findings {
     found
 }
 
-/// One report in full, and the differences of the others. States with the same differences share a part.
+/// Renders one report in full, and the others as diffs. States with identical diffs are grouped.
 fn page(release: Release, reports: &[[Findings; 6]]) -> String {
     let mut page = format!("Reports on a node of release {}\n", release.version());
 
     for (access, (name, ..)) in ACCESS.iter().enumerate() {
         let mut parts: Vec<(String, Vec<String>)> = Vec::new();
         for (state, own) in STATES.iter().zip(reports) {
-            // The first access is the administrator's. Its report on a single node is the one that is shown in full.
+            // Access level 0 is the administrator, whose single-node report is the baseline shown in full.
             let (other, unlike) = match (access, state) {
                 (0, ClusterState::Single) => (&Findings::new(), ""),
                 (0, _) => (&reports[0][0], ", where unlike Single"),
@@ -154,10 +154,10 @@ fn page(release: Release, reports: &[[Findings; 6]]) -> String {
     page
 }
 
-/// The lines that the other report lacks, and the paths that only the other one has.
+/// Lists the fields that were added, changed or removed in `own` compared with `other`.
 fn differences(own: &Findings, other: &Findings) -> String {
     let changed = own.iter().filter(|(path, found)| other.get(*path) != Some(found));
-    // A section can be absent as a whole.
+    // Match by prefix, because an omitted section is listed once rather than per field.
     let is_near =
         |path: &String| own.keys().any(|own| own.starts_with(path.as_str()) || path.starts_with(own.as_str()));
     let gone = other.keys().filter(|path| !is_near(path)).map(|path| format!("  {path} is not there\n"));

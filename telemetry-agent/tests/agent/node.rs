@@ -1,4 +1,4 @@
-//! Nodes that start and stop while the agent runs, and the nodes' own messages.
+//! Tests nodes that start and stop while the agent runs, and comparison with their built-in reports.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ fn leader(release: Release) -> NodeBuilder {
     Node::release(release, ClusterState::Leader).option("TelemetryOptout", "false")
 }
 
-/// No report is sent without the node, and none has a value of an earlier one. There is one warning.
+/// Asserts that the agent warns once and sends nothing while the node is down, and reports no stale values afterwards.
 #[track_caller]
 fn check_absent_node(optout: &str) {
     let port = ReservedPort::new().unwrap();
@@ -38,7 +38,7 @@ fn check_absent_node(optout: &str) {
     assert_eq!(log.matches(" WARN ").count(), 1, "{log}");
     drop(first);
 
-    // This one stops in the middle of a report.
+    // The second node stops in the middle of a report.
     let second = leader(Release::V24_10).hanging("/stats?group=false").at_port(&port).start().unwrap();
     second.wait_for(7, AGENT_TIMEOUT).unwrap();
     drop(second);
@@ -61,7 +61,7 @@ fn a_node_whose_opt_out_is_ignored_can_start_and_stop_at_any_time() {
     check_absent_node("ignore");
 }
 
-/// After a boot, the agent can be the first to start.
+/// After a boot, the agent may start before the node.
 #[test]
 fn a_node_that_starts_later_is_found_without_a_warning() {
     let port = ReservedPort::new().unwrap();
@@ -87,7 +87,7 @@ fn a_wrong_password_is_sent_once_at_the_start() {
     assert_eq!(proxy.requests().len(), 1);
 }
 
-/// Waits 10 s for the next question to the node.
+/// Takes 10 s, which is the delay before the agent queries the node again.
 #[test]
 fn a_renewed_certificate_is_noticed_before_the_next_day() {
     let port = ReservedPort::new().unwrap();
@@ -106,7 +106,7 @@ fn a_renewed_certificate_is_noticed_before_the_next_day() {
     receiver.wait_for(1, AGENT_TIMEOUT).unwrap();
 }
 
-/// After 10 s, the core would cancel the collection.
+/// The core cancels collection after 10 s.
 #[test]
 fn a_slow_node_is_read_in_time() {
     let node = Node::recorded("23.10/single-fresh").late(Duration::from_millis(2_500)).start().unwrap();
@@ -152,7 +152,7 @@ fn all_differences_from_the_messages_of_recorded_nodes_are_explained() {
     assert_eq!(compared, 13);
 }
 
-/// It always says that it started a second ago.
+/// The simulated node always reports an uptime of one second.
 #[test]
 fn a_node_that_has_just_started_is_not_reported() {
     let statistics = Answer::json(r#"{"proc-startTime": "2026-12-01T00:00:00Z"}"#);

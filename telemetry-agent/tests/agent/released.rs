@@ -1,6 +1,6 @@
-//! Released interfaces: the names in the agent's output for programs, and its state directory.
+//! Backward compatibility tests for the agent's machine-readable output and its state directory.
 //!
-//! Files may grow. Change an existing line only if it describes a wrong result that is now right.
+//! The snapshots may gain lines. Change an existing line only if it recorded a bug that has been fixed.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -39,7 +39,7 @@ fn check_names(source: &str, text: &[u8]) {
     }
 }
 
-/// Keys whose values are words from a fixed list, which programs compare.
+/// The keys with enum values, which must stay stable because scripts match on them.
 const WORDS: [&str; 9] =
     ["ce-specversion", "ce-type", "consent", "content-type", "kind", "result", "state", "status", "type"];
 
@@ -66,7 +66,7 @@ fn add_names(names: &mut BTreeSet<String>, path: &str, value: &Value) {
     names.insert(format!("{path}: {kind}"));
 }
 
-/// Sends a report with the directories that a service manager sets, and reads everything about it.
+/// Sends a report using systemd's directory variables, and then checks each machine-readable output.
 #[test]
 fn names_in_output_for_programs() {
     let node = Node::recorded("specified").start().unwrap();
@@ -105,20 +105,20 @@ fn names_in_output_for_programs() {
     check_names("fields", &run(&["fields", "--format", "json"]).stdout);
 
     let running = agent.clone().option("--first-report", "0s").option("--interval", "1s").start().unwrap();
-    // The status of the first one is written by then.
+    // Wait for the second report, by which time the first one is in the status file.
     let second_report = |log: &str| log.matches("Telemetry report sent to ").nth(1).map(drop);
     running.wait_until("a second report", second_report).unwrap();
     check_names("status", &run(&["status", "--json"]).stdout);
 }
 
-/// The name of a node's directory, by FNV-1a.
+/// Returns the name of a node's state folder, which is an FNV-1a hash of its address.
 #[cfg(target_os = "linux")]
 fn folder(node: &str) -> String {
     let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
     format!("{:016x}", format!("Some(NodeAddress({node}))").bytes().fold(0xcbf2_9ce4_8422_2325, step))
 }
 
-/// The archives have READMEs.
+/// The README in each `state-*.tar.gz` archive describes its contents.
 #[test]
 #[cfg(target_os = "linux")]
 fn state_directory() {

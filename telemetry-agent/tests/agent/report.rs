@@ -1,4 +1,4 @@
-//! The whole report.
+//! Checks the complete report against the specification, the manual and the JSON Schema.
 
 use serde_json::Value;
 use telemetry_testkit::{AGENT_TIMEOUT, Collector, Page, Recording, logged_report, without_added_fields};
@@ -9,13 +9,13 @@ pub(crate) fn read(report: &str) -> Value {
     serde_json::from_str(report).unwrap()
 }
 
-/// Fails if the committed schema does not allow this report.
+/// Panics if the report doesn't match the committed schema.
 #[track_caller]
 pub(crate) fn valid(report: &str) {
     assert_eq!(schema::check(&read(report)), Ok(()), "{report}");
 }
 
-/// The fields of this run and this machine. A container does not see the cores of a node.
+/// The fields that vary between runs and machines. In a container, the node's core count is omitted.
 const OWN: [&str; 4] = ["\"uptime\"", "\"coreCount\"", "\"isContainer\"", "\"processorArchitecture\""];
 
 #[test]
@@ -29,7 +29,7 @@ fn the_logged_and_sent_report_equals_the_specified_message() {
     assert_eq!(logged_report(&log, "Sending telemetry data to").unwrap(), body);
     valid(&body);
 
-    // The lines of this run and this machine are taken from the report itself.
+    // Copy the lines that vary between runs and machines from the actual report.
     let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();
     let expected = specified.lines().filter_map(|line| match OWN.iter().find(|field| line.contains(**field)) {
         Some(field) => body.lines().find(|own| own.contains(*field)),

@@ -1,4 +1,4 @@
-//! Checks reports with the committed JSON Schema. It panics if the schema has a keyword that it does not know.
+//! A minimal validator for the committed JSON Schema. It panics on unsupported keywords.
 
 use std::collections::HashMap;
 use std::sync::{LazyLock, Mutex};
@@ -9,7 +9,7 @@ use serde_json::Value;
 static SCHEMA: LazyLock<Value> =
     LazyLock::new(|| serde_json::from_str(include_str!("../../../telemetry-providers/schema.json")).unwrap());
 
-/// Compiling one takes longer than checking a report.
+/// A regex cache, because compiling a pattern takes longer than validating a report.
 static PATTERNS: LazyLock<Mutex<HashMap<String, Regex>>> = LazyLock::new(Mutex::default);
 
 /// Returns an error if the schema rejects the report.

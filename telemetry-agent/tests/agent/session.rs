@@ -1,4 +1,4 @@
-//! Runs the commands of a file in a shell, and compares their output with the file's. `UPDATE_EXPECT=1` writes the output.
+//! Runs a session file's commands in a shell, and compares their output with the file. `UPDATE_EXPECT=1` updates it.
 //!
 //! A line that begins with `$ ` is a command. Indented lines are its output, with the exit code at the end if it is not 0.
 
@@ -13,8 +13,8 @@ use regex_lite::Regex;
 use telemetry_testkit::{ReservedPort, stopped_clock};
 use tempfile::TempDir;
 
-/// `launch LOG COMMAND…` starts a command in the background, with a new log. `await TEXT FILE` waits until a file has
-/// this text. At the end, no process is left.
+/// Shell helpers. `launch LOG COMMAND…` starts a background command with an empty log, and `await TEXT FILE` waits
+/// until the file contains the text. Background jobs are killed on exit.
 const PRELUDE: &str = r#"
 exec 2>&1
 set -o pipefail
@@ -23,10 +23,10 @@ launch() { : > "$1"; "${@:2}" 2> "$1" & }
 await() { until grep -q "$1" $2; do sleep 0.05; done 2> /dev/null; }
 "#;
 
-/// Stands before the exit code of each command.
+/// The marker printed before each command's exit code.
 const END: &str = "exit code: ";
 
-/// Text that differs between runs, and its replacement.
+/// Patterns for text that varies between runs, each with its placeholder.
 const CHANGING: [(&str, &str); 10] = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
     (r"agent\.\d{4}-\d\d-\d\d", "agent.DATE"),
@@ -59,20 +59,20 @@ impl Session {
         session.set("CLOSED", address).set("PWD", path.trim_end_matches('/'))
     }
 
-    /// Sets a variable. In the output, its name stands for its value.
+    /// Sets an environment variable. Its value is replaced by `$NAME` in the output.
     pub(crate) fn set(mut self, name: &'static str, value: impl Display) -> Self {
         self.variables.push((name, value.to_string()));
         self
     }
 
-    /// Stops the clock of all commands at a time in the month of the released records, so that no day or month ends.
+    /// Freezes the clock in the month of the archived report histories, so that the date can't roll over mid-test.
     pub(crate) fn stopped(self) -> Self {
         fs::write(self.path("clock"), "1797940800").unwrap();
         let library = stopped_clock(&self.path("")).unwrap();
         self.set("LD_PRELOAD", library.display())
     }
 
-    /// A file in the shell's directory.
+    /// Returns the path of a file in the shell's working directory.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.directory.path().join(name)
     }
@@ -97,7 +97,7 @@ impl Session {
         expect_file![file].assert_eq(&transcript);
     }
 
-    /// Runs the commands in the text of a session, and returns that text with their present output.
+    /// Runs a session's commands, and returns its text with their actual output.
     #[track_caller]
     fn transcript(&self, text: &str) -> String {
         let lines: Vec<_> = text.lines().filter(|line| !line.starts_with("  ")).collect();

@@ -1,4 +1,4 @@
-//! Sessions in a shell, with simulated nodes and receivers.
+//! Shell session tests against simulated nodes and receivers.
 //!
 //! Each test starts the peers that its file in `sessions/` needs, and gives their URLs to the shell as variables.
 //! `UNASKED` is always an endpoint to which no command may connect.
@@ -90,7 +90,6 @@ fn sending_one_report() {
     assert_eq!(unasked.connections(), 0);
 }
 
-/// The record has the received bytes.
 #[test]
 fn record() {
     let node = specified_node();
@@ -102,7 +101,6 @@ fn record() {
     assert_eq!(fs::read(session.path("shown")).unwrap(), receiver.received()[0].body);
 }
 
-/// No receiver gets a report.
 #[test]
 fn check() {
     let slow = with_optout("false").hanging("/stats?group=false").start().unwrap();
@@ -135,7 +133,7 @@ fn check() {
         assert_eq!(request.header("ce-source"), Some("urn:telemetry-product:KurrentDB"));
     }
     assert_eq!(unasked.connections(), 0);
-    // One command has asked this node: each of 7 endpoints once, and `/info` again after each of the two lists.
+    // One command queried this node: each of the 7 endpoints once, plus `/info` after each of the two list endpoints.
     assert_eq!(slow.requests().len(), 9);
 }
 
@@ -189,7 +187,6 @@ fn undetectable_opt_out() {
         .check("undetectable");
 }
 
-/// No other node gets the service's password.
 #[test]
 fn installed_service() {
     let node = specified_node();
@@ -225,7 +222,7 @@ fn endpoint_behind_a_proxy() {
 
 #[test]
 fn compare() {
-    // Its log is older than its process.
+    // The recorded log predates the node's simulated start time.
     let node = Node::recorded("23.10/single-loaded").started_ago(Duration::from_secs(60)).start().unwrap();
     let defaults = Node::recorded("25.0/defaults").start().unwrap();
 
@@ -270,19 +267,18 @@ fn rights() {
         .check("rights");
 }
 
-/// A node whose own opt-out has this value.
 fn with_optout(value: &str) -> NodeBuilder {
     Node::recorded("specified").option("TelemetryOptout", value)
 }
 
-/// A server that answers each request with this.
+/// Starts a server that returns `response` to every request.
 fn answering(answer: Answer) -> Collector {
     let collector = Collector::start().unwrap();
     collector.answering_with(vec![answer]);
     collector
 }
 
-/// Nodes in each state that `check` explains, with their variables.
+/// Starts a node in each state that `check` diagnoses, paired with the name of its session variable.
 fn nodes_to_check(authority: &Authority) -> [(&'static str, Node); 12] {
     let users = [User::defaults(), vec![User::new("plain", "changeit", Rights::Plain)]].concat();
     let old_info = Answer::json(r#"{"esVersion": "22.10.0.0", "state": "leader"}"#);
@@ -303,11 +299,11 @@ fn nodes_to_check(authority: &Authority) -> [(&'static str, Node); 12] {
     nodes.map(|(name, node)| (name, node.start().unwrap()))
 }
 
-/// Receivers in each state that `check` explains, and servers that are no receiver, with their variables.
+/// Starts a server for each endpoint response that `check` diagnoses, paired with the name of its session variable.
 fn endpoints_to_check() -> [(&'static str, Collector); 8] {
     let of_receiver = |status| Answer::status(status).with_header("telemetry-receiver", "0.1.0");
 
-    // `check` asks again at the receiver's own path, which responds.
+    // After a 404, `check` retries at the receiver's standard path, which succeeds.
     let other_path = Collector::start().unwrap();
     other_path.answering_with(vec![of_receiver(404), of_receiver(200)]);
 
@@ -323,7 +319,7 @@ fn endpoints_to_check() -> [(&'static str, Collector); 8] {
     ]
 }
 
-/// Lets `promtool` check a file of metrics, and test the packaged alerts. Debian's package `prometheus` has that tool.
+/// Validates a metrics file and tests the packaged alerts with `promtool`, from Debian's `prometheus` package.
 fn check_metrics_and_alerts(metrics: &Path) {
     if Command::new("promtool").arg("--version").output().is_err() {
         return;

@@ -1,20 +1,19 @@
 //! Flattens a message or a report into fields such as `cluster.nodeState`.
 //!
-//! A node's message can have the sections of plug-ins, with any text. So only declared fields keep their values, and
-//! only harmless names are shown.
+//! A node's message can contain arbitrary text from plugins, so undeclared values and unsafe names are redacted.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 use telemetry_core::{Identifier, Line};
 
-/// The length of the longest name or value that is shown.
+/// The maximum displayed length of a name or value.
 const MAX_SHOWN: usize = 64;
 
 /// The values by path. An undeclared field is `null`, and an undeclared section is an empty object.
 pub(super) type Fields = BTreeMap<String, Value>;
 
-/// `declared` has the paths of all fields that this build can send, such as `version` and `gossip.*`.
+/// Flattens a report. `declared` lists every field that this build can send, such as `version` and `gossip.*`.
 pub(super) fn flatten(message: &Map<String, Value>, declared: &[String]) -> Fields {
     let mut fields = Fields::new();
 
@@ -34,7 +33,7 @@ pub(super) fn flatten(message: &Map<String, Value>, declared: &[String]) -> Fiel
     fields
 }
 
-/// Returns a value in one short line, or a dash for a missing one.
+/// Formats a value as one short line, or as a dash if it is missing.
 pub(super) fn display(value: Option<&Value>) -> String {
     match value {
         None => "-".to_owned(),

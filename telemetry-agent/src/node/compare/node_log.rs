@@ -19,16 +19,16 @@ use telemetry_http_client::file;
 use crate::node::NodeError;
 use crate::output;
 
-/// The default size at which a node starts a new log file.
+/// The default size at which a node rotates its log file.
 const MAX_LOG_BYTES: u64 = 1024 * 1024 * 1024;
 
-/// How the text before a message begins.
+/// The prefixes of the log lines that introduce a telemetry message.
 const HEADINGS: [&str; 2] = ["Telemetry not sent; opted out:", "Sending telemetry data to "];
 
-/// A telemetry message of a node.
+/// A node's built-in telemetry report, as found in its log.
 #[derive(Debug)]
 pub(super) struct Message {
-    /// When it was logged. The console does not print the date.
+    /// When the message was logged. `None` for console output, which has no dates.
     pub(super) written: Option<SystemTime>,
     pub(super) object: Map<String, Value>,
 }
@@ -47,7 +47,7 @@ fn find(log: &str) -> Option<Message> {
     positions.into_iter().rev().find_map(|position| message_at(log, position))
 }
 
-/// Reads the message whose heading is at this position. Returns `None` if it is broken, or only quoted by another event.
+/// Parses the message whose heading is at `position`. Returns `None` if it is malformed or quoted in another event.
 fn message_at(log: &str, position: usize) -> Option<Message> {
     let line_start = log[..position].rfind('\n').map_or(0, |line_end| line_end + 1);
     let line = log[line_start..].lines().next()?;
@@ -85,7 +85,7 @@ mod tests {
         serde_json::json!({ "@t": time, "@mt": template, "@l": "Information" }).to_string()
     }
 
-    /// Returns the event of an opted-out node with this version.
+    /// Returns the log event that an opted-out node with this version writes.
     fn message(version: &str) -> String {
         event("2026-11-22T17:48:32.3548700+00:00", &format!("{} \n{{\"version\": \"{version}\"}}", HEADINGS[0]))
     }
