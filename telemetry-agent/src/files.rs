@@ -242,7 +242,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_write_leaves_unfinished_files_of_other_containers_alone() {
+    fn replace_preserves_temp_file_of_another_process_with_same_pid() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("file");
         let unfinished = file.with_added_extension(format!("new-{}", process::id()));
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn overwriting_leaves_nothing_of_a_longer_text() {
+    fn overwrite_truncates_longer_contents() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("file");
 
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn links_are_replaced_and_directories_are_left_alone() {
+    fn replace_overwrites_symlinks_but_not_directories() {
         let directory = tempfile::tempdir().unwrap();
         let [file, victim] = ["file", "victim"].map(|name| directory.path().join(name));
         fs::write(&victim, "victim").unwrap();
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_stays_unwritable_is_reported_once() {
+    fn repeated_write_failures_are_reported_once() {
         let files = BrokenFiles::default();
         let is_reported =
             |name: &str| files.new_failure(Path::new(name), &Err(io::Error::other("no space left"))).is_some();

@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_whole_seconds_in_utc() {
+    fn times_are_formatted_as_whole_seconds_in_utc() {
         let at = |seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
         let noon = at(1_795_867_200) + Duration::from_millis(999);
         assert_eq!(format(noon).as_deref(), Some("2026-11-28T12:00:00Z"));

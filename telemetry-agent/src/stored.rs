@@ -21,7 +21,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_outcomes_of_earlier_releases_lose_their_details() {
+    fn details_are_stripped_from_legacy_outcomes() {
         let result = "sent to http://127.0.0.1:8480: HTTP 202";
 
         assert_eq!(brief(&format!("Telemetry report {result}; absent: tag (no --tag is given); record 18f1")), result);

@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_like_ours_does_not_make_a_crate_built_in() {
+    fn similarly_named_third_party_crates_are_not_built_in() {
         assert!(is_built_in("uptime (telemetry-provider-uptime 0.1.0)"));
         assert!(is_built_in("HttpSink (telemetry-http-sink 0.1.0)"));
 

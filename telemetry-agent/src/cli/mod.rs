@@ -223,7 +223,7 @@ mod tests {
 
     /// Listing an option in `released.txt` prevents later releases from removing it.
     #[test]
-    fn the_released_command_line_has_every_option() {
+    fn released_cli_snapshot_covers_every_option() {
         let released = include_str!("../../tests/agent/sessions/released.txt");
         let words: Vec<_> = released.split(|letter: char| letter.is_whitespace() || "'\"=".contains(letter)).collect();
         let command = definition();
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn the_manual_fits_the_command_line() {
+    fn manual_matches_cli_definition() {
         let others = [&[PASSWORD_VARIABLE, SERVICE_VARIABLE], PRODUCT.older_opt_outs].concat();
         telemetry_testkit::check_manual(&definition(), &others).unwrap();
     }
@@ -259,7 +259,7 @@ mod tests {
 
     /// A misspelled variable would prevent the agent from starting.
     #[test]
-    fn the_image_and_the_sidecar_set_known_variables() {
+    fn packaging_files_set_only_known_environment_variables() {
         let command = definition();
         let run = command.find_subcommand("run").unwrap();
         let known: BTreeSet<_> = run.get_arguments().filter_map(|option| option.get_env()?.to_str()).collect();
@@ -273,7 +273,7 @@ mod tests {
 
     /// These settings would hide the node's process, from which the agent reads its CPU limits.
     #[test]
-    fn the_service_can_see_the_process_of_the_node() {
+    fn systemd_unit_does_not_restrict_proc() {
         let unit = std::fs::read_to_string(Path::new(PACKAGING).join("telemetry-agent.service")).unwrap();
         let hides = |line: &&str| line.starts_with("ProtectProc=") || line.starts_with("ProcSubset=");
         assert_eq!(unit.lines().find(hides), None);

@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_and_variables_belong_to_a_feature() {
+    fn flags_and_environment_variables_map_to_their_cargo_feature() {
         for word in ["--data-dir", "TELEMETRY_AGENT_DATA_DIR"] {
             assert_eq!(feature_of(word).unwrap().name, "environment", "{word}");
             assert_eq!(explain_missing(word), None, "this build has {word}");
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn each_option_and_command_exists_in_the_full_build() {
+    fn feature_gated_options_and_commands_exist_in_default_build() {
         let command = crate::cli::Command::command();
         let run = command.find_subcommand("run").unwrap();
 

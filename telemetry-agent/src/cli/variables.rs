@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_opt_out_that_systemd_ignores_is_found() {
+    fn detects_opt_outs_that_systemd_ignores() {
         let check = |file: &[u8], expected| {
             let is_set = |name: &str| name == "DO_NOT_TRACK" || name == "TELEMETRY_AGENT_NODE_OPTOUT";
             let lines = ignored_opt_outs(file, is_set);

@@ -175,14 +175,14 @@ mod tests {
     }
 
     #[test]
-    fn some_fields_may_differ() {
+    fn volatile_and_agent_only_fields_may_differ() {
         assert!(is_expected("uptime", Some(1), Some(2)));
         assert!(is_expected("gossip.81e9ca2a-8acc-41ed-b9d0-65a652b36801", Some(1), None));
         assert!(is_expected("diskCaches.count", None, Some(2)));
     }
 
     #[test]
-    fn zeros_as_the_leader_have_their_own_reason() {
+    fn nil_leader_id_is_explained_by_missing_election() {
         let in_report = json!("81e9ca2a-8acc-41ed-b9d0-65a652b36801");
         let reason = |in_message| expected_difference("cluster.leaderId", Some(&json!(in_message)), Some(&in_report));
 
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn other_fields_have_to_be_equal() {
+    fn stable_fields_must_match() {
         for path in ["version", "configuration.clusterSize", "database.firstEpochId", "environment.totalMemory"] {
             assert!(!is_expected(path, Some(1), Some(2)), "{path}");
             assert!(!is_expected(path, None, Some(2)), "{path}");

@@ -186,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_failure_is_one_warning_a_week() {
+    fn long_outage_warns_once_a_week() {
         let monitor = NodeMonitor {
             node: Arc::new(Node::at(NodeAddress::parse("http://127.0.0.1:1").unwrap())),
             has_user: false,

@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn ignoring_the_opt_out_is_no_advice_for_a_password_or_a_certificate() {
+    fn auth_and_tls_errors_do_not_suggest_ignoring_the_opt_out() {
         let errors = [ReadError::WrongCredentials, ReadError::Status(401), ReadError::Connect(ConnectError::Expired)];
         let unread = errors.iter().map(|error| NodeProblem::unread(&node(), error));
         let answers = [OptionsProbe::WrongCredentials, OptionsProbe::LoginNeeded, OptionsProbe::Failed];
@@ -247,13 +247,13 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_can_not_be_resolved_has_its_own_fix() {
+    fn unresolvable_host_suggests_checking_dns() {
         let error = ReadError::Connect(ConnectError::NameNotFound(Line::new("no such name")));
         assert!(NodeProblem::unread(&node(), &error).problem.fix.contains("DNS"));
     }
 
     #[test]
-    fn a_handshake_that_fails_is_fixed_at_the_node() {
+    fn handshake_failure_suggests_checking_node_tls_settings() {
         let old = Line::new("the server supports neither TLS 1.2 nor TLS 1.3");
         let error = ReadError::Connect(ConnectError::HandshakeRefused(old));
         let NodeProblem { problem, .. } = NodeProblem::unread(&node(), &error);
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn the_number_of_kept_texts_has_a_limit() {
+    fn interned_string_count_is_capped() {
         let texts: BTreeSet<_> = (0..2 * MAX_TEXTS).map(|number| intern(format!("text {number}"))).collect();
 
         assert!(texts.len() <= MAX_TEXTS + 1);

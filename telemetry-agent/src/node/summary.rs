@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_without_any_answer_is_unread() {
+    fn unresponsive_node_is_reported_as_a_timeout() {
         let node = Node::at(NodeAddress::parse("http://127.0.0.1:2113").unwrap());
 
         let reason = "can't query the node at http://127.0.0.1:2113 (no response within 4 s)";

@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn the_notice_names_kurrent_only_if_nobody_else_gets_the_reports() {
+    fn company_defaults_to_kurrent_only_if_it_is_the_sole_recipient() {
         let to_kurrent = ["--endpoint", "https://kurrent.io"];
         let relay = Destination::new("tcp", "relay.example.com", 7000);
 
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn the_notice_names_the_page_of_the_company_that_receives_the_reports() {
+    fn privacy_page_matches_the_receiving_company() {
         const ACME: &str = "https://acme.example/telemetry";
         check_page(&[], "");
         check_page(&["--company", "Acme Ltd"], "");

@@ -336,7 +336,7 @@ mod tests {
 
     /// Any format that an earlier release accepted must stay valid.
     #[test]
-    fn times_have_many_spellings() {
+    fn parses_all_supported_duration_formats() {
         let check = |text: &str, expected: f64| {
             assert_eq!(duration(text), Ok(Duration::from_secs_f64(expected)), "{text}");
         };

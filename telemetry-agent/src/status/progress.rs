@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_success_comes_from_the_status_of_any_release() {
+    fn last_success_falls_back_to_last_sent_report() {
         let check = |json: serde_json::Value, expected: Option<&str>| {
             assert_eq!(last_success(&Verbatim::<StatusFile>::from(json.clone())), expected, "{json}");
         };

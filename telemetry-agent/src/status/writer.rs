@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_metrics_show_the_next_report_also_after_the_machine_slept() {
+    fn next_report_metric_is_corrected_after_suspend() {
         let folder = tempfile::tempdir().unwrap();
         let metrics = folder.path().join("metrics");
         let progress = Progress { status: Default::default(), last: None, node_address: String::new() };

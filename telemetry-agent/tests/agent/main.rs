@@ -8,11 +8,11 @@ mod schema;
 
 // These need Linux for cgroups, Unix sockets, GNU tools and freezing the clock with `LD_PRELOAD`.
 #[cfg(target_os = "linux")]
-mod canaries;
+mod report_matrix;
 #[cfg(target_os = "linux")]
-mod machine;
+mod resource_limits;
 #[cfg(target_os = "linux")]
-mod matrix;
+mod secret_leaks;
 #[cfg(target_os = "linux")]
 mod session;
 #[cfg(target_os = "linux")]

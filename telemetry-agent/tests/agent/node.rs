@@ -52,18 +52,18 @@ fn check_absent_node(optout: &str) {
 }
 
 #[test]
-fn a_node_can_start_and_stop_at_any_time() {
+fn reporting_survives_node_restarts() {
     check_absent_node("honour");
 }
 
 #[test]
-fn a_node_whose_opt_out_is_ignored_can_start_and_stop_at_any_time() {
+fn reporting_survives_node_restarts_when_ignoring_its_opt_out() {
     check_absent_node("ignore");
 }
 
 /// After a boot, the agent may start before the node.
 #[test]
-fn a_node_that_starts_later_is_found_without_a_warning() {
+fn late_starting_node_is_detected_without_a_warning() {
     let port = ReservedPort::new().unwrap();
     let receiver = Collector::start().unwrap();
     let agent = agent().option("--node", port.url()).option("--endpoint", receiver.url()).start().unwrap();
@@ -76,7 +76,7 @@ fn a_node_that_starts_later_is_found_without_a_warning() {
 
 /// Repeated wrong passwords could lock the account.
 #[test]
-fn a_wrong_password_is_sent_once_at_the_start() {
+fn rejected_password_is_not_retried_at_startup() {
     let refusal = Answer::status(401).with_header("www-authenticate", "Basic realm=\"proxy\"");
     let proxy = leader(Release::V25_0).answering("/info", refusal).start().unwrap();
     let receiver = Collector::start().unwrap();
@@ -89,7 +89,7 @@ fn a_wrong_password_is_sent_once_at_the_start() {
 
 /// Takes 10 s, which is the delay before the agent queries the node again.
 #[test]
-fn a_renewed_certificate_is_noticed_before_the_next_day() {
+fn report_is_retried_soon_after_certificate_renewal() {
     let port = ReservedPort::new().unwrap();
     let receiver = Collector::start().unwrap();
     let authority = Authority::new().unwrap();
@@ -108,7 +108,7 @@ fn a_renewed_certificate_is_noticed_before_the_next_day() {
 
 /// The core cancels collection after 10 s.
 #[test]
-fn a_slow_node_is_read_in_time() {
+fn slow_node_is_read_within_the_collection_deadline() {
     let node = Node::recorded("23.10/single-fresh").late(Duration::from_millis(2_500)).start().unwrap();
     let preview = agent().option("--node", node.url()).to_its_end(&["preview"]).unwrap();
 
@@ -119,7 +119,7 @@ fn a_slow_node_is_read_in_time() {
 }
 
 #[test]
-fn the_log_has_the_first_epoch_of_a_default_node_but_no_frames_of_its_call() {
+fn debug_log_includes_first_epoch_id_but_no_grpc_frames() {
     let node = Node::recorded("25.0/defaults").start().unwrap();
     let agent = agent().option("--node", node.url()).option("--first-report", "0s").option("--log-level", "debug");
 
@@ -130,7 +130,7 @@ fn the_log_has_the_first_epoch_of_a_default_node_but_no_frames_of_its_call() {
 }
 
 #[test]
-fn all_differences_from_the_messages_of_recorded_nodes_are_explained() {
+fn compare_explains_every_difference_for_recorded_nodes() {
     let mut compared = 0;
     for name in Recording::names().unwrap() {
         // Some recorded nodes logged no message.
@@ -154,7 +154,7 @@ fn all_differences_from_the_messages_of_recorded_nodes_are_explained() {
 
 /// The simulated node always reports an uptime of one second.
 #[test]
-fn a_node_that_has_just_started_is_not_reported() {
+fn report_is_postponed_for_a_freshly_started_node() {
     let statistics = Answer::json(r#"{"proc-startTime": "2026-12-01T00:00:00Z"}"#);
     let statistics = statistics.with_header("date", "Tue, 01 Dec 2026 00:00:01 GMT");
     let node = leader(Release::V25_0).answering("/stats?group=false", statistics).start().unwrap();

@@ -68,7 +68,7 @@ fn add_names(names: &mut BTreeSet<String>, path: &str, value: &Value) {
 
 /// Sends a report using systemd's directory variables, and then checks each machine-readable output.
 #[test]
-fn names_in_output_for_programs() {
+fn machine_readable_output_keeps_its_keys_and_types() {
     let node = Node::recorded("specified").start().unwrap();
     let receiver = Collector::start().unwrap();
     receiver.answering_with(vec![Answer::status(503).with_header("retry-after", "1"), Answer::status(200)]);
@@ -121,7 +121,7 @@ fn folder(node: &str) -> String {
 /// The README in each `state-*.tar.gz` archive describes its contents.
 #[test]
 #[cfg(target_os = "linux")]
-fn state_directory() {
+fn state_directories_from_earlier_releases_still_work() {
     use std::process::Command;
 
     use crate::session::Session;

@@ -19,7 +19,7 @@ pub(crate) fn valid(report: &str) {
 const OWN: [&str; 4] = ["\"uptime\"", "\"coreCount\"", "\"isContainer\"", "\"processorArchitecture\""];
 
 #[test]
-fn the_logged_and_sent_report_equals_the_specified_message() {
+fn logged_and_sent_reports_match_the_specification() {
     let node = specified_node();
     let receiver = Collector::start().unwrap();
     let agent = beside(&node, &receiver).option("--tag", "oss-v23.10.0").start().unwrap();
@@ -46,7 +46,7 @@ fn the_logged_and_sent_report_equals_the_specified_message() {
 
 /// The test above shows that the agent produces this report.
 #[test]
-fn the_manual_shows_the_specified_report() {
+fn example_report_in_manual_matches_the_specification() {
     let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();
 
     let blocks = Page::read("docs/agent/report.md").unwrap().code_blocks();
@@ -56,7 +56,7 @@ fn the_manual_shows_the_specified_report() {
 }
 
 #[test]
-fn the_schema_rejects_other_fields() {
+fn schema_rejects_undeclared_fields() {
     let specified = read(&Recording::open("specified").unwrap().own_telemetry().unwrap());
     valid(&specified.to_string());
 

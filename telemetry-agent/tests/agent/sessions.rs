@@ -21,33 +21,33 @@ const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../telemetry-testki
 const ALERT_TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rules.test.yaml");
 
 #[test]
-fn options() {
+fn command_line_options_are_validated() {
     Session::new().check("options");
 }
 
 #[test]
-fn variables() {
+fn environment_variables_are_validated() {
     Session::new().check("variables");
 }
 
 #[test]
-fn files() {
+fn configured_files_are_validated() {
     let node = specified_node();
     Session::new().set("NODE", node.url()).check("files");
 }
 
 #[test]
-fn limits() {
+fn agent_handles_resource_limits() {
     Session::new().check("limits");
 }
 
 #[test]
-fn running_agent() {
+fn agent_starts_logs_and_shuts_down() {
     Session::new().stopped().check("agent");
 }
 
 #[test]
-fn reports() {
+fn scheduled_reports_update_status_and_metrics() {
     let node = specified_node();
     let receiver = Collector::start().unwrap();
     let refusing = answering(Answer::status(400));
@@ -64,13 +64,13 @@ fn reports() {
 }
 
 #[test]
-fn schedule() {
+fn schedule_options_control_report_timing() {
     let node = specified_node();
     Session::new().set("NODE", node.url()).check("schedule");
 }
 
 #[test]
-fn sending_one_report() {
+fn send_delivers_one_report_or_explains_why_not() {
     let node = specified_node();
     let opted_out = with_optout("true").start().unwrap();
     let receiver = Collector::start().unwrap();
@@ -91,7 +91,7 @@ fn sending_one_report() {
 }
 
 #[test]
-fn record() {
+fn history_records_the_exact_bytes_sent() {
     let node = specified_node();
     let receiver = Collector::start().unwrap();
 
@@ -102,7 +102,7 @@ fn record() {
 }
 
 #[test]
-fn check() {
+fn check_diagnoses_problems_without_sending_a_report() {
     let slow = with_optout("false").hanging("/stats?group=false").start().unwrap();
     let receiver = Collector::start().unwrap();
     let unasked = Collector::start().unwrap();
@@ -138,7 +138,7 @@ fn check() {
 }
 
 #[test]
-fn check_beside_a_running_agent() {
+fn check_describes_the_running_agent() {
     let node = specified_node();
     let opted_out = with_optout("true").start().unwrap();
     let receiver = Collector::start().unwrap();
@@ -153,7 +153,7 @@ fn check_beside_a_running_agent() {
 }
 
 #[test]
-fn messages_about_the_node() {
+fn node_state_and_problems_are_logged() {
     let opted_out = with_optout("true").start().unwrap();
     let secured = with_optout("false").start().unwrap();
     let unclear = with_optout("perhaps").start().unwrap();
@@ -173,7 +173,7 @@ fn messages_about_the_node() {
 }
 
 #[test]
-fn undetectable_opt_out() {
+fn notice_mentions_undetectable_opt_out_on_23_10() {
     let hiding = Node::recorded("23.10/optout-other-spelling").started_ago(Duration::from_secs(7200)).start().unwrap();
     let opted_out = with_optout("true").start().unwrap();
     let newer = Node::recorded("25.0/defaults").option("TelemetryOptout", "False").start().unwrap();
@@ -188,7 +188,7 @@ fn undetectable_opt_out() {
 }
 
 #[test]
-fn installed_service() {
+fn commands_use_service_config_without_leaking_its_password() {
     let node = specified_node();
     let other = specified_node();
     let receiver = Collector::start().unwrap();
@@ -200,7 +200,7 @@ fn installed_service() {
 }
 
 #[test]
-fn endpoint_behind_a_proxy() {
+fn reports_reach_the_endpoint_through_a_proxy() {
     let node = specified_node();
     let authority = Authority::new().unwrap();
     let proxy = Proxy::start().unwrap();
@@ -221,7 +221,7 @@ fn endpoint_behind_a_proxy() {
 }
 
 #[test]
-fn compare() {
+fn compare_lists_differences_from_the_built_in_report() {
     // The recorded log predates the node's simulated start time.
     let node = Node::recorded("23.10/single-loaded").started_ago(Duration::from_secs(60)).start().unwrap();
     let defaults = Node::recorded("25.0/defaults").start().unwrap();
@@ -230,7 +230,7 @@ fn compare() {
 }
 
 #[test]
-fn released_command_line() {
+fn released_command_lines_still_work() {
     let node = specified_node();
     let loaded = Node::recorded("23.10/single-loaded").start().unwrap();
     let receiver = Collector::start().unwrap();
@@ -244,7 +244,7 @@ fn released_command_line() {
 }
 
 #[test]
-fn rights() {
+fn agent_handles_restricted_permissions() {
     let tools =
         "unshare --net --mount --user true && strace -o /dev/null true && setpriv --reuid=65532 --clear-groups true";
     if !Command::new("sh").args(["-c", tools]).output().unwrap().status.success() {

@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_message_counts() {
+    fn finds_the_last_message_in_the_log() {
         check_log(&[&message("1"), &message("2"), ""], Some("2"));
 
         let sent = event("", "Sending telemetry data to {url} (visit for more information): \r\n{\"version\":\"3\"}");
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn console_output_has_the_object_on_the_next_lines() {
+    fn parses_multiline_message_from_console_output() {
         let object = ["{", "  \"version\": \"1\",", "  \"cluster\": {", "    \"nodeState\": \"Leader\"", "  }", "}"];
 
         for heading in [
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn other_events_are_skipped() {
+    fn quoted_and_malformed_messages_are_skipped() {
         let quoted = event("", &format!("somebody wrote: {}\n{{\"version\": \"9\"}}", HEADINGS[0]));
         let broken = event("", "Telemetry not sent; opted out: \n{\"version\": ");
         let list = event("", "Telemetry not sent; opted out: \n[\"9\"]");
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_comes_from_the_event() {
+    fn timestamp_is_parsed_from_the_log_event() {
         assert_eq!(find(&message("1")).unwrap().written, output::parse("2026-11-22T17:48:32.35487Z"));
         assert_eq!(find(&event("yesterday", "Telemetry not sent; opted out:\n{}")).unwrap().written, None);
     }

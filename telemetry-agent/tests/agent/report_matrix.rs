@@ -51,7 +51,7 @@ const STATES: [ClusterState; 5] = [
 type Findings = BTreeMap<String, String>;
 
 #[test]
-fn reports_for_each_release_state_and_user() {
+fn reports_match_snapshots_for_each_version_state_and_user() {
     let authority = &Authority::new().unwrap();
     for release in [Release::V23_10, Release::V25_0, Release::V26_2] {
         let reports = thread::scope(|scope| {

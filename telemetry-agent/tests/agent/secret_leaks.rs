@@ -8,7 +8,7 @@ use telemetry_testkit::{
 };
 
 use crate::agent;
-use crate::matrix::{ACCESS, check_silent, users};
+use crate::report_matrix::{ACCESS, check_silent, users};
 
 /// The paths that the agent reads.
 const PATHS: [&str; 7] = [
@@ -33,7 +33,7 @@ fn telling_answers() -> [Answer; 4] {
 }
 
 #[test]
-fn no_output_has_a_secret() {
+fn secrets_never_leak_into_logs_or_previews() {
     let authority = Authority::new().unwrap();
     let nodes = nodes(&authority);
     let broken_peers = listeners(broken_scripts());

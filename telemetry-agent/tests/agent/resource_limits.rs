@@ -10,7 +10,7 @@ use telemetry_testkit::{Collector, Node, required_variables};
 const PREVIEW: &str = r#"echo $$ > "$0/inner/cgroup.procs" && exec "$1" preview --no-node"#;
 
 #[test]
-fn control_groups() {
+fn parent_cgroup_limits_cap_reported_memory_and_cores() {
     for (tree, file, limit, expected) in [
         // cgroup v1 has a separate hierarchy for each controller.
         ("/sys/fs/cgroup/memory", "memory.limit_in_bytes", "134217728", "\"totalMemory\": 134217728"),
@@ -33,7 +33,7 @@ fn control_groups() {
 
 /// The main thread's stack is 1 MiB on Windows, and macOS shells allow only 256 open files.
 #[test]
-fn a_small_stack_and_few_open_files_are_enough() {
+fn runs_with_low_stack_and_open_file_limits() {
     let node = Node::recorded("25.0/defaults").option("TelemetryOptout", "false").start().unwrap();
     let collector = Collector::start().unwrap();
 
