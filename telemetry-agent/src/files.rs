@@ -9,29 +9,29 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use std::{env, process, thread};
 
-use crate::system::{self, USE_ALL_RIGHTS};
+use crate::system::{self, ELEVATE_ADVICE};
 
 /// The read limit, which is well above the size of any state file.
-const LARGEST: u64 = 1024 * 1024;
+const MAX_FILE_BYTES: u64 = 1024 * 1024;
 
 /// Reads a small file, after checking its owner.
-pub(crate) fn bytes(path: &Path) -> io::Result<Vec<u8>> {
-    content(open(path, telemetry_files::Access::Read)?)
+pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
+    read_limited(open(path, telemetry_files::Access::Read)?)
 }
 
 /// Reads a small file without checking its owner. Use this only to describe an agent, which may run as another user.
-pub(crate) fn bytes_of_any_user(path: &Path) -> io::Result<Vec<u8>> {
-    content(telemetry_files::open_path(path, telemetry_files::Access::Read)?)
+pub(crate) fn read_with_any_owner(path: &Path) -> io::Result<Vec<u8>> {
+    read_limited(telemetry_files::open_path(path, telemetry_files::Access::Read)?)
 }
 
-fn content(file: File) -> io::Result<Vec<u8>> {
+fn read_limited(file: File) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    file.take(LARGEST).read_to_end(&mut bytes)?;
+    file.take(MAX_FILE_BYTES).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-pub(crate) fn text(path: &Path) -> io::Result<String> {
-    Ok(String::from_utf8_lossy(&bytes(path)?).into_owned())
+pub(crate) fn read_to_string(path: &Path) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&read(path)?).into_owned())
 }
 
 /// Opens a file for appending. Creates it with mode 0600 if it is missing.
@@ -50,18 +50,18 @@ pub(crate) fn overwrite(path: &Path, text: &str) -> io::Result<()> {
 
 /// When running as root, changes the file's owner to that of its directory.
 fn give_to_owner(file: &File, path: &Path) {
-    if let Ok(directory) = directory(path) {
+    if let Ok(directory) = parent_metadata(path) {
         telemetry_files::give_to_owner(file, &directory);
     }
 }
 
 fn open(path: &Path, access: telemetry_files::Access) -> io::Result<File> {
     let file = telemetry_files::open_path(path, access)?;
-    telemetry_files::check_owner(&file, &directory(path)?)?;
+    telemetry_files::check_owner(&file, &parent_metadata(path)?)?;
     Ok(file)
 }
 
-fn directory(path: &Path) -> io::Result<Metadata> {
+fn parent_metadata(path: &Path) -> io::Result<Metadata> {
     fs::metadata(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))
 }
 
@@ -70,17 +70,17 @@ pub(crate) const OWNER_ONLY: u32 = 0o600;
 /// Replaces a file atomically. Readers see either the old or the new contents, even after a crash.
 pub(crate) fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
     // `run` and `send` may write concurrently. The suffix is random, because in containers both can have PID 1.
-    let ending = format!(".new-{:016x}", RandomState::new().hash_one(()));
-    telemetry_files::replace(path, &ending, text.as_bytes(), mode)
+    let suffix = format!(".new-{:016x}", RandomState::new().hash_one(()));
+    telemetry_files::replace(path, &suffix, text.as_bytes(), mode)
 }
 
 /// Why the log or state directory can't be used. `name` is `log` or `state`.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DirectoryError {
-    #[error("can't write to the {name} directory {}: {cause}{}", path.display(), remedy(name, cause))]
+    #[error("can't write to the {name} directory {}: {cause}{}", path.display(), unwritable_hint(name, cause))]
     Unwritable { name: &'static str, path: PathBuf, cause: io::Error },
     #[error("another agent is using the {name} directory {}. Fix: stop it or change --{name}-dir", path.display())]
-    Taken { name: &'static str, path: PathBuf },
+    Locked { name: &'static str, path: PathBuf },
 }
 
 impl DirectoryError {
@@ -93,20 +93,20 @@ impl DirectoryError {
         use io::ErrorKind::{AlreadyExists, InvalidFilename, NotADirectory, NotFound, Other, PermissionDenied};
 
         let Self::Unwritable { cause, .. } = self else { return true };
-        let is_lasting = matches!(
+        let is_permanent = matches!(
             cause.kind(),
             AlreadyExists | InvalidFilename | NotADirectory | NotFound | Other | PermissionDenied
         );
-        !is_lasting
+        !is_permanent
     }
 }
 
 /// Returns the "Fix: …" suffix for an error about an unwritable directory.
-fn remedy(name: &str, cause: &io::Error) -> String {
+fn unwritable_hint(name: &str, cause: &io::Error) -> String {
     match cause.kind() {
         // `telemetry_files` rejected a file in the directory, and its error already includes a fix.
         io::ErrorKind::Other => String::new(),
-        io::ErrorKind::PermissionDenied => format!(". Fix: {USE_ALL_RIGHTS} or change --{name}-dir"),
+        io::ErrorKind::PermissionDenied => format!(". Fix: {ELEVATE_ADVICE} or change --{name}-dir"),
         io::ErrorKind::StorageFull => format!(". Fix: free up disk space or change --{name}-dir"),
         io::ErrorKind::NotADirectory | io::ErrorKind::NotFound => format!(". Fix: correct --{name}-dir"),
         _ => format!(". Fix: make it writable or change --{name}-dir"),
@@ -114,9 +114,9 @@ fn remedy(name: &str, cause: &io::Error) -> String {
 }
 
 /// Returns the "Fix: …" suffix for a permission error, or an empty string for other errors.
-pub(crate) fn rights_hint(cause: &io::Error) -> String {
+pub(crate) fn permission_hint(cause: &io::Error) -> String {
     match cause.kind() {
-        io::ErrorKind::PermissionDenied => format!(". Fix: {USE_ALL_RIGHTS}"),
+        io::ErrorKind::PermissionDenied => format!(". Fix: {ELEVATE_ADVICE}"),
         _ => String::new(),
     }
 }
@@ -125,7 +125,7 @@ pub(crate) fn rights_hint(cause: &io::Error) -> String {
 pub(crate) fn create(path: &Path) -> io::Result<()> {
     let missing: Vec<_> = path.ancestors().take_while(|part| !part.as_os_str().is_empty() && !part.exists()).collect();
     for part in missing.into_iter().rev() {
-        system::create_private_directory(part, &directory(part)?)?;
+        system::create_private_directory(part, &parent_metadata(part)?)?;
     }
 
     if path.is_dir() { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
@@ -134,7 +134,7 @@ pub(crate) fn create(path: &Path) -> io::Result<()> {
 /// Checks that a directory is writable and has space for a report. Leaves nothing behind, and ignores locks.
 pub(crate) fn probe(name: &'static str, path: &Path) -> Result<(), DirectoryError> {
     let missing: Vec<PathBuf> = path.ancestors().take_while(|part| !part.exists()).map(Path::to_owned).collect();
-    let result = create(path).and_then(|()| write_test_file(path, &[0; ROOM]));
+    let result = create(path).and_then(|()| write_test_file(path, &[0; PROBE_BYTES]));
 
     // This removes only empty directories, in case another process has added files.
     for created in missing {
@@ -144,7 +144,7 @@ pub(crate) fn probe(name: &'static str, path: &Path) -> Result<(), DirectoryErro
 }
 
 /// The free space to test for, which is more than a typical report needs.
-const ROOM: usize = 16 * 1024;
+const PROBE_BYTES: usize = 16 * 1024;
 
 pub(crate) fn check_writable(path: &Path) -> io::Result<()> {
     write_test_file(path, &[])
@@ -164,26 +164,26 @@ pub(crate) fn lock(path: &Path, name: &str) -> io::Result<Option<File>> {
     let file = append(&path.join(name))?;
 
     // Retry, because `is_locked` also holds the lock briefly, so one failure doesn't prove that an agent is running.
-    for _ in 0..ATTEMPTS {
+    for _ in 0..LOCK_ATTEMPTS {
         match file.try_lock() {
-            Err(TryLockError::WouldBlock) => thread::sleep(PAUSE),
+            Err(TryLockError::WouldBlock) => thread::sleep(LOCK_RETRY_DELAY),
             Ok(()) | Err(TryLockError::Error(_)) => return Ok(Some(file)),
         }
     }
     Ok(None)
 }
 
-const ATTEMPTS: u32 = 5;
-const PAUSE: Duration = Duration::from_millis(20);
+const LOCK_ATTEMPTS: u32 = 5;
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Returns `true` if another process, run by any user, holds the lock file `name` in this directory.
 pub(crate) fn is_locked(path: &Path, name: &str) -> io::Result<bool> {
-    let file = found(telemetry_files::open_path(&path.join(name), telemetry_files::Access::Read))?;
+    let file = if_exists(telemetry_files::open_path(&path.join(name), telemetry_files::Access::Read))?;
     Ok(file.is_some_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock))))
 }
 
 /// Converts a "not found" error to `Ok(None)`.
-pub(crate) fn found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+pub(crate) fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(cause) if matches!(cause.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Ok(None),
         result => result.map(Some),
@@ -192,9 +192,9 @@ pub(crate) fn found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 
 /// The files whose last write failed.
 #[derive(Debug, Default)]
-pub(crate) struct BrokenFiles(Mutex<BTreeSet<PathBuf>>);
+pub(crate) struct WriteFailures(Mutex<BTreeSet<PathBuf>>);
 
-impl BrokenFiles {
+impl WriteFailures {
     /// Records the result of a write. `consequence` tells the operator what a failure means.
     pub(crate) fn note(&self, path: &Path, written: &io::Result<()>, consequence: &str) {
         if let Some(cause) = self.new_failure(path, written) {
@@ -231,7 +231,7 @@ pub(crate) fn service_credential(name: &str) -> Option<PathBuf> {
 
 /// Returns a warning if a file that contains secrets is world-readable.
 #[cfg(any(feature = "kurrentdb", feature = "http-sink"))]
-pub(crate) fn exposure(what: &str, path: &Path) -> Option<String> {
+pub(crate) fn world_readable_warning(what: &str, path: &Path) -> Option<String> {
     let shown = path.display();
     telemetry_http_client::file::is_exposed(path)
         .then(|| format!("the {what} {shown} is world-readable. Fix: run `chmod o-r {shown}`"))
@@ -249,7 +249,7 @@ mod tests {
         fs::write(&unfinished, "ne").unwrap();
         for new in ["old", "new"] {
             replace(&file, new, OWNER_ONLY).unwrap();
-            assert_eq!(text(&file).unwrap(), new);
+            assert_eq!(read_to_string(&file).unwrap(), new);
         }
         assert!(unfinished.exists());
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 2);
@@ -263,7 +263,7 @@ mod tests {
         overwrite(&file, "the old text").unwrap();
         overwrite(&file, "new").unwrap();
 
-        assert_eq!(text(&file).unwrap(), "new");
+        assert_eq!(read_to_string(&file).unwrap(), "new");
     }
 
     #[test]
@@ -273,9 +273,9 @@ mod tests {
         let [file, victim] = ["file", "victim"].map(|name| directory.path().join(name));
         fs::write(&victim, "victim").unwrap();
         std::os::unix::fs::symlink(&victim, &file).unwrap();
-        assert!(text(&file).is_err(), "a link is not followed");
+        assert!(read_to_string(&file).is_err(), "a link is not followed");
         replace(&file, "new", OWNER_ONLY).unwrap();
-        assert_eq!([&file, &victim].map(|path| text(path).unwrap()), ["new", "victim"]);
+        assert_eq!([&file, &victim].map(|path| read_to_string(path).unwrap()), ["new", "victim"]);
 
         fs::remove_file(&file).unwrap();
         fs::create_dir(&file).unwrap();
@@ -285,7 +285,7 @@ mod tests {
 
     #[test]
     fn repeated_write_failures_are_reported_once() {
-        let files = BrokenFiles::default();
+        let files = WriteFailures::default();
         let is_reported =
             |name: &str| files.new_failure(Path::new(name), &Err(io::Error::other("no space left"))).is_some();
         let succeeds = |name: &str| assert!(files.new_failure(Path::new(name), &Ok(())).is_none());

@@ -89,7 +89,7 @@ impl Problem {
 pub(crate) struct NodeSummary {
     pub(crate) settings: Vec<Setting>,
     /// The problem, if none of the node's endpoints could be read.
-    pub(crate) unread: Option<Problem>,
+    pub(crate) unreadable: Option<Problem>,
     /// The first request's error, for the JSON output.
     pub(crate) error: Option<String>,
     /// The result for each endpoint. Empty if the report finished before the node was queried.

@@ -11,16 +11,16 @@ use telemetry_core::{
 
 use crate::log::{self, Log};
 use crate::options::{Options, Reports, Times};
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 use crate::signals::StopSignals;
 use crate::state::{self, StateDir, folders};
 use crate::status::{self, KnownAgent, StatusFiles};
-use crate::system::{self, USE_ALL_RIGHTS};
+use crate::system::{self, ELEVATE_ADVICE};
 use crate::{files, node, output};
 
 /// Configures the builder for `check` and `preview`. Applies the same rules as `run`, but writes no state.
 pub(crate) fn read_only(builder: Builder, options: &Options) -> Result<Builder, Box<dyn Error>> {
-    Ok(without_node(builder, options)?.schedule(schedule(options)?))
+    Ok(apply_options(builder, options)?.schedule(schedule(options)?))
 }
 
 /// Collects the report that would be sent now, without writing or sending anything.
@@ -30,7 +30,7 @@ pub(crate) fn preview(builder: Builder) -> Result<Preview, Box<dyn Error>> {
 }
 
 /// Applies the state directory and the endpoint, machine and report options.
-fn without_node(mut builder: Builder, options: &Options) -> Result<Builder, Box<dyn Error>> {
+fn apply_options(mut builder: Builder, options: &Options) -> Result<Builder, Box<dyn Error>> {
     if let Some(folder) = state::folder(options)? {
         builder = builder.state_dir(folder);
     }
@@ -43,8 +43,8 @@ fn without_node(mut builder: Builder, options: &Options) -> Result<Builder, Box<
 fn schedule(options: &Options) -> Result<Schedule, Box<dyn Error>> {
     let Times { first_report, interval, spread, .. } = options.times;
     if spread > interval {
-        let spread = output::span(spread);
-        let interval = output::span(interval);
+        let spread = output::format_duration(spread);
+        let interval = output::format_duration(interval);
         return Err(format!("--spread {spread} is longer than --interval {interval}. Fix: reduce --spread").into());
     }
 
@@ -56,7 +56,7 @@ fn schedule(options: &Options) -> Result<Schedule, Box<dyn Error>> {
 pub(crate) struct Prepared {
     builder: Builder,
     log: Log,
-    sending: Sending,
+    sending: SendSettings,
     pub(crate) status: Arc<StatusFiles>,
 }
 
@@ -67,10 +67,10 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
     let folder = state_dir.as_ref().map(StateDir::path);
 
     let log = Log::open(&options.log, reports)?;
-    let mut builder = with_record(log.configure(without_node(builder, options)?), options, folder);
+    let mut builder = with_record(log.configure(apply_options(builder, options)?), options, folder);
 
     // A third-party local sink would still log reports, but `--log-level off` is documented to stop sending.
-    if !options.log.level.has_reports() {
+    if !options.log.level.logs_reports() {
         builder = builder.consent(async |_| Consent::Unknown(Doubt::WarnedByHost("since --log-level is off")));
     }
 
@@ -80,7 +80,7 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
     let how_to_see_fields =
         format!("To see every field that a report can contain, run `{} fields`.", output::program());
     builder = builder.with_product(product).more_information(how_to_see_fields);
-    let sending = Sending::new(options, builder.decided(), &destinations);
+    let sending = SendSettings::new(options, builder.decided(), &destinations);
 
     let status = Arc::new(StatusFiles::new(options, &sending, folder, reports));
     let observer = Arc::clone(&status);
@@ -109,7 +109,7 @@ pub(crate) fn prepare(builder: Builder, options: &Options, reports: Reports) -> 
 /// Enables the report history unless logging is off, because as a local sink it would be enough to allow sending.
 #[cfg(feature = "record-sink")]
 fn with_record(builder: Builder, options: &Options, folder: Option<&Path>) -> Builder {
-    if options.log.level.has_reports() { state::record::keep(builder, folder) } else { builder }
+    if options.log.level.logs_reports() { state::record::enable(builder, folder) } else { builder }
 }
 
 #[cfg(not(feature = "record-sink"))]
@@ -119,12 +119,12 @@ fn with_record(builder: Builder, _options: &Options, _folder: Option<&Path>) -> 
 
 /// Fails if another user owns the state or the log, because `send` would leave files that their agent can't write.
 fn check_owner(options: &Options) -> Result<(), Box<dyn Error>> {
-    let log = options.log.directory.as_deref().map(log::lock);
+    let log = options.log.directory.as_deref().map(log::lock_path);
     for path in [state::folder(options)?, log].into_iter().flatten() {
         if let Some(user) = system::other_owner(&path) {
             let path = path.display();
             return Err(format!(
-                "can't use {path}: it belongs to an agent that runs as user {user}. Fix: {USE_ALL_RIGHTS}"
+                "can't use {path}: it belongs to an agent that runs as user {user}. Fix: {ELEVATE_ADVICE}"
             )
             .into());
         }
@@ -154,7 +154,7 @@ impl Prepared {
         let headline = headline(options, &self.sending);
         let warnings = [earlier_warnings, warnings(options)].concat();
 
-        if !options.log.level.has_reports() {
+        if !options.log.level.logs_reports() {
             output::warn(&[UNLOGGED.to_owned()]);
         }
 
@@ -203,7 +203,7 @@ pub(crate) fn dry_run(builder: Builder, options: &Options, agent: &KnownAgent) -
     // `run` skips this check: it starts with an unwritable history, and resumes sending once that is fixed.
     #[cfg(feature = "record-sink")]
     if let Some(folder) = &folder
-        && options.log.level.has_reports()
+        && options.log.level.logs_reports()
         && !agent.runs_as_other_user()
     {
         state::record::check_files(folder)?;
@@ -212,10 +212,10 @@ pub(crate) fn dry_run(builder: Builder, options: &Options, agent: &KnownAgent) -
 }
 
 /// Returns the warnings for read-only commands, including those on opt-out variables, which `run` gets from the engine.
-pub(crate) fn warnings_of_dry_run(options: &Options, builder: &Builder) -> Vec<String> {
+pub(crate) fn dry_run_warnings(options: &Options, builder: &Builder) -> Vec<String> {
     let variables = builder.opt_out_variables();
-    let of_variables = variables.iter().filter_map(OptOutVariable::warning).map(|warning| warning.to_string());
-    warnings(options).into_iter().chain(of_variables).collect()
+    let variable_warnings = variables.iter().filter_map(OptOutVariable::warning).map(|warning| warning.to_string());
+    warnings(options).into_iter().chain(variable_warnings).collect()
 }
 
 /// Returns warnings about exposed credentials and missing directories.
@@ -224,14 +224,14 @@ fn warnings(options: &Options) -> Vec<String> {
 }
 
 /// Formats the first line of the log.
-fn headline(options: &Options, sending: &Sending) -> String {
+fn headline(options: &Options, sending: &SendSettings) -> String {
     let shown = |path: Option<&Path>| path.map_or_else(|| "none".to_owned(), |path| path.display().to_string());
     let endpoint = if sending.destinations.is_empty() { "none".to_owned() } else { sending.destinations.join(", ") };
     format!(
         "Starting {} as user {} (node: {}; endpoint: {endpoint}; state directory: {}; log directory: {})",
         output::program_with_version(),
         system::user(),
-        options.node.described(),
+        options.node.description(),
         shown(options.times.state_dir.as_deref()),
         shown(options.log.directory.as_deref()),
     )

@@ -147,7 +147,7 @@ fn run(builder: Builder, options: &Options, warnings: Vec<String>) -> Result<Exi
         let status = Arc::clone(&status);
         let next_due = telemetry.status().next_due();
         // This writes files, and a hung disk must not block signal handling.
-        threads::with_timeout(log::LOG_TIMEOUT, move || status.follow_clock(next_due));
+        threads::with_timeout(log::LOG_TIMEOUT, move || status.correct_clock_drift(next_due));
     });
 
     if let Some(telemetry) = telemetry {
@@ -170,7 +170,7 @@ fn stop(telemetry: &Telemetry) {
 /// Prints the report that would be sent now. Exits with 1 if the node can't be read.
 fn preview(builder: Builder, options: &Options) -> Result<ExitCode, Box<dyn Error>> {
     let (builder, node) = node::inspect(host::read_only(builder, options)?, &options.node)?;
-    let warnings = host::warnings_of_dry_run(options, &builder);
+    let warnings = host::dry_run_warnings(options, &builder);
     let preview = host::preview(builder)?;
     output::warn(&warnings);
     let report = preview.report();
@@ -178,8 +178,8 @@ fn preview(builder: Builder, options: &Options) -> Result<ExitCode, Box<dyn Erro
     for absent in report.absent_by_cause() {
         output::print_error(format_args!("omitted: {absent}"));
     }
-    let why_unread = node.unread();
-    if let Some(problem) = &why_unread {
+    let read_problem = node.unreadable();
+    if let Some(problem) = &read_problem {
         output::print_error(problem);
     }
 
@@ -189,7 +189,7 @@ fn preview(builder: Builder, options: &Options) -> Result<ExitCode, Box<dyn Erro
         output::print("\n")?;
     }
 
-    Ok(if why_unread.is_some() { ExitCode::from(1) } else { ExitCode::SUCCESS })
+    Ok(if read_problem.is_some() { ExitCode::from(1) } else { ExitCode::SUCCESS })
 }
 
 /// Prints the fields that this build can send.

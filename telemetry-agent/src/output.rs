@@ -116,19 +116,19 @@ pub(crate) fn aligned<const N: usize>(heading: [&str; N], rows: impl IntoIterato
 }
 
 /// Formats a time as RFC 3339 in whole seconds. Returns `None` before 1970 or after 9999.
-pub(crate) fn format(time: SystemTime) -> Option<String> {
+pub(crate) fn format_time(time: SystemTime) -> Option<String> {
     let time = Timestamp::try_from(time).ok().filter(|time| !time.as_duration().is_negative())?;
     Some(time.strftime("%FT%TZ").to_string())
 }
 
 /// Parses a time such as `2026-11-28T12:00:00Z`.
-pub(crate) fn parse(text: &str) -> Option<SystemTime> {
+pub(crate) fn parse_time(text: &str) -> Option<SystemTime> {
     Some(text.trim().parse::<Timestamp>().ok()?.into())
 }
 
 /// Formats a duration in whole seconds, such as `1h 30m`.
-pub(crate) fn span(span: Duration) -> String {
-    format!("{:#}", SignedDuration::from_secs(span.as_secs().try_into().unwrap_or(i64::MAX)))
+pub(crate) fn format_duration(duration: Duration) -> String {
+    format!("{:#}", SignedDuration::from_secs(duration.as_secs().try_into().unwrap_or(i64::MAX)))
 }
 
 #[cfg(test)]
@@ -139,9 +139,9 @@ mod tests {
     fn times_are_formatted_as_whole_seconds_in_utc() {
         let at = |seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
         let noon = at(1_795_867_200) + Duration::from_millis(999);
-        assert_eq!(format(noon).as_deref(), Some("2026-11-28T12:00:00Z"));
-        assert_eq!(format(at(0)).as_deref(), Some("1970-01-01T00:00:00Z"));
-        assert_eq!(format(at(0) - Duration::from_secs(1)), None);
-        assert_eq!(format(at(1 << 38)), None, "after the year 9999");
+        assert_eq!(format_time(noon).as_deref(), Some("2026-11-28T12:00:00Z"));
+        assert_eq!(format_time(at(0)).as_deref(), Some("1970-01-01T00:00:00Z"));
+        assert_eq!(format_time(at(0) - Duration::from_secs(1)), None);
+        assert_eq!(format_time(at(1 << 38)), None, "after the year 9999");
     }
 }

@@ -10,7 +10,7 @@ use crate::options::Options;
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Sending {
+pub(crate) struct SendSettings {
     /// The endpoint and the destinations of any third-party sinks.
     pub(crate) destinations: Vec<String>,
     /// Whether the environment and the host allow sending. This is also `false` if consent is unknown.
@@ -22,7 +22,7 @@ pub(crate) struct Sending {
     is_opted_out: bool,
 }
 
-impl Sending {
+impl SendSettings {
     /// Captures this process's settings. `consent` comes from the environment and the host, and excludes the node's.
     pub(crate) fn new(options: &Options, consent: Consent, destinations: &[Destination]) -> Self {
         Self {
@@ -30,18 +30,18 @@ impl Sending {
             honours_node: options.node.honours_optout(),
             is_opted_out: matches!(consent, Consent::OptedOut(_)),
             has_consent: consent.is_granted(),
-            is_logged: options.log.level.has_reports(),
+            is_logged: options.log.level.logs_reports(),
             has_user: options.node.has_user(),
         }
     }
 
     /// Whether reports are sent, unless the node or a failure prevents it.
     pub(crate) fn is_on(&self) -> bool {
-        self.why_off().is_none()
+        self.disabled_reason().is_none()
     }
 
     /// Returns the setting that prevents sending, as a phrase that completes "the agent was started …".
-    pub(crate) fn why_off(&self) -> Option<(Effect, &'static str)> {
+    pub(crate) fn disabled_reason(&self) -> Option<(Effect, &'static str)> {
         if self.is_opted_out {
             Some((Effect::OptOut, "with an opt-out"))
         } else if self.destinations.is_empty() {

@@ -21,11 +21,11 @@ impl StopSignals {
     }
 
     /// Blocks until a shutdown signal arrives, and logs it. Calls `on_wake` on any other signal and every 15 minutes.
-    pub(crate) fn wait(mut self, regularly: impl Fn()) {
+    pub(crate) fn wait(mut self, on_wake: impl Fn()) {
         let signal = loop {
             match self.0.wait() {
                 Some(signal) => break signal,
-                None => regularly(),
+                None => on_wake(),
             }
         };
 

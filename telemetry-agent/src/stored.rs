@@ -3,14 +3,14 @@
 //! These files outlive the release that wrote them, so the phrases here must cover every release. When the core rewords
 //! an outcome, add the new phrase and keep the old one.
 
-const SUBJECT: &str = "Telemetry report ";
+const OUTCOME_PREFIX: &str = "Telemetry report ";
 
 /// The markers that introduce the details after the result: the omitted fields and the history hash.
 const DETAILS: [&str; 4] = ["; omitted: ", "; history hash ", "; absent: ", "; record "];
 
 /// Returns only the result, such as `sent to http://127.0.0.1:8480: HTTP 202`.
 pub(crate) fn brief(outcome: &str) -> &str {
-    let outcome = outcome.strip_prefix(SUBJECT).unwrap_or(outcome);
+    let outcome = outcome.strip_prefix(OUTCOME_PREFIX).unwrap_or(outcome);
     let details_start = DETAILS.iter().filter_map(|detail| outcome.find(detail)).min();
 
     details_start.and_then(|start| outcome.get(..start)).unwrap_or(outcome)

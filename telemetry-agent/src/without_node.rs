@@ -8,7 +8,7 @@ use telemetry_core::Builder;
 use crate::findings::NodeSummary;
 use crate::options::node::NodeOptions;
 use crate::options::{Options, Reports};
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 use crate::status::StatusFiles;
 
 pub(crate) struct InspectedNode;
@@ -16,7 +16,7 @@ pub(crate) struct InspectedNode;
 pub(crate) fn add(
     builder: Builder,
     _options: &Options,
-    _sending: &Sending,
+    _sending: &SendSettings,
     _reports: Reports,
     _status: &Arc<StatusFiles>,
 ) -> Result<Builder, Infallible> {
@@ -28,7 +28,7 @@ pub(crate) fn inspect(builder: Builder, _options: &NodeOptions) -> Result<(Build
 }
 
 impl InspectedNode {
-    pub(crate) fn unread(&self) -> Option<Infallible> {
+    pub(crate) fn unreadable(&self) -> Option<Infallible> {
         None
     }
 

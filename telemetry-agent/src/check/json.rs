@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use telemetry_core::{Absence, Consent};
 
 use super::Findings;
-use super::receiver::Receiver;
+use super::receiver::ReceiverCheck;
 use crate::findings::{EndpointSummary, Problem};
 
 /// Renders the findings as one JSON object with sorted keys.
@@ -16,7 +16,7 @@ pub(super) fn render(findings: &Findings) -> String {
     let opt_out = if matches!(findings.consent, Consent::OptedOut(_)) { consent_reason.clone() } else { None };
 
     let inputs = findings.settings.iter().enumerate().map(
-        |(index, setting)| json!({ "decides": findings.decides(index), "name": setting.name, "value": setting.value }),
+        |(index, setting)| json!({ "decides": findings.is_cause(index), "name": setting.name, "value": setting.value }),
     );
 
     let object = json!({
@@ -27,7 +27,7 @@ pub(super) fn render(findings: &Findings) -> String {
         "inputs": inputs.collect::<Vec<_>>(),
         "lastFailure": findings.last_failure,
         "logged": findings.is_logged,
-        "missing": findings.missing(),
+        "missing": findings.problem_count(),
         "nextDue": findings.next_due,
         "node": node.map(|node| node.endpoints.iter().map(endpoint).collect::<Vec<_>>()),
         "nodeError": node.and_then(|node| node.error.as_ref()),
@@ -41,7 +41,7 @@ pub(super) fn render(findings: &Findings) -> String {
 }
 
 /// Describes the endpoint or, if there is none, the third-party destinations. The `inputs` key always lists both.
-fn receiver(receivers: &[Receiver]) -> Value {
+fn receiver(receivers: &[ReceiverCheck]) -> Value {
     let Some(first) = receivers.first() else {
         return json!({ "address": null, "headers": null, "reason": null, "state": "none" });
     };

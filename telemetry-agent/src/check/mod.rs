@@ -14,11 +14,11 @@ use std::process::ExitCode;
 use clap::Args;
 use telemetry_core::{Builder, Consent, Doubt, Report};
 
-use self::receiver::Receiver;
+use self::receiver::ReceiverCheck;
 use self::settings::Obstacle;
 use crate::findings::{Effect, NodeSummary, Setting};
 use crate::options::Options;
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 use crate::status::KnownAgent;
 use crate::{host, node, output, state};
 
@@ -50,7 +50,7 @@ struct Findings {
     report: Report,
     consent: Consent,
     is_logged: bool,
-    receivers: Vec<Receiver>,
+    receivers: Vec<ReceiverCheck>,
     /// The obstacles reported by third-party sinks. They are only notes, because delivery is attempted regardless.
     sink_notes: Vec<String>,
     /// When the running agent's next report is due.
@@ -66,19 +66,19 @@ impl Findings {
         let folder = state::folder(options)?;
         let agent = folder.as_deref().map(KnownAgent::read).transpose()?.unwrap_or_default();
         let builder = host::dry_run(builder, options, &agent)?;
-        output::warn(&host::warnings_of_dry_run(options, &builder));
+        output::warn(&host::dry_run_warnings(options, &builder));
 
         // The preview consumes the builder, so read its settings first.
         let product = *builder.product();
         let variables = builder.opt_out_variables();
         let own_consent = builder.decided();
-        let third_party_parts = settings::third_party_parts(&builder);
+        let third_party_plugins = settings::third_party_plugins(&builder);
         let sink_notes = if own_consent.is_granted() { sink_notes(&builder) } else { Vec::new() };
         let preview = host::preview(builder)?;
         let consent = preview.consent();
-        let sending = Sending::new(options, own_consent, preview.destinations());
+        let sending = SendSettings::new(options, own_consent, preview.destinations());
 
-        let mut receivers = Receiver::all(options, &product, consent, &sending.destinations);
+        let mut receivers = ReceiverCheck::all(options, &product, consent, &sending.destinations);
         for receiver in receivers.iter_mut().filter(|receiver| receiver.problem.is_none()) {
             receiver.problem = agent.problem_with(&receiver.address);
         }
@@ -90,7 +90,7 @@ impl Findings {
         if let Some(node) = &mut node {
             all_settings.extend(mem::take(&mut node.settings));
         }
-        all_settings.extend(third_party_parts);
+        all_settings.extend(third_party_plugins);
         all_settings.extend(settings::destinations(&receivers));
         all_settings.extend([settings::log_level(options), settings::features()]);
 
@@ -108,7 +108,7 @@ impl Findings {
             node,
             report: preview.into_report(),
             consent,
-            is_logged: options.log.level.has_reports(),
+            is_logged: options.log.level.logs_reports(),
             receivers,
             sink_notes,
             next_due: agent.next_due().map(str::to_owned),
@@ -152,22 +152,22 @@ impl Findings {
     }
 
     /// Whether the setting with this index is the one that prevents sending.
-    fn decides(&self, index: usize) -> bool {
+    fn is_cause(&self, index: usize) -> bool {
         self.obstacle().is_some_and(|obstacle| obstacle.index == index)
     }
 
-    fn missing(&self) -> usize {
-        let of_node = self.node.as_ref().map_or(0, |node| node.missing);
+    fn problem_count(&self) -> usize {
+        let node_problems = self.node.as_ref().map_or(0, |node| node.missing);
         let is_consent_a_problem = match self.consent {
             Consent::Granted | Consent::OptedOut(_) => false,
             // If the node can't be read, that explains why its consent is unknown. Both count as one problem.
-            Consent::Unknown(Doubt::Source(_) | Doubt::Temporary(_) | Doubt::NoAnswer) => of_node == 0,
+            Consent::Unknown(Doubt::Source(_) | Doubt::Temporary(_) | Doubt::NoAnswer) => node_problems == 0,
             Consent::Unknown(_) => true,
         };
 
-        let of_receivers = self.receivers.iter().filter(|receiver| receiver.problem.is_some()).count();
+        let receiver_problems = self.receivers.iter().filter(|receiver| receiver.problem.is_some()).count();
         let others = [is_consent_a_problem, !self.is_logged];
-        of_node + of_receivers + others.into_iter().filter(|is_problem| *is_problem).count()
+        node_problems + receiver_problems + others.into_iter().filter(|is_problem| *is_problem).count()
     }
 }
 

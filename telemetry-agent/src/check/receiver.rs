@@ -10,7 +10,7 @@ use crate::findings::Problem;
 use crate::options::Options;
 
 /// The result of checking one destination.
-pub(super) struct Receiver {
+pub(super) struct ReceiverCheck {
     /// `true` for `--endpoint`, and `false` for a third-party sink's destination.
     pub(super) is_endpoint: bool,
     /// `left alone`, `reached` or `unreachable`, as in the JSON.
@@ -23,22 +23,22 @@ pub(super) struct Receiver {
     pub(super) problem: Option<Problem>,
 }
 
-impl Receiver {
+impl ReceiverCheck {
     /// Checks all destinations, and returns the endpoint's result first.
     pub(super) fn all(options: &Options, product: &Product, consent: Consent, destinations: &[String]) -> Vec<Self> {
         let endpoint = Self::probe(options, product, consent);
         let is_other = |address: &&String| endpoint.as_ref().is_none_or(|endpoint| endpoint.address != **address);
-        let others: Vec<_> = destinations.iter().filter(is_other).map(|address| Self::of_other_sink(address)).collect();
+        let others: Vec<_> = destinations.iter().filter(is_other).map(|address| Self::third_party(address)).collect();
         endpoint.into_iter().chain(others).collect()
     }
 
-    fn left_alone(address: &str, description: Option<String>) -> Self {
+    fn unchecked(address: &str, description: Option<String>) -> Self {
         let address = address.to_owned();
         Self { is_endpoint: false, state: "left alone", address, description, headers: None, problem: None }
     }
 
-    fn of_other_sink(address: &str) -> Self {
-        Self::left_alone(address, Some(format!("Did not connect to {address}: third-party sinks can't be checked")))
+    fn third_party(address: &str) -> Self {
+        Self::unchecked(address, Some(format!("Did not connect to {address}: third-party sinks can't be checked")))
     }
 
     #[cfg(not(feature = "http-sink"))]
@@ -51,14 +51,14 @@ impl Receiver {
     fn probe(options: &Options, product: &Product, consent: Consent) -> Option<Self> {
         let endpoint = options.endpoint.configured()?;
         let address = endpoint.destination().to_string();
-        let receiver = Self { is_endpoint: true, ..Self::left_alone(&address, None) };
+        let receiver = Self { is_endpoint: true, ..Self::unchecked(&address, None) };
 
         if !consent.is_granted() {
             let why = if matches!(consent, Consent::OptedOut(_)) { "opted out" } else { "consent is unknown" };
             return Some(Self { description: Some(format!("Did not connect to {address}: {why}")), ..receiver });
         }
 
-        Some(match ask(&endpoint, product, &address) {
+        Some(match diagnose(&endpoint, product, &address) {
             Ok((result, headers)) => {
                 let description = Some(format!("{address} {result}"));
                 Self { state: "reached", description, headers: Some(headers), ..receiver }
@@ -70,7 +70,7 @@ impl Receiver {
 
 /// Connects to the endpoint. Returns a phrase to print after its URL, and the names of the request headers.
 #[cfg(feature = "http-sink")]
-fn ask(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(&'static str, Vec<String>), Problem> {
+fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(&'static str, Vec<String>), Problem> {
     let diagnosis = endpoint.diagnose(product.name).map_err(|explanation| {
         let reason = format!("can't reach {address}: {}", Line::new(explanation.cause));
         Problem::new(reason, explanation.fix.unwrap_or("correct the endpoint's settings"))

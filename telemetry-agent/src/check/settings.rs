@@ -5,10 +5,10 @@ use std::env;
 
 use telemetry_core::{Builder, Consent, Doubt, OptOutVariable};
 
-use super::receiver::Receiver;
+use super::receiver::ReceiverCheck;
 use crate::cli::usage;
 use crate::findings::{Effect, Problem, Setting};
-use crate::options::{Options, word};
+use crate::options::{Options, cli_name};
 use crate::output;
 use crate::service::{self, RESTART, UNIT};
 
@@ -115,7 +115,7 @@ pub(super) fn opt_out_variable(variable: &OptOutVariable) -> Setting {
 }
 
 /// Returns a row for `--endpoint`, and one for each third-party destination.
-pub(super) fn destinations(receivers: &[Receiver]) -> Vec<Setting> {
+pub(super) fn destinations(receivers: &[ReceiverCheck]) -> Vec<Setting> {
     let without_endpoint = Setting::new("--endpoint", "none");
     if receivers.is_empty() {
         let fix = usage::fix_missing("--endpoint");
@@ -148,8 +148,8 @@ pub(super) fn empty_report() -> Setting {
 }
 
 pub(super) fn log_level(options: &Options) -> Setting {
-    let setting = Setting::new("--log-level", word(&options.log.level));
-    if options.log.level.has_reports() {
+    let setting = Setting::new("--log-level", cli_name(&options.log.level));
+    if options.log.level.logs_reports() {
         return setting;
     }
 
@@ -159,7 +159,7 @@ pub(super) fn log_level(options: &Options) -> Setting {
 }
 
 /// Returns a row for each third-party section and sink.
-pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
+pub(super) fn third_party_plugins(builder: &Builder) -> Vec<Setting> {
     let mut sections = BTreeSet::new();
     for field in builder.catalogue().fields() {
         let section = field.path.split('.').next().unwrap_or_default();
@@ -173,10 +173,10 @@ pub(super) fn third_party_parts(builder: &Builder) -> Vec<Setting> {
 }
 
 /// Returns `true` if a plugin such as `uptime (telemetry-provider-uptime 0.1.0)` comes from this workspace.
-pub(super) fn is_built_in(part: &str) -> bool {
+pub(super) fn is_built_in(plugin: &str) -> bool {
     const SINKS: [&str; 3] = ["telemetry-http-sink", "telemetry-log-sink", "telemetry-record-sink"];
 
-    let origin = part.rsplit('(').next().unwrap_or_default();
+    let origin = plugin.rsplit('(').next().unwrap_or_default();
     let crate_name = origin.split([' ', ')']).next().unwrap_or_default();
     SINKS.contains(&crate_name) || telemetry_providers::has_crate(crate_name)
 }

@@ -5,7 +5,7 @@ use crate::findings::NodeSummary;
 use crate::output::aligned;
 
 pub(super) fn render(findings: &Findings) -> String {
-    let mut text = format!("{}\n", answer(findings));
+    let mut text = format!("{}\n", verdict(findings));
 
     let details = details(findings);
     if !details.is_empty() {
@@ -13,7 +13,7 @@ pub(super) fn render(findings: &Findings) -> String {
     }
 
     if let Some(node) = &findings.node
-        && node.unread.is_none()
+        && node.unreadable.is_none()
     {
         text += &format!("\n{}", endpoint_table(node));
     }
@@ -21,7 +21,7 @@ pub(super) fn render(findings: &Findings) -> String {
     text + &format!("\n{}", settings_table(findings))
 }
 
-fn answer(findings: &Findings) -> String {
+fn verdict(findings: &Findings) -> String {
     let destinations = findings.working_destinations().join(", ");
 
     match findings.obstacle().map(|obstacle| obstacle.problem) {
@@ -35,7 +35,7 @@ fn answer(findings: &Findings) -> String {
 fn details(findings: &Findings) -> Vec<String> {
     let mut lines = Vec::new();
     let obstacle = findings.obstacle();
-    let why_node_is_unread = findings.node.as_ref().and_then(|node| node.unread.as_ref());
+    let read_problem = findings.node.as_ref().and_then(|node| node.unreadable.as_ref());
 
     if let Some(due) = &findings.next_due
         && obstacle.is_none()
@@ -45,7 +45,7 @@ fn details(findings: &Findings) -> Vec<String> {
     lines.extend(findings.last_failure.clone());
 
     // The verdict may show a more serious problem instead, such as a missing endpoint.
-    if let Some(problem) = why_node_is_unread
+    if let Some(problem) = read_problem
         && obstacle.is_none_or(|obstacle| obstacle.problem.reason != problem.reason)
     {
         lines.push(format!("Another problem: {problem}"));
@@ -68,7 +68,7 @@ fn details(findings: &Findings) -> Vec<String> {
     }
 
     // An unreadable node has already been reported, so don't repeat that for each of its sections.
-    if why_node_is_unread.is_none() {
+    if read_problem.is_none() {
         for absent in findings.report.absent_by_cause() {
             lines.push(format!("Currently omitted from reports: {absent}"));
         }
@@ -87,7 +87,7 @@ fn endpoint_table(node: &NodeSummary) -> String {
 
 fn settings_table(findings: &Findings) -> String {
     let rows = findings.settings.iter().enumerate().map(|(index, setting)| {
-        let mark = if findings.decides(index) { "  <- cause" } else { "" };
+        let mark = if findings.is_cause(index) { "  <- cause" } else { "" };
         [setting.title.clone(), format!("{}{mark}", setting.value)]
     });
     aligned(["SETTING", "VALUE"], rows)

@@ -120,16 +120,16 @@ impl Command {
             env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
         let names: Vec<_> = names.filter(|name| name.starts_with(PREFIX)).collect();
         if let Some(missing) = names.iter().find_map(|name| usage::explain_missing(name)) {
-            return Err(Usage::Mistake(missing));
+            return Err(Usage::Error(missing));
         }
-        let unknown = variables::unknown(names, &known).map_err(Usage::Mistake)?;
+        let unknown = variables::unknown(names, &known).map_err(Usage::Error)?;
 
         let matches = read?;
         if let Some((name, matches)) = matches.subcommand() {
             let run = command
                 .find_subcommand("run")
-                .ok_or_else(|| Usage::Mistake("the `run` command is missing".to_owned()))?;
-            service::apply(name, matches, run).map_err(|error| Usage::Mistake(error.to_string()))?;
+                .ok_or_else(|| Usage::Error("the `run` command is missing".to_owned()))?;
+            service::apply(name, matches, run).map_err(|error| Usage::Error(error.to_string()))?;
         }
 
         let read = Self::from_arg_matches(&matches).map_err(|error| Usage::new(error, &command))?;
@@ -156,8 +156,8 @@ fn definition() -> clap::Command {
 
 fn known_variables(command: &clap::Command) -> Vec<String> {
     let options = command.get_subcommands().flat_map(clap::Command::get_arguments);
-    let of_options = options.filter_map(Arg::get_env).filter_map(OsStr::to_str);
-    of_options
+    let option_variables = options.filter_map(Arg::get_env).filter_map(OsStr::to_str);
+    option_variables
         .chain([PASSWORD_VARIABLE, SERVICE_VARIABLE])
         .chain(PRODUCT.older_opt_outs.iter().copied())
         .map(str::to_owned)

@@ -16,7 +16,7 @@ pub(crate) enum Usage {
     /// The parser's help or version text.
     Help(clap::Error),
     /// A one-line error message.
-    Mistake(String),
+    Error(String),
 }
 
 impl Usage {
@@ -25,7 +25,7 @@ impl Usage {
             ErrorKind::DisplayHelp
             | ErrorKind::DisplayVersion
             | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => Self::Help(error),
-            _ => Self::Mistake(format!("{}; see --help", one_line(&error, command))),
+            _ => Self::Error(format!("{}; see --help", one_line(&error, command))),
         }
     }
 
@@ -41,7 +41,7 @@ impl Usage {
                 let is_command_missing = help.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand;
                 if is_command_missing { ExitCode::from(2) } else { ExitCode::SUCCESS }
             }
-            Self::Mistake(line) => {
+            Self::Error(line) => {
                 output::print_error(line);
                 ExitCode::from(2)
             }
@@ -56,18 +56,18 @@ fn one_line(error: &clap::Error, command: &Command) -> String {
         return error;
     }
 
-    let option = text(error, ContextKind::InvalidArg).and_then(|shown| option(command, shown));
+    let option = text(error, ContextKind::InvalidArg).and_then(|shown| find_option(command, shown));
     match (error.kind(), option) {
         (ErrorKind::ValueValidation | ErrorKind::InvalidValue, Some(option)) => explain_value(error, option),
-        (ErrorKind::UnknownArgument, _) if env::args_os().nth(1).is_some_and(|word| is_option(&word)) => {
+        (ErrorKind::UnknownArgument, _) if env::args_os().nth(1).is_some_and(|name| is_option(&name)) => {
             "expected a command, such as `run` or `check`, before the options".to_owned()
         }
         _ => first_paragraph(error) + &suggestion(error),
     }
 }
 
-fn is_option(word: &OsStr) -> bool {
-    word.as_encoded_bytes().starts_with(b"-")
+fn is_option(name: &OsStr) -> bool {
+    name.as_encoded_bytes().starts_with(b"-")
 }
 
 /// Describes an invalid value, and quotes it unless it may contain a password.
@@ -83,7 +83,7 @@ fn explain_value(error: &clap::Error, option: &Arg) -> String {
             "value was not a boolean" => "expected true or false".to_owned(),
             reason => reason.to_owned(),
         },
-        (None, Some(ContextValue::Strings(words))) => format!("expected one of {}", words.join(", ")),
+        (None, Some(ContextValue::Strings(values))) => format!("expected one of {}", values.join(", ")),
         (None, _) => "unrecognized value".to_owned(),
     };
 
@@ -115,7 +115,7 @@ fn source(option: &Arg) -> String {
 }
 
 /// Finds an option by the way clap displays it in errors, such as `--interval <TIME>`.
-fn option<'a>(command: &'a Command, shown: &str) -> Option<&'a Arg> {
+fn find_option<'a>(command: &'a Command, shown: &str) -> Option<&'a Arg> {
     let mut options = command.get_subcommands().flat_map(Command::get_arguments);
     options.find(|option| option.to_string() == shown)
 }
@@ -129,12 +129,12 @@ fn text(error: &clap::Error, kind: ContextKind) -> Option<&str> {
 
 fn suggestion(error: &clap::Error) -> String {
     let kinds = [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand, ContextKind::SuggestedValue];
-    let meant = kinds.into_iter().find_map(|kind| match error.get(kind)? {
-        ContextValue::String(meant) => Some(meant),
-        ContextValue::Strings(meant) => meant.first(),
+    let suggested = kinds.into_iter().find_map(|kind| match error.get(kind)? {
+        ContextValue::String(suggested) => Some(suggested),
+        ContextValue::Strings(suggested) => suggested.first(),
         _ => None,
     });
-    meant.map(|meant| format!(" (did you mean '{meant}'?)")).unwrap_or_default()
+    suggested.map(|suggested| format!(" (did you mean '{suggested}'?)")).unwrap_or_default()
 }
 
 /// Returns the first paragraph of clap's message, which is the error without the usage text.
@@ -149,39 +149,41 @@ struct Feature {
     name: &'static str,
     is_built: bool,
     /// The options and commands that require this feature.
-    brings: &'static [&'static str],
+    provides: &'static [&'static str],
 }
 
 /// The feature-gated options and commands, listed so that a build without them can explain why they are missing.
 static FEATURES: [Feature; 5] = [
-    Feature { name: "environment", is_built: cfg!(feature = "environment"), brings: &["core-count", "data-dir"] },
+    Feature { name: "environment", is_built: cfg!(feature = "environment"), provides: &["core-count", "data-dir"] },
     Feature {
         name: "http-sink",
         is_built: cfg!(feature = "http-sink"),
-        brings: &["company", "company-page", "endpoint", "endpoint-ca-file", "endpoint-header-file", "endpoint-proxy"],
+        provides: &[
+            "company", "company-page", "endpoint", "endpoint-ca-file", "endpoint-header-file", "endpoint-proxy",
+        ],
     },
     Feature {
         name: "kurrentdb",
         is_built: cfg!(feature = "kurrentdb"),
-        brings: &["ca-file", "compare", "node", "node-optout", "password-file", "same-machine", "user"],
+        provides: &["ca-file", "compare", "node", "node-optout", "password-file", "same-machine", "user"],
     },
-    Feature { name: "record-sink", is_built: cfg!(feature = "record-sink"), brings: &["export", "history"] },
+    Feature { name: "record-sink", is_built: cfg!(feature = "record-sink"), provides: &["export", "history"] },
     Feature {
         name: "release",
         // These options also require `kurrentdb`. Without it, advising the user to enable `release` wouldn't help.
         is_built: cfg!(feature = "release") || !cfg!(feature = "kurrentdb"),
-        brings: &["edition", "tag"],
+        provides: &["edition", "tag"],
     },
 ];
 
 /// Returns an error if `name`, such as `--node`, `TELEMETRY_AGENT_NODE` or `compare`, requires a disabled feature.
-pub(crate) fn explain_missing(word: &str) -> Option<String> {
-    Some(format!("{word} isn't available in this build. Fix: {}", fix_missing(word)?))
+pub(crate) fn explain_missing(name: &str) -> Option<String> {
+    Some(format!("{name} isn't available in this build. Fix: {}", fix_missing(name)?))
 }
 
 /// Returns advice on which feature to enable, if this build lacks the option.
-pub(crate) fn fix_missing(word: &str) -> Option<String> {
-    let feature = feature_of(word)?;
+pub(crate) fn fix_missing(name: &str) -> Option<String> {
+    let feature = feature_of(name)?;
     if feature.is_built {
         return None;
     }
@@ -189,9 +191,9 @@ pub(crate) fn fix_missing(word: &str) -> Option<String> {
 }
 
 /// Returns the feature that provides a flag, environment variable or command.
-fn feature_of(word: &str) -> Option<&'static Feature> {
-    let name = word.trim_start_matches("--").trim_start_matches(PREFIX).to_lowercase().replace('_', "-");
-    FEATURES.iter().find(|feature| feature.brings.contains(&name.as_str()))
+fn feature_of(name: &str) -> Option<&'static Feature> {
+    let name = name.trim_start_matches("--").trim_start_matches(PREFIX).to_lowercase().replace('_', "-");
+    FEATURES.iter().find(|feature| feature.provides.contains(&name.as_str()))
 }
 
 #[cfg(all(test, feature = "default"))]
@@ -202,9 +204,9 @@ mod tests {
 
     #[test]
     fn flags_and_environment_variables_map_to_their_cargo_feature() {
-        for word in ["--data-dir", "TELEMETRY_AGENT_DATA_DIR"] {
-            assert_eq!(feature_of(word).unwrap().name, "environment", "{word}");
-            assert_eq!(explain_missing(word), None, "this build has {word}");
+        for name in ["--data-dir", "TELEMETRY_AGENT_DATA_DIR"] {
+            assert_eq!(feature_of(name).unwrap().name, "environment", "{name}");
+            assert_eq!(explain_missing(name), None, "this build has {name}");
         }
     }
 
@@ -213,7 +215,7 @@ mod tests {
         let command = crate::cli::Command::command();
         let run = command.find_subcommand("run").unwrap();
 
-        for name in FEATURES.iter().flat_map(|feature| feature.brings) {
+        for name in FEATURES.iter().flat_map(|feature| feature.provides) {
             let is_option = run.get_arguments().any(|argument| argument.get_long() == Some(*name));
             assert!(is_option || command.find_subcommand(name).is_some(), "{name}");
         }

@@ -18,7 +18,7 @@ pub(crate) const PASSWORD_VARIABLE: &str = "TELEMETRY_AGENT_PASSWORD";
 pub(crate) const PREFIX: &str = "TELEMETRY_AGENT_";
 
 /// The maximum edit distance at which an unknown name is treated as a typo.
-const MISTYPED: usize = 2;
+const MAX_TYPO_DISTANCE: usize = 2;
 
 /// Returns the unknown variables. Fails if one looks like a misspelling of a known variable.
 pub(crate) fn unknown(mut names: Vec<String>, known: &[String]) -> Result<Vec<String>, String> {
@@ -37,8 +37,8 @@ pub(crate) fn unknown(mut names: Vec<String>, known: &[String]) -> Result<Vec<St
 
 /// Returns `true` if a name looks like an opt-out, even with a prefix such as `export`.
 pub(crate) fn is_opt_out(name: &str) -> bool {
-    let letters = name.replace('_', "");
-    ["OPTOUT", "DONOTTRACK"].iter().any(|words| letters.contains(words))
+    let stripped = name.replace('_', "");
+    ["OPTOUT", "DONOTTRACK"].iter().any(|keyword| stripped.contains(keyword))
 }
 
 /// Whether this variable can stop reports: an opt-out, or a lookalike such as `KURRENTDB_TELEMETRY`.
@@ -46,32 +46,32 @@ pub(crate) fn affects_consent(name: &str) -> bool {
     is_opt_out(name) || PRODUCT.is_opt_out_lookalike(name)
 }
 
-pub(crate) fn is_of_agent(name: &str) -> bool {
+pub(crate) fn is_agent_variable(name: &str) -> bool {
     name.starts_with(PREFIX) || affects_consent(name)
 }
 
 fn closest<'a>(name: &str, known: &'a [String]) -> Option<&'a str> {
     let distances = known.iter().map(|known| (osa_distance(name, known), known));
-    distances.min().filter(|(distance, _)| *distance <= MISTYPED).map(|(_, known)| known.as_str())
+    distances.min().filter(|(distance, _)| *distance <= MAX_TYPO_DISTANCE).map(|(_, known)| known.as_str())
 }
 
 /// Matches the variables that Kubernetes injects for a service called `telemetry-agent` or `telemetry-agent-metrics`.
 fn is_injected(name: &str) -> bool {
-    let of_protocol = ["_TCP", "_UDP", "_SCTP"].iter().any(|protocol| name.contains(protocol));
+    let has_protocol = ["_TCP", "_UDP", "_SCTP"].iter().any(|protocol| name.contains(protocol));
     name.ends_with("_SERVICE_HOST")
         || name.contains("_SERVICE_PORT")
         || name.ends_with("_PORT")
-        || (name.contains("_PORT_") && of_protocol)
+        || (name.contains("_PORT_") && has_protocol)
 }
 
 /// Runs `check-environment FILE`, which the service uses to find lines that systemd ignores. Returns `None` for any
 /// other command. It bypasses clap, because it must work even when an option is invalid.
 pub(crate) fn run() -> Option<ExitCode> {
-    let mut words = env::args_os().skip(1);
-    if words.next()? != "check-environment" {
+    let mut arguments = env::args_os().skip(1);
+    if arguments.next()? != "check-environment" {
         return None;
     }
-    let path = words.next()?;
+    let path = arguments.next()?;
     let is_set = |name: &str| env::var_os(name).is_some();
 
     for warning in ignored_options(path.as_ref()) {
@@ -126,17 +126,17 @@ pub(crate) fn is_true(value: &str) -> bool {
 }
 
 /// Returns the numbers of the non-comment lines whose name and value match `predicate`.
-fn lines_with(file: &[u8], is_meant: impl Fn(&str, &str) -> bool) -> Vec<usize> {
+fn lines_with(file: &[u8], predicate: impl Fn(&str, &str) -> bool) -> Vec<usize> {
     // Strip NUL bytes, so that ASCII text saved as UTF-16 also matches.
-    let letters: Vec<_> = file.iter().copied().filter(|byte| *byte != 0).collect();
+    let stripped: Vec<_> = file.iter().copied().filter(|byte| *byte != 0).collect();
     let is_wanted = |line: &str| {
         let (name, value) = line.split_once('=').unwrap_or((line, "true"));
         let is_comment =
             name.trim_start_matches(['\u{feff}', char::REPLACEMENT_CHARACTER, ' ']).starts_with(['#', ';']);
-        is_meant(name, value) && !is_comment
+        predicate(name, value) && !is_comment
     };
 
-    let text = String::from_utf8_lossy(&letters);
+    let text = String::from_utf8_lossy(&stripped);
     (1..).zip(text.lines()).filter(|(_, line)| is_wanted(line)).map(|(number, _)| number).collect()
 }
 

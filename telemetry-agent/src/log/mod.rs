@@ -22,7 +22,7 @@ use tracing_subscriber::{Layer, Registry};
 use self::daily_file::DailyFile;
 #[cfg(target_os = "linux")]
 pub(crate) use self::daily_file::{LOCK, name_at};
-pub(crate) use self::daily_file::{lock, probe};
+pub(crate) use self::daily_file::{lock_path, probe};
 use crate::files::DirectoryError;
 use crate::options::{LogFormat, LogLevel, LogOptions, Reports};
 use crate::output::{Journal, escaped};
@@ -90,7 +90,7 @@ impl Log {
 
         let mut layers = vec![console];
         if let Some(file) = self.file {
-            let writer = NotingErrors { writer: Arc::new(file), errors: self.errors };
+            let writer = ErrorTrackingWriter { writer: Arc::new(file), errors: self.errors };
             layers.push(layer(options.format, fmt::layer().with_ansi(false), writer));
         }
 
@@ -102,13 +102,13 @@ impl Log {
 /// Creates the level filter. Unless logging is off, it passes the log sink's INFO events, identified by their `kind`
 /// field, because unlogged reports aren't sent.
 fn filter(level: LogLevel) -> FilterFn<impl Fn(&Metadata<'_>) -> bool> {
-    let most = LevelFilter::from(level);
-    let is_needed = move |event: &Metadata<'_>| level.has_reports() && event.fields().field("kind").is_some();
+    let max_level = LevelFilter::from(level);
+    let is_needed = move |event: &Metadata<'_>| level.logs_reports() && event.fields().field("kind").is_some();
 
     filter_fn(move |event| {
         // `h2` logs gRPC frames, which can contain data from the node. `hyper_util` logs connection pool noise.
-        let is_of_http = ["h2::", "hyper_util::"].iter().any(|prefix| event.target().starts_with(prefix));
-        !is_of_http && (*event.level() <= most || (*event.level() <= Level::INFO && is_needed(event)))
+        let is_http_library = ["h2::", "hyper_util::"].iter().any(|prefix| event.target().starts_with(prefix));
+        !is_http_library && (*event.level() <= max_level || (*event.level() <= Level::INFO && is_needed(event)))
     })
 }
 
@@ -119,7 +119,7 @@ fn journal_layer(errors: WriteErrors) -> AnyLayer {
     let layer = fmt::layer().with_target(false).with_level(false).without_time().with_ansi(false);
     layer
         .fmt_fields(debug_fn(write_message))
-        .with_writer(NotingErrors { writer: Journal, errors })
+        .with_writer(ErrorTrackingWriter { writer: Journal, errors })
         .log_internal_errors(false)
         .boxed()
 }
@@ -128,28 +128,28 @@ fn console_layer(format: LogFormat, errors: WriteErrors) -> AnyLayer {
     // The service's log format is meant for its files, not for the terminal of a user who runs `send`.
     let format = if service::is_in_use() { LogFormat::Text } else { format };
     let console = fmt::layer().with_target(false).with_ansi(system::has_colours());
-    layer(format, console, NotingErrors { writer: io::stderr, errors })
+    layer(format, console, ErrorTrackingWriter { writer: io::stderr, errors })
 }
 
 /// A writer that tells the log sink about its errors, which `tracing` would swallow.
-struct NotingErrors<W> {
+struct ErrorTrackingWriter<W> {
     writer: W,
     errors: WriteErrors,
 }
 
-impl<'a, W: MakeWriter<'a>> MakeWriter<'a> for NotingErrors<W> {
-    type Writer = NotingErrors<W::Writer>;
+impl<'a, W: MakeWriter<'a>> MakeWriter<'a> for ErrorTrackingWriter<W> {
+    type Writer = ErrorTrackingWriter<W::Writer>;
 
     fn make_writer(&'a self) -> Self::Writer {
-        NotingErrors { writer: self.writer.make_writer(), errors: self.errors.clone() }
+        ErrorTrackingWriter { writer: self.writer.make_writer(), errors: self.errors.clone() }
     }
 
     fn make_writer_for(&'a self, event: &Metadata<'_>) -> Self::Writer {
-        NotingErrors { writer: self.writer.make_writer_for(event), errors: self.errors.clone() }
+        ErrorTrackingWriter { writer: self.writer.make_writer_for(event), errors: self.errors.clone() }
     }
 }
 
-impl<W: Write> Write for NotingErrors<W> {
+impl<W: Write> Write for ErrorTrackingWriter<W> {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         self.writer.write(line).inspect_err(|error| self.errors.note(error))
     }

@@ -25,8 +25,8 @@ pub(crate) fn compare(builder: Builder, options: &Options, node_log: &Path) -> R
     let (builder, node) = super::inspect(host::read_only(builder, options)?, &options.node)?;
     output::warn(&options.node.warnings());
     let report = host::preview(builder)?.into_report();
-    if let Some(unread) = node.unread() {
-        return Err(unread.into());
+    if let Some(unreadable) = node.unreadable() {
+        return Err(unreadable.into());
     }
 
     let rows = rows(&message, &report)?;
@@ -94,12 +94,12 @@ fn compare_field(path: &str, in_message: Option<&Value>, in_report: Option<&Valu
 
 fn table(rows: &[Row]) -> String {
     let cells = rows.iter().map(|row| {
-        let (in_report, remark) = match &row.comparison {
+        let (in_report, note) = match &row.comparison {
             Comparison::Equal => ("equal", ""),
             Comparison::Explained(reason) => (row.in_report.as_str(), reason.as_str()),
             Comparison::Unexplained => (row.in_report.as_str(), "UNEXPLAINED"),
         };
-        [row.path.as_str(), row.in_message.as_str(), in_report, remark].map(str::to_owned)
+        [row.path.as_str(), row.in_message.as_str(), in_report, note].map(str::to_owned)
     });
     aligned(["FIELD", "NODE'S REPORT", "AGENT'S REPORT", ""], cells)
 }
@@ -110,7 +110,7 @@ fn summary(rows: &[Row], message: &Message) -> String {
     let explained = rows.len() - equal - unexplained;
 
     let when = match message.written.and_then(|written| SystemTime::now().duration_since(written).ok()) {
-        Some(age) => format!("{} ago", output::span(age)),
+        Some(age) => format!("{} ago", output::format_duration(age)),
         None => "at an unknown time".to_owned(),
     };
     format!("{equal} equal, {explained} explained, {unexplained} unexplained; the node logged its report {when}")
@@ -118,8 +118,8 @@ fn summary(rows: &[Row], message: &Message) -> String {
 
 const RESTARTS: &str = "changes after a restart or an election";
 const NO_ELECTION: &str = "the node hasn't taken part in an election, so its report has no leader";
-const OTHER_WORD: &str = "the agent reports a label from a fixed list instead of free text";
-const READ_HERE: &str = "read from this machine, because the node's API doesn't expose it";
+const REPORTED_AS_LABEL: &str = "the agent reports a label from a fixed list instead of free text";
+const READ_LOCALLY: &str = "read from this machine, because the node's API doesn't expose it";
 const COUNTS: &str = "may have changed since the node's report; only the leader reports these counts";
 
 /// The leader ID that a node reports until its first election. A 23.10 read-only replica always reports it.
@@ -130,23 +130,23 @@ const EXPECTED: [(&str, &str); 16] = [
     ("uptime", "measured at a different time"),
     ("cluster.*", RESTARTS),
     ("gossip.*", RESTARTS),
-    ("configuration.authenticationType", OTHER_WORD),
-    ("configuration.authorizationType", OTHER_WORD),
+    ("configuration.authenticationType", REPORTED_AS_LABEL),
+    ("configuration.authorizationType", REPORTED_AS_LABEL),
     ("database.activeChunkNumber", "the database has grown since the node's report"),
     ("database.epochNumber", "the node reports the last election that it took part in"),
-    ("environment.os", OTHER_WORD),
+    ("environment.os", REPORTED_AS_LABEL),
     ("environment.osVersion", "the node includes this in `os`"),
-    ("environment.coreCount", READ_HERE),
-    ("environment.isContainer", READ_HERE),
-    ("environment.isKubernetes", READ_HERE),
-    ("environment.processorArchitecture", READ_HERE),
-    ("environment.totalDiskSpace", READ_HERE),
+    ("environment.coreCount", READ_LOCALLY),
+    ("environment.isContainer", READ_LOCALLY),
+    ("environment.isKubernetes", READ_LOCALLY),
+    ("environment.processorArchitecture", READ_LOCALLY),
+    ("environment.totalDiskSpace", READ_LOCALLY),
     ("persistentSubscriptions.*", COUNTS),
     ("projections.*", COUNTS),
 ];
 
 /// The sections and top-level fields in a node's built-in report.
-const OF_NODES: [&str; 10] = [
+const BUILT_IN_FIELDS: [&str; 10] = [
     "cluster.*", "configuration.*", "database.*", "edition", "environment.*", "gossip.*", "persistentSubscriptions.*",
     "projections.*", "tag", "version",
 ];
@@ -154,14 +154,14 @@ const OF_NODES: [&str; 10] = [
 /// Returns why the values of a field can differ, or `None` if they have to be equal.
 fn expected_difference(path: &str, in_message: Option<&Value>, in_report: Option<&Value>) -> Option<&'static str> {
     let listed = EXPECTED.iter().find(|(pattern, _)| covers(pattern, path)).map(|(_, reason)| *reason);
-    let is_of_nodes = OF_NODES.iter().any(|pattern| covers(pattern, path));
+    let is_built_in = BUILT_IN_FIELDS.iter().any(|pattern| covers(pattern, path));
 
     match (in_message, in_report) {
         (Some(leader), _) if path == "cluster.leaderId" && leader == NO_LEADER => Some(NO_ELECTION),
         (Some(section), None) if *section == json!({}) => {
             Some("a section from a node plugin, which the agent doesn't report")
         }
-        (None, Some(_)) if listed.is_none() && !is_of_nodes => Some("a section that only the agent reports"),
+        (None, Some(_)) if listed.is_none() && !is_built_in => Some("a section that only the agent reports"),
         _ => listed,
     }
 }

@@ -12,9 +12,9 @@ use crate::cli::variables::PASSWORD_VARIABLE;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NodeError {
     #[error("no node is configured. Fix: set --node URL, or use --no-node to report on this machine only")]
-    NotGiven,
+    NotConfigured,
     #[error("--node and --no-node can't be used together. Fix: remove one of them")]
-    Contradicted,
+    ConflictingOptions,
     #[error(transparent)]
     Password(#[from] PasswordError),
     #[error("can't read the password file {}: permission denied. Fix: change its owner, or use the password.conf drop-in for the service", .0.display())]

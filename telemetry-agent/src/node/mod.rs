@@ -19,14 +19,14 @@ pub(crate) use self::problem::NodeProblem;
 use self::summary::InspectedNode;
 use crate::options::node::{NodeOptions, NodeOptout, SameMachine};
 use crate::options::{Options, Reports};
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 use crate::status::StatusFiles;
 
 /// Adds the node to the builder for `run` or `send`. `run` also warns when the node prevents sending.
 pub(crate) fn add(
     mut builder: Builder,
     options: &Options,
-    sending: &Sending,
+    sending: &SendSettings,
     reports: Reports,
     status: &Arc<StatusFiles>,
 ) -> Result<Builder, NodeError> {
@@ -46,7 +46,7 @@ pub(crate) fn add(
 
     let status = Arc::clone(status);
     Ok(supply(builder, &options.node, node.as_ref(), move |problem| {
-        status.note_node(problem);
+        status.record_node_problem(problem);
         consent(problem, reports)
     }))
 }
@@ -103,15 +103,15 @@ fn configure(
     listener: impl Fn(&NodeMessage) + Send + Sync + 'static,
 ) -> Result<Option<Arc<Node>>, NodeError> {
     let address = match &options.address {
-        Some(_) if options.no_node => return Err(NodeError::Contradicted),
+        Some(_) if options.no_node => return Err(NodeError::ConflictingOptions),
         Some(address) => address.clone(),
         None if options.no_node => return Ok(None),
-        None => return Err(NodeError::NotGiven),
+        None => return Err(NodeError::NotConfigured),
     };
     let credentials = credentials::from_options(&address, options)?;
-    let authority = options.ca_file.as_deref().map(Authority::of_file).transpose()?;
+    let ca = options.ca_file.as_deref().map(Authority::of_file).transpose()?;
 
-    let node = Node::at(address).read_as(credentials).trusting(authority).on_message(listener);
+    let node = Node::at(address).read_as(credentials).trusting(ca).on_message(listener);
     #[cfg(feature = "release")]
     let node = node.operator_values(options.operator.values());
     let node = match options.same_machine {

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use telemetry_core::{DeliveryStatus, LogEvent, NotSent, Outcome};
 use telemetry_kurrentdb::{Node, OptionsProbe, Probe, ReadError};
 
-use super::problem::{NodeProblem, is_lasting};
+use super::problem::{NodeProblem, is_permanent};
 use crate::options::Options;
 use crate::options::node::NodeOptout;
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 use crate::threads;
 
 const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -31,26 +31,26 @@ pub(crate) struct NodeMonitor {
     optout: NodeOptout,
     /// Whether reports are sent unless the node prevents it.
     is_sending: bool,
-    failure: Mutex<Option<Failure>>,
+    outage: Mutex<Option<Outage>>,
     /// Starts probing on the first notice only, because the notice is repeated until a sink has logged it.
     probing: Once,
 }
 
 /// A period in which the node prevents sending.
-struct Failure {
+struct Outage {
     last_warning: Instant,
     /// The number of reports in this period that were not sent.
     unsent: u32,
 }
 
 impl NodeMonitor {
-    pub(crate) fn new(node: &Arc<Node>, options: &Options, sending: &Sending) -> Self {
+    pub(crate) fn new(node: &Arc<Node>, options: &Options, sending: &SendSettings) -> Self {
         Self {
             node: Arc::clone(node),
             has_user: options.node.has_user(),
             optout: options.node.node_optout,
             is_sending: sending.is_on(),
-            failure: Mutex::default(),
+            outage: Mutex::default(),
             probing: Once::new(),
         }
     }
@@ -62,7 +62,7 @@ impl NodeMonitor {
                 // If the thread can't be spawned, the first report will log any problem instead.
                 let _ = threads::thread().spawn(move || monitor.probe_until_ready());
             }),
-            LogEvent::Outcome(outcome) => self.review(outcome),
+            LogEvent::Outcome(outcome) => self.observe_outcome(outcome),
             _ => {}
         }
     }
@@ -70,7 +70,7 @@ impl NodeMonitor {
     /// Probes the node until it responds, so that problems are logged at startup rather than an hour later.
     fn probe_until_ready(&self) {
         if self.has_wrong_credentials() {
-            return self.update(NodeProblem::of_report(&self.node, self.has_user).as_ref(), 0);
+            return self.update(NodeProblem::from_last_report(&self.node, self.has_user).as_ref(), 0);
         }
 
         let started = Instant::now();
@@ -81,12 +81,12 @@ impl NodeMonitor {
                     Some(problem) if problem.is_temporary() => problem,
                     problem => return self.log_probe(probe, problem),
                 },
-                Err(error) => NodeProblem::unread(&self.node, error),
+                Err(error) => NodeProblem::unreadable(&self.node, error),
             };
 
             // Don't warn while the node may still be starting, unless the password or certificate is wrong.
             let waited = started.elapsed();
-            if waited >= GRACE_PERIOD || probe.as_ref().is_err_and(is_lasting) {
+            if waited >= GRACE_PERIOD || probe.as_ref().is_err_and(is_permanent) {
                 self.update(Some(&problem), 0);
             }
 
@@ -123,7 +123,7 @@ impl NodeMonitor {
     }
 
     /// Updates the node's availability from a report's outcome.
-    fn review(&self, outcome: &Outcome) {
+    fn observe_outcome(&self, outcome: &Outcome) {
         let is_blocked = match outcome.status() {
             // Telemetry was stopped before the node responded, which says nothing about the node.
             DeliveryStatus::NotSent(NotSent::Stopped) => return,
@@ -132,7 +132,7 @@ impl NodeMonitor {
         };
 
         let problem = if is_blocked || self.node.read_error().is_some() {
-            NodeProblem::of_report(&self.node, self.has_user).filter(NodeProblem::is_doubt)
+            NodeProblem::from_last_report(&self.node, self.has_user).filter(NodeProblem::is_doubt)
         } else {
             None
         };
@@ -152,27 +152,27 @@ impl NodeMonitor {
         }
     }
 
-    fn failure(&self) -> MutexGuard<'_, Option<Failure>> {
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner)
+    fn outage(&self) -> MutexGuard<'_, Option<Outage>> {
+        self.outage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts or extends an outage, and counts its unsent reports. Returns `true` if a warning is due.
     fn record_failure(&self, unsent: u32, now: Instant) -> bool {
-        let mut failure = self.failure();
-        let is_due = failure.as_ref().is_none_or(|failure| now.duration_since(failure.last_warning) >= WEEK);
+        let mut outage = self.outage();
+        let is_due = outage.as_ref().is_none_or(|outage| now.duration_since(outage.last_warning) >= WEEK);
 
-        let failure = failure.get_or_insert(Failure { last_warning: now, unsent: 0 });
-        failure.unsent += unsent;
+        let outage = outage.get_or_insert(Outage { last_warning: now, unsent: 0 });
+        outage.unsent += unsent;
         if is_due {
-            failure.last_warning = now;
+            outage.last_warning = now;
         }
         is_due
     }
 
     fn log_recovery(&self) {
         // Release the lock before logging.
-        let failure = self.failure().take();
-        if let Some(Failure { unsent, .. }) = failure {
+        let outage = self.outage().take();
+        if let Some(Outage { unsent, .. }) = outage {
             let address = self.node.address();
             tracing::info!(target: "telemetry", "The node at {address} is available again (reports not sent: {unsent})");
         }
@@ -192,7 +192,7 @@ mod tests {
             has_user: false,
             optout: NodeOptout::Honour,
             is_sending: true,
-            failure: Mutex::default(),
+            outage: Mutex::default(),
             probing: Once::new(),
         };
 

@@ -67,7 +67,7 @@ impl NodeProblem {
                 "allow /info/options in the node's proxy or set --node-optout=ignore",
             ),
             // In the remaining cases, a node-wide read error is the better explanation.
-            (_, Some(error)) => Some(Self::unread(node, &error)),
+            (_, Some(error)) => Some(Self::unreadable(node, &error)),
             (OptionsProbe::WrongCredentials, _) => {
                 problem(Kind::WrongPassword, "the node rejected the credentials", WRONG_PASSWORD)
             }
@@ -79,15 +79,15 @@ impl NodeProblem {
     }
 
     /// Returns the problem that the last report found.
-    pub(crate) fn of_report(node: &Node, has_user: bool) -> Option<Self> {
+    pub(crate) fn from_last_report(node: &Node, has_user: bool) -> Option<Self> {
         match node.last_optout() {
             Some(optout) => Self::new(node, optout, has_user),
-            None => node.read_error().map(|error| Self::unread(node, &error)),
+            None => node.read_error().map(|error| Self::unreadable(node, &error)),
         }
     }
 
     /// Creates the problem for a node that can't be read at all.
-    pub(crate) fn unread(node: &Node, error: &ReadError) -> Self {
+    pub(crate) fn unreadable(node: &Node, error: &ReadError) -> Self {
         let reason = format!("can't query the node at {} ({error})", node.address());
 
         let kind = match error {
@@ -144,7 +144,7 @@ fn unknown_optout(node: &Node) -> String {
 }
 
 /// The cap on interned strings. Messages can quote the node's certificate, so their number is otherwise unbounded.
-const MAX_TEXTS: usize = 100;
+const MAX_INTERNED: usize = 100;
 
 /// Interns a string for the life of the process, because `Consent` holds a `&'static str`.
 fn intern(text: String) -> &'static str {
@@ -153,7 +153,7 @@ fn intern(text: String) -> &'static str {
     let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
     match texts.get(text.as_str()).copied() {
         Some(known) => known,
-        None if texts.len() >= MAX_TEXTS => "since the node can't be queried. Fix: run `telemetry-agent check`",
+        None if texts.len() >= MAX_INTERNED => "since the node can't be queried. Fix: run `telemetry-agent check`",
         None => {
             let text: &'static str = text.leak();
             texts.insert(text);
@@ -202,7 +202,7 @@ fn fix_connection(error: &ConnectError) -> &'static str {
 }
 
 /// Returns `true` for credential and certificate errors, which waiting for the node to start won't resolve.
-pub(crate) fn is_lasting(error: &ReadError) -> bool {
+pub(crate) fn is_permanent(error: &ReadError) -> bool {
     match error {
         ReadError::WrongCredentials | ReadError::Status(401) => true,
         ReadError::Connect(error) => matches!(
@@ -237,11 +237,11 @@ mod tests {
     #[test]
     fn auth_and_tls_errors_do_not_suggest_ignoring_the_opt_out() {
         let errors = [ReadError::WrongCredentials, ReadError::Status(401), ReadError::Connect(ConnectError::Expired)];
-        let unread = errors.iter().map(|error| NodeProblem::unread(&node(), error));
-        let answers = [OptionsProbe::WrongCredentials, OptionsProbe::LoginNeeded, OptionsProbe::Failed];
-        let refused = answers.into_iter().filter_map(|answer| NodeProblem::new(&node(), answer, true));
+        let unreadable = errors.iter().map(|error| NodeProblem::unreadable(&node(), error));
+        let probes = [OptionsProbe::WrongCredentials, OptionsProbe::LoginNeeded, OptionsProbe::Failed];
+        let refused = probes.into_iter().filter_map(|probe| NodeProblem::new(&node(), probe, true));
 
-        for NodeProblem { problem, .. } in unread.chain(refused) {
+        for NodeProblem { problem, .. } in unreadable.chain(refused) {
             assert!(!problem.fix.contains("ignore"), "{problem}");
         }
     }
@@ -249,14 +249,14 @@ mod tests {
     #[test]
     fn unresolvable_host_suggests_checking_dns() {
         let error = ReadError::Connect(ConnectError::NameNotFound(Line::new("no such name")));
-        assert!(NodeProblem::unread(&node(), &error).problem.fix.contains("DNS"));
+        assert!(NodeProblem::unreadable(&node(), &error).problem.fix.contains("DNS"));
     }
 
     #[test]
     fn handshake_failure_suggests_checking_node_tls_settings() {
         let old = Line::new("the server supports neither TLS 1.2 nor TLS 1.3");
         let error = ReadError::Connect(ConnectError::HandshakeRefused(old));
-        let NodeProblem { problem, .. } = NodeProblem::unread(&node(), &error);
+        let NodeProblem { problem, .. } = NodeProblem::unreadable(&node(), &error);
 
         assert!(problem.reason.ends_with("(the server supports neither TLS 1.2 nor TLS 1.3)"), "{problem}");
         assert_eq!(problem.fix, "check the node's TLS settings and its log");
@@ -264,9 +264,9 @@ mod tests {
 
     #[test]
     fn interned_string_count_is_capped() {
-        let texts: BTreeSet<_> = (0..2 * MAX_TEXTS).map(|number| intern(format!("text {number}"))).collect();
+        let texts: BTreeSet<_> = (0..2 * MAX_INTERNED).map(|number| intern(format!("text {number}"))).collect();
 
-        assert!(texts.len() <= MAX_TEXTS + 1);
+        assert!(texts.len() <= MAX_INTERNED + 1);
         assert_eq!(intern("text 0".to_owned()), "text 0");
     }
 }

@@ -10,8 +10,8 @@ use telemetry_kurrentdb::{Finding, Found, Node, OptionsProbe, ReadError};
 use super::hidden_opt_out;
 use super::problem::NodeProblem;
 use crate::findings::{EndpointSummary, NodeSummary, Problem, Setting};
+use crate::options::cli_name;
 use crate::options::node::{NodeOptions, NodeOptout};
-use crate::options::word;
 
 /// The node as queried by a read-only command, such as `check`.
 pub(crate) struct InspectedNode {
@@ -23,23 +23,23 @@ pub(crate) struct InspectedNode {
 
 impl InspectedNode {
     /// Returns the problem if none of the node's endpoints could be read.
-    pub(crate) fn unread(&self) -> Option<Problem> {
-        Some(unread(self.node.as_ref()?)?.problem)
+    pub(crate) fn unreadable(&self) -> Option<Problem> {
+        Some(unreadable(self.node.as_ref()?)?.problem)
     }
 
     /// Summarizes the last report. This drains `messages`, so a second call returns none of them.
     pub(crate) fn summary(&self, options: &NodeOptions) -> Option<NodeSummary> {
         let node = self.node.as_ref()?;
         let findings = node.findings();
-        let unread = unread(node);
+        let unreadable = unreadable(node);
         let messages: Vec<_> = self.messages.try_iter().collect();
 
         let causes: HashSet<_> = findings.iter().filter_map(|finding| cause_of_missing(finding.found)).collect();
-        let missing = if causes.is_empty() && unread.is_some() { 1 } else { causes.len() };
+        let missing = if causes.is_empty() && unreadable.is_some() { 1 } else { causes.len() };
 
         Some(NodeSummary {
-            settings: settings(node, options, unread.as_ref()),
-            unread: unread.map(|unread| unread.problem),
+            settings: settings(node, options, unreadable.as_ref()),
+            unreadable: unreadable.map(|unreadable| unreadable.problem),
             error: node.read_error().map(|error| error.to_string()),
             notes: notes(node, &messages, &findings),
             endpoints: findings.into_iter().map(endpoint).collect(),
@@ -50,16 +50,20 @@ impl InspectedNode {
 }
 
 /// Returns the node's rows for the settings table.
-fn settings(node: &Node, options: &NodeOptions, unread: Option<&NodeProblem>) -> Vec<Setting> {
-    let mut settings = vec![with_problem(Setting::new("--node", options.described()), unread)];
+fn settings(node: &Node, options: &NodeOptions, unreadable: Option<&NodeProblem>) -> Vec<Setting> {
+    let mut settings = vec![with_problem(Setting::new("--node", options.description()), unreadable)];
     if let Some(file) = options.original_password_file() {
         settings.push(Setting::new("--password-file", file.display().to_string()));
     }
-    settings.push(Setting::new("--node-optout", word(&options.node_optout)));
+    settings.push(Setting::new("--node-optout", cli_name(&options.node_optout)));
 
     // If the node can't be read at all, the `--node` row already shows the problem.
     let is_honoured = options.node_optout == NodeOptout::Honour;
-    let problem = if is_honoured && unread.is_none() { NodeProblem::of_report(node, options.has_user()) } else { None };
+    let problem = if is_honoured && unreadable.is_none() {
+        NodeProblem::from_last_report(node, options.has_user())
+    } else {
+        None
+    };
     let value = if is_honoured { describe_optout(node.last_optout()) } else { "not checked" };
     let optout = Setting::new("the node's option TelemetryOptout", value).titled("node option TelemetryOptout");
     settings.push(with_problem(optout, problem.as_ref()));
@@ -88,7 +92,7 @@ fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> 
     let mut notes = Vec::new();
 
     if node.last_optout() == Some(OptionsProbe::NotOptedOut) {
-        notes.extend(own_report(node));
+        notes.extend(vendor_report_note(node));
     }
     notes.extend_from_slice(messages);
 
@@ -102,7 +106,7 @@ fn notes(node: &Node, messages: &[String], findings: &[Finding]) -> Vec<String> 
 }
 
 /// Returns a note that the node also sends its own report to its vendor. Versions before 23.10 have no such report.
-fn own_report(node: &Node) -> Option<String> {
+fn vendor_report_note(node: &Node) -> Option<String> {
     if node.last_version().is_some_and(|version| !version.is_at_least(&[23, 10])) {
         return None;
     }
@@ -150,14 +154,14 @@ fn reason(found: Found) -> Option<String> {
     }
 }
 
-fn unread(node: &Node) -> Option<NodeProblem> {
+fn unreadable(node: &Node) -> Option<NodeProblem> {
     if node.findings().iter().any(|finding| finding.found == Found::Read) {
         return None;
     }
 
     // If there is no error, the report finished before the node responded.
     let error = node.read_error().unwrap_or(ReadError::Late);
-    Some(NodeProblem::unread(node, &error))
+    Some(NodeProblem::unreadable(node, &error))
 }
 
 #[cfg(test)]
@@ -171,6 +175,6 @@ mod tests {
         let node = Node::at(NodeAddress::parse("http://127.0.0.1:2113").unwrap());
 
         let reason = "can't query the node at http://127.0.0.1:2113 (no response within 4 s)";
-        assert_eq!(unread(&node).unwrap().problem.reason, reason);
+        assert_eq!(unreadable(&node).unwrap().problem.reason, reason);
     }
 }

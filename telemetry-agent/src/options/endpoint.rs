@@ -37,12 +37,12 @@ pub(crate) struct EndpointOptions {
     endpoint_header_file: Option<PathBuf>,
 
     /// The company that receives the reports, as shown in the startup notice. Defaults to the endpoint's host name.
-    #[arg(long, value_name = "NAME", env = "TELEMETRY_AGENT_COMPANY", value_parser = company)]
+    #[arg(long, value_name = "NAME", env = "TELEMETRY_AGENT_COMPANY", value_parser = parse_company)]
     company: Option<String>,
 
     /// The URL of the company's privacy page, as shown in the startup notice. Defaults to Kurrent's page if reports go
     /// to Kurrent.
-    #[arg(long, value_name = "URL", env = "TELEMETRY_AGENT_COMPANY_PAGE", value_parser = page)]
+    #[arg(long, value_name = "URL", env = "TELEMETRY_AGENT_COMPANY_PAGE", value_parser = parse_page)]
     company_page: Option<String>,
 }
 
@@ -61,13 +61,13 @@ impl EndpointOptions {
 
     pub(crate) fn warnings(&self) -> Vec<String> {
         let (Some(_), Some(file)) = (&self.endpoint, &self.endpoint_header_file) else { return Vec::new() };
-        files::exposure("header file", file).into_iter().collect()
+        files::world_readable_warning("header file", file).into_iter().collect()
     }
 
     /// Sets the receiving company and its privacy page, if known. With no company, the notice shows destination hosts.
     pub(crate) fn with_company(&self, product: Product, destinations: &[Destination]) -> Product {
-        let is_of_kurrent = |destination: &Destination| destination.host().is_some_and(is_kurrent);
-        let goes_to_kurrent = !destinations.is_empty() && destinations.iter().all(is_of_kurrent);
+        let is_kurrent_destination = |destination: &Destination| destination.host().is_some_and(is_kurrent);
+        let goes_to_kurrent = !destinations.is_empty() && destinations.iter().all(is_kurrent_destination);
         let default_company = if goes_to_kurrent { product.company } else { "" };
         let company = self.company.as_deref().unwrap_or(default_company);
 
@@ -112,7 +112,7 @@ fn is_kurrent(host: &str) -> bool {
 }
 
 /// Validates a company name. The startup notice can only show printable ASCII.
-fn company(name: &str) -> Result<String, &'static str> {
+fn parse_company(name: &str) -> Result<String, &'static str> {
     let name = name.trim();
     let is_printable = name.bytes().all(|byte| matches!(byte, b' '..=b'~'));
     if is_printable && !name.is_empty() {
@@ -122,12 +122,16 @@ fn company(name: &str) -> Result<String, &'static str> {
     }
 }
 
-fn page(url: &str) -> Result<String, &'static str> {
+fn parse_page(url: &str) -> Result<String, &'static str> {
     let url = url.trim();
     let is_web = ["https://", "http://"].iter().any(|scheme| url.len() > scheme.len() && url.starts_with(scheme));
-    let is_whole = url.bytes().all(|byte| byte.is_ascii_graphic());
+    let is_printable = url.bytes().all(|byte| byte.is_ascii_graphic());
 
-    if is_web && is_whole { Ok(url.to_owned()) } else { Err("expected a URL, such as https://acme.example/telemetry") }
+    if is_web && is_printable {
+        Ok(url.to_owned())
+    } else {
+        Err("expected a URL, such as https://acme.example/telemetry")
+    }
 }
 
 #[cfg(test)]

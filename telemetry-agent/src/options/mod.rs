@@ -62,7 +62,7 @@ impl ReportOptions {
 }
 
 /// How long to wait for an unresponsive file system.
-const LOOK_TIMEOUT: Duration = Duration::from_millis(500);
+const STAT_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Machine")]
@@ -85,7 +85,7 @@ impl MachineOptions {
         let shown = directory.display().to_string();
 
         // The file system may hang.
-        match threads::with_timeout(LOOK_TIMEOUT, move || directory.is_dir()) {
+        match threads::with_timeout(STAT_TIMEOUT, move || directory.is_dir()) {
             Some(false) => {
                 vec![format!("the data directory {shown} doesn't exist; the agent will check again before each report")]
             }
@@ -123,18 +123,18 @@ pub(crate) struct Times {
     /// How long the agent and the node must be up before a report. Values under an hour require an endpoint on this
     /// machine.
     #[arg(long, value_name = "TIME", default_value = "1h", env = "TELEMETRY_AGENT_FIRST_REPORT")]
-    #[arg(value_parser = duration)]
+    #[arg(value_parser = parse_duration)]
     pub(crate) first_report: Duration,
 
     /// The time between reports. Values under an hour require an endpoint on this machine.
     #[arg(long, value_name = "TIME", default_value = "24h", env = "TELEMETRY_AGENT_INTERVAL")]
-    #[arg(value_parser = duration)]
+    #[arg(value_parser = parse_duration)]
     pub(crate) interval: Duration,
 
     /// The maximum offset to add to the schedule. Each agent picks a fixed offset up to this value, so that agents that
     /// start together don't report together.
     #[arg(long, value_name = "TIME", default_value = "0s", env = "TELEMETRY_AGENT_SPREAD")]
-    #[arg(value_parser = duration)]
+    #[arg(value_parser = parse_duration)]
     pub(crate) spread: Duration,
 
     /// The directory for the schedule, status and report history. It prevents restarts from causing extra reports. A
@@ -143,7 +143,7 @@ pub(crate) struct Times {
     pub(crate) state_dir: Option<PathBuf>,
 }
 
-fn duration(text: &str) -> Result<Duration, &'static str> {
+fn parse_duration(text: &str) -> Result<Duration, &'static str> {
     let lower = text.trim().to_ascii_lowercase();
     match lower.as_str() {
         "hourly" => Ok(Duration::from_secs(3600)),
@@ -166,7 +166,7 @@ pub(crate) struct LogOptions {
 
     /// A file to write Prometheus metrics to, for node_exporter's textfile collector. No port is opened.
     #[arg(long, value_name = "FILE", env = "TELEMETRY_AGENT_METRICS_FILE")]
-    #[arg(value_parser = PathBufValueParser::new().try_map(file))]
+    #[arg(value_parser = PathBufValueParser::new().try_map(parse_metrics_path))]
     pub(crate) metrics_file: Option<PathBuf>,
 
     /// The log level. The startup notice, reports and their results are logged at every level except off, which also
@@ -188,7 +188,7 @@ pub(crate) struct LogOptions {
 }
 
 /// Rejects `-`, which users may expect to mean standard output.
-fn file(path: PathBuf) -> Result<PathBuf, &'static str> {
+fn parse_metrics_path(path: PathBuf) -> Result<PathBuf, &'static str> {
     if path == Path::new("-") {
         Err("expected a file path (metrics can't be written to standard output)")
     } else {
@@ -197,8 +197,8 @@ fn file(path: PathBuf) -> Result<PathBuf, &'static str> {
 }
 
 /// Returns an enum value's name on the command line.
-pub(crate) fn word(value: &impl ValueEnum) -> String {
-    value.to_possible_value().map_or_else(String::new, |word| word.get_name().to_owned())
+pub(crate) fn cli_name(value: &impl ValueEnum) -> String {
+    value.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
 }
 
 /// The format of log events.
@@ -223,7 +223,7 @@ pub(crate) enum LogLevel {
 
 impl LogLevel {
     /// Whether reports are logged. Unlogged reports are not sent.
-    pub(crate) fn has_reports(self) -> bool {
+    pub(crate) fn logs_reports(self) -> bool {
         !matches!(self, Self::Off)
     }
 }
@@ -308,7 +308,7 @@ pub(crate) mod node {
             Vec::new()
         }
 
-        pub(crate) fn described(&self) -> String {
+        pub(crate) fn description(&self) -> String {
             "none".to_owned()
         }
 
@@ -338,7 +338,7 @@ mod tests {
     #[test]
     fn parses_all_supported_duration_formats() {
         let check = |text: &str, expected: f64| {
-            assert_eq!(duration(text), Ok(Duration::from_secs_f64(expected)), "{text}");
+            assert_eq!(parse_duration(text), Ok(Duration::from_secs_f64(expected)), "{text}");
         };
         for (text, minutes) in
             [("1h 30min", 90), ("24hours", 1440), ("5 m", 5), ("30min 1h", 90), ("1H30M", 90), ("0", 0)]
@@ -354,7 +354,7 @@ mod tests {
         check("3s 20millis 5usec 7ns", 3.020_005_007);
         check("90 secs 5µs", 90.000_005);
         for text in ["", "5", "h", "-1h", "1 fortnight", "1h,30m", "soon"] {
-            assert!(duration(text).is_err(), "{text}");
+            assert!(parse_duration(text).is_err(), "{text}");
         }
     }
 }

@@ -64,12 +64,12 @@ impl NodeOptions {
         let in_address = self.address.as_ref().and_then(NodeAddress::credentials).map(|_| {
             "the credentials in the node URL may be visible to other users. Fix: use --user and --password-file instead".to_owned()
         });
-        let file = self.password_file.as_deref().and_then(|file| files::exposure("password file", file));
+        let file = self.password_file.as_deref().and_then(|file| files::world_readable_warning("password file", file));
         [in_address, file].into_iter().flatten().collect()
     }
 
     /// Returns the node's address and whether credentials are set. It omits the user name, which must not be logged.
-    pub(crate) fn described(&self) -> String {
+    pub(crate) fn description(&self) -> String {
         match (&self.address, self.has_user()) {
             (None, _) => self.address(),
             (Some(address), true) => format!("{address} (with credentials)"),

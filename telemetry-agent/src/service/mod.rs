@@ -58,13 +58,13 @@ pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) ->
     let configured = unit.variables()?;
 
     // An operator who opts out in a shell probably thinks that the service is opted out, too.
-    let own_opt_out = opt_outs.iter().find_map(|name| OptOut::of_this_process(name));
+    let own_opt_out = opt_outs.iter().find_map(|name| OptOut::from_env(name));
     let is_service_opted_out =
         opt_outs.iter().any(|name| configured.get(*name).is_some_and(|value| variables::is_true(value)));
     if let Some(opt_out) = &own_opt_out
         && !is_service_opted_out
     {
-        return Err(io::Error::other(unit.explain_opt_out_here(opt_out.name, command)));
+        return Err(io::Error::other(unit.explain_shell_opt_out(opt_out.name, command)));
     }
 
     let file = unit.environment_file();
@@ -74,8 +74,8 @@ pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) ->
     output::warn(&unit.ignored_options());
 
     Err(match unit.process()? {
-        Some(process) => run_like_process(command, run, &unit, process, &configured, own_opt_out),
-        None => run_like_next_start(command, &unit, &configured),
+        Some(process) => reexec_as_running_service(command, run, &unit, process, &configured, own_opt_out),
+        None => reexec_as_stopped_service(command, &unit, &configured),
     })
 }
 
@@ -86,14 +86,14 @@ struct OptOut {
 }
 
 impl OptOut {
-    fn of_this_process(name: &'static str) -> Option<Self> {
+    fn from_env(name: &'static str) -> Option<Self> {
         let value = env::var_os(name)?.to_string_lossy().into_owned();
         variables::is_true(&value).then_some(Self { name, value })
     }
 }
 
 /// Re-executes this command with the running agent's environment and options. Returns only on failure.
-fn run_like_process(
+fn reexec_as_running_service(
     command: &str,
     run: &clap::Command,
     unit: &Unit,
@@ -117,11 +117,11 @@ fn run_like_process(
         variables.extend(configured.clone().into_iter().filter(|(name, _)| affects_consent(name)));
     }
 
-    run_again(&with_own_lookalikes(command, variables), &changes)
+    reexec(&with_shell_lookalikes(command, variables), &changes)
 }
 
 /// Re-executes this command with the environment that the stopped service would start with. Returns only on failure.
-fn run_like_next_start(command: &str, unit: &Unit, configured: &Variables) -> io::Error {
+fn reexec_as_stopped_service(command: &str, unit: &Unit, configured: &Variables) -> io::Error {
     let needs_credentials = matches!(command, "check" | "preview" | "send");
     if needs_credentials && let Some(problem) = unit.missing_credential() {
         return io::Error::other(problem.to_string());
@@ -134,12 +134,12 @@ fn run_like_next_start(command: &str, unit: &Unit, configured: &Variables) -> io
         output::warn(&[obstacle.to_string()]);
     }
 
-    run_again(&with_own_lookalikes(command, configured.clone()), "")
+    reexec(&with_shell_lookalikes(command, configured.clone()), "")
 }
 
 /// Forwards the shell's opt-out lookalikes, such as `KURRENTDB_TELEMETRY=false`, to `send`, which must not ignore them.
 /// The other commands only describe the service.
-fn with_own_lookalikes(command: &str, mut variables: Variables) -> Variables {
+fn with_shell_lookalikes(command: &str, mut variables: Variables) -> Variables {
     if command != "send" {
         return variables;
     }
@@ -171,7 +171,7 @@ fn is_given(matches: &ArgMatches, option: &clap::Arg) -> bool {
 }
 
 /// Re-executes this command with `variables` as its environment. Returns only on failure.
-fn run_again(variables: &Variables, changes: &str) -> io::Error {
+fn reexec(variables: &Variables, changes: &str) -> io::Error {
     let program = match env::current_exe() {
         Ok(program) => program,
         Err(error) => return error,

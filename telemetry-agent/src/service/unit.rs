@@ -10,7 +10,7 @@ use telemetry_files::systemd;
 
 use super::{RESTART, UNIT};
 use crate::cli::variables;
-use crate::files::{CREDENTIALS, found, rights_hint};
+use crate::files::{CREDENTIALS, if_exists, permission_hint};
 use crate::findings::Problem;
 use crate::{output, threads};
 
@@ -97,7 +97,7 @@ impl Unit {
     }
 
     /// Explains that an opt-out in this shell doesn't affect the service, and how to opt the service out.
-    pub(super) fn explain_opt_out_here(&self, name: &str, command: &str) -> String {
+    pub(super) fn explain_shell_opt_out(&self, name: &str, command: &str) -> String {
         let place = if assigns(LOGIN_ENVIRONMENT, name) { LOGIN_ENVIRONMENT } else { "this shell" };
         let file = self.environment_file();
         format!(
@@ -140,7 +140,7 @@ impl Unit {
 
     /// Returns the environment files and drop-ins, with their modification times.
     pub(crate) fn files(&self) -> impl Iterator<Item = (&str, String)> {
-        let changed = |path| output::format(fs::metadata(path).ok()?.modified().ok()?);
+        let changed = |path| output::format_time(fs::metadata(path).ok()?.modified().ok()?);
         let files = self.environment_files().chain(self.value("DropInPaths").split_whitespace());
         files.filter_map(move |path| Some((path, changed(path)?)))
     }
@@ -180,7 +180,7 @@ impl Unit {
     }
 
     /// Returns `true` if `daemon-reload` is needed. `NeedDaemonReload` alone misses a newly created drop-in directory.
-    fn has_changed(&self) -> bool {
+    fn needs_reload(&self) -> bool {
         let drop_ins = fs::read_dir(format!("/etc/systemd/system/{UNIT}.d")).into_iter().flatten().flatten();
         let mut new = drop_ins.map(|file| file.path().display().to_string()).filter(|path| path.ends_with(".conf"));
         self.value("NeedDaemonReload") == "yes" || new.any(|path| !self.value("DropInPaths").contains(&path))
@@ -188,19 +188,19 @@ impl Unit {
 
     /// Lists the settings that a restart would change. Values are omitted, because they can be passwords.
     pub(super) fn changes(&self, process: &Process, configured: &Variables) -> String {
-        let of_agent = |variables: &Variables| -> BTreeSet<(String, String)> {
+        let agent_variables = |variables: &Variables| -> BTreeSet<(String, String)> {
             let set = variables.clone().into_iter().filter(|(_, value)| !value.is_empty());
-            set.filter(|(name, _)| variables::is_of_agent(name)).collect()
+            set.filter(|(name, _)| variables::is_agent_variable(name)).collect()
         };
 
         // A changed variable appears twice in the symmetric difference, with its old and new values.
-        let differing = &of_agent(&process.variables) ^ &of_agent(configured);
+        let differing = &agent_variables(&process.variables) ^ &agent_variables(configured);
         let mut names: Vec<_> = differing.into_iter().map(|(name, _)| name).collect();
         names.dedup();
 
         // systemd prints the configured command line as `argv[]=PROGRAM ARGUMENTS ;`.
         let running_command = format!("argv[]={} ;", process.arguments.join(" "));
-        if !self.value("ExecStart").contains(&running_command) || self.has_changed() {
+        if !self.value("ExecStart").contains(&running_command) || self.needs_reload() {
             names.push("the unit files".to_owned());
         }
 
@@ -222,7 +222,7 @@ fn changed_credentials(running: &Variables) -> impl Iterator<Item = String> {
 /// Returns the agent-related variables that systemd sets for all services.
 fn manager_variables() -> impl Iterator<Item = (String, String)> {
     let manager = Unit(output("systemctl", &["show", "--property=Environment"]).unwrap_or_default());
-    let own: Vec<_> = manager.own_variables().filter(|(name, _)| variables::is_of_agent(name)).collect();
+    let own: Vec<_> = manager.own_variables().filter(|(name, _)| variables::is_agent_variable(name)).collect();
     own.into_iter()
 }
 
@@ -237,9 +237,11 @@ fn output(program: &'static str, arguments: &[&str]) -> Option<String> {
 
 /// Reads a text file, or returns `None` if it doesn't exist.
 fn read(path: &Path) -> io::Result<Option<String>> {
-    match found(fs::read(path)) {
+    match if_exists(fs::read(path)) {
         Ok(bytes) => Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned())),
-        Err(cause) => Err(io::Error::other(format!("can't read {}: {cause}{}", path.display(), rights_hint(&cause)))),
+        Err(cause) => {
+            Err(io::Error::other(format!("can't read {}: {cause}{}", path.display(), permission_hint(&cause))))
+        }
     }
 }
 

@@ -20,7 +20,7 @@ use crate::log;
 
 /// Returns the file access problem that will block the agent's next report, or `None` if none can be detected.
 pub(crate) fn problem(folder: &Path, process_id: u64) -> Option<Problem> {
-    let agent = Agent::holding(folder, PathBuf::from(format!("/proc/{process_id}")))?;
+    let agent = Agent::from_proc(folder, PathBuf::from(format!("/proc/{process_id}")))?;
 
     #[cfg(feature = "record-sink")]
     if let Some(problem) = agent.history_problem() {
@@ -72,7 +72,7 @@ impl Agent {
     ///
     /// Returns `None` unless the process has the folder's lock file open. An agent in a container stores a PID from its
     /// own namespace, which belongs to an unrelated process here.
-    fn holding(folder: &Path, process: PathBuf) -> Option<Self> {
+    fn from_proc(folder: &Path, process: PathBuf) -> Option<Self> {
         let lock = open_files(&process).find(|file| is_same_file(&file.path, &folder.join(LOCK)))?;
         let folder = Location { shown: folder.to_owned(), ..lock.parent()? };
 

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use serde_json::{Map, Value, json};
 
-use crate::files::{self, OWNER_ONLY, found, rights_hint};
+use crate::files::{self, OWNER_ONLY, if_exists, permission_hint};
 use crate::options::Options;
 use crate::output;
 use crate::system;
@@ -17,7 +17,7 @@ pub(crate) const LOCK: &str = "lock";
 /// Why a state directory can't be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum UnreadableError {
-    #[error("can't read the state directory {}: {cause}{}", path.display(), rights_hint(cause))]
+    #[error("can't read the state directory {}: {cause}{}", path.display(), permission_hint(cause))]
     System { path: PathBuf, cause: io::Error },
     #[error(transparent)]
     NewerFormat(#[from] NewerFormatError),
@@ -38,14 +38,15 @@ pub(crate) fn with_file(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, Un
 /// folders such as `lost+found` are an error only if nothing is found.
 fn find(state_dir: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
     let is_newer = |folder: &Path| check(folder).is_err();
-    let has = |folder: &Path| found(fs::metadata(folder.join(name))).map(|found| found.is_some() || is_newer(folder));
+    let has =
+        |folder: &Path| if_exists(fs::metadata(folder.join(name))).map(|found| found.is_some() || is_newer(folder));
     if has(state_dir)? {
         return Ok(vec![state_dir.to_owned()]);
     }
 
     let mut folders = Vec::new();
     let mut denied = None;
-    for entry in found(fs::read_dir(state_dir))?.into_iter().flatten() {
+    for entry in if_exists(fs::read_dir(state_dir))?.into_iter().flatten() {
         let folder = entry?.path();
         match has(&folder) {
             Ok(true) => folders.push(folder),
@@ -69,19 +70,19 @@ const SEEN_FIELDS: &str = "seen-fields";
 const NOTICE: &str = "notice";
 
 /// Migrates the state files of earlier releases to the core's state file.
-pub(crate) fn adopt(root: &Path, folder: &Path) -> io::Result<()> {
+pub(crate) fn migrate_legacy_files(root: &Path, folder: &Path) -> io::Result<()> {
     // The first release stored `last-report` directly in the state directory. But if that directory has a lock file, it
     // is itself a node's folder, so leave its files alone.
-    let of_root = root.join(LAST_REPORT);
-    if !root.join(LOCK).exists() && of_root.exists() {
-        fs::rename(of_root, folder.join(LAST_REPORT))?;
+    let in_root = root.join(LAST_REPORT);
+    if !root.join(LOCK).exists() && in_root.exists() {
+        fs::rename(in_root, folder.join(LAST_REPORT))?;
     }
 
-    let last_report = files::text(&folder.join(LAST_REPORT)).ok();
-    let fields = files::text(&folder.join(SEEN_FIELDS)).ok();
+    let last_report = files::read_to_string(&folder.join(LAST_REPORT)).ok();
+    let fields = files::read_to_string(&folder.join(SEEN_FIELDS)).ok();
     if !folder.join(STATE).exists() && (last_report.is_some() || fields.is_some()) {
-        let fields: Option<Map<_, _>> = fields.map(|text| text.lines().map(field).collect());
-        let state = json!({ "fields": fields, "lastReport": last_report.as_deref().and_then(seconds) });
+        let fields: Option<Map<_, _>> = fields.map(|text| text.lines().map(parse_seen_field).collect());
+        let state = json!({ "fields": fields, "lastReport": last_report.as_deref().and_then(unix_seconds) });
         files::replace(&folder.join(STATE), &state.to_string(), OWNER_ONLY)?;
     }
 
@@ -92,13 +93,13 @@ pub(crate) fn adopt(root: &Path, folder: &Path) -> io::Result<()> {
 }
 
 /// Parses a line of `seen-fields`: a field's path and, for a new field, the time when a notice first announced it.
-fn field(line: &str) -> (String, Value) {
-    let (path, named) = line.split_once(' ').unwrap_or((line, ""));
-    (path.to_owned(), json!(seconds(named)))
+fn parse_seen_field(line: &str) -> (String, Value) {
+    let (path, announced) = line.split_once(' ').unwrap_or((line, ""));
+    (path.to_owned(), json!(unix_seconds(announced)))
 }
 
-fn seconds(time: &str) -> Option<u64> {
-    let time = output::parse(time)?;
+fn unix_seconds(time: &str) -> Option<u64> {
+    let time = output::parse_time(time)?;
     Some(time.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs())
 }
 
@@ -122,17 +123,17 @@ pub(crate) struct NewerFormatError {
 /// Fails if a newer release wrote the folder.
 pub(crate) fn check(folder: &Path) -> Result<(), NewerFormatError> {
     let file = folder.join(FORMAT_FILE);
-    let text = files::text(&file).unwrap_or_default();
+    let text = files::read_to_string(&file).unwrap_or_default();
     let found = text.trim().parse().unwrap_or(1);
     if found > VERSION { Err(NewerFormatError { file, found }) } else { Ok(()) }
 }
 
 /// Writes the format version, unless the file is already up to date.
-pub(crate) fn write(folder: &Path) -> io::Result<()> {
+pub(crate) fn write_version(folder: &Path) -> io::Result<()> {
     let file = folder.join(FORMAT_FILE);
     let text = format!("{VERSION}\n");
 
-    match files::text(&file) {
+    match files::read_to_string(&file) {
         Ok(found) if found == text => Ok(()),
         _ => files::replace(&file, &text, OWNER_ONLY),
     }

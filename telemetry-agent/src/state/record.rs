@@ -21,7 +21,7 @@ use crate::stored::brief;
 telemetry_core::link!(telemetry_record_sink);
 
 /// Enables the report history in the node's folder, if there is one.
-pub(crate) fn keep(builder: Builder, folder: Option<&Path>) -> Builder {
+pub(crate) fn enable(builder: Builder, folder: Option<&Path>) -> Builder {
     match folder {
         Some(folder) => builder.setting(RecordDirectory::new(folder.join(RECORD))),
         None => builder,
@@ -43,7 +43,7 @@ pub(crate) fn check_files(folder: &Path) -> Result<(), Box<dyn Error>> {
 fn open(state_dir: &Path) -> Result<Record, Box<dyn Error>> {
     let mut records = records_named(state_dir, RECORD)?;
     if records.is_empty() {
-        records = records_named(state_dir, RECORD_OF_SERVER)?;
+        records = records_named(state_dir, SERVER_RECORD)?;
     }
 
     // Timestamps have one-second resolution, so break ties by putting the older history first.
@@ -65,7 +65,7 @@ fn records_named(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, Box<dyn E
 pub(super) const RECORD: &str = "record";
 
 /// The history's subdirectory in the data directory of a server that embeds `usage-telemetry`.
-const RECORD_OF_SERVER: &str = "telemetry-reports";
+const SERVER_RECORD: &str = "telemetry-reports";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecordCommand {
@@ -156,14 +156,14 @@ fn selected_events<'a>(record: &'a Record, options: &HistoryOptions) -> Vec<Reco
 
     // A report and its outcome share a key, so selecting by key keeps both.
     if let Some(path) = &options.with {
-        let reports = events.iter().filter(|event| event.text().is_some_and(|text| has(text, path)));
+        let reports = events.iter().filter(|event| event.text().is_some_and(|text| contains_path(text, path)));
         let keys: HashSet<_> = reports.filter_map(|event| event.idempotency_key().map(str::to_owned)).collect();
         events.retain(|event| event.idempotency_key().is_some_and(|key| keys.contains(key)));
     }
     events
 }
 
-fn has(report: &str, path: &str) -> bool {
+fn contains_path(report: &str, path: &str) -> bool {
     let report: Value = serde_json::from_str(report).unwrap_or_default();
     report.pointer(&format!("/{}", path.replace('.', "/"))).is_some()
 }
@@ -224,7 +224,7 @@ pub(crate) struct HistoryOptions {
     last: Option<usize>,
 
     /// List events since a date, such as 2026-11-28, or a time, such as 2026-11-28T12:00:00Z.
-    #[arg(long, value_name = "DATE", value_parser = moment, conflicts_with_all = ["show", "verify", "head"])]
+    #[arg(long, value_name = "DATE", value_parser = parse_time, conflicts_with_all = ["show", "verify", "head"])]
     since: Option<SystemTime>,
 
     /// List only reports that contain this section or field, such as gossip or environment.os.
@@ -255,7 +255,7 @@ pub(crate) struct ExportOptions {
     state_dir: StateDirOption,
 
     /// Export reports since a date, such as 2026-11-28, or a time, such as 2026-11-28T12:00:00Z.
-    #[arg(long, value_name = "DATE", value_parser = moment)]
+    #[arg(long, value_name = "DATE", value_parser = parse_time)]
     since: Option<SystemTime>,
 
     /// The file to create, or - for standard output. The file must not already exist.
@@ -264,10 +264,10 @@ pub(crate) struct ExportOptions {
 }
 
 /// Parses a timestamp, or a date as midnight UTC.
-fn moment(text: &str) -> Result<SystemTime, &'static str> {
+fn parse_time(text: &str) -> Result<SystemTime, &'static str> {
     let midnight = format!("{text}T00:00:00Z");
-    output::parse(text)
-        .or_else(|| output::parse(&midnight))
+    output::parse_time(text)
+        .or_else(|| output::parse_time(&midnight))
         .ok_or("expected a date or time, such as 2026-11-28 or 2026-11-28T12:00:00Z")
 }
 
@@ -281,7 +281,7 @@ struct Row {
     outcome: String,
 }
 
-const LISTED_DIGITS: usize = 12;
+const SHORT_HASH_LEN: usize = 12;
 
 /// Returns one row per event, merging each report with its outcome.
 fn rows(events: &[RecordedEvent<'_>]) -> Vec<Row> {
@@ -312,7 +312,7 @@ impl Row {
         Self {
             time: event.time().to_owned(),
             size: if event.kind() == LineKind::Report { event.text().map(str::len) } else { None },
-            hash: event.hash().to_string().chars().take(LISTED_DIGITS).collect(),
+            hash: event.hash().to_string().chars().take(SHORT_HASH_LEN).collect(),
             outcome: outcome.to_owned(),
         }
     }

@@ -5,7 +5,7 @@
 use super::file::{Report, StatusFile};
 
 /// Returns `true` if delivery to `destination` failed for a reason other than HTTP 410.
-pub(super) fn has_missed(report: &Report, destination: &str) -> bool {
+pub(super) fn delivery_failed(report: &Report, destination: &str) -> bool {
     let outcome = report.outcome.as_deref().unwrap_or_default();
     let is_gone = report.fix.as_deref() == Some("restart the agent when the receiver takes reports again");
 
@@ -18,7 +18,7 @@ pub(super) fn is_password_wrong(file: &StatusFile, report: Option<&Report>) -> b
 }
 
 /// Returns `true` if the agent lacks consent. `report` is that process's last report.
-pub(super) fn is_refused(file: &StatusFile, report: Option<&Report>) -> bool {
+pub(super) fn lacks_consent(file: &StatusFile, report: Option<&Report>) -> bool {
     let refusals = ["not sent: consent unknown", "not sent: opted out", "Telemetry reports would otherwise go"];
 
     let message = latest_message(file, report);

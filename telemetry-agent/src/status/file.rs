@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, from_value, json};
 
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 
 /// The status file of the running agent.
 pub(super) const STATUS: &str = "status.json";
@@ -37,7 +37,7 @@ pub(super) struct StatusFile {
     pub(super) notice: Vec<String>,
     pub(super) process: Verbatim<Process>,
     pub(super) reports: Verbatim<ReportCounts>,
-    pub(super) settings: Option<Sending>,
+    pub(super) settings: Option<SendSettings>,
 }
 
 /// A section or field that was omitted from the last report.

@@ -13,15 +13,15 @@ use crate::output;
 pub(super) fn render(progress: &Progress) -> String {
     let Progress { status, last, node_address } = progress;
     let last = last.as_ref();
-    let node = format!("node_address=\"{}\"", escaped(node_address));
+    let node = format!("node_address=\"{}\"", escape_label_value(node_address));
     let version = env!("CARGO_PKG_VERSION");
 
     let ReportCounts { not_delivered, not_sent, sent } = *status.reports;
     let failures = status.failures_in_row;
 
-    let last_success = status.last_success.as_deref().and_then(output::parse).map_or(0, seconds);
+    let last_success = status.last_success.as_deref().and_then(output::parse_time).map_or(0, unix_seconds);
     // Without a schedule, the next report is never overdue.
-    let next_report = progress.next_due().map_or_else(|| "+Inf".to_owned(), |due| seconds(due).to_string());
+    let next_report = progress.next_due().map_or_else(|| "+Inf".to_owned(), |due| unix_seconds(due).to_string());
 
     let is_section = |absence: &&Absence| !absence.path().contains('.');
     let absent = last.map_or(0, |last| last.absent().iter().filter(is_section).count());
@@ -59,10 +59,10 @@ telemetry_sending{{{node},reason="{reason}"}} {is_sending}
     )
 }
 
-fn escaped(value: &str) -> String {
+fn escape_label_value(value: &str) -> String {
     value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n")
 }
 
-fn seconds(time: SystemTime) -> u64 {
+fn unix_seconds(time: SystemTime) -> u64 {
     time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }

@@ -98,7 +98,7 @@ impl Status {
         statuses.sort_by_key(|status| (status.is_running, status.started()));
 
         if statuses.iter().filter(|status| status.is_running).count() > 1 {
-            let folders = statuses.iter().map(Self::named).collect();
+            let folders = statuses.iter().map(Self::folder_and_node).collect();
             return Err(StatusError::Several { path: state_dir.to_owned(), folders });
         }
 
@@ -106,7 +106,7 @@ impl Status {
     }
 
     fn started(&self) -> Option<SystemTime> {
-        output::parse(self.file.process.started.as_ref()?)
+        output::parse_time(self.file.process.started.as_ref()?)
     }
 
     fn all(state_dir: &Path, now: SystemTime) -> Result<Vec<Self>, UnreadableError> {
@@ -116,7 +116,7 @@ impl Status {
     }
 
     fn read(folder: PathBuf, now: SystemTime) -> io::Result<Self> {
-        let read = |name| files::bytes_of_any_user(&folder.join(name)).map(|bytes| Verbatim::parse(&bytes));
+        let read = |name| files::read_with_any_owner(&folder.join(name)).map(|bytes| Verbatim::parse(&bytes));
         let mut file = read(STATUS)?;
         let is_running = files::is_locked(&folder, LOCK)?;
         let last_send = read(SEND_STATUS).unwrap_or_default().last_report.clone();
@@ -125,14 +125,14 @@ impl Status {
         if let Some(due) = next_due(&file, now) {
             is_overdue = now.duration_since(due).is_ok_and(|late| late > OVERDUE);
             if is_running {
-                file.correct_next_due(output::format(due));
+                file.correct_next_due(output::format_time(due));
             }
         }
 
         Ok(Self { folder, file, last_send, is_running, is_overdue })
     }
 
-    fn named(&self) -> String {
+    fn folder_and_node(&self) -> String {
         format!("{} (node: {})", self.folder.display(), text_or_unknown(&self.file.node))
     }
 
@@ -161,7 +161,7 @@ impl Status {
         }
 
         if let Some(last_report) = &self.file.last_report {
-            lines.push(format!("Last scheduled report {}", result(last_report)));
+            lines.push(format!("Last scheduled report {}", describe_report(last_report)));
             lines.extend(self.absent());
         } else {
             lines.push("No scheduled report yet".to_owned());
@@ -170,10 +170,10 @@ impl Status {
         if let Some(last_failure) = &self.file.last_failure
             && self.file.last_failure != self.file.last_report
         {
-            lines.push(format!("Last failure {}", result(last_failure)));
+            lines.push(format!("Last failure {}", describe_report(last_failure)));
         }
         if let Some(last_send) = &self.last_send {
-            lines.push(format!("Last `send` {}", result(last_send)));
+            lines.push(format!("Last `send` {}", describe_report(last_send)));
         }
 
         lines.push(self.next_report());
@@ -196,7 +196,7 @@ impl Status {
             "No reports are scheduled until the agent is started".to_owned()
         } else if self.is_overdue {
             format!("The next report is overdue (it was due at {due})")
-        } else if output::parse(due).is_some_and(|due| due < SystemTime::now()) {
+        } else if output::parse_time(due).is_some_and(|due| due < SystemTime::now()) {
             format!("A report has been in progress since {due}")
         } else if self.file.last_report.as_ref().is_some_and(|report| report.is_postponed) {
             format!("The next report is due as soon as the node responds, or at {due}")
@@ -233,7 +233,7 @@ impl Status {
 }
 
 /// Formats a report's time, outcome and suggested fix.
-fn result(report: &Report) -> String {
+fn describe_report(report: &Report) -> String {
     let time = text_or_unknown(&report.time);
     let outcome = stored::brief(text_or_unknown(&report.outcome));
 
@@ -249,7 +249,7 @@ fn text_or_unknown(text: &Option<String>) -> &str {
 
 /// Returns the wall-clock time of the next report, corrected for any clock change since the file was written.
 fn next_due(file: &StatusFile, now: SystemTime) -> Option<SystemTime> {
-    let written = output::parse(file.next_due.as_ref()?)?;
+    let written = output::parse_time(file.next_due.as_ref()?)?;
     let Some(due) = file.next_due_monotonic else { return Some(written) };
 
     let seconds_left = due.saturating_sub(monotonic());

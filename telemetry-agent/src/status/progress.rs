@@ -8,7 +8,7 @@ use telemetry_core::{Absence, DeliverError, DeliveryStatus, NotSent, Notice, Out
 
 use super::file::{Omission, Process, Report, ReportCounts, ReportResult, StatusFile, Verbatim};
 use crate::options::node::NodeOptions;
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 use crate::{output, system};
 
 /// Returns the system-wide monotonic time in seconds, or wall-clock time if no such clock matches the report timer.
@@ -27,7 +27,12 @@ pub(crate) struct Progress {
 
 impl Progress {
     /// Creates the initial state, carrying over the last results from the previous process.
-    pub(super) fn starting(node: &NodeOptions, sending: &Sending, previous: &StatusFile, started: SystemTime) -> Self {
+    pub(super) fn starting(
+        node: &NodeOptions,
+        sending: &SendSettings,
+        previous: &StatusFile,
+        started: SystemTime,
+    ) -> Self {
         let status = StatusFile {
             absent: previous.absent.clone(),
             failures_in_row: previous.failures_in_row,
@@ -37,10 +42,10 @@ impl Progress {
             last_failure: previous.last_failure.clone(),
             last_report: previous.last_report.clone(),
             last_success: last_success(previous).map(str::to_owned),
-            node: Some(node.described()),
+            node: Some(node.description()),
             process: Verbatim::new(Process {
                 id: process::id().into(),
-                started: output::format(started),
+                started: output::format_time(started),
                 user: Some(system::user()),
                 version: Some(env!("CARGO_PKG_VERSION").to_owned()),
             }),
@@ -60,7 +65,7 @@ impl Progress {
     /// Stores the due time as both wall-clock and monotonic time, so that `status` can correct for clock changes.
     pub(super) fn set_next_due(&mut self, until: Option<SystemTime>) {
         let left = until.map(|until| until.duration_since(SystemTime::now()).unwrap_or_default().as_secs());
-        self.status.next_due = until.and_then(output::format);
+        self.status.next_due = until.and_then(output::format_time);
         self.status.next_due_monotonic = left.map(|left| monotonic().saturating_add_unsigned(left));
     }
 
@@ -87,7 +92,7 @@ impl Progress {
             is_postponed: outcome.is_postponed(),
             outcome: Some(outcome.to_string()),
             result: Some(result),
-            time: output::format(now),
+            time: output::format_time(now),
             undelivered: Some(undelivered(outcome)),
         });
 
@@ -115,7 +120,7 @@ impl Progress {
     }
 
     pub(super) fn next_due(&self) -> Option<SystemTime> {
-        output::parse(self.status.next_due.as_ref()?)
+        output::parse_time(self.status.next_due.as_ref()?)
     }
 
     pub(super) fn json(&self) -> String {
@@ -127,7 +132,7 @@ impl Progress {
 fn last_success(status: &StatusFile) -> Option<&str> {
     let last_sent = status.last_report.as_ref().filter(|report| report.result == Some(ReportResult::Sent));
     let time = status.last_success.as_deref().or_else(|| last_sent?.time.as_deref())?;
-    output::parse(time).is_some().then_some(time)
+    output::parse_time(time).is_some().then_some(time)
 }
 
 /// Returns `true` if the operator needs to act. This includes unknown consent, and sending having stopped on HTTP 410.
@@ -138,7 +143,7 @@ fn has_failed(outcome: &Outcome) -> bool {
 
 fn is_gone(outcome: &Outcome) -> bool {
     matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::Gone))
-        || matches!(error(outcome), Some(DeliverError::Gone(_)))
+        || matches!(first_error(outcome), Some(DeliverError::Gone(_)))
 }
 
 /// Returns the destinations where delivery failed for a reason other than HTTP 410.
@@ -148,7 +153,7 @@ fn undelivered(outcome: &Outcome) -> Vec<String> {
     failed.map(|delivery| delivery.destination().to_string()).collect()
 }
 
-fn error(outcome: &Outcome) -> Option<&DeliverError> {
+fn first_error(outcome: &Outcome) -> Option<&DeliverError> {
     outcome.status().results().iter().find_map(|delivery| delivery.result().err())
 }
 
@@ -157,7 +162,7 @@ pub(super) const GONE: &str = "restart the agent once the receiver is accepting 
 
 /// Returns the fix for a failed delivery, for the errors whose message doesn't already include one.
 pub(crate) fn fix(outcome: &Outcome) -> Option<&'static str> {
-    match error(outcome)? {
+    match first_error(outcome)? {
         DeliverError::Gone(_) => Some(GONE),
         DeliverError::TooLarge(_) => Some("exclude a section with --without"),
         _ => None,

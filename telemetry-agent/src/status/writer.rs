@@ -9,11 +9,11 @@ use telemetry_core::LogEvent;
 use super::file::{SEND_STATUS, STATUS, Verbatim};
 use super::metrics;
 use super::progress::Progress;
-use crate::files::{self, BrokenFiles};
+use crate::files::{self, WriteFailures};
 #[cfg(feature = "kurrentdb")]
 use crate::node::NodeProblem;
 use crate::options::{Options, Reports};
-use crate::sending::Sending;
+use crate::sending::SendSettings;
 
 /// How far the stored due time may drift before it is rewritten. Small clock adjustments happen all the time.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
@@ -25,22 +25,22 @@ pub(crate) struct StatusFiles {
     /// The path of the status file, in the node's folder.
     status: Option<PathBuf>,
     metrics: Option<PathBuf>,
-    broken: BrokenFiles,
+    failures: WriteFailures,
 }
 
 impl StatusFiles {
     /// Creates the writer for `run`, or for `send`, which writes no metrics.
-    pub(crate) fn new(options: &Options, sending: &Sending, folder: Option<&Path>, reports: Reports) -> Self {
+    pub(crate) fn new(options: &Options, sending: &SendSettings, folder: Option<&Path>, reports: Reports) -> Self {
         let (name, metrics) = match reports {
             Reports::Scheduled => (STATUS, options.log.metrics_file.clone()),
             Reports::One => (SEND_STATUS, None),
         };
         let status = folder.map(|folder| folder.join(name));
 
-        let previous = status.as_deref().and_then(|status| files::bytes(status).ok()).unwrap_or_default();
+        let previous = status.as_deref().and_then(|status| files::read(status).ok()).unwrap_or_default();
         let previous = Verbatim::parse(&previous);
         let progress = Mutex::new(Progress::starting(&options.node, sending, &previous, SystemTime::now()));
-        Self { progress, status, metrics, broken: BrokenFiles::default() }
+        Self { progress, status, metrics, failures: WriteFailures::default() }
     }
 
     pub(crate) fn observe(&self, event: &LogEvent) {
@@ -54,14 +54,14 @@ impl StatusFiles {
 
     /// Records the result of the node's consent check. It is written to disk with the next notice or outcome.
     #[cfg(feature = "kurrentdb")]
-    pub(crate) fn note_node(&self, problem: Option<&NodeProblem>) {
+    pub(crate) fn record_node_problem(&self, problem: Option<&NodeProblem>) {
         let status = &mut self.progress().status;
         status.is_password_wrong = Some(problem.is_some_and(NodeProblem::is_wrong_password));
         status.is_refused_by_node = Some(problem.is_some_and(|problem| !problem.is_temporary()));
     }
 
     /// Updates the stored due time, which shifts when the machine is suspended or its clock is changed.
-    pub(crate) fn follow_clock(&self, next_due: Option<Instant>) {
+    pub(crate) fn correct_clock_drift(&self, next_due: Option<Instant>) {
         // A due time in the past means that a report is in progress. Its outcome will set the next due time.
         let Some(left) = next_due.and_then(|due| due.checked_duration_since(Instant::now())) else { return };
         let Some(due) = SystemTime::now().checked_add(left) else { return };
@@ -97,7 +97,7 @@ impl StatusFiles {
 
         // On a full disk there is no room for a second file, but the new text fits in place of the old one.
         let written = files::replace(path, &text, mode).or_else(|_| files::overwrite(path, &text));
-        self.broken.note(path, &written, "its contents will be out of date");
+        self.failures.note(path, &written, "its contents will be out of date");
     }
 }
 
@@ -114,7 +114,7 @@ mod tests {
             progress: Mutex::new(progress),
             status: None,
             metrics: Some(metrics.clone()),
-            broken: BrokenFiles::default(),
+            failures: WriteFailures::default(),
         };
         let shown = || {
             let metrics = std::fs::read_to_string(&metrics).unwrap();
@@ -126,13 +126,13 @@ mod tests {
         let hour = Duration::from_secs(3600);
         files.write(|progress| progress.set_next_due(Some(SystemTime::now() - 10 * hour)));
         let before = shown();
-        files.follow_clock(Some(Instant::now() + hour));
+        files.correct_clock_drift(Some(Instant::now() + hour));
         assert_eq!((shown() - before + 60) / 3600, 11);
 
         // A report that is overdue stays overdue.
         let before = shown();
-        files.follow_clock(Some(Instant::now()));
-        files.follow_clock(None);
+        files.correct_clock_drift(Some(Instant::now()));
+        files.correct_clock_drift(None);
         assert_eq!(shown(), before);
     }
 }

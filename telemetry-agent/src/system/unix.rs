@@ -17,7 +17,7 @@ use signal_hook::iterator::backend::SignalDelivery;
 use signal_hook::iterator::exfiltrator::SignalOnly;
 
 /// The suggested fix for a permission error.
-pub(crate) const USE_ALL_RIGHTS: &str = "run this command with sudo";
+pub(crate) const ELEVATE_ADVICE: &str = "run this command with sudo";
 
 /// Returns the effective user ID, for display.
 pub(crate) fn user() -> String {

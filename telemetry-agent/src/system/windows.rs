@@ -10,7 +10,7 @@ use std::{env, io, thread};
 
 use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
 
-pub(crate) const USE_ALL_RIGHTS: &str = "run this command as an administrator";
+pub(crate) const ELEVATE_ADVICE: &str = "run this command as an administrator";
 
 pub(crate) fn user() -> String {
     env::var_os("USERNAME").map_or_else(|| "unknown".to_owned(), |name| name.to_string_lossy().into_owned())

@@ -32,7 +32,7 @@ fn specified_node() -> Node {
 }
 
 /// Returns an agent that reads `node` as its administrator, and reports to `collector` immediately.
-fn beside(node: &Node, collector: &Collector) -> Agent {
+fn agent_for(node: &Node, collector: &Collector) -> Agent {
     agent()
         .option("--node", node.url())
         .option("--endpoint", collector.url())

@@ -92,12 +92,11 @@ fn rejected_password_is_not_retried_at_startup() {
 fn report_is_retried_soon_after_certificate_renewal() {
     let port = ReservedPort::new().unwrap();
     let receiver = Collector::start().unwrap();
-    let authority = Authority::new().unwrap();
-    let node =
-        |flaw| leader(Release::V25_0).encrypted(authority.certificate(flaw).unwrap()).at_port(&port).start().unwrap();
+    let ca = Authority::new().unwrap();
+    let node = |flaw| leader(Release::V25_0).encrypted(ca.certificate(flaw).unwrap()).at_port(&port).start().unwrap();
 
     let expired = node(Flaw::Expired);
-    let agent = agent().option("--node", expired.url()).option("--ca-file", authority.file().display());
+    let agent = agent().option("--node", expired.url()).option("--ca-file", ca.file().display());
     let agent = agent.option("--endpoint", receiver.url()).option("--first-report", "0s").start().unwrap();
     agent.wait_for("Telemetry report not sent").unwrap();
 

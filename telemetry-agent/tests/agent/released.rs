@@ -22,12 +22,12 @@ fn check_names(source: &str, text: &[u8]) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/agent/names/{source}.txt"));
     let released = fs::read_to_string(&path).unwrap();
     // Which values are null depends on the report.
-    let is_there = |line: &&str| {
+    let is_present = |line: &&str| {
         let (name, kind) = line.split_once(": ").unwrap();
         let mut kinds = names.iter().filter_map(|own| own.strip_prefix(name)?.strip_prefix(": "));
         kinds.any(|own| own == kind || own == "null" || kind == "null")
     };
-    let missing: Vec<_> = released.lines().filter(|line| !is_there(line)).collect();
+    let missing: Vec<_> = released.lines().filter(|line| !is_present(line)).collect();
     assert!(
         missing.is_empty(),
         "{source} has lost these names or changed their types: {missing:#?}\nIt has: {names:#?}"
@@ -40,7 +40,7 @@ fn check_names(source: &str, text: &[u8]) {
 }
 
 /// The keys with enum values, which must stay stable because scripts match on them.
-const WORDS: [&str; 9] =
+const ENUM_KEYS: [&str; 9] =
     ["ce-specversion", "ce-type", "consent", "content-type", "kind", "result", "state", "status", "type"];
 
 fn add_names(names: &mut BTreeSet<String>, path: &str, value: &Value) {
@@ -57,7 +57,7 @@ fn add_names(names: &mut BTreeSet<String>, path: &str, value: &Value) {
             }
             return;
         }
-        Value::String(word) if path.rsplit('.').next().is_some_and(|name| WORDS.contains(&name)) => word,
+        Value::String(word) if path.rsplit('.').next().is_some_and(|name| ENUM_KEYS.contains(&name)) => word,
         Value::String(_) => "string",
         Value::Number(_) => "number",
         Value::Bool(_) => "bool",
@@ -130,7 +130,7 @@ fn state_directories_from_earlier_releases_still_work() {
     let receiver = Collector::start().unwrap();
     let releases = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/agent");
     let session = Session::new()
-        .stopped()
+        .with_frozen_clock()
         .set("NODE", node.url())
         .set("ENDPOINT", receiver.url())
         .set("FOLDER", folder(&node.url()))

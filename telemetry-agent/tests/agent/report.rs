@@ -3,7 +3,7 @@
 use serde_json::Value;
 use telemetry_testkit::{AGENT_TIMEOUT, Collector, Page, Recording, logged_report, without_added_fields};
 
-use crate::{beside, schema, specified_node};
+use crate::{agent_for, schema, specified_node};
 
 pub(crate) fn read(report: &str) -> Value {
     serde_json::from_str(report).unwrap()
@@ -11,30 +11,31 @@ pub(crate) fn read(report: &str) -> Value {
 
 /// Panics if the report doesn't match the committed schema.
 #[track_caller]
-pub(crate) fn valid(report: &str) {
+pub(crate) fn assert_valid(report: &str) {
     assert_eq!(schema::check(&read(report)), Ok(()), "{report}");
 }
 
 /// The fields that vary between runs and machines. In a container, the node's core count is omitted.
-const OWN: [&str; 4] = ["\"uptime\"", "\"coreCount\"", "\"isContainer\"", "\"processorArchitecture\""];
+const VARYING_FIELDS: [&str; 4] = ["\"uptime\"", "\"coreCount\"", "\"isContainer\"", "\"processorArchitecture\""];
 
 #[test]
 fn logged_and_sent_reports_match_the_specification() {
     let node = specified_node();
     let receiver = Collector::start().unwrap();
-    let agent = beside(&node, &receiver).option("--tag", "oss-v23.10.0").start().unwrap();
+    let agent = agent_for(&node, &receiver).option("--tag", "oss-v23.10.0").start().unwrap();
 
     let body = String::from_utf8(receiver.wait_for(1, AGENT_TIMEOUT).unwrap().remove(0).body).unwrap();
     let log = agent.wait_for("Telemetry report sent to").unwrap();
     assert_eq!(logged_report(&log, "Sending telemetry data to").unwrap(), body);
-    valid(&body);
+    assert_valid(&body);
 
     // Copy the lines that vary between runs and machines from the actual report.
     let specified = Recording::open("specified").unwrap().own_telemetry().unwrap();
-    let expected = specified.lines().filter_map(|line| match OWN.iter().find(|field| line.contains(**field)) {
-        Some(field) => body.lines().find(|own| own.contains(*field)),
-        None => Some(line),
-    });
+    let expected =
+        specified.lines().filter_map(|line| match VARYING_FIELDS.iter().find(|field| line.contains(**field)) {
+            Some(field) => body.lines().find(|own| own.contains(*field)),
+            None => Some(line),
+        });
     let expected = expected.collect::<Vec<_>>().join("\n");
     let found = without_added_fields(&body);
     assert!(
@@ -58,7 +59,7 @@ fn example_report_in_manual_matches_the_specification() {
 #[test]
 fn schema_rejects_undeclared_fields() {
     let specified = read(&Recording::open("specified").unwrap().own_telemetry().unwrap());
-    valid(&specified.to_string());
+    assert_valid(&specified.to_string());
 
     let sections = specified.as_object().unwrap().iter().filter(|(_, value)| value.is_object());
     for section in sections.map(|(name, _)| format!("/{name}")).chain([String::new()]) {

@@ -31,7 +31,7 @@ pub(crate) fn users() -> [User; 3] {
 
 /// Panics if the text contains a canary string or a user's base64-encoded credentials.
 #[track_caller]
-pub(crate) fn check_silent(text: &str) {
+pub(crate) fn assert_no_secrets(text: &str) {
     let sent = users().map(|user| user.authorization().replace("Basic ", ""));
     for word in CANARIES.into_iter().chain(["canary"]).chain(sent.each_ref().map(String::as_str)) {
         assert!(!text.contains(word), "{word} is shown: {text}");
@@ -52,10 +52,10 @@ type Findings = BTreeMap<String, String>;
 
 #[test]
 fn reports_match_snapshots_for_each_version_state_and_user() {
-    let authority = &Authority::new().unwrap();
+    let ca = &Authority::new().unwrap();
     for release in [Release::V23_10, Release::V25_0, Release::V26_2] {
         let reports = thread::scope(|scope| {
-            let reports = STATES.map(|state| scope.spawn(move || reports(release, state, authority)));
+            let reports = STATES.map(|state| scope.spawn(move || reports(release, state, ca)));
             reports.map(|reports| reports.join().unwrap())
         });
         let file = format!("{}/tests/golden/node/{}.txt", env!("CARGO_MANIFEST_DIR"), release.version());
@@ -64,7 +64,7 @@ fn reports_match_snapshots_for_each_version_state_and_user() {
 }
 
 /// Previews a report at each access level. Only a leader has subscriptions; a follower forwards the request to it.
-fn reports(release: Release, state: ClusterState, authority: &Authority) -> [Findings; 6] {
+fn reports(release: Release, state: ClusterState, ca: &Authority) -> [Findings; 6] {
     use ClusterState::{Follower, Leader, ReadOnlyReplica};
     let node = || -> NodeBuilder {
         let node = Node::release(release, state).users(users()).started_ago(Duration::from_secs(71));
@@ -77,27 +77,27 @@ fn reports(release: Release, state: ClusterState, authority: &Authority) -> [Fin
     let directory = tempfile::tempdir().unwrap();
     let socket = directory.path().join("kurrent.sock");
     let _at_socket = node().canaries().at_socket(&socket).start().unwrap();
-    let encrypted = node().encrypted(authority.certificate(Flaw::None).unwrap()).start().unwrap();
+    let encrypted = node().encrypted(ca.certificate(Flaw::None).unwrap()).start().unwrap();
 
     ACCESS.map(|(access, user, password)| {
         let url = if access == "Socket" { format!("unix:{}", socket.display()) } else { encrypted.url() };
-        let agent = agent().option("--node", url).option("--ca-file", authority.file().display());
+        let agent = agent().option("--node", url).option("--ca-file", ca.file().display());
         let agent = agent.variable("TELEMETRY_AGENT_USER", user).variable("TELEMETRY_AGENT_PASSWORD", password);
         findings(&agent.to_its_end(&["preview"]).unwrap())
     })
 }
 
 /// The fields that are always read from the local machine rather than the node.
-const OF_THIS_MACHINE: [&str; 3] = ["isContainer", "isKubernetes", "processorArchitecture"];
+const LOCAL_FIELDS: [&str; 3] = ["isContainer", "isKubernetes", "processorArchitecture"];
 
 /// The locally read fields that are omitted if the agent runs in a container.
 const NOT_IN_CONTAINERS: [&str; 3] = ["coreCount", "os", "osVersion"];
 
 fn findings(preview: &Output) -> Findings {
     let [report, messages] = [&preview.stdout, &preview.stderr].map(|text| str::from_utf8(text).unwrap());
-    check_silent(report);
-    check_silent(messages);
-    report::valid(report);
+    assert_no_secrets(report);
+    assert_no_secrets(messages);
+    report::assert_valid(report);
 
     let mut found = Findings::new();
     for (name, value) in report::read(&without_added_fields(report)).as_object().unwrap() {
@@ -107,8 +107,8 @@ fn findings(preview: &Output) -> Findings {
         };
 
         for (field, value) in section {
-            let is_of_this_machine = name == "environment" && OF_THIS_MACHINE.contains(&field.as_str());
-            let value = if is_of_this_machine { "<this machine>".to_owned() } else { value.to_string() };
+            let is_local = name == "environment" && LOCAL_FIELDS.contains(&field.as_str());
+            let value = if is_local { "<this machine>".to_owned() } else { value.to_string() };
             found.insert(format!("{name}.{field}"), format!("= {value}"));
         }
     }
@@ -158,9 +158,9 @@ fn page(release: Release, reports: &[[Findings; 6]]) -> String {
 fn differences(own: &Findings, other: &Findings) -> String {
     let changed = own.iter().filter(|(path, found)| other.get(*path) != Some(found));
     // Match by prefix, because an omitted section is listed once rather than per field.
-    let is_near =
+    let overlaps =
         |path: &String| own.keys().any(|own| own.starts_with(path.as_str()) || path.starts_with(own.as_str()));
-    let gone = other.keys().filter(|path| !is_near(path)).map(|path| format!("  {path} is not there\n"));
+    let gone = other.keys().filter(|path| !overlaps(path)).map(|path| format!("  {path} is not there\n"));
 
     let lines: String = changed.map(|(path, found)| format!("  {path} {found}\n")).chain(gone).collect();
     if lines.is_empty() { "  (nowhere)\n".to_owned() } else { lines }

@@ -44,11 +44,11 @@ fn check_value(schema: &Value, value: &Value) -> Result<(), String> {
 
 fn check_fields(schema: &Value, keyword: &str, rule: &Value, object: &Value) -> Result<(), String> {
     object.as_object().into_iter().flatten().try_for_each(|(name, value)| {
-        let of_field = schema["properties"].get(name);
+        let field_schema = schema["properties"].get(name);
         match keyword {
             "propertyNames" => check_value(rule, &Value::from(name.as_str())),
-            "properties" => of_field.map_or(Ok(()), |rule| check_value(rule, value)),
-            _ if of_field.is_some() => Ok(()),
+            "properties" => field_schema.map_or(Ok(()), |rule| check_value(rule, value)),
+            _ if field_schema.is_some() => Ok(()),
             _ => check_value(rule, value),
         }
         .map_err(|error| format!("{name}: {error}"))

@@ -8,7 +8,7 @@ use telemetry_testkit::{
 };
 
 use crate::agent;
-use crate::report_matrix::{ACCESS, check_silent, users};
+use crate::report_matrix::{ACCESS, assert_no_secrets, users};
 
 /// The paths that the agent reads.
 const PATHS: [&str; 7] = [
@@ -22,7 +22,7 @@ const PATHS: [&str; 7] = [
 ];
 
 /// Returns responses with secrets in places that error messages might quote.
-fn telling_answers() -> [Answer; 4] {
+fn responses_with_secrets() -> [Answer; 4] {
     let secret = "canary-host.example";
     [
         Answer::status(401).with_header("www-authenticate", &format!("Basic realm=\"{secret}\"")),
@@ -34,14 +34,14 @@ fn telling_answers() -> [Answer; 4] {
 
 #[test]
 fn secrets_never_leak_into_logs_or_previews() {
-    let authority = Authority::new().unwrap();
-    let nodes = nodes(&authority);
+    let ca = Authority::new().unwrap();
+    let nodes = nodes(&ca);
     let broken_peers = listeners(broken_scripts());
     let silent = hostile::endless().into_iter().filter(|peer| peer.name.starts_with("silence"));
     let silent_peers = listeners(silent.map(|peer| peer.steps).collect());
 
     let reading = |node: &Node, (_, user, password): (&str, &str, &str)| {
-        let agent = agent().option("--node", node.url()).option("--ca-file", authority.file().display());
+        let agent = agent().option("--node", node.url()).option("--ca-file", ca.file().display());
         agent.variable("TELEMETRY_AGENT_USER", user).variable("TELEMETRY_AGENT_PASSWORD", password)
     };
     let with_user_in_url =
@@ -75,20 +75,20 @@ fn secrets_never_leak_into_logs_or_previews() {
 }
 
 /// Starts nodes that contain canaries. The first three work; the rest have bad certificates or responses.
-fn nodes(authority: &Authority) -> Vec<Node> {
+fn nodes(ca: &Authority) -> Vec<Node> {
     let node = || Node::release(Release::V26_2, ClusterState::Leader).users(users()).canaries();
-    let encrypted = |authority: &Authority, flaw| node().encrypted(authority.certificate(flaw).unwrap());
+    let encrypted = |ca: &Authority, flaw| node().encrypted(ca.certificate(flaw).unwrap());
 
     let mut nodes = vec![
         node(),
         Node::release(Release::V20_10, ClusterState::Single).users(users()).canaries(),
-        encrypted(authority, Flaw::None),
-        encrypted(authority, Flaw::WrongName),
-        encrypted(authority, Flaw::Expired),
+        encrypted(ca, Flaw::None),
+        encrypted(ca, Flaw::WrongName),
+        encrypted(ca, Flaw::Expired),
         encrypted(&Authority::new().unwrap(), Flaw::None),
     ];
-    for answer in wrong_answers().into_iter().chain(telling_answers()) {
-        nodes.push(PATHS.iter().fold(node(), |node, path| node.answering(path, answer.clone())));
+    for response in wrong_answers().into_iter().chain(responses_with_secrets()) {
+        nodes.push(PATHS.iter().fold(node(), |node, path| node.answering(path, response.clone())));
     }
 
     nodes.into_iter().map(|node| node.start().unwrap()).collect()
@@ -111,7 +111,7 @@ fn check(agent: &Agent, end: &str) {
     let log = running.wait_for(end).unwrap();
 
     for output in [log, String::from_utf8([preview.stdout, preview.stderr].concat()).unwrap()] {
-        check_silent(&output);
+        assert_no_secrets(&output);
         assert!(!output.contains("panicked"), "{output}");
     }
 }

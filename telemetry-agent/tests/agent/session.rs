@@ -27,7 +27,7 @@ await() { until grep -q "$1" $2; do sleep 0.05; done 2> /dev/null; }
 const END: &str = "exit code: ";
 
 /// Patterns for text that varies between runs, each with its placeholder.
-const CHANGING: [(&str, &str); 10] = [
+const REDACTIONS: [(&str, &str); 10] = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
     (r"agent\.\d{4}-\d\d-\d\d", "agent.DATE"),
     (r"\d{4}-\d\d\.jsonl", "MONTH.jsonl"),
@@ -66,7 +66,7 @@ impl Session {
     }
 
     /// Freezes the clock in the month of the archived report histories, so that the date can't roll over mid-test.
-    pub(crate) fn stopped(self) -> Self {
+    pub(crate) fn with_frozen_clock(self) -> Self {
         fs::write(self.path("clock"), "1797940800").unwrap();
         let library = stopped_clock(&self.path("")).unwrap();
         self.set("LD_PRELOAD", library.display())
@@ -147,8 +147,8 @@ impl Session {
         for (name, value) in &self.variables {
             output = output.replace(value, &format!("${name}"));
         }
-        for (changing, replacement) in CHANGING {
-            output = Regex::new(changing).unwrap().replace_all(&output, replacement).into_owned();
+        for (pattern, replacement) in REDACTIONS {
+            output = Regex::new(pattern).unwrap().replace_all(&output, replacement).into_owned();
         }
         output
     }

@@ -43,15 +43,15 @@ fn agent_handles_resource_limits() {
 
 #[test]
 fn agent_starts_logs_and_shuts_down() {
-    Session::new().stopped().check("agent");
+    Session::new().with_frozen_clock().check("agent");
 }
 
 #[test]
 fn scheduled_reports_update_status_and_metrics() {
     let node = specified_node();
     let receiver = Collector::start().unwrap();
-    let refusing = answering(Answer::status(400));
-    let gone = answering(Answer::status(410));
+    let refusing = responding_with(Answer::status(400));
+    let gone = responding_with(Answer::status(410));
 
     let session = Session::new()
         .set("NODE", node.url())
@@ -75,8 +75,8 @@ fn send_delivers_one_report_or_explains_why_not() {
     let opted_out = with_optout("true").start().unwrap();
     let receiver = Collector::start().unwrap();
     let unasked = Collector::start().unwrap();
-    let refusing = answering(Answer::status(403));
-    let busy = answering(Answer::status(503).with_header("retry-after", "200"));
+    let refusing = responding_with(Answer::status(403));
+    let busy = responding_with(Answer::status(503).with_header("retry-after", "200"));
 
     Session::new()
         .set("NODE", node.url())
@@ -95,7 +95,7 @@ fn history_records_the_exact_bytes_sent() {
     let node = specified_node();
     let receiver = Collector::start().unwrap();
 
-    let session = Session::new().stopped().set("NODE", node.url()).set("ENDPOINT", receiver.url());
+    let session = Session::new().with_frozen_clock().set("NODE", node.url()).set("ENDPOINT", receiver.url());
     session.check("record");
 
     assert_eq!(fs::read(session.path("shown")).unwrap(), receiver.received()[0].body);
@@ -106,19 +106,19 @@ fn check_diagnoses_problems_without_sending_a_report() {
     let slow = with_optout("false").hanging("/stats?group=false").start().unwrap();
     let receiver = Collector::start().unwrap();
     let unasked = Collector::start().unwrap();
-    let authority = Authority::new().unwrap();
-    let nodes = nodes_to_check(&authority);
+    let ca = Authority::new().unwrap();
+    let nodes = nodes_to_check(&ca);
     let endpoints = endpoints_to_check();
     let encrypted = Collector::encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap()).unwrap();
-    let deaf = Listener::start().unwrap();
+    let unresponsive = Listener::start().unwrap();
 
     let mut session = Session::new()
         .set("SLOW", slow.url())
         .set("ENDPOINT", receiver.url())
         .set("UNASKED", unasked.url())
-        .set("AUTHORITY", authority.file().display())
+        .set("AUTHORITY", ca.file().display())
         .set("ENCRYPTED", encrypted.url().replace("https", "http"))
-        .set("DEAF", deaf.url());
+        .set("DEAF", unresponsive.url());
     for (name, node) in &nodes {
         session = session.set(name, node.url());
     }
@@ -202,16 +202,16 @@ fn commands_use_service_config_without_leaking_its_password() {
 #[test]
 fn reports_reach_the_endpoint_through_a_proxy() {
     let node = specified_node();
-    let authority = Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     let proxy = Proxy::start().unwrap();
-    let receiver = Collector::encrypted(authority.certificate(Flaw::None).unwrap()).unwrap();
+    let receiver = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
     let unasked = Collector::start().unwrap();
 
     Session::new()
         .set("NODE", node.url())
         .set("ENDPOINT", receiver.url())
         .set("PROXY", proxy.url())
-        .set("AUTHORITY", authority.file().display())
+        .set("AUTHORITY", ca.file().display())
         .set("UNASKED", unasked.url())
         .check("endpoint");
 
@@ -272,14 +272,14 @@ fn with_optout(value: &str) -> NodeBuilder {
 }
 
 /// Starts a server that returns `response` to every request.
-fn answering(answer: Answer) -> Collector {
+fn responding_with(response: Answer) -> Collector {
     let collector = Collector::start().unwrap();
-    collector.answering_with(vec![answer]);
+    collector.answering_with(vec![response]);
     collector
 }
 
 /// Starts a node in each state that `check` diagnoses, paired with the name of its session variable.
-fn nodes_to_check(authority: &Authority) -> [(&'static str, Node); 12] {
+fn nodes_to_check(ca: &Authority) -> [(&'static str, Node); 12] {
     let users = [User::defaults(), vec![User::new("plain", "changeit", Rights::Plain)]].concat();
     let old_info = Answer::json(r#"{"esVersion": "22.10.0.0", "state": "leader"}"#);
     let nodes = [
@@ -294,28 +294,28 @@ fn nodes_to_check(authority: &Authority) -> [(&'static str, Node); 12] {
         ("OTHER_SPELLING", Node::recorded("23.10/optout-other-spelling")),
         ("REPORTING", Node::recorded("25.0/defaults").option("TelemetryOptout", "False")),
         ("HIDING", with_optout("true").answering("/info/options", Answer::status(404))),
-        ("EXPIRED", with_optout("false").encrypted(authority.certificate(Flaw::Expired).unwrap())),
+        ("EXPIRED", with_optout("false").encrypted(ca.certificate(Flaw::Expired).unwrap())),
     ];
     nodes.map(|(name, node)| (name, node.start().unwrap()))
 }
 
 /// Starts a server for each endpoint response that `check` diagnoses, paired with the name of its session variable.
 fn endpoints_to_check() -> [(&'static str, Collector); 8] {
-    let of_receiver = |status| Answer::status(status).with_header("telemetry-receiver", "0.1.0");
+    let receiver_response = |status| Answer::status(status).with_header("telemetry-receiver", "0.1.0");
 
     // After a 404, `check` retries at the receiver's standard path, which succeeds.
     let other_path = Collector::start().unwrap();
-    other_path.answering_with(vec![of_receiver(404), of_receiver(200)]);
+    other_path.answering_with(vec![receiver_response(404), receiver_response(200)]);
 
     [
-        ("READY", answering(of_receiver(200))),
+        ("READY", responding_with(receiver_response(200))),
         ("OTHER_PATH", other_path),
-        ("OTHER_TOKEN", answering(of_receiver(401))),
-        ("OTHER_PRODUCT", answering(of_receiver(422))),
-        ("FULL", answering(of_receiver(503))),
-        ("OTHER_SERVER", answering(Answer::status(404))),
-        ("DASHBOARD", answering(Answer::status(200).with_header("telemetry-dashboard", "0.1.0"))),
-        ("WITH_LOGIN", answering(Answer::status(401).with_header("www-authenticate", "Basic"))),
+        ("OTHER_TOKEN", responding_with(receiver_response(401))),
+        ("OTHER_PRODUCT", responding_with(receiver_response(422))),
+        ("FULL", responding_with(receiver_response(503))),
+        ("OTHER_SERVER", responding_with(Answer::status(404))),
+        ("DASHBOARD", responding_with(Answer::status(200).with_header("telemetry-dashboard", "0.1.0"))),
+        ("WITH_LOGIN", responding_with(Answer::status(401).with_header("www-authenticate", "Basic"))),
     ]
 }
 

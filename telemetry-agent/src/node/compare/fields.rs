@@ -23,11 +23,11 @@ pub(super) fn flatten(message: &Map<String, Value>, declared: &[String]) -> Fiel
         if let (Value::Object(section), true) = (value, is_declared_section) {
             fields.extend(flatten_section(key, section, declared));
         } else if value.is_object() {
-            fields.insert(harmless(key).to_owned(), json!({}));
+            fields.insert(sanitize(key).to_owned(), json!({}));
         } else if declared.contains(key) {
             fields.insert(key.clone(), value.clone());
         } else {
-            fields.insert(harmless(key).to_owned(), Value::Null);
+            fields.insert(sanitize(key).to_owned(), Value::Null);
         }
     }
     fields
@@ -61,7 +61,7 @@ fn flatten_section(name: &str, section: &Map<String, Value>, declared: &[String]
 
     let mut fields = Fields::new();
     for (key, value) in section {
-        let path = format!("{name}.{}", harmless(key));
+        let path = format!("{name}.{}", sanitize(key));
         let is_declared = declared.contains(&path) || (is_map && is_identifier(key));
 
         fields.insert(path, if is_declared { value.clone() } else { Value::Null });
@@ -70,7 +70,7 @@ fn flatten_section(name: &str, section: &Map<String, Value>, declared: &[String]
 }
 
 /// Returns the key if it is safe to show, or else a placeholder.
-fn harmless(key: &str) -> &str {
+fn sanitize(key: &str) -> &str {
     let is_short = (1..=MAX_SHOWN).contains(&key.len());
     let is_word = key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
 

@@ -52,10 +52,10 @@ fn message_at(log: &str, position: usize) -> Option<Message> {
     let line_start = log[..position].rfind('\n').map_or(0, |line_end| line_end + 1);
     let line = log[line_start..].lines().next()?;
 
-    if line.starts_with('{') { in_event(line) } else { on_console(&log[position..]) }
+    if line.starts_with('{') { parse_json_event(line) } else { parse_console_output(&log[position..]) }
 }
 
-fn in_event(line: &str) -> Option<Message> {
+fn parse_json_event(line: &str) -> Option<Message> {
     let event: Value = serde_json::from_str(line).ok()?;
 
     // `@mt` is the text of the event, and `@t` its time.
@@ -65,11 +65,11 @@ fn in_event(line: &str) -> Option<Message> {
     }
 
     let (_heading, object) = text.split_once('\n')?;
-    let written = event.get("@t").and_then(Value::as_str).and_then(output::parse);
+    let written = event.get("@t").and_then(Value::as_str).and_then(output::parse_time);
     Some(Message { written, object: serde_json::from_str(object).ok()? })
 }
 
-fn on_console(from_heading: &str) -> Option<Message> {
+fn parse_console_output(from_heading: &str) -> Option<Message> {
     let (_heading, rest) = from_heading.split_once('\n')?;
 
     // Other lines follow the object, so only the first JSON value is read.
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn timestamp_is_parsed_from_the_log_event() {
-        assert_eq!(find(&message("1")).unwrap().written, output::parse("2026-11-22T17:48:32.35487Z"));
+        assert_eq!(find(&message("1")).unwrap().written, output::parse_time("2026-11-22T17:48:32.35487Z"));
         assert_eq!(find(&event("yesterday", "Telemetry not sent; opted out:\n{}")).unwrap().written, None);
     }
 }
