@@ -151,7 +151,6 @@ impl Findings {
         settings::obstacle(&self.settings)
     }
 
-    /// Whether the setting with this index is the one that prevents sending.
     fn is_cause(&self, index: usize) -> bool {
         self.obstacle().is_some_and(|obstacle| obstacle.index == index)
     }

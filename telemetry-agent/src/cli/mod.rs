@@ -107,7 +107,7 @@ impl Command {
         let command = definition();
         let known = known_variables(&command);
         let mut command = command.mut_subcommands(|command| command.mut_args(with_environment));
-        // Errors show options by name only after this call.
+        // Options can't be formatted for error messages until the command is built.
         command.build();
 
         let read = command.try_get_matches_from_mut(env::args_os()).map_err(|error| Usage::new(error, &command));

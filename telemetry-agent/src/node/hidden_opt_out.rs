@@ -16,8 +16,8 @@ pub(super) fn is_possible(node: &Node) -> bool {
 
 /// Returns an observer that logs the caveat about the undetectable opt-out once.
 ///
-/// Usually it follows the notice. If the node hasn't responded by then, it follows the first report, which is sent only after
-/// the observers have returned.
+/// The caveat normally follows the startup notice. If the node hasn't responded by then, it is logged with the first
+/// report, which isn't sent until the observers have returned.
 pub(super) fn observer(node: Arc<Node>) -> impl Fn(&LogEvent) {
     let once = Once::new();
 

@@ -100,8 +100,8 @@ impl NodeProblem {
 
     /// Converts the problem to a `Consent` for the engine.
     ///
-    /// For a single report, its outcome warns the operator. For scheduled ones, the
-    /// [monitor](super::monitor::NodeMonitor) does, so telemetry must not warn as well.
+    /// A one-off report warns the operator through its outcome. For scheduled reports, the
+    /// [monitor](super::monitor::NodeMonitor) logs the warning, so the engine must not repeat it.
     pub(crate) fn consent(&self, reports: Reports) -> Consent {
         let text = intern(format!("since {}{}", self.subject, self.problem));
 

@@ -50,7 +50,7 @@ fn open(state_dir: &Path) -> Result<Record, Box<dyn Error>> {
     records.sort_by_key(|record| fs::metadata(record).and_then(|record| record.modified()).ok());
 
     match records.as_slice() {
-        // This fails, with a message that names the directory.
+        // There is no history, so let `open` fail with an error that includes the path.
         [] => Ok(Record::open(&state_dir.join(RECORD))?),
         [only] => Ok(Record::open(only)?),
         records => Ok(Record::open_all(records)?),

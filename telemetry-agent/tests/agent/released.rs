@@ -21,7 +21,7 @@ fn check_names(source: &str, text: &[u8]) {
 
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/agent/names/{source}.txt"));
     let released = fs::read_to_string(&path).unwrap();
-    // Which values are null depends on the report.
+    // Treat null as compatible with any type, because which values are null varies between reports.
     let is_present = |line: &&str| {
         let (name, kind) = line.split_once(": ").unwrap();
         let mut kinds = names.iter().filter_map(|own| own.strip_prefix(name)?.strip_prefix(": "));
