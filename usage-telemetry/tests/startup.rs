@@ -256,7 +256,7 @@ mod empty_root_directory {
 
     use super::*;
 
-    const SKIPPED: &str = "Skipped: be root";
+    const CHROOT_FAILED: &str = "chroot failed";
 
     /// Sends a report from an empty chroot to a receiver with a private CA, and returns the log. Returns `None` in the
     /// child process, or if the test is skipped because it isn't running as root.
@@ -273,8 +273,8 @@ mod empty_root_directory {
 
         let directory = tempfile::tempdir().unwrap();
         let log = ChildOutput::capture(child(&directory).envs(variables.iter().copied())).log;
-        if log.contains(SKIPPED) {
-            let _ = writeln!(io::stderr(), "{SKIPPED}");
+        if log.contains(CHROOT_FAILED) {
+            telemetry_testkit::skip("run as root");
             return None;
         }
         Some(log)
@@ -285,7 +285,7 @@ mod empty_root_directory {
         let pem = fs::read_to_string(ca.file()).unwrap();
         let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
         if std::os::unix::fs::chroot(child_directory()).is_err() {
-            println!("{SKIPPED}");
+            println!("{CHROOT_FAILED}");
             return;
         }
         install(&pem);

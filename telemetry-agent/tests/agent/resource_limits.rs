@@ -4,13 +4,14 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use telemetry_testkit::{Collector, Node, required_variables};
+use telemetry_testkit::{Collector, Node, required_variables, skip};
 
 /// A script that runs `preview` in a child of the cgroup `$0`.
 const PREVIEW: &str = r#"echo $$ > "$0/inner/cgroup.procs" && exec "$1" preview --no-node"#;
 
 #[test]
 fn parent_cgroup_limits_cap_reported_memory_and_cores() {
+    let mut checked = 0;
     for (tree, file, limit, expected) in [
         // cgroup v1 has a separate hierarchy for each controller.
         ("/sys/fs/cgroup/memory", "memory.limit_in_bytes", "134217728", "\"totalMemory\": 134217728"),
@@ -26,8 +27,13 @@ fn parent_cgroup_limits_cap_reported_memory_and_cores() {
             preview.args(["-c", PREVIEW]).arg(&group).arg(env!("CARGO_BIN_EXE_telemetry-agent"));
             let report = String::from_utf8(preview.output().unwrap().stdout).unwrap();
             assert!(report.contains(expected), "{file}: {report}");
+            checked += 1;
         }
         let _ = fs::remove_dir(group.join("inner")).and_then(|()| fs::remove_dir(group));
+    }
+
+    if checked < 2 {
+        skip("run as root, with writable memory and CPU cgroups");
     }
 }
 

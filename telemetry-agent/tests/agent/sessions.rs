@@ -4,13 +4,12 @@
 //! `UNASKED` is always an endpoint to which no command may connect.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use telemetry_testkit::{
-    Answer, Authority, Collector, Flaw, Listener, Node, NodeBuilder, Proxy, Request, Rights, User,
+    Answer, Authority, Collector, Flaw, Listener, Node, NodeBuilder, Proxy, Request, Rights, User, skip, skip_unless,
 };
 
 use crate::session::Session;
@@ -248,8 +247,7 @@ fn agent_handles_restricted_permissions() {
     let tools =
         "unshare --net --mount --user true && strace -o /dev/null true && setpriv --reuid=65532 --clear-groups true";
     if !Command::new("sh").args(["-c", tools]).output().unwrap().status.success() {
-        let _ = writeln!(io::stderr(), "Skipped: be root, and install Debian's packages `strace` and `util-linux`");
-        return;
+        return skip("run as root, and install Debian's packages `strace` and `util-linux`");
     }
 
     let node = specified_node();
@@ -321,9 +319,7 @@ fn endpoints_to_check() -> [(&'static str, Collector); 8] {
 
 /// Validates a metrics file and tests the packaged alerts with `promtool`, from Debian's `prometheus` package.
 fn check_metrics_and_alerts(metrics: &Path) {
-    if Command::new("promtool").arg("--version").output().is_err() {
-        return;
-    }
+    skip_unless!(Promtool);
 
     let checked = Command::new("promtool").args(["check", "metrics"]).stdin(File::open(metrics).unwrap()).output();
     let tested = Command::new("promtool").args(["test", "rules", ALERT_TESTS]).output();
