@@ -3,22 +3,17 @@
 //! These conditions are process-wide, so each server runs in a child process.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests")]
 
-use std::path::PathBuf;
-use std::process::Command;
-use std::time::Duration;
-use std::{env, fs, thread};
+mod child;
+
+use std::{env, fs};
 
 use telemetry_testkit::Collector;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{Layer, Registry, fmt};
-use usage_telemetry::{Product, Setup, Stopped, Telemetry};
+use usage_telemetry::{Stopped, Telemetry};
 
-/// The environment variable that marks a child process and passes it an empty directory.
-const CHILD: &str = "TELEMETRY_TEST_CHILD";
-
-const TIMEOUT: Duration = Duration::from_secs(60);
-const HOW_TO_OPT_OUT: &str = "You can opt out of sending telemetry by setting the ORBIT_TELEMETRY_OPTOUT ";
+use self::child::*;
 
 mod layers {
     use super::*;
@@ -210,6 +205,7 @@ mod data_directory {
 mod forks {
     use std::panic::{AssertUnwindSafe, catch_unwind};
     use std::process;
+    use std::time::Duration;
 
     use fork::Fork;
     use usage_telemetry::PreviewError;
@@ -306,47 +302,6 @@ mod forks {
     }
 }
 
-fn orbit() -> Setup {
-    Setup::new(Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry"), "4.2.0")
-}
-
-/// Waits for a preview, which the engine returns only once startup has finished.
-fn wait_for_start(telemetry: &Telemetry) {
-    telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
-}
-
 fn report_status(telemetry: &Telemetry) -> &'static str {
     telemetry.report_now().wait(TIMEOUT).unwrap().status().name()
-}
-
-fn child_directory() -> PathBuf {
-    env::var_os(CHILD).unwrap().into()
-}
-
-#[derive(Debug)]
-struct ChildOutput {
-    log: String,
-    stderr: String,
-}
-
-/// Reruns the current test in a child process and returns its output. In the child, runs `server` and returns `None`.
-fn in_child(server: impl FnOnce()) -> Option<ChildOutput> {
-    if env::var_os(CHILD).is_some() {
-        server();
-        return None;
-    }
-
-    let directory = tempfile::tempdir().unwrap();
-    let mut child = Command::new(env::current_exe().unwrap());
-    child.args(["--exact", thread::current().name().unwrap(), "--nocapture"]);
-    child.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, directory.path());
-    let output = child.output().unwrap();
-
-    let printed = ChildOutput {
-        log: String::from_utf8(output.stdout).unwrap(),
-        stderr: String::from_utf8(output.stderr).unwrap(),
-    };
-    assert!(output.status.success(), "{printed:?}");
-    assert!(printed.log.contains("1 passed"), "{printed:?}");
-    Some(printed)
 }

@@ -1,21 +1,14 @@
 //! What an operator sees when a server starts. Each server is a child process, which logs to its standard output.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests")]
 
-use std::env;
+mod child;
+
 use std::io::{self, Write};
-use std::process::{Command, Output};
-use std::thread;
-use std::time::Duration;
 
 use log::{LevelFilter, Log, Metadata, Record};
-use tempfile::TempDir;
-use usage_telemetry::{Builder, Consent, Product, Setup, Telemetry};
+use usage_telemetry::{Builder, Consent, Telemetry};
 
-/// The environment variable that marks a child process and passes it an empty directory.
-const CHILD: &str = "TELEMETRY_TEST_CHILD";
-
-const TIMEOUT: Duration = Duration::from_secs(60);
-const HOW_TO_OPT_OUT: &str = "You can opt out of sending telemetry by setting the ORBIT_TELEMETRY_OPTOUT ";
+use self::child::*;
 
 mod hidden_log {
     use telemetry_testkit::Collector;
@@ -362,15 +355,6 @@ mod empty_root_directory {
     }
 }
 
-fn orbit() -> Setup {
-    Setup::new(Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry"), "4.2.0")
-}
-
-/// Waits for a preview, which the engine returns only after logging the notice and the startup warnings.
-fn wait_for_start(telemetry: &Telemetry) {
-    telemetry.preview().wait(TIMEOUT).unwrap().unwrap();
-}
-
 fn is_delivered(telemetry: &Telemetry) -> bool {
     telemetry.report_now().wait(TIMEOUT).unwrap().is_delivered()
 }
@@ -397,48 +381,4 @@ impl Log for Logger {
     }
 
     fn flush(&self) {}
-}
-
-#[derive(Debug)]
-struct ChildOutput {
-    log: String,
-    stderr: String,
-}
-
-impl ChildOutput {
-    fn capture(child: &mut Command) -> Self {
-        let Output { status, stdout, stderr } = child.output().unwrap();
-        let printed = Self { log: String::from_utf8(stdout).unwrap(), stderr: String::from_utf8(stderr).unwrap() };
-
-        assert!(status.success(), "{printed:?}");
-        assert!(printed.log.contains("1 passed"), "{printed:?}");
-        printed
-    }
-}
-
-/// Reruns the current test in a child process and returns its output. In the child, runs `server` and returns `None`.
-fn in_child(server: impl FnOnce()) -> Option<ChildOutput> {
-    if is_child() {
-        server();
-        return None;
-    }
-
-    let directory = tempfile::tempdir().unwrap();
-    Some(ChildOutput::capture(&mut child(&directory)))
-}
-
-/// Builds the command that reruns the current test with a clean environment.
-fn child(directory: &TempDir) -> Command {
-    let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", thread::current().name().unwrap(), "--nocapture"]);
-    command.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, directory.path());
-    command
-}
-
-fn is_child() -> bool {
-    env::var_os(CHILD).is_some()
-}
-
-fn child_directory() -> std::ffi::OsString {
-    env::var_os(CHILD).unwrap()
 }
