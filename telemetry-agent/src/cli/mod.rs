@@ -287,7 +287,7 @@ A report contains only these fields. Any section can be absent. `schema.json`, i
 ";
 
     #[test]
-    fn the_list_of_fields_and_the_schema_are_current() {
+    fn catalogue_and_schema_are_up_to_date() {
         let catalogue = Catalogue::of_linked();
         check("../telemetry-providers/CATALOGUE.md", &format!("{CATALOGUE_HEAD}{}", catalogue.markdown()));
         check("../telemetry-providers/schema.json", &catalogue.json_schema());
