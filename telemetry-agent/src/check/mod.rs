@@ -170,7 +170,7 @@ impl Findings {
     }
 }
 
-/// Collects the obstacles of third-party sinks. The HTTP sink's is already reported as the endpoint's problem.
+/// Lists the problems that third-party sinks report. The endpoint check already covers the HTTP sink.
 fn sink_notes(builder: &Builder) -> Vec<String> {
     let obstacles = builder.remote_obstacles(|sink| !settings::is_built_in(sink));
     obstacles.iter().map(|(destination, why)| format!("The sink for {destination} reports a problem: {why}")).collect()

@@ -2,7 +2,7 @@
 
 use telemetry_core::{Label, Section, Tag};
 
-/// What stands before the version. A prefix has only lower-case letters.
+/// A tag prefix may contain only lowercase letters.
 #[derive(Clone, Copy, Label)]
 enum Prefix {
     #[label("open-source")]

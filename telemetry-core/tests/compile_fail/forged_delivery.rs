@@ -1,4 +1,4 @@
-//! Only the core makes a delivery.
+//! Only the core can construct a `Delivery`.
 
 use telemetry_core::{Channel, Delivery, Remote};
 

@@ -1,4 +1,4 @@
-//! Only the core makes a report. In one file with a forged delivery, this error would hide the other.
+//! Only the core can construct a report. This is a separate file, because its error would hide the delivery's.
 
 use telemetry_core::Report;
 

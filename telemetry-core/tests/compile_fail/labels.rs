@@ -2,14 +2,14 @@
 
 use telemetry_core::{CounterBy, Label, Section};
 
-// An enum of labels has one attribute.
+// Unknown attributes on a label enum are rejected.
 #[derive(Clone, Copy, Label)]
 #[label("plan")]
 enum Attribute {
     Free,
 }
 
-// Each label is one word of printable ASCII, without data.
+// Each label must be a unit variant with a unique name in printable ASCII.
 #[derive(Clone, Copy, Label)]
 enum Variants {
     Free,
@@ -27,11 +27,11 @@ enum Variants {
     Empty,
 }
 
-// A label is one of several words.
+// `Label` can only be derived for enums.
 #[derive(Clone, Copy, Label)]
 struct Struct;
 
-// An enum of labels can't be generic, and has at least one variant.
+// A label enum can't be generic or empty.
 #[derive(Clone, Copy, Label)]
 enum WithoutVariants<const N: usize> {}
 
@@ -46,7 +46,7 @@ enum WithoutDerive {}
 #[derive(Section)]
 #[section(reason = "Tells a test what it needs")]
 struct Imports {
-    /// By format.
+    /// The number of imports per format.
     formats: CounterBy<WithoutDerive>,
 }
 

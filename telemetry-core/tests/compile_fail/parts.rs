@@ -10,22 +10,22 @@ use telemetry_core::{
 #[derive(Section)]
 #[section(reason = "Tells a test what it needs")]
 struct Cards {
-    /// How many.
+    /// The number of devices.
     count: u64,
 }
 
-// Only sections of counters can be registered as such.
+// Only counter sections can be registered as counters.
 static CARDS: Cards = Cards { count: 0 };
 register_counters!(CARDS);
 
-// Only a section has values.
+// Values can only be registered for a section.
 struct NoSection;
 
 fn with_values(telemetry: Builder) -> Builder {
     telemetry.values(|| Ok(NoSection))
 }
 
-// Only a provider can be registered as one.
+// A registered provider must implement `Provider`.
 #[derive(Default)]
 struct NoProvider;
 register_provider!(NoProvider);
@@ -50,7 +50,7 @@ impl Provider for WithoutDefault {
     }
 }
 
-// Only a sink can be registered as one.
+// A registered sink must implement `Sink`.
 struct NoSink;
 register_sink!(NoSink);
 
@@ -77,7 +77,7 @@ impl RemoteSink for Both {
     }
 }
 
-// There is no third channel.
+// Other crates can't add a channel besides `Local` and `Remote`.
 enum Secret {}
 
 impl Channel for Secret {

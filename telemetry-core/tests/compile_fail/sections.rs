@@ -1,61 +1,61 @@
-//! Invalid sections. One compilation shows all errors.
+//! Invalid sections. A single compiler run must report every error.
 use std::collections::BTreeMap;
 
 use telemetry_core::{Counter, Disclosable, Identifier, Label, Section};
 
-// A section has a fixed list of attributes.
+// Unknown section attributes are rejected.
 /// Graphics processors.
 #[derive(Section)]
 #[section(place = "top")]
 struct AttributeUnknown {
-    /// How many.
+    /// The number of devices.
     count: u64,
 }
 
-// A section has one reason.
+// A duplicate `reason` is rejected.
 /// Graphics processors.
 #[derive(Section)]
 #[section(reason = "Tells which drivers to test with")]
 #[section(reason = "Tells which cards to test with")]
 struct AttributeTwice {
-    /// How many.
+    /// The number of devices.
     count: u64,
 }
 
-// The core is named by a path.
+// `crate` must be a valid path.
 /// Graphics processors.
 #[derive(Section)]
 #[section(reason = "Tells which drivers to test with", crate = "telemetry-core")]
 struct CrateNoPath {
-    /// How many.
+    /// The number of devices.
     count: u64,
 }
 
-// Operators read doc comments and reasons before they agree. A name in a report is ASCII.
+// Doc comments and reasons are required, because operators read them before consenting. Names must be ASCII.
 #[derive(Section)]
 struct Größe {
     count: u64,
     größe: u64,
 }
 
-// Texts have a form.
+// Attribute values are validated.
 /// Graphics processors.
 #[derive(Section)]
 #[section(reason = "Usage", since = "0.2.0 \n", deprecated = "", name = "Acme GPUs")]
 struct InvalidTexts {
-    /// How many.
+    /// The number of devices.
     #[section(reason = 7)]
     reason_no_text: u64,
-    /// How many.
+    /// The number of devices.
     #[section(name = "device_count")]
     name_in_snake_case: u64,
-    /// How many.
+    /// The number of devices.
     #[section(example = 1.5)]
     example_float: u64,
-    /// Which one.
+    /// The device.
     #[section(installation = "first")]
     rank_no_number: Identifier,
-    /// How many.
+    /// The number of devices.
     #[section(top_level)]
     attribute_of_section: u64,
 }
@@ -65,16 +65,16 @@ struct InvalidTexts {
 #[derive(Section)]
 #[section(reason = "Tells which drivers to test with")]
 struct InvalidNames {
-    /// How many.
+    /// The number of devices.
     __: u64,
-    /// How many of the first kind.
+    /// The number of devices of the first kind.
     _1st: u64,
-    /// How many.
+    /// The number of devices.
     device_count: u64,
-    /// How many, too.
+    /// Another device count.
     #[allow(non_snake_case)]
     deviceCount: u64,
-    /// How many in all.
+    /// The total number of devices.
     #[section(name = "deviceCount")]
     total: u64,
 }
@@ -105,18 +105,18 @@ struct WithoutFields {}
 #[derive(Section)]
 #[section(reason = "Tells which drivers to test with")]
 struct Generic<'a, T: Disclosable> {
-    /// How many.
+    /// The number of devices.
     count: &'a T,
 }
 
-// Counters are in a static, and other values are collected for each report.
+// Counters live in a static, so they can't share a section with values that are collected for each report.
 /// How imports are used.
 #[derive(Section)]
 #[section(reason = "Shows which import formats to improve first")]
 struct CountersBesideOthers {
     /// Files imported.
     files: Counter,
-    /// Imports that run now.
+    /// Imports in progress.
     running: u64,
 }
 
@@ -131,21 +131,21 @@ enum State {
 #[derive(Section)]
 #[section(top_level, reason = "Tells a test what it needs")]
 struct MapAtTopLevel(
-    /// What each of them is.
+    /// The state of each member.
     BTreeMap<Identifier, State>,
 );
 
-// A map has its attributes on the struct.
+// A map's attributes belong on the struct.
 /// Members.
 #[derive(Section)]
 #[section(reason = "Tells how large clusters are")]
 struct MapWithAttribute(
-    /// What each of them is.
+    /// The state of each member.
     #[section(since = "0.2.0")]
     BTreeMap<Identifier, State>,
 );
 
-// Operators read the doc comment of a map before they agree.
+// A map needs a doc comment, because operators read it before consenting.
 /// Members.
 #[derive(Section)]
 #[section(reason = "Tells a test what it needs")]

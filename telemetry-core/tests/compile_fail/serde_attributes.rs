@@ -1,4 +1,4 @@
-//! Attributes in the style of `serde`. Each is one error, however often its type is used.
+//! `serde`-style attributes. Each causes exactly one error, however often its type is used.
 
 use telemetry_core::{CounterBy, Label, Section, register_values};
 
@@ -29,7 +29,7 @@ struct Cache {
 #[derive(Section)]
 #[section(rename = "evicted", reason = "Tells a test what it needs")]
 struct Evictions {
-    /// By policy.
+    /// The number of evictions per policy.
     by_policy: CounterBy<Policy>,
 }
 

@@ -1,4 +1,4 @@
-//! A mistake in a section is one error, also where the section is used.
+//! An invalid section causes one error, with no follow-on errors where it is used.
 
 use telemetry_core::{Counter, Section, register_counters, register_values};
 
@@ -6,7 +6,7 @@ use telemetry_core::{Counter, Section, register_counters, register_values};
 #[derive(Section)]
 #[section(reason = "Mine")]
 struct Gpus {
-    /// How many.
+    /// The number of devices.
     count: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Only declared values can be in a report, and no text in a log.
+//! Reports can contain only declared value types, and provider errors can't contain runtime text.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use telemetry_core::{CollectError, Disclosable, Kind, Label, Reading, Section};
 /// The maker of a graphics processor.
 struct Maker(String);
 
-// Other crates can't add types of values.
+// Other crates can't add value types.
 impl Disclosable for Maker {
     const KIND: Kind = Kind::Version;
 
@@ -27,16 +27,16 @@ struct Memory {
     total: u64,
 }
 
-// No type may hold text, or a number without an exact form. Each number has at most 64 bits.
+// Strings, floats and integers wider than 64 bits are rejected.
 /// Graphics processors.
 #[derive(Section)]
 #[section(reason = "Tells which drivers to test with")]
 struct Cards {
-    /// Where they are.
+    /// The location of the devices.
     address: IpAddr,
-    /// Where their driver is.
+    /// The driver's path.
     driver: std::path::PathBuf,
-    /// What they have.
+    /// The devices' properties.
     memory: Memory,
     /// Text.
     name: String,
@@ -52,7 +52,7 @@ struct Cards {
     serial: u128,
     /// A list.
     sizes: Vec<u64>,
-    /// Numbers by text.
+    /// A map with string keys.
     named: BTreeMap<String, u64>,
 }
 
@@ -67,11 +67,11 @@ enum State {
 #[derive(Section)]
 #[section(reason = "Tells a test what it needs")]
 struct Members(
-    /// Each by its host name.
+    /// The members, keyed by host name.
     BTreeMap<String, State>,
 );
 
-// An error of a provider has a constant text.
+// A provider's error message must be a constant.
 fn count() -> Result<u64, CollectError> {
     let text = std::fs::read_to_string("/proc/driver/cards")?;
     let address: IpAddr = text.parse()?;

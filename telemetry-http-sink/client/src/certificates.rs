@@ -28,7 +28,7 @@ pub enum RootsError {
     OutOfBounds {
         /// `SSL_CERT_FILE` or `SSL_CERT_DIR`.
         variable: &'static str,
-        /// The first problem.
+        /// A description of what the variable points to.
         found: &'static str,
     },
     /// An environment variable doesn't point to any usable certificates.

@@ -174,7 +174,7 @@ impl Connection {
         }
     }
 
-    /// Serves requests until the client disconnects, the connection is evicted, or the receiver stops.
+    /// Serves requests until the connection closes, times out or is evicted, or the receiver stops.
     async fn serve(mut self, stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) {
         let router = TowerToHyperService::new(self.router);
         let has_request = &self.has_request;

@@ -141,7 +141,7 @@ fn open_pages() -> Result<()> {
     Ok(cmd!(shell, "cargo test --quiet {ALL...} {pages...}").quiet().run()?)
 }
 
-/// Checks formatting and lints. A failure ends the run, because later steps would only repeat the compiler's errors.
+/// Checks formatting and lints. Any failure ends the run, so that later steps don't repeat compiler errors.
 fn check_style(tally: &mut Tally) -> Result<()> {
     let shell = workspace::shell()?;
     tally.step("Check formatting", None, || Ok(cmd!(shell, "cargo fmt --all --check").quiet().run()?));

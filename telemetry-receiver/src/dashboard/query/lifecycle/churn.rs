@@ -13,7 +13,7 @@ use crate::dashboard::query::segment::comparison::Comparison;
 use crate::store::sets::{ACTIVE, Sets, persistent};
 use crate::values::day::Day;
 
-/// How the selected installations of the last day differ from those of the start.
+/// The gains and losses among the selected installations between the start of the period and the last day.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Churn {
     /// Active on the last day, and first active after the start.

@@ -15,7 +15,7 @@ use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, digits_of};
 use crate::store::tables::counter_sums::StoredSum;
 
-/// Reads the sets of a counter when they are first needed, and keeps them.
+/// Lazily loads and caches a counter's sets for one day.
 pub(in crate::dashboard::query) struct CounterDay<'a> {
     query: &'a Query<'a>,
     counter: &'a Field,
@@ -30,7 +30,7 @@ pub(in crate::dashboard::query) struct CounterDay<'a> {
 }
 
 impl<'a> CounterDay<'a> {
-    /// Opens a counter's day. `sets` contains whatever the caller has already loaded.
+    /// Creates the reader for one counter and day. `sets` contains whatever the caller has already loaded.
     pub(in crate::dashboard::query) async fn open(
         query: &'a Query<'a>,
         counter: &'a Field,
@@ -57,7 +57,7 @@ impl<'a> CounterDay<'a> {
         Ok(&self.sets)
     }
 
-    /// Loads the buckets and digits of the counter, for a caller that needs the sums of many segments.
+    /// Loads the counter's values in full, for a caller that needs the sums of many segments.
     pub(super) async fn into_numbers(mut self) -> sqlx::Result<Sets> {
         self.numbers().await?;
         Ok(self.sets)
@@ -84,7 +84,7 @@ impl<'a> CounterDay<'a> {
         Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
     }
 
-    /// Loads the counter's buckets and digits.
+    /// Loads the counter's bucket sets, and the sets that encode each value's position within its bucket.
     async fn numbers(&mut self) -> sqlx::Result<&Sets> {
         self.read(&digits_of(&self.counter.path)).await?;
         self.ranges().await

@@ -1,4 +1,4 @@
-//! Sums of reports and of pairs of reports.
+//! Counter totals for before-and-after comparisons of the same installations.
 
 use croaring::Bitmap;
 
