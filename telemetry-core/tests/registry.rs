@@ -50,7 +50,7 @@ fn discover_is_idempotent() {
 }
 
 #[test]
-fn values_works_for_registered_and_unregistered_sections() {
+fn values_method_accepts_registered_and_unregistered_sections() {
     let delta = BETA.replace("\n}", ",\n  \"delta\": {\n    \"count\": 3\n  }\n}");
     let all = delta.replace("\n}", ",\n  \"gamma\": {\n    \"count\": 2\n  }\n}");
     let values = |host: Builder| {

@@ -123,7 +123,7 @@ mod hidden_log {
     }
 
     #[test]
-    fn log_that_is_set_up_late_gets_the_notice() {
+    fn logger_initialized_after_startup_receives_the_notice() {
         let Some(printed) = in_child(|| {
             let collector = Collector::start().unwrap();
             let builder = orbit().data_dir(child_directory()).endpoint(&collector.url()).builder();

@@ -170,7 +170,7 @@ fn sections_and_fields_with_the_same_name_are_errors() {
 }
 
 #[test]
-fn two_structs_with_one_name_are_named_in_the_error() {
+fn duplicate_section_name_error_lists_both_structs() {
     /// Another section, which is also called `gamma`.
     #[derive(Section)]
     #[section(name = "gamma", reason = "Something to test with")]
@@ -185,7 +185,7 @@ fn two_structs_with_one_name_are_named_in_the_error() {
         .values(|| Ok(Other { count: 2 }));
 
     let error = "the structs `core::common::Gamma` and \
-                 `core::config_errors::two_structs_with_one_name_are_named_in_the_error::Other` both declare the \
+                 `core::config_errors::duplicate_section_name_error_lists_both_structs::Other` both declare the \
                  field `count` of the telemetry section `gamma`. Fix: rename or remove one of them";
     assert_eq!(config_errors(&host), [error]);
 }

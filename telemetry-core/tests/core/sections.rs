@@ -220,7 +220,7 @@ fn empty_maps_and_sections_over_64_kib_are_absent() {
 }
 
 #[test]
-fn reports_over_256_kib_lose_their_largest_sections() {
+fn reports_over_256_kib_drop_their_largest_sections() {
     let host = bare()
         .provider(provider_fn(async |_| Ok(Members1(member_map(1200)))))
         .provider(provider_fn(async |_| Ok(Members2(member_map(1200)))))

@@ -25,7 +25,7 @@ mod with_reqwest {
     mod each_transport;
 
     #[test]
-    fn own_reqwest_is_the_default_transport() {
+    fn built_in_reqwest_client_is_the_default_transport() {
         assert!(HttpEndpoint::parse("https://telemetry.example.com").unwrap().http_client == TRANSPORT);
     }
 }

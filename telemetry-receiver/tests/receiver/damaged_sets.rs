@@ -125,7 +125,7 @@ fn damaged_day_with_expired_reports_can_be_reimported() {
 
 /// A day without reports still has sets, because installations stay active for a week after reporting.
 #[test]
-fn a_damaged_day_on_which_nobody_reported_can_be_erased() {
+fn damaged_day_without_reports_can_be_erased() {
     let mut receiver = TestReceiver::start();
     receiver.import(&[], (1..=20).filter(|days_ago| *days_ago != 10).flat_map(day_lines));
     receiver.import(&["--retention", "5d"], day_lines(1));

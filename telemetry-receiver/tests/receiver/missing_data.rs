@@ -164,7 +164,7 @@ fn daily_total_is_zero_when_all_reports_omit_the_counter() {
 }
 
 #[test]
-fn days_without_reports_do_not_shorten_the_period_of_a_filter() {
+fn gap_in_reports_does_not_shorten_the_filtered_date_range() {
     // Without identifiers, no value carries over to a day without reports.
     let days = (1..=50).filter(|day| *day != 12);
     let lines = days.map(|day| exported(&json!({ "shop": { "tls": true } }), day, day.into()));

@@ -419,7 +419,7 @@ fn one_ambiguous_value_does_not_turn_a_column_of_decimals_into_text() {
 }
 
 #[test]
-fn proposed_type_imports_all_values_with_thousands_separators() {
+fn generated_catalogue_accepts_values_with_thousands_separators() {
     for (name, values, expected) in [
         ("uptimeSeconds", ["410", "86,410"], "count"),
         ("uptimeSeconds", ["410", "86 410"], "time span"),
