@@ -30,6 +30,7 @@ mod log;
 mod node;
 mod options;
 mod output;
+mod product;
 mod sending;
 mod service;
 mod signals;
@@ -47,7 +48,8 @@ use std::time::Duration;
 
 use cli::{Command, Format, variables};
 use files::DirectoryError;
-use options::{Options, PRODUCT, Reports};
+use options::{Options, Reports};
+use product::PRODUCT;
 use signals::StopSignals;
 use telemetry_core::{Builder, Stopped, Telemetry};
 

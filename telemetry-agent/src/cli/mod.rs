@@ -17,7 +17,8 @@ use self::usage::Usage;
 use self::variables::{PASSWORD_VARIABLE, PREFIX};
 use crate::check::CheckOptions;
 use crate::files;
-use crate::options::{Options, PRODUCT};
+use crate::options::Options;
+use crate::product::PRODUCT;
 use crate::service::{self, SERVICE_VARIABLE};
 #[cfg(feature = "record-sink")]
 use crate::state::record::RecordCommand;

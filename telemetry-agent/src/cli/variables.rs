@@ -9,8 +9,8 @@ use strsim::osa_distance;
 use telemetry_files::systemd::is_name;
 
 use crate::findings::Problem;
-use crate::options::PRODUCT;
 use crate::output;
+use crate::product::PRODUCT;
 
 /// The variable for the password. There is no option for it, because other users can see the command line.
 pub(crate) const PASSWORD_VARIABLE: &str = "TELEMETRY_AGENT_PASSWORD";

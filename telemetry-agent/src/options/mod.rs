@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
-use telemetry_core::{Builder, Product};
+use telemetry_core::Builder;
 use tracing_subscriber::filter::LevelFilter;
 
 use self::endpoint::EndpointOptions;
@@ -253,15 +253,6 @@ impl StateDirOption {
         self.state_dir.as_deref().ok_or(missing)
     }
 }
-
-/// The product to report on. The extra opt-outs are the legacy name and one that users may guess from the agent's name.
-pub(crate) const PRODUCT: Product = Product {
-    name: "KurrentDB",
-    company: "Kurrent, Inc.",
-    page: "https://kurrent.io/telemetry",
-    opt_out: "KURRENTDB_TELEMETRY_OPTOUT",
-    older_opt_outs: &["EVENTSTORE_TELEMETRY_OPTOUT", "TELEMETRY_AGENT_TELEMETRY_OPTOUT"],
-};
 
 /// Stubs for builds without the HTTP sink, which only log reports.
 #[cfg(not(feature = "http-sink"))]

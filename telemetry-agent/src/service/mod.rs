@@ -13,7 +13,7 @@ use clap::parser::ValueSource;
 
 use self::unit::{Process, Unit, Variables};
 use crate::cli::variables::{self, PASSWORD_VARIABLE, affects_consent};
-use crate::options::PRODUCT;
+use crate::product::PRODUCT;
 use crate::{output, system};
 
 pub(crate) const UNIT: &str = "telemetry-agent.service";
