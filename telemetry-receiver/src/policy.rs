@@ -11,6 +11,7 @@ pub(crate) const ACTIVE_DAYS: i64 = WEEK;
 /// The number of days for which reports are stored if `--retention` has never been set.
 ///
 /// Filters need the reports, so this covers the dashboard's default period. Daily totals are kept indefinitely.
+/// The core's `RECEIVER_RETENTION` assumes the same value.
 pub(crate) const DEFAULT_RETENTION_DAYS: i64 = 90;
 
 /// The minimum group size on a public dashboard. A smaller group could reveal an individual installation.

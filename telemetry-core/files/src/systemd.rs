@@ -1,4 +1,6 @@
 //! Parses environment variables as systemd does. Its quoting and escaping rules differ slightly from a shell's.
+//!
+//! Unlike systemd, this parser doesn't support values that span several lines.
 
 use std::iter;
 use std::str::Chars;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::{DeliverError, Identifier};
 
+/// All attempts and their delays must fit within the schedule's `MAX_REPORT_DURATION`.
 const MAX_ATTEMPTS: u32 = 3;
 
 const MIN_WAIT: Duration = Duration::from_secs(1);

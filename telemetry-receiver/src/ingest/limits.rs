@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The maximum body size, both before and after decompression.
+/// The maximum body size, both before and after decompression. It matches the core's `MAX_REPORT_BYTES`.
 pub(super) const MAX_BODY_BYTES: usize = 256 * 1024;
 
 /// The memory budget shared by all requests.
