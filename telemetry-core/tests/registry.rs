@@ -71,8 +71,11 @@ fn registered_plugins_are_ignored_without_discover() {
 
 #[test]
 fn adding_an_already_registered_provider_is_an_error() {
-    let error = "the telemetry section `beta` is added twice by telemetry-core 0.1.0. Fix: remove the call to \
-                 `provider`, `counters` or `discover`, or register the section only once";
+    let version = env!("CARGO_PKG_VERSION");
+    let error = format!(
+        "the telemetry section `beta` is added twice by telemetry-core {version}. Fix: remove the call to \
+         `provider`, `counters` or `discover`, or register the section only once"
+    );
     assert_eq!(config_errors(&bare().discover().provider(BetaProvider)), [error]);
 }
 
@@ -87,9 +90,14 @@ fn sink_that_is_both_registered_and_added_is_deduplicated() {
         let written = one_report(discover(bare().setting(transcript.clone())), &transcript);
 
         assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome]);
+        let version = env!("CARGO_PKG_VERSION");
         let parts = [
-            "Telemetry sections: alpha (telemetry-core 0.1.0), beta (telemetry-core 0.1.0), delta (telemetry-core 0.1.0)",
-            "Telemetry sinks: LocalTranscript (telemetry-core 0.1.0), RemoteTranscript (telemetry-core 0.1.0)",
+            format!(
+                "Telemetry sections: alpha (telemetry-core {version}), beta (telemetry-core {version}), delta (telemetry-core {version})"
+            ),
+            format!(
+                "Telemetry sinks: LocalTranscript (telemetry-core {version}), RemoteTranscript (telemetry-core {version})"
+            ),
         ];
         assert_eq!(notice(&written)[7..], parts);
     }

@@ -81,7 +81,7 @@ fn json_includes_all_metadata() {
         "optional": false,
         "sectionMeaning": "Graphics processors.",
         "crate": "telemetry-core",
-        "version": "0.1.0",
+        "version": env!("CARGO_PKG_VERSION"),
     });
     assert_eq!(fields[0], plan);
 

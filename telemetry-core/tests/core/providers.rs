@@ -104,8 +104,11 @@ fn testing_collect_propagates_provider_panics() {
 
 #[test]
 fn panic_in_drop_is_harmless() {
-    let twice = "beta (the telemetry section `beta` is added twice by telemetry-core 0.1.0. Fix: remove the call to \
-                 `provider`, `counters` or `discover`, or register the section only once)";
+    let version = env!("CARGO_PKG_VERSION");
+    let twice = format!(
+        "beta (the telemetry section `beta` is added twice by telemetry-core {version}. Fix: remove the call to \
+         `provider`, `counters` or `discover`, or register the section only once)"
+    );
     let host = || {
         let held = PanicOnDrop;
         panicking_on_drop(bare()).provider(provider_fn(async move |cx| {
@@ -114,7 +117,7 @@ fn panic_in_drop_is_harmless() {
         }))
     };
 
-    check_report(host(), ALPHA, twice);
+    check_report(host(), ALPHA, &twice);
 
     let transcript = Transcript::new();
     let written = one_report(host().setting(transcript.clone()).sink::<LocalTranscript>(), &transcript);
