@@ -225,3 +225,37 @@ fn deltas_stored_under_a_different_catalogue_are_ignored() {
     assert_eq!(receiver.page("/?_left=shop.queues:1..").number("Active installations on"), "5");
     assert_eq!(receiver.page("/fields/shop.queues").row("Distribution", "Any"), "0 | 0 | 5 | 5 of 5");
 }
+
+/// All 20 installations use TLS at first. Then 3 turn it off, and 5 get a version that doesn't report it.
+#[test]
+fn installations_that_no_longer_report_a_flag_have_not_stopped_using_it() {
+    let receiver = shops(1..=22, |number, day| match (number, day) {
+        (1..=3, ..=5) => json!({ "tls": false }),
+        (4..=8, ..=5) => json!({}),
+        _ => json!({ "tls": true }),
+    });
+
+    assert_eq!(receiver.page("/fields/shop.tls").history_of("Yes"), Some([20, 3]));
+    assert_eq!(receiver.page("/?_left=shop.tls:true").number("Active installations on"), "3");
+}
+
+#[test]
+fn omitted_flag_counts_as_stopped_if_nobody_reports_false() {
+    let receiver =
+        shops(1..=22, |number, day| if number <= 5 && day <= 5 { json!({}) } else { json!({ "tls": true }) });
+
+    assert_eq!(receiver.page("/fields/shop.tls").history_of("Yes"), Some([20, 5]));
+    assert_eq!(receiver.page("/?_left=shop.tls:true").number("Active installations on"), "5");
+}
+
+#[test]
+fn unreported_flag_does_not_hide_a_change_in_another_condition() {
+    let line = |number, day| match (number, day) {
+        (1..=3, ..=5) => shop_line(number, day, "2.0.0", json!({})),
+        (4..=8, ..=5) => shop_line(number, day, "1.0.0", json!({})),
+        _ => shop_line(number, day, "1.0.0", json!({ "tls": number < 20 })),
+    };
+    let receiver = with_lines(&fields(), &[], (1..=22).flat_map(|day| (1..=20).map(move |number| line(number, day))));
+
+    assert_eq!(receiver.page("/?_left=shop.tls:true&_left=version:1.0").number("Active installations on"), "3");
+}
