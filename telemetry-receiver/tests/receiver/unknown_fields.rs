@@ -52,6 +52,7 @@ fn pasting_the_suggested_catalogue_entries_enables_new_fields() {
   {"path": "owner", "type": "ignored", "meaning": "Not stored: addresses, names and paths could identify someone."},
 "#;
     assert_eq!(lines, expected);
+    assert!(receiver.get("/").body.contains("If your server generates its fields file, use the latest one instead"));
     assert!(!receiver.has_stored("jo@example.com"));
 
     fs::write(receiver.path("catalogue"), format!("{CATALOGUE}{lines}")).unwrap();

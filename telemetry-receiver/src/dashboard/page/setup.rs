@@ -89,6 +89,8 @@ impl NewFields {
             if lines.contains("\"label") {
                 advice += " A label field accepts any short word unless you list its \"labels\".";
             }
+            advice += " If your server generates its fields file, use the latest one instead, \
+                       because these lines lack units and counters.";
             return Ok(Some(Self::Lines { advice, lines }));
         }
 
