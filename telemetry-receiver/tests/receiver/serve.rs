@@ -119,6 +119,35 @@ fn changed_files_are_reloaded_without_a_restart() {
     assert_eq!([post("old", &guests), post("new", &json!({ "acme": { "guests": 2 } }))], [401, 202]);
 }
 
+#[test]
+fn reload_warns_about_removed_fields_and_labels() {
+    let older = json!([
+        { "path": "acme.users", "type": "count" },
+        { "path": "acme.guests", "type": "count" },
+        { "path": "acme.plan", "type": "label", "labels": ["free", "team"] },
+    ]);
+    let newer = json!([
+        { "path": "acme.guests", "type": "ignored" },
+        { "path": "acme.plan", "type": "label", "labels": ["free"] },
+    ]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &older.to_string())], &[]);
+
+    fs::write(receiver.path("catalogue"), newer.to_string()).unwrap();
+    wait_until(|| receiver.log().contains("Reloaded"));
+
+    let log = receiver.log();
+    assert!(
+        log.contains("WARN Fields were removed from the catalogue and will be dropped from reports: acme.users. "),
+        "{log}"
+    );
+    assert!(
+        log.contains(
+            r#"WARN Labels of acme.plan were removed from the catalogue and will no longer be recognized: "team". "#
+        ),
+        "{log}"
+    );
+}
+
 /// A file size limit of 0 simulates a full disk.
 #[test]
 fn full_disk_causes_503_until_space_is_available() {

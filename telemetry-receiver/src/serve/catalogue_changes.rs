@@ -1,0 +1,129 @@
+//! Warns when a reload removes fields or labels from the catalogue.
+//!
+//! A server's generated catalogue describes a single release. If it replaces the previous one, the receiver drops the
+//! values that only older releases send, although most installations still run those.
+
+use std::collections::{HashMap, HashSet};
+
+use crate::catalogue::Catalogue;
+use crate::catalogue::field::{Field, Kind};
+
+const FIX: &str = "Fix: pass --catalogue the file of every release that is still in use, oldest first";
+
+/// Logs the fields and labels that `old` stores and `new` doesn't.
+pub(super) fn warn_about_removals(old: &Catalogue, new: &Catalogue) {
+    let Removals { fields, labels } = Removals::between(old, new);
+
+    if !fields.is_empty() {
+        let fields = fields.join(", ");
+        tracing::warn!("Fields were removed from the catalogue and will be dropped from reports: {fields}. {FIX}");
+    }
+
+    for (path, labels) in labels {
+        let labels: Vec<_> = labels.iter().map(|label| format!("{label:?}")).collect();
+        let labels = labels.join(", ");
+        tracing::warn!(
+            "Labels of {path} were removed from the catalogue and will no longer be recognized: {labels}. {FIX}"
+        );
+    }
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Removals<'a> {
+    /// The paths of the removed fields.
+    fields: Vec<&'a str>,
+    /// The path and the removed labels of each remaining field that lost some.
+    labels: Vec<(&'a str, Vec<&'a str>)>,
+}
+
+impl<'a> Removals<'a> {
+    /// Leaves out what can only be deliberate: ignoring a field, and overriding a built-in one.
+    fn between(old: &'a Catalogue, new: &Catalogue) -> Self {
+        let stored: HashMap<&str, &Field> = new.fields().iter().map(|field| (field.path.as_str(), field)).collect();
+        let is_ignored = |path| new.matching_field(path).is_some_and(|field| field.kind == Kind::Ignored);
+
+        let mut removals = Self::default();
+        for field in old.fields().iter().filter(|field| !field.is_built_in) {
+            let path = field.path.as_str();
+
+            if let Some(successor) = stored.get(path) {
+                let labels = removed_labels(field, successor);
+                if !labels.is_empty() {
+                    removals.labels.push((path, labels));
+                }
+            } else if !is_ignored(path) {
+                removals.fields.push(path);
+            }
+        }
+        removals
+    }
+}
+
+fn removed_labels<'a>(old: &'a Field, new: &Field) -> Vec<&'a str> {
+    if new.is_open() {
+        return Vec::new();
+    }
+
+    // Labels match case-insensitively, so one that is only capitalized differently is still counted.
+    let kept: HashSet<_> = new.labels.iter().map(|label| label.to_lowercase()).collect();
+    old.labels.iter().map(String::as_str).filter(|label| !kept.contains(&label.to_lowercase())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FIRST_RELEASE: &str = r#"[
+        {"path": "backup.made", "type": "count"},
+        {"path": "backup.target", "type": "label", "labels": ["file", "s3"]}
+    ]"#;
+
+    const SECOND_RELEASE: &str = r#"[{"path": "backup.target", "type": "label", "labels": ["s3", "gcs"]}]"#;
+
+    fn catalogue(files: &[&str]) -> Catalogue {
+        let mut catalogue = Catalogue::built_in().unwrap();
+        for file in files {
+            catalogue.add(file).unwrap();
+        }
+        catalogue
+    }
+
+    #[track_caller]
+    fn assert_nothing_is_removed(old: &[&str], new: &[&str]) {
+        assert_eq!(Removals::between(&catalogue(old), &catalogue(new)), Removals::default());
+    }
+
+    #[test]
+    fn replacing_the_file_of_a_release_removes_its_fields_and_labels() {
+        let old = catalogue(&[FIRST_RELEASE]);
+
+        let removals = Removals::between(&old, &catalogue(&[SECOND_RELEASE]));
+
+        assert_eq!(removals.fields, ["backup.made"]);
+        assert_eq!(removals.labels, [("backup.target", vec!["file"])]);
+    }
+
+    #[test]
+    fn adding_the_file_of_a_release_removes_nothing() {
+        assert_nothing_is_removed(&[FIRST_RELEASE], &[FIRST_RELEASE, SECOND_RELEASE]);
+    }
+
+    #[test]
+    fn fields_inside_an_ignored_object_are_not_listed() {
+        assert_nothing_is_removed(&[FIRST_RELEASE], &[r#"[{"path": "backup", "type": "ignored"}]"#]);
+    }
+
+    #[test]
+    fn labels_that_still_match_are_not_listed() {
+        let any_label = r#"[{"path": "backup.target", "type": "label"}]"#;
+        let upper_case = r#"[{"path": "backup.target", "type": "label", "labels": ["S3", "GCS"]}]"#;
+
+        assert_nothing_is_removed(&[SECOND_RELEASE], &[any_label]);
+        assert_nothing_is_removed(&[SECOND_RELEASE], &[upper_case]);
+    }
+
+    #[test]
+    fn overridden_built_in_fields_are_not_listed() {
+        assert_nothing_is_removed(&[], &[r#"[{"path": "cluster", "type": "flag"}]"#]);
+    }
+}
