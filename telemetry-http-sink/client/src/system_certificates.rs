@@ -1,11 +1,10 @@
-//! Loads and caches the system's root certificates.
+//! Loads the system's root certificates.
 
 use std::env;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::sync::Arc;
 
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
@@ -21,92 +20,27 @@ const DIRECTORY_VARIABLE: &str = "SSL_CERT_DIR";
 
 /// Returns the system's root certificates, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`.
 ///
-/// Decoding them takes milliseconds, so they are cached until one of their files changes.
+/// Each call reads them again, which takes a few milliseconds.
 ///
 /// # Errors
 ///
 /// If there are no roots. The error is [`RootsError::NotInstalled`] only if the system has no certificate file at all.
 pub fn roots_of_system() -> Result<Arc<RootCertStore>, RootsError> {
-    static CACHE: Mutex<Option<Roots>> = Mutex::new(None);
-
     let variable = |name| env::var_os(name).filter(|value| !value.is_empty());
     let locations =
         Locations { file: variable(FILE_VARIABLE).map(PathBuf::from), directories: variable(DIRECTORY_VARIABLE) };
 
-    cached_roots(&mut CACHE.lock().unwrap_or_else(PoisonError::into_inner), locations)
+    load(&locations).map(Arc::new)
 }
 
 /// The values of `SSL_CERT_FILE` and `SSL_CERT_DIR`. If neither is set, the system's default locations are used.
-#[derive(PartialEq, Eq)]
 struct Locations {
     file: Option<PathBuf>,
     /// A list of directories in the same format as `PATH`.
     directories: Option<OsString>,
 }
 
-/// Returns the cached roots, reloading them first if they are stale.
-fn cached_roots(cache: &mut Option<Roots>, locations: Locations) -> Result<Arc<RootCertStore>, RootsError> {
-    let roots = match cache.take().filter(|cache| cache.are_current(&locations)) {
-        Some(roots) => roots,
-        None => Roots::read(locations)?,
-    };
-    Ok(Arc::clone(&cache.insert(roots).store))
-}
-
-/// Parsed root certificates, and the files that they were loaded from.
-struct Roots {
-    store: Arc<RootCertStore>,
-    locations: Locations,
-    /// Includes directories, to detect added and removed files. Empty if changes can't be detected reliably.
-    files: Vec<(PathBuf, Option<FileStamp>)>,
-}
-
-/// The metadata used to detect that a file was modified or replaced.
-#[derive(Clone, Copy, PartialEq, Eq)]
-struct FileStamp {
-    modified: SystemTime,
-    created: Option<SystemTime>,
-    size: u64,
-}
-
-/// Newer files aren't cached: with one-second timestamps, a second write could leave the mtime unchanged.
-const MIN_CACHEABLE_AGE: Duration = Duration::from_secs(2);
-
-impl Roots {
-    fn read(locations: Locations) -> Result<Self, RootsError> {
-        let now = SystemTime::now();
-        let paths = files(&locations);
-
-        // Read the metadata before the contents, so that a write in between invalidates the cache.
-        let mut files: Vec<_> = paths.iter().map(|path| (path.clone(), stamp(path))).collect();
-        let is_old = |stamp: &FileStamp| now.duration_since(stamp.modified).is_ok_and(|age| age >= MIN_CACHEABLE_AGE);
-        if !files.iter().filter_map(|(_, stamp)| stamp.as_ref()).all(is_old) {
-            files.clear();
-        }
-
-        Ok(Self { store: Arc::new(load(&locations, &paths)?), locations, files })
-    }
-
-    fn are_current(&self, locations: &Locations) -> bool {
-        if self.locations != *locations {
-            return false;
-        }
-
-        // Another client for the same report is still using these roots, so the files were checked moments ago.
-        if Arc::strong_count(&self.store) > 1 {
-            return true;
-        }
-
-        !self.files.is_empty() && self.files.iter().all(|(path, known)| stamp(path) == *known)
-    }
-}
-
-fn stamp(path: &Path) -> Option<FileStamp> {
-    let file = fs::metadata(path).ok()?;
-    Some(FileStamp { modified: file.modified().ok()?, created: file.created().ok(), size: file.len() })
-}
-
-/// Lists the certificate files, followed by their directories.
+/// Lists the certificate files, followed by their directories, so that an unreadable directory can be reported.
 fn files(Locations { file, directories }: &Locations) -> Vec<PathBuf> {
     let (file, directories) = match (file, directories) {
         #[cfg(all(unix, not(target_os = "macos")))]
@@ -134,14 +68,15 @@ fn is_sibling_symlink(path: &Path) -> bool {
 }
 
 /// Loads the roots. One usable certificate is enough, because system stores often include unusable ones.
-fn load(locations: &Locations, files: &[PathBuf]) -> Result<RootCertStore, RootsError> {
+fn load(locations: &Locations) -> Result<RootCertStore, RootsError> {
+    let files = files(locations);
     if locations.file.is_none() && locations.directories.is_none() {
-        return load_system(files);
+        return load_system(&files);
     }
 
     let mut roots = RootCertStore::empty();
     let mut file_error = None;
-    for path in files {
+    for path in &files {
         let result = read_bytes(path).and_then(|file| add_file(&mut roots, &file));
         // Report errors only for `SSL_CERT_FILE`, because directories may contain unrelated files.
         if locations.file.as_ref() == Some(path) {
@@ -248,33 +183,17 @@ fn add(roots: &mut RootCertStore, certificate: &CertificateDer<'_>) {
 mod tests {
     use super::*;
 
-    fn load(locations: &Locations) -> Result<RootCertStore, RootsError> {
-        super::load(locations, &files(locations))
-    }
-
-    #[cfg(unix)]
     fn write_new_ca(path: &Path) {
         fs::copy(telemetry_testkit::Authority::new().unwrap().file(), path).unwrap();
     }
 
     #[test]
-    #[cfg(unix)] // Windows can't open a directory to change its time.
-    fn cached_roots_are_reloaded_when_files_change() {
+    fn roots_follow_changes_to_their_files() {
         let temp = tempfile::tempdir().unwrap();
         let [one, other] = ["one.pem", "other.pem"].map(|name| temp.path().join(name));
-        let locations = || Locations { file: None, directories: Some(temp.path().into()) };
-
-        // Loads the roots, then backdates their files so that they stay cached until the next change.
-        let mut cache = None;
-        let mut check = |expected: usize| {
-            let roots = cached_roots(&mut cache, locations()).unwrap().roots.clone();
+        let check = |expected: usize| {
+            let roots = load(&Locations { file: None, directories: Some(temp.path().into()) }).unwrap().roots;
             assert_eq!(roots.len(), expected);
-            for path in [temp.path(), &one, &other].into_iter().filter(|path| path.exists()) {
-                let an_hour_ago = SystemTime::now() - Duration::from_secs(3600);
-                fs::File::open(path).unwrap().set_modified(an_hour_ago).unwrap();
-            }
-            cached_roots(&mut cache, locations()).unwrap();
-            assert!(cache.as_ref().unwrap().are_current(&locations()));
             roots
         };
 
@@ -293,7 +212,7 @@ mod tests {
         for (text, problem) in [("hello", "no PEM certificates"), (damaged, "a damaged certificate (number 1)")] {
             fs::write(&other, text).unwrap();
             let locations = Locations { file: Some(other.clone()), directories: None };
-            let error = cached_roots(&mut cache, locations).unwrap_err().to_string();
+            let error = load(&locations).unwrap_err().to_string();
             assert_eq!(error, format!("SSL_CERT_FILE points to {}, which contains {problem}", other.display()));
         }
     }
