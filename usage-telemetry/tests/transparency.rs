@@ -65,6 +65,24 @@ mod first_preview {
         }
     }
 
+    /// The server may be able to read the file, and would then send the identifier in it.
+    #[test]
+    #[cfg(unix)]
+    fn preview_omits_the_identifier_if_the_state_is_unreadable() {
+        for server in PACKAGES {
+            // A symlink loop is unreadable even for root.
+            let parent = tempfile::tempdir().unwrap();
+            let data_dir = parent.path().join("data");
+            std::os::unix::fs::symlink(&data_dir, &data_dir).unwrap();
+
+            let report = server(Some(&data_dir), "").preview().unwrap().into_report();
+
+            assert!(!report.text().contains("installation"), "{}", report.text());
+            let absences = report.absences().to_string();
+            assert!(absences.contains("installation (can't read telemetry.json)"), "{absences}");
+        }
+    }
+
     #[test]
     fn disk_space_is_omitted_for_a_missing_custom_directory() {
         for server in PACKAGES {
