@@ -3,13 +3,15 @@
 use std::path::Path;
 use std::{env, fs};
 
+use crate::catalogue::CatalogueChange;
 use crate::text::joined;
 use crate::{Builder, Catalogue, PublishedCatalogue};
 
 /// Asserts that `file` lists exactly the fields that this host can send.
 ///
 /// If the environment variable `UPDATE_FIELDS` is set, it writes the file instead. Commit it, and pass it to the receiver as
-/// its catalogue. Cargo runs tests in the package's directory, so a relative path starts there.
+/// a catalogue, after the files of earlier releases that are still in use. Cargo runs tests in the package's directory, so a
+/// relative path starts there.
 ///
 /// ```no_run
 /// # use telemetry_core::{Telemetry, testing::PRODUCT};
@@ -35,6 +37,9 @@ pub fn assert_fields_file(host: &Builder, file: impl AsRef<Path>) {
 
 const FIX: &str = "Fix: run `UPDATE_FIELDS=1 cargo test` and commit the file";
 
+const REMOVAL_ADVICE: &str = "Earlier releases still send the removed fields or labels. To keep storing them, pass the \
+                              receiver's --catalogue the file of every release that is still in use, oldest first";
+
 fn write(catalogue: &Catalogue, file: &Path) -> Result<(), String> {
     fs::write(file, catalogue.json()).map_err(|error| format!("can't write {}: {error}", file.display()))
 }
@@ -45,7 +50,20 @@ fn compare(catalogue: &Catalogue, file: &Path) -> Result<(), String> {
     let committed: PublishedCatalogue = text.parse().map_err(|_| format!("{name} is not a valid catalogue. {FIX}"))?;
 
     let changes = catalogue.diff(&committed);
-    if changes.is_empty() { Ok(()) } else { Err(format!("{name} is out of date. {FIX}\n{}", joined(changes, "\n"))) }
+    if changes.is_empty() {
+        return Ok(());
+    }
+
+    let mut message = format!("{name} is out of date. {FIX}\n{}", joined(&changes, "\n"));
+    if changes.iter().any(is_removal) {
+        message.push('\n');
+        message.push_str(REMOVAL_ADVICE);
+    }
+    Err(message)
+}
+
+fn is_removal(change: &CatalogueChange) -> bool {
+    matches!(change, CatalogueChange::Removed { .. } | CatalogueChange::FewerLabels { .. })
 }
 
 #[cfg(test)]
@@ -67,7 +85,36 @@ mod tests {
         let message = compare(&Telemetry::builder(PRODUCT).catalogue(), file.path()).unwrap_err();
         let (summary, changes) = message.split_once('\n').unwrap();
         assert_eq!(summary, format!("{} is out of date. {FIX}", file.path().display()));
-        assert_eq!(changes, "removed: version");
+        assert_eq!(changes, format!("removed: version\n{REMOVAL_ADVICE}"));
+    }
+
+    /// Compares the current catalogue with a file in which `old` is replaced by `new`.
+    fn compare_with_edited_file(old: &str, new: &str) -> Result<(), String> {
+        let json = with_version().json();
+        assert!(json.contains(old), "{json}");
+
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, json.replace(old, new)).unwrap();
+        compare(&with_version(), file.path())
+    }
+
+    #[test]
+    fn removed_label_advises_keeping_the_earlier_files() {
+        let message = compare_with_edited_file(r#""labels": null"#, r#""labels": ["beta"]"#).unwrap_err();
+
+        assert!(message.ends_with(&format!("labels removed: beta\n{REMOVAL_ADVICE}")), "{message}");
+    }
+
+    #[test]
+    fn other_changes_get_no_advice() {
+        let message = compare_with_edited_file(r#""optional": false"#, r#""optional": true"#).unwrap_err();
+
+        assert!(message.ends_with("narrowed: version: now required"), "{message}");
+    }
+
+    #[test]
+    fn file_from_another_library_version_is_up_to_date() {
+        assert_eq!(compare_with_edited_file(env!("CARGO_PKG_VERSION"), "0.0.1"), Ok(()));
     }
 
     #[test]
