@@ -26,8 +26,15 @@ struct Delta {
     count: u64,
 }
 
-#[derive(Default)]
 struct BetaProvider;
+
+// Also checks that creating a provider is exempt from `tokio`'s cooperative budget.
+impl Default for BetaProvider {
+    fn default() -> Self {
+        assert!(can_exceed_coop_budget());
+        Self
+    }
+}
 
 impl Provider for BetaProvider {
     type Section = Beta;

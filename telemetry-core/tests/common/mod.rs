@@ -230,3 +230,10 @@ pub fn check_report(host: Builder, text: &str, absent: &str) {
 pub fn config_errors(host: &Builder) -> Vec<String> {
     host.check().err().iter().flat_map(ConfigErrors::iter).map(ToString::to_string).collect()
 }
+
+/// Polls 200 locks as a foreign executor would. Tokio's cooperative budget would stall it after 128.
+pub fn can_exceed_coop_budget() -> bool {
+    let lock = tokio::sync::Mutex::new(());
+    let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
+    (0..200).all(|_| std::pin::pin!(lock.lock()).poll(&mut cx).is_ready())
+}

@@ -33,3 +33,4 @@ mod state;
 // These tests need `sh`, `ulimit` and `/proc`.
 #[cfg(target_os = "linux")]
 mod subprocess;
+mod task_budget;

@@ -153,35 +153,6 @@ fn providers_can_use_tokio_and_non_send_futures() {
     check_report(bare().provider(local), ALPHA, "");
 }
 
-/// Polls 200 locks as a foreign executor would. Tokio's cooperative budget would stall it after 128.
-fn can_exceed_coop_budget() -> bool {
-    let lock = tokio::sync::Mutex::new(());
-    let mut cx = std::task::Context::from_waker(std::task::Waker::noop());
-    (0..200).all(|_| std::pin::pin!(lock.lock()).poll(&mut cx).is_ready())
-}
-
-#[test]
-fn values_function_is_exempt_from_the_tokio_coop_budget() {
-    let read = || Ok(Alpha { count: if can_exceed_coop_budget() { 7 } else { 0 } });
-
-    check_report(bare().values(read), ALPHA, "");
-}
-
-#[test]
-fn log_function_and_observer_are_exempt_from_the_tokio_coop_budget() {
-    let (log_sender, from_log) = mpsc::channel();
-    let (observer_sender, from_observer) = mpsc::channel();
-    let host = bare()
-        .provider(alpha())
-        .log_to(move |_| log_sender.send(can_exceed_coop_budget()).map_err(std::io::Error::other))
-        .observe(move |_| observer_sender.send(can_exceed_coop_budget()).unwrap());
-
-    start(host).report();
-
-    assert_eq!(from_log.try_recv(), Ok(true));
-    assert_eq!(from_observer.try_recv(), Ok(true));
-}
-
 #[test]
 fn values_function_can_block_on_an_async_lock() {
     let count = tokio::sync::RwLock::new(7);
