@@ -80,6 +80,16 @@ fn with_flag(telemetry: Builder, no_telemetry: bool) -> Builder {
     if no_telemetry { telemetry.disable() } else { telemetry }
 }
 
+fn without_excluded(telemetry: Builder, paths: &[String]) -> Builder {
+    paths.iter().fold(telemetry, Builder::without)
+}
+
+#[expect(clippy::print_stdout, reason = "the manual shows a command")]
+fn send_test_report(telemetry: Builder) {
+    let outcome = telemetry.report_once(std::future::pending());
+    println!("{outcome}");
+}
+
 fn with_private_ca(telemetry: Builder, url: &str, ca_file: &Path) -> Result<Builder, ParseEndpointError> {
     Ok(telemetry.setting(HttpEndpoint::parse(url)?.ca_file(ca_file)))
 }
@@ -179,6 +189,27 @@ fn no_telemetry_flag_appears_in_the_notice_and_suppresses_it_when_set() {
 
     assert_eq!(first_line(with_flag(server(), false)).unwrap(), notice);
     assert_eq!(first_line(with_flag(server(), true)), None);
+}
+
+#[test]
+fn users_can_exclude_sections_and_fields() {
+    let paths = ["version".to_owned(), "environment.gpuCount".to_owned()];
+
+    let preview = without_excluded(orbit(""), &paths).preview().unwrap();
+
+    let report: serde_json::Value = serde_json::from_str(preview.report().text()).unwrap();
+    assert_eq!(report.get("version"), None);
+    assert_eq!(report["environment"].get("gpuCount"), None);
+    assert!(report["environment"]["processorArchitecture"].is_string(), "{report}");
+}
+
+#[test]
+fn test_command_sends_one_report() {
+    let collector = Collector::start().unwrap();
+
+    send_test_report(orbit(&collector.url()).log_to(|_| Ok(())));
+
+    assert_eq!(collector.received().len(), 1);
 }
 
 #[test]
