@@ -9,11 +9,13 @@
 //! | [`html`] | these structs | HTML and SVG |
 //!
 //! [`download`] builds CSV, JSON and Excel files from the same queries, and [`audience`] restricts public dashboards.
+//! The slowest queries run in the background, in [`highlights`].
 
 mod audience;
 mod download;
 mod error;
 mod format;
+mod highlights;
 mod html;
 mod names;
 mod page;
@@ -38,12 +40,15 @@ use tokio::sync::Semaphore;
 
 pub(crate) use self::audience::Audience;
 use self::error::PageError;
+pub(crate) use self::highlights::HighlightTask;
+use self::highlights::Queue;
 use self::page::field::FieldPage;
 use self::page::home::HomePage;
 use self::page::setup::FirstSteps;
 use self::query::Query;
 pub(crate) use self::query::timeline::latest_count;
-pub(crate) use self::query::totals::by_version::ByVersionCache;
+use self::query::totals::by_version::ByVersionCache;
+use self::url_parameters::Period;
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::counted_field;
 use crate::files::live::Live;
@@ -55,7 +60,7 @@ const MAX_CONCURRENT_REQUESTS: usize = 2;
 /// The paths that serve the overview. All but the first are kept for backward compatibility.
 const HOME_PATHS: [&str; 7] = ["", "installations", "releases", "unused", "flags", "counts", "numbers"];
 
-/// The state shared by the dashboard's request handlers.
+/// The dashboard's inputs and settings.
 pub(crate) struct Dashboard {
     pub(crate) catalogue: Arc<Live<Catalogue>>,
     pub(crate) store: Store,
@@ -65,19 +70,31 @@ pub(crate) struct Dashboard {
     /// The base URL of the ingest listener, such as `http://0.0.0.0:8480`.
     pub(crate) url: String,
     pub(crate) token_file: Option<PathBuf>,
-    pub(crate) by_version: ByVersionCache,
 }
 
-pub(crate) fn router(dashboard: Dashboard) -> Router {
-    let state = Arc::new((dashboard, Semaphore::new(MAX_CONCURRENT_REQUESTS)));
-    let wrong_listener = "this is the dashboard's address. Fix: send reports to the --listen address\n";
+/// The state shared by the request handlers and the background task.
+struct Shared {
+    dashboard: Dashboard,
+    /// One permit for each snapshot of the database that may be open.
+    permits: Semaphore,
+    by_version: ByVersionCache,
+    highlights: Queue,
+}
 
-    Router::new()
+/// Returns the dashboard's routes, and the task that a private dashboard needs for its highlights.
+pub(crate) fn router(dashboard: Dashboard) -> (Router, HighlightTask) {
+    let (highlights, requests) = Queue::new();
+    let permits = Semaphore::new(MAX_CONCURRENT_REQUESTS);
+    let shared = Arc::new(Shared { dashboard, permits, by_version: ByVersionCache::default(), highlights });
+
+    let wrong_listener = "this is the dashboard's address. Fix: send reports to the --listen address\n";
+    let router = Router::new()
         .route("/", get(respond))
         .route("/{*path}", get(respond))
         .method_not_allowed_fallback(async move || (StatusCode::METHOD_NOT_ALLOWED, wrong_listener))
-        .with_state(state)
-        .layer(middleware::map_response(add_headers))
+        .with_state(Arc::clone(&shared))
+        .layer(middleware::map_response(add_headers));
+    (router, HighlightTask { shared, requests })
 }
 
 /// Adds a version header, so that senders can detect when they are pointed at the dashboard by mistake.
@@ -106,20 +123,17 @@ async fn add_headers(mut response: Response) -> Response {
 
 /// Dispatches a request to its page or download. Routing is manual because field paths can contain any character.
 async fn respond(
-    State(state): State<Arc<(Dashboard, Semaphore)>>,
+    State(shared): State<Arc<Shared>>,
     uri: Uri,
     extract::Query(parameters): extract::Query<Vec<(String, String)>>,
 ) -> Response {
-    let (dashboard, permits) = &*state;
-    let _permit = permits.acquire().await;
-
     let path = percent_decode_str(uri.path().trim_start_matches('/')).decode_utf8_lossy();
     let response = match path.strip_prefix("api/v1/") {
-        Some(file) => dashboard.download(file, &parameters).await,
-        None if HOME_PATHS.contains(&&*path) => dashboard.home_page(&parameters).await,
-        None if path == "badge.svg" => dashboard.badge().await,
+        Some(file) => shared.download(file, &parameters).await,
+        None if HOME_PATHS.contains(&&*path) => shared.home_page(&parameters).await,
+        None if path == "badge.svg" => shared.badge().await,
         None if path == "icon.svg" => Ok(svg(html::images::ICON.to_owned())),
-        None => dashboard.field_page(&path, &parameters).await,
+        None => shared.field_page(&path, &parameters).await,
     };
     response.unwrap_or_else(|error| error_response(&error, uri.path()))
 }
@@ -135,41 +149,64 @@ fn error_response(error: &PageError, path: &str) -> Response {
     (error.status, Html(html::error(&error.text, &home).into_string())).into_response()
 }
 
-impl Dashboard {
+impl Shared {
     async fn home_page(&self, parameters: &[(String, String)]) -> Result<Response, PageError> {
-        let catalogue = self.catalogue.current();
-        let markup = match Query::open(&self.store, self.audience, &catalogue, parameters).await? {
-            Some(query) => html::home(&HomePage::read(&query, &self.by_version, self.catalogue_file.as_deref()).await?),
-            None => html::first_steps(&FirstSteps::read(self, &catalogue).await?),
+        let (response, incomplete_period) = self.render_home(parameters).await?;
+        let Some(period) = incomplete_period else { return Ok(response) };
+
+        self.highlights.wait_for(period).await;
+        Ok(self.render_home(parameters).await?.0)
+    }
+
+    /// Renders the overview with the cached highlights. Also returns its period if any have yet to be computed.
+    async fn render_home(&self, parameters: &[(String, String)]) -> Result<(Response, Option<Period>), PageError> {
+        let _permit = self.permits.acquire().await;
+        let catalogue = self.dashboard.catalogue.current();
+        let Some(query) = self.query(&catalogue, parameters).await? else {
+            let steps = FirstSteps::read(&self.dashboard, &catalogue).await?;
+            return Ok((Html(html::first_steps(&steps).into_string()).into_response(), None));
         };
-        Ok(Html(markup.into_string()).into_response())
+
+        let page = HomePage::read(&query, &self.by_version, self.dashboard.catalogue_file.as_deref()).await?;
+        let incomplete_period = page.lacks_highlights.then_some(query.url.period);
+        Ok((Html(html::home(&page).into_string()).into_response(), incomplete_period))
     }
 
     async fn field_page(&self, path: &str, parameters: &[(String, String)]) -> Result<Response, PageError> {
-        let catalogue = self.catalogue.current();
+        let _permit = self.permits.acquire().await;
+        let catalogue = self.dashboard.catalogue.current();
         let field = path.strip_prefix("fields/").and_then(|path| counted_field(&catalogue, path));
         let field = field.ok_or(PageError::NOT_FOUND)?;
 
-        let query =
-            Query::open(&self.store, self.audience, &catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
+        let query = self.query(&catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
         let page = FieldPage::read(&query, &self.by_version, field).await?;
         Ok(Html(html::field(&page).into_string()).into_response())
     }
 
     async fn download(&self, file: &str, parameters: &[(String, String)]) -> Result<Response, PageError> {
         let (name, extension) = file.rsplit_once('.').ok_or(PageError::NOT_FOUND)?;
-        let catalogue = self.catalogue.current();
+        let _permit = self.permits.acquire().await;
+        let catalogue = self.dashboard.catalogue.current();
 
-        let query =
-            Query::open(&self.store, self.audience, &catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
+        let query = self.query(&catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
         download::respond(&query, name, extension).await
     }
 
     async fn badge(&self) -> Result<Response, PageError> {
-        let latest = latest_count(&self.store).await?;
+        let _permit = self.permits.acquire().await;
+        let latest = latest_count(&self.dashboard.store).await?;
+
         let noun = format::plural(latest.noun, latest.installations);
-        let count = self.audience.count(latest.installations).to_string();
+        let count = self.dashboard.audience.count(latest.installations).to_string();
         Ok(svg(html::images::badge(&noun, &count).into_string()))
+    }
+
+    async fn query<'c>(
+        &self,
+        catalogue: &'c Arc<Catalogue>,
+        parameters: &[(String, String)],
+    ) -> Result<Option<Query<'c>>, PageError> {
+        Query::open(&self.dashboard.store, self.dashboard.audience, catalogue, parameters).await
     }
 }
 

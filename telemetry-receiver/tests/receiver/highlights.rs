@@ -54,19 +54,69 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
 }
 
 #[test]
-fn the_overview_shows_the_largest_of_several_highlights() {
+fn the_overview_shows_the_newest_two_highlights() {
     let mut lines = Vec::new();
     for days_ago in 1..=16 {
         for number in 0..36 {
-            let upgrade = [("2.0.0", 2), ("2.1.0", 4), ("2.2.0", 3)][number % 3];
+            let upgrade = [("2.0.0", 4), ("2.1.0", 2), ("2.2.0", 3)][number % 3];
             let (version, crashes) = if days_ago < 8 { upgrade } else { ("1.0.0", 1) };
             lines.push(shop_line(number as u128 + 1, days_ago, version, json!({ "crashes": crashes })));
         }
     }
     let receiver = with_lines(&fields(), &[], lines);
 
-    assert_eq!(receiver.page("/fields/shop.crashes").texts(".high"), ["+200%", "+300%", "+100%"]);
-    assert_eq!(highlights(&receiver), ["+300% after upgrading to 2.1.0"]);
+    assert_eq!(receiver.page("/fields/shop.crashes").texts(".high"), ["+200%", "+100%", "+300%"]);
+    assert_eq!(highlights(&receiver), ["+200% after upgrading to 2.2.0", "+100% after upgrading to 2.1.0"]);
+}
+
+#[test]
+fn a_highlighted_counter_is_never_collapsed() {
+    let names = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "worse"];
+    let fields = names.map(|name| json!({ "path": format!("shop.{name}"), "type": "count", "accumulates": true }));
+
+    let mut lines = Vec::new();
+    for days_ago in 1..=16 {
+        let mut shop: Value = names.into_iter().map(|name| (name, 1)).collect();
+        let (version, worse) = if days_ago < 8 { ("2.0.0", 3) } else { ("1.0.0", 1) };
+        shop["worse"] = json!(worse);
+        lines.extend((1..=12).map(|number| shop_line(number, days_ago, version, shop.clone())));
+    }
+    let page = with_lines(&json!(fields), &[], lines).page("/");
+
+    assert_eq!(page.texts("article > .counters .high"), ["+200% after upgrading to 2.0.0"]);
+    assert_eq!(page.texts("details .counters tbody th"), ["H", "I"]);
+}
+
+#[test]
+fn crash_loops_do_not_hide_an_increase_that_affects_everyone() {
+    let mut lines = Vec::new();
+    for days_ago in 1..=16 {
+        for number in 1..=40 {
+            let (version, crashes) = match (days_ago, number) {
+                (8.., _) => ("1.0.0", 2),
+                (_, 1) => ("2.0.0", 17_000),
+                (_, 2 | 3) => ("2.0.0", 300),
+                _ => ("2.0.0", 6),
+            };
+            lines.push(shop_line(number, days_ago, version, json!({ "crashes": crashes })));
+        }
+    }
+
+    assert_eq!(highlights(&with_lines(&fields(), &[], lines)).len(), 1);
+}
+
+#[test]
+fn a_damaged_table_costs_only_its_own_highlight() {
+    let mut receiver = with_lines(&fields(), &[], lines(1..=12));
+    // The rest of the overview uses the stored sum of this day, which is 15 days ago.
+    receiver.query(
+        "UPDATE telemetry_set SET installations = SUBSTR(installations, 1, 3) WHERE day = 20794 AND field = 'shop.sales'
+         RETURNING field",
+    );
+    receiver.restart();
+
+    assert_eq!(highlights(&receiver), ["+200% after upgrading to 2.0.0"]);
+    assert_contains(&receiver.log(), "Can't compare shop.sales by version");
 }
 
 #[test]

@@ -165,9 +165,9 @@ impl TestReceiver {
 
     #[track_caller]
     pub(crate) fn page(&self, url: &str) -> DashboardPage {
-        // On a busy machine, the overview's highlights take several requests. Each finishes at least one counter.
+        // On a busy machine, the overview's highlights take longer than it waits for them.
         let mut response = self.get(url);
-        while response.body.contains("not compared yet") {
+        while response.body.contains("Still comparing versions") {
             response = self.get(url);
         }
 

@@ -10,5 +10,6 @@ mod random;
 mod retention;
 mod rule_changes;
 mod sets;
-mod support;
+pub(crate) mod support;
 mod verify;
+pub(crate) mod visitor;

@@ -9,9 +9,10 @@ use std::ops::RangeInclusive;
 use super::compare::Comparison;
 use super::model::{Names, persistent};
 use super::senders::COUNTERS;
-use super::visitor::Visitor;
+use super::senders::declared_fields;
 use crate::store::sets::ACTIVE;
 use crate::store::tests::support::DELETE_DELTAS;
+use crate::store::tests::visitor::Visitor;
 use crate::values::day::Day;
 
 /// Pages that read deltas or stored counter sums, either directly or through a filter.
@@ -44,7 +45,7 @@ pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
         return;
     }
 
-    let pages = Pages { comparison, visitor: Visitor::new(store), last, with_sets };
+    let pages = Pages { comparison, visitor: Visitor::new(store, declared_fields().into()), last, with_sets };
     for filter in [None, Some(("os", "a")), Some(("ssl", "true"))] {
         pages.assert_headline(filter).await;
     }

@@ -4,8 +4,10 @@
 //! changes only with its [`Source`], usually once a day. Filtered tables aren't cached, as their number is unbounded.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use super::ByVersion;
 use crate::catalogue::Catalogue;
@@ -14,26 +16,23 @@ use crate::dashboard::query::Query;
 use crate::dashboard::url_parameters::Period;
 use crate::values::day::Day;
 
-/// How long the overview may spend computing uncached tables. A table in progress is always finished.
-const TIME_BUDGET: Duration = Duration::from_secs(1);
-
-/// Tables keyed by counter path. A table is `None` if the counter has no known day.
-pub(crate) type Tables = HashMap<String, Option<Arc<ByVersion>>>;
-
-pub(crate) struct ByVersionCache {
-    cached: Mutex<Cached>,
-    time_budget: Duration,
-}
+/// How long the overview goes without a table that failed, before it asks for it again.
+const RETRY_DELAY: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
-struct Cached {
-    source: Option<Source>,
-    periods: HashMap<Period, Tables>,
+pub(crate) struct ByVersionCache(Mutex<Option<Cached>>);
+
+/// The cached tables of some fields.
+#[derive(Default)]
+pub(crate) struct Tables {
+    by_path: HashMap<String, Arc<ByVersion>>,
+    /// The paths of the fields whose tables have yet to be computed.
+    pub(crate) missing: Vec<String>,
 }
 
 /// The inputs whose change invalidates the cache.
 #[derive(Clone)]
-struct Source {
+pub(crate) struct Source {
     /// The revision of the stored sets, which other processes can also increment.
     revision: u64,
     /// Compared by pointer, because reloading the catalogue creates a new `Arc`.
@@ -41,73 +40,96 @@ struct Source {
     last: Day,
 }
 
-impl Default for ByVersionCache {
-    fn default() -> Self {
-        Self::new(TIME_BUDGET)
-    }
+struct Cached {
+    source: Source,
+    /// When `source` was current. Revisions can't order snapshots, because restoring a backup lowers the revision.
+    opened: Instant,
+    /// The entries, keyed by period and field path.
+    entries: HashMap<(Period, String), Entry>,
+}
+
+#[derive(Clone)]
+enum Entry {
+    /// The table, or `None` if the field has no known day.
+    Computed(Option<Arc<ByVersion>>),
+    Failed(Instant),
 }
 
 impl ByVersionCache {
-    pub(crate) fn new(time_budget: Duration) -> Self {
-        Self { cached: Mutex::default(), time_budget }
-    }
-
-    /// Returns a counter's table, or `None` without a known day or if the filter would distort it.
+    /// Returns a field's table, and computes it unless it is cached. Returns `None` without a known day, or if the
+    /// filter would distort the table.
     pub(in crate::dashboard) async fn table(
         &self,
         query: &Query<'_>,
-        counter: &Field,
+        field: &Field,
     ) -> sqlx::Result<Option<Arc<ByVersion>>> {
         if query.url.is_filtered() {
-            return Ok(ByVersion::read(query, counter).await?.map(Arc::new));
-        }
-        Ok(self.unfiltered_tables(query, &[counter]).await?.remove(&counter.path).flatten())
-    }
-
-    /// Returns the period's cached tables, and computes missing ones for these counters until the time budget runs out.
-    /// At least one is computed, so that each request makes progress. The query must be unfiltered.
-    pub(in crate::dashboard) async fn unfiltered_tables(
-        &self,
-        query: &Query<'_>,
-        counters: &[&Field],
-    ) -> sqlx::Result<Tables> {
-        if counters.is_empty() {
-            return Ok(Tables::new());
+            return Ok(ByVersion::read(query, field).await?.map(Arc::new));
         }
 
         let source = Source::read(query).await?;
-        let period = query.url.period;
-        let mut tables = self.with_tables(&source, period, |cached| cached.clone());
+        if let Some(Entry::Computed(table)) = self.entry(&source, query.url.period, field) {
+            return Ok(table);
+        }
 
-        let started = Instant::now();
-        for counter in counters {
-            if tables.contains_key(&counter.path) {
-                continue;
-            }
+        let result = ByVersion::read(query, field).await.map(|table| table.map(Arc::new));
+        let entry = match &result {
+            Ok(table) => Entry::Computed(table.clone()),
+            Err(_) => Entry::Failed(Instant::now()),
+        };
+        self.insert(source, query, field, entry);
+        result
+    }
 
-            let table = ByVersion::read(query, counter).await?.map(Arc::new);
-            self.with_tables(&source, period, |cached| cached.insert(counter.path.clone(), table.clone()));
-            tables.insert(counter.path.clone(), table);
+    /// Returns the cached tables of these fields, without computing any. The query must be unfiltered.
+    pub(in crate::dashboard) async fn cached(&self, query: &Query<'_>, fields: &[&Field]) -> sqlx::Result<Tables> {
+        let mut tables = Tables::default();
+        if fields.is_empty() {
+            return Ok(tables);
+        }
 
-            if started.elapsed() >= self.time_budget {
-                break;
+        let source = Source::read(query).await?;
+        for field in fields {
+            match self.entry(&source, query.url.period, field) {
+                Some(Entry::Computed(table)) => tables.by_path.extend(table.map(|table| (field.path.clone(), table))),
+                Some(Entry::Failed(time)) if time.elapsed() < RETRY_DELAY => {}
+                Some(Entry::Failed(_)) | None => tables.missing.push(field.path.clone()),
             }
         }
         Ok(tables)
     }
 
-    /// Calls `access` with a period's tables, first clearing the cache if `source` has changed.
-    fn with_tables<T>(&self, source: &Source, period: Period, access: impl FnOnce(&mut Tables) -> T) -> T {
-        let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
-        if cached.source.as_ref() != Some(source) {
-            *cached = Cached { source: Some(source.clone()), periods: HashMap::new() };
+    fn entry(&self, source: &Source, period: Period, field: &Field) -> Option<Entry> {
+        let cached = self.lock();
+        let cached = cached.as_ref().filter(|cached| cached.source == *source)?;
+        cached.entries.get(&(period, field.path.clone())).cloned()
+    }
+
+    /// Stores an entry. One from another source replaces all others, unless it comes from an older snapshot.
+    fn insert(&self, source: Source, query: &Query<'_>, field: &Field, entry: Entry) {
+        let mut cached = self.lock();
+        cached.take_if(|cached| cached.source != source && cached.opened <= query.opened);
+
+        let empty = || Cached { source: source.clone(), opened: query.opened, entries: HashMap::new() };
+        let cached = cached.get_or_insert_with(empty);
+        if cached.source == source {
+            cached.entries.insert((query.url.period, field.path.clone()), entry);
         }
-        access(cached.periods.entry(period).or_default())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<Cached>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Tables {
+    pub(crate) fn of(&self, field: &Field) -> Option<&ByVersion> {
+        self.by_path.get(&field.path).map(Arc::as_ref)
     }
 }
 
 impl Source {
-    async fn read(query: &Query<'_>) -> sqlx::Result<Self> {
+    pub(in crate::dashboard) async fn read(query: &Query<'_>) -> sqlx::Result<Self> {
         let revision = query.snapshot.lock().await.sets_revision().await?;
         Ok(Self { revision, catalogue: Arc::clone(query.catalogue), last: query.timeline.last })
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
-use super::outliers::{Subset, outliers};
+use super::outliers::outliers;
 use super::pairs::Pairs;
 use super::reports::{Reports, VersionReports};
 
@@ -37,8 +37,7 @@ impl<'r> ControlGroup<'r> {
         installations -= &earlier.isolated_outliers | &later.isolated_outliers;
 
         // These installations didn't upgrade, so their outliers can't be due to a regression and are all excluded.
-        let [before, after] =
-            [earlier, later].map(|reports| outliers(&[Subset { reports, installations: &installations }]));
+        let [before, after] = [earlier, later].map(|reports| outliers(&[reports.subset(&installations)]));
         installations -= before | after;
 
         let pairs = Pairs::new(earlier, later, &installations);

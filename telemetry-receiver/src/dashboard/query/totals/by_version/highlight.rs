@@ -1,7 +1,8 @@
 //! Decides whether an increase after upgrading is *highlighted* as the effect of the version.
 //!
 //! The increase must stand out against the control group, which rules out an outage, and against chance, which rules
-//! out a few bursts that happen to follow the upgrade.
+//! out a few bursts that happen to follow the upgrade. It is *clear* if either the sum of all differences or the number
+//! of large rises is too high to be chance. The second test exists because bursts also hide a real increase from the first.
 
 use croaring::Bitmap;
 use hashbrown::HashMap;
@@ -15,11 +16,18 @@ pub(crate) const HIGHLIGHT_FACTOR: f64 = 1.5;
 /// The increase must be this many standard errors, which a few bursts can't reach however high they are.
 const MIN_STANDARD_ERRORS: f64 = 3.0;
 
-/// Running sums for a paired difference test. Each difference is the later daily value minus the earlier one.
+/// Alternatively, the pairs that rose by [`HIGHLIGHT_FACTOR`] must outnumber the others by this many standard errors.
+const MIN_SIGN_TEST: f64 = 5.0;
+
+/// Running sums over pairs of reports. Each difference is the later daily value minus the earlier one.
 #[derive(Default)]
 pub(super) struct Differences {
     sum: f64,
     sum_of_squares: f64,
+    /// The pairs with a value other than 0.
+    pairs: u64,
+    /// How many of `pairs` rose by [`HIGHLIGHT_FACTOR`]. Counting every rise would highlight slow growth.
+    large_rises: u64,
 }
 
 pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, differences: &Differences) -> bool {
@@ -28,30 +36,43 @@ pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, diffe
 
     // A decrease in the control group is often noise, and must not create a highlight.
     let control = control.map_or(100.0, percent).max(100.0);
-    control.is_finite() && percent(upgrade) >= HIGHLIGHT_FACTOR * control && differences.is_significant_increase()
+    control.is_finite() && percent(upgrade) >= HIGHLIGHT_FACTOR * control && differences.is_clear_increase()
 }
 
 impl Differences {
     /// Adds the pairs of reports that these installations sent on two days.
     pub(super) fn add(&mut self, earlier: &Reports<'_>, later: &Reports<'_>, installations: &Bitmap) {
-        let mut differences = HashMap::<u32, f64>::new();
-        for (reports, sign) in [(later, 1.0), (earlier, -1.0)] {
-            for (value, senders) in reports.daily_values(installations) {
-                for installation in senders.iter() {
-                    *differences.entry(installation).or_default() += sign * value;
-                }
+        let mut pairs = HashMap::<u32, Averages>::new();
+        for (value, senders) in earlier.daily_values(installations) {
+            for installation in senders.iter() {
+                pairs.entry(installation).or_default().before = value;
+            }
+        }
+        for (value, senders) in later.daily_values(installations) {
+            for installation in senders.iter() {
+                pairs.entry(installation).or_default().after = value;
             }
         }
 
-        for difference in differences.into_values() {
+        for Averages { before, after } in pairs.into_values() {
+            let difference = after - before;
             self.sum += difference;
             self.sum_of_squares += difference * difference;
+
+            self.pairs += 1;
+            if difference > 0.0 && after >= HIGHLIGHT_FACTOR * before {
+                self.large_rises += 1;
+            }
         }
     }
 
     /// Without a real change, each difference is as likely to be negative as positive. The root of the sum of squares is
-    /// then the standard error of the sum.
-    fn is_significant_increase(&self) -> bool {
-        self.sum >= MIN_STANDARD_ERRORS * self.sum_of_squares.sqrt()
+    /// then the standard error of the sum. In the sign test, each pair counts as +1 or −1, so that is the root of `pairs`.
+    fn is_clear_increase(&self) -> bool {
+        let is_large = self.sum >= MIN_STANDARD_ERRORS * self.sum_of_squares.sqrt();
+
+        let others = self.pairs - self.large_rises;
+        let is_widespread = self.large_rises as f64 - others as f64 >= MIN_SIGN_TEST * (self.pairs as f64).sqrt();
+        is_large || is_widespread
     }
 }

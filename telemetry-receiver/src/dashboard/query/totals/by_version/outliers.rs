@@ -9,8 +9,9 @@
 
 use croaring::Bitmap;
 
-use super::reports::Reports;
+use crate::catalogue::field::Field;
 use crate::dashboard::query::totals::{Outliers, Summands};
+use crate::store::sets::Sets;
 
 /// Fewer outliers than this are treated as coincidence rather than a regression.
 const MIN_VICTIMS: u64 = 3;
@@ -21,28 +22,29 @@ const VICTIM_FREQUENCY: u64 = 3;
 /// The reports of some installations on one day.
 #[derive(Clone, Copy)]
 pub(super) struct Subset<'r> {
-    pub(super) reports: &'r Reports<'r>,
+    pub(super) counter: &'r Field,
+    /// The day's values, which also cover other installations.
+    pub(super) numbers: &'r Sets,
     pub(super) installations: &'r Bitmap,
 }
 
 pub(super) fn outliers(subsets: &[Subset<'_>]) -> Bitmap {
     let mut outliers = Bitmap::new();
-    let Some(counter) = subsets.first().map(|subset| subset.reports.counter) else { return outliers };
+    let Some(counter) = subsets.first().map(|subset| subset.counter) else { return outliers };
 
-    let summands =
-        subsets.iter().map(|subset| Summands { sets: &subset.reports.numbers, installations: subset.installations });
+    let summands = subsets.iter().map(|subset| Summands { sets: subset.numbers, installations: subset.installations });
     let reporting = subsets.iter().map(|subset| subset.installations.cardinality()).sum();
     for part in Outliers::find(counter, &summands.collect::<Vec<_>>(), reporting) {
         for subset in subsets {
-            outliers |= part.on_day(counter, &subset.reports.numbers) & subset.installations;
+            outliers |= part.on_day(counter, subset.numbers) & subset.installations;
         }
     }
     outliers
 }
 
 /// Returns the whole fleet's outliers, unless there are enough of them to suggest a regression.
-pub(super) fn isolated_outliers(reports: &Reports<'_>) -> Bitmap {
-    let outliers = outliers(&[Subset { reports, installations: &reports.attributed }]);
+pub(super) fn isolated_outliers(fleet: Subset<'_>) -> Bitmap {
+    let outliers = outliers(&[fleet]);
     if outliers.cardinality() < MIN_VICTIMS { outliers } else { Bitmap::new() }
 }
 
@@ -55,11 +57,11 @@ pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, baselines: &[S
         return false;
     }
 
-    let with_outliers = buckets(version.reports).filter(|(_, bucket)| bucket.intersect(outliers));
+    let with_outliers = buckets(version).filter(|(_, bucket)| bucket.intersect(outliers));
     let Some(lowest) = with_outliers.map(|(index, _)| index).min() else { return false };
 
     baselines.iter().all(|baseline| {
-        let as_high = buckets(baseline.reports).filter(|(index, _)| *index >= lowest);
+        let as_high = buckets(*baseline).filter(|(index, _)| *index >= lowest);
         let as_high: u64 = as_high.map(|(_, bucket)| bucket.and_cardinality(baseline.installations)).sum();
 
         // The two shares are cross-multiplied, because a baseline can be empty.
@@ -69,7 +71,7 @@ pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, baselines: &[S
 }
 
 /// Returns the index and the installations of each of the counter's buckets.
-fn buckets<'r>(reports: &'r Reports<'_>) -> impl Iterator<Item = (i64, &'r Bitmap)> {
-    let values = reports.numbers.values(&reports.counter.path);
+fn buckets(subset: Subset<'_>) -> impl Iterator<Item = (i64, &Bitmap)> {
+    let values = subset.numbers.values(&subset.counter.path);
     values.filter_map(|(index, installations)| Some((index.parse().ok()?, installations)))
 }

@@ -1,5 +1,7 @@
 //! An in-process client for the dashboard's pages and downloads.
 
+use std::sync::Arc;
+
 use axum::Router;
 use axum::body::{self, Body};
 use axum::http::Request;
@@ -8,31 +10,35 @@ use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
 use telemetry_testkit::DashboardPage;
 
-use super::senders::declared_fields;
-use crate::dashboard::{self, Audience, Dashboard};
-use crate::files::live::LiveFiles;
+use super::support::catalogue;
+use crate::catalogue::Catalogue;
+use crate::dashboard::{self, Audience, Dashboard, HighlightTask};
+use crate::files::live::{Live, LiveFiles};
 use crate::store::database::Store;
-use crate::store::tests::support::catalogue;
 use crate::values::day::Day;
 
-pub(super) struct Visitor(TowerToHyperService<Router>);
+pub(crate) struct Visitor(TowerToHyperService<Router>);
 
 impl Visitor {
-    pub(super) fn new(store: &Store) -> Self {
-        let catalogue = LiveFiles::default().open(Vec::new(), || Ok(catalogue(&declared_fields().into()))).unwrap();
-        let router = dashboard::router(Dashboard {
+    /// Creates a dashboard without highlights, whose catalogue contains `version` and `fields`.
+    pub(super) fn new(store: &Store, fields: Value) -> Self {
+        let catalogue = LiveFiles::default().open(Vec::new(), move || Ok(catalogue(&fields))).unwrap();
+        Self::with_task(store, catalogue).0
+    }
+
+    pub(crate) fn with_task(store: &Store, catalogue: Arc<Live<Catalogue>>) -> (Self, HighlightTask) {
+        let (router, task) = dashboard::router(Dashboard {
             catalogue,
             store: store.clone(),
             catalogue_file: None,
             audience: Audience::Private,
             url: String::new(),
             token_file: None,
-            by_version: dashboard::ByVersionCache::default(),
         });
-        Self(TowerToHyperService::new(router))
+        (Self(TowerToHyperService::new(router)), task)
     }
 
-    pub(super) async fn get(&self, url: &str) -> String {
+    pub(crate) async fn get(&self, url: &str) -> String {
         let response = self.0.call(Request::get(url).body(Body::empty()).unwrap()).await.unwrap();
         let status = response.status();
         let body = body::to_bytes(response.into_body(), usize::MAX).await.unwrap();
@@ -42,7 +48,7 @@ impl Visitor {
         text
     }
 
-    pub(super) async fn page(&self, url: &str) -> DashboardPage {
+    pub(crate) async fn page(&self, url: &str) -> DashboardPage {
         DashboardPage::parse(url, &self.get(url).await)
     }
 

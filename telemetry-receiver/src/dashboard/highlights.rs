@@ -1,0 +1,110 @@
+//! The background task that computes the "By version" tables behind the overview's highlights.
+//!
+//! The tables can take many seconds, and each night's rollup invalidates them. If requests computed them, the first
+//! visitor of the day would have to wait for all of them, or miss a bad release.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time;
+
+use super::Shared;
+use super::error::PageError;
+use super::query::Query;
+use super::query::breakdown;
+use super::query::totals::by_version::Source;
+use super::url_parameters::{DEFAULT_PERIOD, PERIODS, Period};
+
+/// How long an overview waits for its tables before it is served without them.
+const MAX_WAIT: Duration = Duration::from_secs(2);
+
+pub(crate) struct HighlightTask {
+    pub(super) shared: Arc<Shared>,
+    pub(super) requests: mpsc::Receiver<Request>,
+}
+
+/// The queue in which overviews ask the task for the tables that they lack.
+pub(super) struct Queue(mpsc::Sender<Request>);
+
+pub(super) struct Request {
+    period: Period,
+    done: oneshot::Sender<()>,
+}
+
+impl HighlightTask {
+    /// Computes the default period whenever `revisions` announces new data, and any period on request.
+    pub(crate) async fn run(mut self, mut revisions: watch::Receiver<Option<u64>>) {
+        loop {
+            let (period, done) = tokio::select! {
+                // The default period comes first, because most visitors see it.
+                biased;
+                Ok(()) = revisions.changed() => (DEFAULT_PERIOD, None),
+                Some(Request { period, done }) = self.requests.recv() => (period, Some(done)),
+                else => return,
+            };
+
+            // Creating the error has logged its cause, and the next overview will ask again.
+            let _ = self.compute_missing(period).await;
+            if let Some(done) = done {
+                let _ = done.send(());
+            }
+        }
+    }
+
+    /// Computes the tables that the period's overview lacks.
+    async fn compute_missing(&self, period: Period) -> Result<(), PageError> {
+        let Shared { dashboard, permits, by_version, .. } = &*self.shared;
+        let Some((source, missing)) = self.find_missing(period).await? else { return Ok(()) };
+
+        for path in missing {
+            // A permit limits memory usage like that of a request, and a new snapshot lets an erasure finish.
+            let _permit = permits.acquire().await;
+            let catalogue = dashboard.catalogue.current();
+            let Some(query) = Query::open_in_background(&dashboard.store, &catalogue, period).await? else { break };
+
+            // An import changes the data hundreds of times, and each change discards the tables computed so far.
+            if Source::read(&query).await? != source {
+                break;
+            }
+
+            if let Some(field) = catalogue.field(&path)
+                && let Err(cause) = by_version.table(&query, field).await
+            {
+                tracing::error!("Can't compare {path} by version, so the overview won't highlight it: {cause}");
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the current state of the data and the paths of its missing tables, or `None` without reports.
+    async fn find_missing(&self, period: Period) -> Result<Option<(Source, Vec<String>)>, PageError> {
+        let Shared { dashboard, permits, by_version, .. } = &*self.shared;
+        let _permit = permits.acquire().await;
+        let catalogue = dashboard.catalogue.current();
+        let Some(query) = Query::open_in_background(&dashboard.store, &catalogue, period).await? else {
+            return Ok(None);
+        };
+
+        let fields = breakdown::fields_with_highlights(&query);
+        let tables = by_version.cached(&query, &fields).await?;
+        Ok(Some((Source::read(&query).await?, tables.missing)))
+    }
+}
+
+impl Queue {
+    pub(super) fn new() -> (Self, mpsc::Receiver<Request>) {
+        let (sender, receiver) = mpsc::channel(PERIODS.len());
+        (Self(sender), receiver)
+    }
+
+    /// Asks for a period's tables, and waits for them for up to [`MAX_WAIT`]. The caller must not hold a permit.
+    pub(super) async fn wait_for(&self, period: Period) {
+        let (done, is_done) = oneshot::channel();
+        let request = async {
+            self.0.send(Request { period, done }).await.ok()?;
+            is_done.await.ok()
+        };
+        let _ = time::timeout(MAX_WAIT, request).await;
+    }
+}
