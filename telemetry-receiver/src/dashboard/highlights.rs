@@ -86,7 +86,7 @@ impl HighlightTask {
             return Ok(None);
         };
 
-        let fields = breakdown::fields_with_highlights(&query);
+        let fields = breakdown::read_fields_with_highlights(&query).await?;
         let tables = by_version.cached(&query, &fields).await?;
         Ok(Some((Source::read(&query).await?, tables.missing)))
     }

@@ -32,8 +32,19 @@ impl Render for Chart {
         let edges = upper_edges(self);
         let top = axis_maximum(edges.iter().flatten().flatten().copied().fold(0.0, f64::max));
         let dates = width.min(MAX_DATE_LABELS);
-        let needs_keys = self.kind != ChartKind::Bands && self.series.len() > 1;
         let has_shading = !self.days_without_reports.is_empty();
+
+        // Each series is named once: inside its band if there is room, and otherwise in the legend.
+        let mut labels = Vec::new();
+        let mut keys = Vec::new();
+        for (series, edge) in self.series.iter().zip(&edges) {
+            let label = if self.kind == ChartKind::Bands { band_label(series, edge, top) } else { None };
+            match label {
+                Some(label) => labels.push(label),
+                None if self.kind == ChartKind::Bands || self.series.len() > 1 => keys.push(series),
+                None => {}
+            }
+        }
 
         html! {
             @if let Some(title) = &self.axis_title { p.axis aria-hidden="true" { (title) } }
@@ -46,17 +57,13 @@ impl Render for Chart {
                         (shading(&self.days_without_reports, width))
                         @for index in 0..=width { (tooltip(self, index)) }
                     }
-                    @if self.kind == ChartKind::Bands {
-                        @for (series, edge) in self.series.iter().zip(&edges) { (band_label(series, edge, top)) }
-                    }
+                    @for label in &labels { (label) }
                 }
                 div.x aria-hidden="true" { @for step in 0..=dates { span { (short_day(self.days[width * step / dates])) } } }
             }
-            @if needs_keys || has_shading {
+            @if !keys.is_empty() || has_shading {
                 p.legend {
-                    @if needs_keys {
-                        @for series in &self.series { span { span class={ "key " (colour_class(series.colour)) } {} bdi { (series.name) } } }
-                    }
+                    @for series in &keys { span { span class={ "key " (colour_class(series.colour)) } {} bdi { (series.name) } } }
                     @if has_shading { span { span.key.shading {} (NO_REPORTS) } }
                 }
             }
@@ -161,8 +168,8 @@ fn runs(heights: &Heights, top: f64) -> impl Iterator<Item = (usize, String)> {
     days.split(|(_, height)| height.is_none()).filter_map(run).collect::<Vec<_>>().into_iter()
 }
 
-/// Draws a band's name where the band is thickest, or nothing if the name doesn't fit.
-fn band_label(series: &Series, edge: &Heights, top: f64) -> Markup {
+/// Draws a band's name where the band is thickest, or returns `None` if the name doesn't fit.
+fn band_label(series: &Series, edge: &Heights, top: f64) -> Option<Markup> {
     let width = edge.len() - 1;
     let reach = (width / LABEL_SHARE).max(1);
     let upper = |index: usize| edge[index].unwrap_or_default();
@@ -175,14 +182,11 @@ fn band_label(series: &Series, edge: &Heights, top: f64) -> Markup {
         (centre, floor, room)
     });
     let best = places.max_by(|(.., one), (.., other)| one.total_cmp(other));
+    let (centre, floor, room) = best.filter(|(.., room)| *room > top / (LABEL_SHARE - 1) as f64)?;
 
-    html! {
-        @if let Some((centre, floor, room)) = best.filter(|(.., room)| *room > top / (LABEL_SHARE - 1) as f64) {
-            @let x = 100.0 * centre as f64 / width as f64;
-            @let y = 100.0 - 100.0 * (floor + room / 2.0) / top;
-            text x=(format!("{x:.1}%")) y=(format!("{y:.1}%")) { (series.name) }
-        }
-    }
+    let x = 100.0 * centre as f64 / width as f64;
+    let y = 100.0 - 100.0 * (floor + room / 2.0) / top;
+    Some(html! { text x=(format!("{x:.1}%")) y=(format!("{y:.1}%")) { (series.name) } })
 }
 
 /// Draws an invisible column that shows a day's values on hover.

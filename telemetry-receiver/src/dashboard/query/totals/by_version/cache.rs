@@ -1,7 +1,7 @@
 //! Caches the unfiltered "By version" tables in memory.
 //!
-//! With a million installations, a table takes most of a second, and the overview needs one for each counter. A table
-//! changes only with its [`Source`], usually once a day. Filtered tables aren't cached, as their number is unbounded.
+//! With a million installations, a table takes most of a second, and the overview needs one for each counter and gauge.
+//! A table changes only with its [`Source`], usually once a day. Filtered tables aren't cached: their number is unbounded.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
+use super::highlight::Moves;
 use super::outliers::outliers;
 use super::pairs::Pairs;
 use super::reports::{Reports, VersionReports};
@@ -14,21 +15,24 @@ pub(super) struct ControlGroup<'r> {
     later: &'r Reports<'r>,
     installations: Bitmap,
     pairs: Pairs,
+    /// The installations whose gauge moved to a higher bucket, and to a lower one. Both are empty for a counter.
+    rose: Bitmap,
+    fell: Bitmap,
 }
 
 impl<'r> ControlGroup<'r> {
-    /// Finds the `selected` installations that stayed on the same version, if it is listed in `with_counter`.
+    /// Finds the `selected` installations that stayed on the same version, if it is listed in `with_field`.
     pub(super) fn new(
         earlier: &'r Reports<'r>,
         later: &'r Reports<'r>,
         selected: &Bitmap,
-        with_counter: &BTreeSet<String>,
+        with_field: &BTreeSet<String>,
     ) -> Self {
         let earlier_versions: BTreeMap<_, _> =
             earlier.versions.iter().map(|version| (&version.sort_key, version)).collect();
 
         let mut installations = Bitmap::new();
-        for version in later.versions.iter().filter(|version| with_counter.contains(&version.sort_key)) {
+        for version in later.versions.iter().filter(|version| with_field.contains(&version.sort_key)) {
             if let Some(same) = earlier_versions.get(&version.sort_key) {
                 installations |= &version.installations & &same.installations;
             }
@@ -41,7 +45,18 @@ impl<'r> ControlGroup<'r> {
         installations -= before | after;
 
         let pairs = Pairs::new(earlier, later, &installations);
-        Self { earlier, later, installations, pairs }
+        let [rose, fell] = if later.field.is_counter() {
+            Default::default()
+        } else {
+            [later.higher_than(earlier), earlier.higher_than(later)].map(|moved| moved & &installations)
+        };
+        Self { earlier, later, installations, pairs, rose, fell }
+    }
+
+    /// Counts the installations of all other versions whose gauge moved to another bucket.
+    pub(super) fn moves_for(&self, version: &VersionReports) -> Moves {
+        let [up, down] = [&self.rose, &self.fell].map(|moved| moved.andnot_cardinality(&version.installations));
+        Moves { up, down }
     }
 
     /// Returns the pairs of all other versions, scaled to the same total weight as this version's `upgrades`.

@@ -19,6 +19,9 @@ const MIN_STANDARD_ERRORS: f64 = 3.0;
 /// Alternatively, the pairs that rose by [`HIGHLIGHT_FACTOR`] must outnumber the others by this many standard errors.
 const MIN_SIGN_TEST: f64 = 5.0;
 
+/// A gauge *only grows* if the control group moved to a higher bucket this many times as often as to a lower one.
+const ONLY_GROWS_FACTOR: u64 = 10;
+
 /// Running sums over pairs of reports. Each difference is the later daily value minus the earlier one.
 #[derive(Default)]
 pub(super) struct Differences {
@@ -28,6 +31,13 @@ pub(super) struct Differences {
     pairs: u64,
     /// How many of `pairs` rose by [`HIGHLIGHT_FACTOR`]. Counting every rise would highlight slow growth.
     large_rises: u64,
+}
+
+/// How often the control group's gauge moved to a higher or a lower bucket.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Moves {
+    pub(super) up: u64,
+    pub(super) down: u64,
 }
 
 pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, differences: &Differences) -> bool {
@@ -74,5 +84,17 @@ impl Differences {
         let others = self.pairs - self.large_rises;
         let is_widespread = self.large_rises as f64 - others as f64 >= MIN_SIGN_TEST * (self.pairs as f64).sqrt();
         is_large || is_widespread
+    }
+}
+
+impl Moves {
+    pub(super) fn add(&mut self, other: Self) {
+        self.up += other.up;
+        self.down += other.down;
+    }
+
+    /// Such a gauge, like a database's size, gets no highlight. Young installations double it in a week, on any version.
+    pub(super) fn only_grows(self) -> bool {
+        self.up >= ONLY_GROWS_FACTOR * self.down.max(1)
     }
 }

@@ -7,6 +7,8 @@
 //! 2. A version's average drops the outliers of that version, because a few large customers would make it look bad.
 //! 3. Report pairs exclude the outliers of both days, except post-upgrade outliers that [are victims](are_victims).
 
+use std::collections::BTreeMap;
+
 use croaring::Bitmap;
 
 use crate::catalogue::field::Field;
@@ -22,7 +24,7 @@ const VICTIM_FREQUENCY: u64 = 3;
 /// The reports of some installations on one day.
 #[derive(Clone, Copy)]
 pub(super) struct Subset<'r> {
-    pub(super) counter: &'r Field,
+    pub(super) field: &'r Field,
     /// The day's values, which also cover other installations.
     pub(super) numbers: &'r Sets,
     pub(super) installations: &'r Bitmap,
@@ -30,13 +32,13 @@ pub(super) struct Subset<'r> {
 
 pub(super) fn outliers(subsets: &[Subset<'_>]) -> Bitmap {
     let mut outliers = Bitmap::new();
-    let Some(counter) = subsets.first().map(|subset| subset.counter) else { return outliers };
+    let Some(field) = subsets.first().map(|subset| subset.field) else { return outliers };
 
     let summands = subsets.iter().map(|subset| Summands { sets: subset.numbers, installations: subset.installations });
     let reporting = subsets.iter().map(|subset| subset.installations.cardinality()).sum();
-    for part in Outliers::find(counter, &summands.collect::<Vec<_>>(), reporting) {
+    for part in Outliers::find(field, &summands.collect::<Vec<_>>(), reporting) {
         for subset in subsets {
-            outliers |= part.on_day(counter, subset.numbers) & subset.installations;
+            outliers |= part.on_day(field, subset.numbers) & subset.installations;
         }
     }
     outliers
@@ -57,11 +59,11 @@ pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, baselines: &[S
         return false;
     }
 
-    let with_outliers = buckets(version).filter(|(_, bucket)| bucket.intersect(outliers));
+    let with_outliers = version.buckets().into_iter().filter(|(_, bucket)| bucket.intersect(outliers));
     let Some(lowest) = with_outliers.map(|(index, _)| index).min() else { return false };
 
     baselines.iter().all(|baseline| {
-        let as_high = buckets(*baseline).filter(|(index, _)| *index >= lowest);
+        let as_high = baseline.buckets().into_iter().filter(|(index, _)| *index >= lowest);
         let as_high: u64 = as_high.map(|(_, bucket)| bucket.and_cardinality(baseline.installations)).sum();
 
         // The two shares are cross-multiplied, because a baseline can be empty.
@@ -70,8 +72,10 @@ pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, baselines: &[S
     })
 }
 
-/// Returns the index and the installations of each of the counter's buckets.
-fn buckets(subset: Subset<'_>) -> impl Iterator<Item = (i64, &Bitmap)> {
-    let values = subset.numbers.values(&subset.counter.path);
-    values.filter_map(|(index, installations)| Some((index.parse().ok()?, installations)))
+impl<'r> Subset<'r> {
+    /// Returns the installations in each of the field's buckets, by index. They aren't limited to the subset.
+    pub(super) fn buckets(self) -> BTreeMap<i64, &'r Bitmap> {
+        let values = self.numbers.values(&self.field.path);
+        values.filter_map(|(index, installations)| Some((index.parse().ok()?, installations))).collect()
+    }
 }

@@ -1,4 +1,4 @@
-//! Counter totals for before-and-after comparisons of the same installations.
+//! Totals for before-and-after comparisons of the same installations.
 
 use croaring::Bitmap;
 
@@ -14,7 +14,7 @@ pub(super) struct Pairs {
     with_any: Bitmap,
 }
 
-/// A counter's sum over a set of reports, and the number of days that they cover.
+/// A field's sum over a set of reports, and the number of days that they cover.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Rate {
     sum: f64,

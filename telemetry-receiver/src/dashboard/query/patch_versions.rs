@@ -1,0 +1,136 @@
+//! Splits the release chart into versions, for a fleet that stays on one or two release series.
+//!
+//! Some products stay on `0.19.x` for years. A chart by series would be a single band that hides every upgrade.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::Query;
+use super::segment::row_filter::RowFilter;
+use super::segment::{Distribution, Segment};
+use super::totals::by_version::version_path;
+use crate::catalogue::filter::RELEASE;
+use crate::dashboard::audience::Audience;
+use crate::values::day::Day;
+use crate::values::version::{compare_versions, release};
+
+/// One or two series *dominate* if they hold this percentage of the installations on the first and the last day.
+const DOMINANT_PERCENT: u64 = 90;
+
+/// A version of a dominant series, or any other series as a whole.
+pub(crate) struct Band {
+    pub(crate) filter: RowFilter,
+    pub(crate) series: String,
+    /// The newest of the band's versions, or `None` if the band is a whole series.
+    pub(crate) version: Option<String>,
+    /// The selected installations on each day of the chart.
+    pub(crate) counts: Vec<u64>,
+}
+
+/// The number of installations with each value of a field, on each day of the chart.
+type Counts = BTreeMap<String, Vec<u64>>;
+
+/// Returns the bands, newest first, or `None` if no series is split. `selected` is the segment of the last day.
+pub(crate) async fn bands(query: &Query<'_>, selected: &Segment) -> sqlx::Result<Option<Vec<Band>>> {
+    // Most fleets already fail the test on the last day, which saves reading the others.
+    let path = version_path(query);
+    let mut on_last_day = Counts::new();
+    record(&mut on_last_day, selected.distribution(RELEASE), 0, 1);
+    if query.audience == Audience::Public || path == RELEASE || dominant(&on_last_day).is_empty() {
+        return Ok(None);
+    }
+
+    let (by_series, by_version) = read_counts(query, path).await?;
+    let dominant = dominant(&by_series);
+
+    let mut bands = Vec::new();
+    for (series, counts) in &by_series {
+        let versions =
+            if dominant.contains(&series.as_str()) { version_bands(path, series, &by_version) } else { Vec::new() };
+        if versions.len() > 1 {
+            bands.extend(versions);
+        } else {
+            let filter = RowFilter::release(series);
+            bands.push(Band { filter, series: series.clone(), version: None, counts: counts.clone() });
+        }
+    }
+
+    bands.sort_by(|one, other| compare_versions(other.name(), one.name()));
+    Ok(bands.iter().any(|band| band.version.is_some()).then_some(bands))
+}
+
+impl Band {
+    pub(crate) fn on_last_day(&self) -> u64 {
+        self.counts.last().copied().unwrap_or_default()
+    }
+
+    /// Returns the version, or the series if the band is a whole one.
+    pub(crate) fn name(&self) -> &str {
+        self.version.as_ref().unwrap_or(&self.series)
+    }
+}
+
+/// Counts the selected installations by series and by version.
+async fn read_counts(query: &Query<'_>, path: &str) -> sqlx::Result<(Counts, Counts)> {
+    let days = query.chart_days();
+
+    // Without a filter, the daily totals suffice. They are quick to read, and outlast `--retention`.
+    let mut stored = BTreeMap::<Day, Vec<_>>::new();
+    if !query.url.is_filtered() {
+        let last = query.timeline.last;
+        for count in query.stored_counts(query.start.unwrap_or(last)..=last, &[path]).await? {
+            stored.entry(count.day).or_default().push(count);
+        }
+    }
+
+    let (mut by_series, mut by_version) = (Counts::new(), Counts::new());
+    for (index, &day) in days.iter().enumerate() {
+        let segment = if query.url.is_filtered() {
+            query.segment(day, &[RELEASE, path]).await?
+        } else {
+            let counts = query.timeline.totals_of(day).iter().chain(stored.get(&day).into_iter().flatten());
+            Some(Segment::from_counts(query.audience, counts))
+        };
+
+        let Some(segment) = segment else { continue };
+        record(&mut by_series, segment.distribution(RELEASE), index, days.len());
+        record(&mut by_version, segment.distribution(path), index, days.len());
+    }
+    Ok((by_series, by_version))
+}
+
+/// Stores the values of the day at `index`, in a chart of this many `days`.
+fn record(counts: &mut Counts, distribution: Option<Distribution<'_>>, index: usize, days: usize) {
+    for (value, count) in distribution.iter().flat_map(Distribution::values) {
+        counts.entry(value.to_owned()).or_insert_with(|| vec![0; days])[index] = count;
+    }
+}
+
+/// Returns the series that dominates, or else the two that do, or none.
+fn dominant(by_series: &Counts) -> Vec<&str> {
+    let ends = |counts: &[u64]| [counts.first(), counts.last()].map(|count| count.copied().unwrap_or_default());
+    let mut largest: Vec<_> = by_series.iter().map(|(series, counts)| (series.as_str(), ends(counts))).collect();
+    largest.sort_by_key(|(_, [first, last])| Reverse(first + last));
+
+    let sum = |series: &[(&str, [u64; 2])], end: usize| series.iter().map(|(_, ends)| ends[end]).sum::<u64>();
+    for candidates in [1, 2].into_iter().filter_map(|count| largest.get(..count)) {
+        if (0..2).all(|end| 100 * sum(candidates, end) >= DOMINANT_PERCENT * sum(&largest, end)) {
+            return candidates.iter().map(|(series, _)| *series).collect();
+        }
+    }
+    Vec::new()
+}
+
+/// Returns a band for each version of a series. Development builds share one, as they share a row in tables.
+fn version_bands(path: &str, series: &str, by_version: &Counts) -> Vec<Band> {
+    let versions: Vec<_> = by_version.iter().filter(|(version, _)| release(version) == series).collect();
+
+    let band = |filter: RowFilter| {
+        let own: Vec<_> = versions.iter().filter(|(version, _)| filter.accepts(path, version)).collect();
+        let (newest, counts) = own.iter().max_by(|(one, _), (other, _)| compare_versions(one, other))?;
+        let counts = (0..counts.len()).map(|day| own.iter().map(|(_, counts)| counts[day]).sum()).collect();
+        Some(Band { filter, series: series.to_owned(), version: Some((*newest).clone()), counts })
+    };
+    let filters = RowFilter::product_versions(path, versions.iter().map(|(version, _)| version.as_str()));
+    filters.into_iter().filter_map(band).collect()
+}

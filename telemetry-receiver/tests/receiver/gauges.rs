@@ -1,0 +1,112 @@
+//! A gauge's total over time, its "By version" table and its highlights.
+
+use serde_json::{Value, json};
+
+use crate::dashboard::{assert_contains, shop_line, with_lines};
+use crate::field_pages::sheets;
+use crate::support::TestReceiver;
+
+const USERS: &str = "/fields/shop.users";
+
+/// Starts a receiver with 22 days of 40 installations. `report(installation, days_ago)` returns a version and a gauge.
+fn shops(options: &[&str], report: impl Fn(u128, u64) -> Option<(&'static str, Option<u64>)>) -> TestReceiver {
+    let mut lines = Vec::new();
+    for days_ago in 1..=22 {
+        for number in 1..=40 {
+            let Some((version, users)) = report(number, days_ago) else { continue };
+            let shop: Value = users.map(|users| ("users", users)).into_iter().collect();
+            lines.push(shop_line(number, days_ago, version, shop));
+        }
+    }
+    with_lines(&json!([{ "path": "shop.users", "type": "count", "size": true }]), options, lines)
+}
+
+/// Half of the installations upgrade a week ago, which doubles their gauge.
+fn doubled_by_an_upgrade(number: u128, days_ago: u64) -> Option<(&'static str, Option<u64>)> {
+    Some(if number <= 20 && days_ago < 8 { ("2.0.0", Some(20)) } else { ("1.0.0", Some(10)) })
+}
+
+#[test]
+fn total_chart_includes_silent_installations_and_ends_at_the_headline() {
+    let receiver = shops(&[], |number, days_ago| match days_ago {
+        ..=2 if number <= 10 => None,
+        ..=4 => Some(("1.0.0", Some(15))),
+        5..=9 => Some(("1.0.0", Some(24))),
+        _ => Some(("1.0.0", Some(13))),
+    });
+    let page = receiver.page(USERS);
+
+    assert_eq!(page.number("Total"), "600");
+    assert_eq!(page.texts(".axis"), ["Total", "Number of installations"]);
+    assert_eq!(page.attributes(".plot > svg", "aria-label")[0], "Total: 520 on 7 December, and 600 on 21 December");
+    assert!(page.texts(".plot title").contains(&"15 Dec Total: 960".to_owned()));
+}
+
+#[test]
+fn upgrade_that_doubles_a_gauge_is_highlighted_on_its_page_and_the_overview() {
+    let receiver = shops(&[], doubled_by_an_upgrade);
+    let page = receiver.page(USERS);
+
+    let columns = ["After upgrading", "Without upgrading", "Average", "Installations"];
+    assert_eq!(page.texts("#by-version thead th"), columns);
+    assert_eq!(page.row("By version", "2.0.0"), "+100% | 0% | 20 | 20");
+    assert_eq!(page.row("By release", "2.0"), "20 | 20 | 20");
+    assert_eq!(receiver.page("/").texts(".numbers .high"), ["+100% after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn weekly_reports_of_a_gauge_are_not_divided_by_seven() {
+    let receiver = shops(&[], |_, days_ago| (days_ago % 7 == 1).then_some(("1.0.0", Some(14))));
+
+    assert_eq!(receiver.page(USERS).row("By version", "1.0.0"), "– | – | 14 | 40");
+}
+
+#[test]
+fn reports_without_the_gauge_are_left_out_instead_of_being_zero() {
+    let receiver = shops(&[], |number, _| Some(("1.0.0", (number <= 15).then_some(14))));
+
+    assert_eq!(receiver.page(USERS).row("By version", "1.0.0"), "– | – | 14 | 15");
+}
+
+#[test]
+fn gauge_that_only_grows_is_not_highlighted() {
+    let receiver = shops(&[], |number, days_ago| {
+        let age = 23 - days_ago;
+        Some(match (number, days_ago) {
+            (..=20, ..8) => ("2.0.0", Some(4 * age)),
+            _ => ("1.0.0", Some(age)),
+        })
+    });
+    let page = receiver.page(USERS);
+
+    assert_eq!(page.row("By version", "2.0.0"), "+524% | +56% | 78 | 20");
+    assert_eq!(page.texts(".high"), [""; 0]);
+}
+
+#[test]
+fn version_table_is_hidden_when_the_filter_selects_by_the_gauge() {
+    let receiver = shops(&[], doubled_by_an_upgrade);
+
+    for filter in ["shop.users=17..", "_largest=true"] {
+        assert_eq!(receiver.page(&format!("{USERS}?{filter}")).texts("#by-version"), [""; 0], "{filter}");
+    }
+}
+
+#[test]
+fn public_pages_and_excel_files_have_no_total() {
+    let public = shops(&["--public"], doubled_by_an_upgrade);
+    assert_eq!(public.page(USERS).texts(".axis"), ["Number of installations"]);
+    assert_eq!(public.page(USERS).texts("#by-version"), [""; 0]);
+    assert_eq!(public.page("/").texts(".high"), [""; 0]);
+
+    let file = shops(&[], doubled_by_an_upgrade).get("/api/v1/fields/shop.users.xlsx");
+    let heading = sheets(&file.bytes).swap_remove(1).into_iter().find(|row| row[0] == "day");
+    assert_eq!(heading.unwrap(), ["day", "9 to 16", "17 to 32"]);
+}
+
+#[test]
+fn largest_changes_say_that_they_count_installations() {
+    let receiver = shops(&[], |number, days_ago| Some(("1.0.0", Some(u64::from(number <= 10 || days_ago < 8)))));
+
+    assert_contains(&receiver.page("/").rows("Largest changes")[0], "Users (1 or more) | 10 25% | 40 100%");
+}

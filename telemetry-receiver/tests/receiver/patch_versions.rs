@@ -1,0 +1,154 @@
+//! Exact versions in the release chart, in tables of versions and among the differences.
+
+use serde_json::json;
+use telemetry_testkit::{DashboardPage, wait_until};
+
+use crate::dashboard::{shop_line, with_lines};
+use crate::field_pages::sheets;
+use crate::support::TestReceiver;
+
+/// Starts a receiver with 22 days of reports. `version(installation, days_ago)` returns `None` to skip one.
+fn shops(options: &[&str], installations: u128, version: impl Fn(u128, u64) -> Option<String>) -> TestReceiver {
+    let mut lines = Vec::new();
+    for days_ago in 1..=22 {
+        for number in 0..installations {
+            let kernel = if number % 2 == 0 { "4.19".to_owned() } else { format!("6.{}", number / 2 % 10) };
+            let shop = json!({ "kernel": kernel });
+            lines.extend(version(number, days_ago).map(|version| shop_line(number + 1, days_ago, &version, shop)));
+        }
+    }
+    with_lines(&json!([{ "path": "shop.kernel", "type": "version" }]), options, lines)
+}
+
+/// Thirty of 40 installations move from 0.7.1 to 0.7.2.
+fn one_series(number: u128, days_ago: u64) -> Option<String> {
+    Some(if number < 30 && days_ago < 8 { "0.7.2" } else { "0.7.1" }.to_owned())
+}
+
+/// Returns the names of the bands in the page's last chart, from the top.
+fn bands(page: &DashboardPage) -> Vec<String> {
+    let description = page.attributes(".plot > svg", "aria-label").pop().unwrap();
+    description.split("; ").map(|band| band.split(':').next().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn dominant_series_is_split_into_versions() {
+    let receiver = shops(&[], 40, one_series);
+    let page = receiver.page("/");
+
+    assert_eq!(bands(&page), ["0.7.2", "0.7.1"]);
+    assert_eq!(
+        page.rows("Releases"),
+        ["0.7 | 40 100% | 40 100%", "0.7.2 | 30 75% | 40 100%", "0.7.1 | 10 25% | 10 25%"]
+    );
+    assert_eq!(bands(&receiver.page("/fields/version")), ["0.7.2", "0.7.1"]);
+    receiver.check_links(&page, 6);
+}
+
+#[test]
+fn series_are_split_only_if_the_same_two_hold_90_percent_on_both_days() {
+    let bands_with = |others: u128| {
+        let receiver = shops(&[], 40, |number, days_ago| match number {
+            _ if number < others && days_ago >= 8 => Some("0.5.0".to_owned()),
+            ..20 => Some("0.6.0".to_owned()),
+            _ => one_series(number, days_ago),
+        });
+        bands(&receiver.page("/"))
+    };
+
+    assert_eq!(bands_with(4), ["0.7.2", "0.7.1", "0.6", "0.5"]);
+    assert_eq!(bands_with(5), ["0.7", "0.6", "0.5"]);
+}
+
+#[test]
+fn filtering_by_a_series_splits_it() {
+    let receiver = shops(&[], 60, |number, _| Some(format!("1.{}.{}", number % 3, number % 2)));
+    assert_eq!(bands(&receiver.page("/")), ["1.2", "1.1", "1.0"]);
+
+    let page = receiver.page("/?version=1.1");
+    assert_eq!(bands(&page), ["1.1.1", "1.1.0"]);
+    assert_eq!(page.row("Releases", "1.1.0"), "10 50% | 10 50%");
+    receiver.check_links(&page, 4);
+}
+
+#[test]
+fn split_chart_outlasts_the_retention_period() {
+    let mut receiver = shops(&[], 40, one_series);
+    receiver.import(&["--catalogue", "catalogue", "--retention", "2d"], [shop_line(1, 1, "0.7.2", json!({}))]);
+    receiver.restart();
+    wait_until(|| receiver.export(&[]).len() <= 2 * 40);
+
+    let expected = "0.7.2: 0 on 7 December, and 30 on 21 December; 0.7.1: 40 on 7 December, and 10 on 21 December";
+    assert_eq!(receiver.page("/").attributes(".split .plot > svg", "aria-label"), [expected]);
+}
+
+#[test]
+fn public_dashboards_and_downloads_keep_series() {
+    assert_eq!(bands(&shops(&["--public"], 40, one_series).page("/")), ["0.7"]);
+
+    let file = shops(&[], 40, one_series).get("/api/v1/releases.xlsx");
+    let heading = sheets(&file.bytes).swap_remove(1).into_iter().find(|row| row[0] == "day");
+    assert_eq!(heading.unwrap(), ["day", "0.7"]);
+}
+
+#[test]
+fn small_versions_share_a_band_and_are_collapsed_except_the_newest() {
+    let version = |number: u128, _| match number {
+        ..24 => Some(format!("3.1.{}", 2 + number % 8)),
+        24 => Some("3.1.0".to_owned()),
+        25 => Some("3.1.1".to_owned()),
+        26 => Some("3.1.10".to_owned()),
+        _ => Some("3.1.11-rc.1".to_owned()),
+    };
+    let receiver = shops(&[], 28, version);
+
+    for page in ["/", "/fields/version"].map(|url| receiver.page(url)) {
+        let largest = ["3.1.9", "3.1.8", "3.1.7", "3.1.6", "3.1.5", "3.1.4", "3.1.3", "3.1.2"];
+        assert_eq!(bands(&page), [&largest[..], &["Other"]].concat());
+        assert_eq!(page.texts(".part th"), [&["3.1.11-rc.1", "3.1.10"], &largest[..]].concat());
+        assert_eq!(page.texts("details :is(.releases, .values) tbody th"), ["3.1.1", "3.1.0"]);
+    }
+}
+
+#[test]
+fn most_common_value_of_a_version_field_is_charted_and_visible() {
+    let receiver = shops(&[], 40, one_series);
+
+    let page = receiver.page("/fields/shop.kernel");
+    assert_eq!(page.texts(".legend bdi"), ["6.9", "6.8", "6.7", "6.6", "6.5", "6.4", "6.3", "4.19"]);
+    assert_eq!(page.texts("details .values tbody th"), ["6.2", "6.1", "6.0"]);
+    assert_eq!(receiver.page("/").texts("details .shares tbody th"), ["6.2", "6.1", "6.0"]);
+}
+
+#[test]
+fn most_common_series_is_visible_below_many_newer_ones() {
+    let receiver =
+        shops(&[], 24, |number, _| Some(if number < 12 { format!("2.{number}.0") } else { "1.0.0".to_owned() }));
+
+    let collapsed = receiver.page("/").texts("details .releases tbody th");
+    assert_eq!(collapsed, ["2.3", "2.2", "2.1", "2.0"]);
+}
+
+#[test]
+fn exact_version_replaces_its_series_among_the_differences() {
+    let receiver = shops(&[], 80, |number, days_ago| match number {
+        ..20 => (days_ago > 10).then(|| "1.0.1".to_owned()),
+        20..30 => Some("1.0.2".to_owned()),
+        _ => Some(format!("{}.0.0", 2 + number % 5)),
+    });
+
+    assert_eq!(receiver.page("/?_gone=true").rows("Compared with all"), ["Release: 1.0.1 | 20 25% | 20 100%"]);
+}
+
+#[test]
+fn band_that_is_too_narrow_for_its_label_is_in_the_legend() {
+    let version = |_, days_ago| match days_ago {
+        9.. => Some("1.0.0".to_owned()),
+        8 => Some("2.0.0".to_owned()),
+        _ => Some("3.0.0".to_owned()),
+    };
+    let page = shops(&[], 10, version).page("/");
+
+    assert_eq!(page.texts(".split .plot text"), ["3.0", "1.0"]);
+    assert_eq!(page.texts(".split .legend bdi"), ["2.0"]);
+}
