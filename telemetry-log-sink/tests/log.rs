@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::process::Command;
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use serde_json::Value;
 use telemetry_core::testing::{PRODUCT, RemoteTranscript, Transcript, Written};
 use telemetry_core::{Builder, Destination, EnvVars, Identifier, Label, Section, Supplied, Telemetry};
 use telemetry_log_sink::{LogSink, WriteErrors};
+use telemetry_testkit::Rerun;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt;
 use tracing_subscriber::prelude::*;
@@ -127,9 +127,7 @@ fn report_is_sent_only_after_it_is_logged_in_full() {
 /// Reruns itself in a child process to capture standard error.
 #[test]
 fn filtering_out_the_telemetry_target_prints_one_warning_to_stderr() {
-    const CHILD: &str = "TELEMETRY_TEST_CHILD";
-
-    if std::env::var_os(CHILD).is_some() {
+    if Rerun::is_child() {
         let hidden = Targets::new().with_default(LevelFilter::INFO).with_target("telemetry", LevelFilter::OFF);
         tracing_subscriber::registry().with(hidden).with(fmt::layer().with_writer(io::sink)).init();
 
@@ -140,12 +138,8 @@ fn filtering_out_the_telemetry_target_prints_one_warning_to_stderr() {
         return;
     }
 
-    let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["--exact", "filtering_out_the_telemetry_target_prints_one_warning_to_stderr"]).env(CHILD, "");
-    let output = child.output().unwrap();
+    let error = Rerun::this_test().run().stderr;
 
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{output:?}");
     assert_eq!(
         error.matches("Telemetry reports will not be sent until the startup notice can be logged: ").count(),
         1,

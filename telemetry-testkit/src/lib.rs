@@ -62,6 +62,7 @@ pub use programs::manual::{CodeBlock, Page, Place, check_manual};
 pub use programs::packaged::write_manual_pages;
 pub use programs::postgres::Postgres;
 pub use programs::receiver::Receiver;
+pub use programs::rerun::{Rerun, RerunOutput, RunningRerun};
 pub use programs::running::{Running, succeed};
 pub use random::Random;
 pub use skip::{Requirement, skip};

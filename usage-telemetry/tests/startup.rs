@@ -6,6 +6,8 @@ mod child;
 use std::io::{self, Write};
 
 use log::{LevelFilter, Log, Metadata, Record};
+#[cfg(target_os = "linux")]
+use telemetry_testkit::Rerun;
 use usage_telemetry::{Builder, Consent, Telemetry};
 
 use self::child::*;
@@ -158,7 +160,7 @@ mod hidden_log {
     #[test]
     #[cfg(target_os = "linux")] // It needs `/dev/full`.
     fn nothing_is_sent_if_the_notice_cannot_be_written_to_stderr() {
-        if is_child() {
+        if Rerun::is_child() {
             let collector = Collector::start().unwrap();
             println!("{}", server(&collector.url()).start().report_now().wait(TIMEOUT).unwrap());
             assert_eq!(collector.connections(), 0);
@@ -166,8 +168,7 @@ mod hidden_log {
         }
 
         let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
-        let directory = tempfile::tempdir().unwrap();
-        let printed = ChildOutput::capture(child(&directory).stderr(full));
+        let printed = ChildOutput::capture(Rerun::this_test().stderr(full));
 
         assert!(printed.log.contains("can't write the startup notice to standard error: No space left"), "{printed:?}");
     }
@@ -259,13 +260,12 @@ mod empty_root_directory {
 
     /// Like [`log_with`], but first calls `install` with the CA's PEM certificate to create files in the chroot.
     fn log_with_files(variables: &[(&str, &str)], install: fn(&str)) -> Option<String> {
-        if is_child() {
+        if Rerun::is_child() {
             report_in_chroot(install);
             return None;
         }
 
-        let directory = tempfile::tempdir().unwrap();
-        let log = ChildOutput::capture(child(&directory).envs(variables.iter().copied())).log;
+        let log = ChildOutput::capture(Rerun::this_test().variables(variables.iter().copied())).log;
         if log.contains(CHROOT_FAILED) {
             telemetry_testkit::skip("run as root");
             return None;

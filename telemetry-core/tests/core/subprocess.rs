@@ -1,31 +1,24 @@
 //! Tests that run in a child process, some of them with resource limits.
 
 use std::fs::{self, File};
-use std::process::Command;
+use std::iter;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{OnceLock, mpsc};
-use std::{env, iter, thread};
+
+use telemetry_testkit::Rerun;
 
 use crate::common::gate::{Gate, blocking_provider};
 use crate::common::panic_on_drop::panicking_on_drop;
 use crate::common::*;
 
-/// Returns `true` in the child. In the parent, reruns the current test in a shell, with `limit` as a command prefix.
+/// Returns `true` in the child. In the parent, reruns the current test after the shell command `setup`.
 #[track_caller]
-fn is_child(limit: &str) -> bool {
-    const CHILD: &str = "TELEMETRY_CORE_TEST_CHILD";
-    if env::var_os(CHILD).is_some() {
+fn is_child(setup: &str) -> bool {
+    if Rerun::is_child() {
         return true;
     }
 
-    // The test harness names each thread after its test.
-    let test = thread::current().name().unwrap().to_owned();
-    let command = format!("{limit} exec \"$0\" --exact {test} --test-threads=1");
-    let child = Command::new("sh").arg("-c").arg(command).arg(env::current_exe().unwrap()).env(CHILD, "1").output();
-    let output = child.unwrap();
-
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-
+    Rerun::after(setup).run();
     false
 }
 
@@ -38,7 +31,7 @@ fn check_does_not_run(host: Builder) {
 
 #[test]
 fn startup_fails_cleanly_when_file_descriptors_are_exhausted() {
-    if is_child("ulimit -n 32;") {
+    if is_child("ulimit -n 32") {
         let _open_files: Vec<_> = iter::from_fn(|| File::open("/dev/null").ok()).collect();
         check_does_not_run(panicking_on_drop(Telemetry::builder(PRODUCT)));
     }
@@ -47,7 +40,7 @@ fn startup_fails_cleanly_when_file_descriptors_are_exhausted() {
 #[test]
 fn telemetry_sets_its_own_stack_size() {
     // Any thread that uses this default stack size (1 EiB) fails to spawn.
-    if is_child("RUST_MIN_STACK=1152921504606846976") {
+    if is_child("export RUST_MIN_STACK=1152921504606846976") {
         check_report(bare().provider(alpha()), ALPHA, "");
     }
 }

@@ -2,31 +2,30 @@
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+use std::env;
 use std::net::SocketAddr;
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
-use std::{env, thread};
 
 use http_body_util::Full;
 use signal_hook::consts::SIGPIPE;
 use telemetry_http_client::{Connection, Tls, roots_of_system, tcp};
-use telemetry_testkit::{Answer, Authority, Collector, Flaw};
+use telemetry_testkit::{Answer, Authority, Collector, Flaw, Rerun};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::Instant;
 
-/// The environment variable that passes the receiver's address to the child process. It is unset in the parent.
+/// The environment variable that passes the receiver's address to the child process.
 const RECEIVER: &str = "TELEMETRY_TEST_RECEIVER";
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn connection_reset_does_not_raise_sigpipe() {
-    if let Some(receiver) = env::var_os(RECEIVER) {
-        return host(receiver.to_str().unwrap().parse().unwrap()).await;
+    if Rerun::is_child() {
+        return host(env::var(RECEIVER).unwrap().parse().unwrap()).await;
     }
 
     let ca = Authority::new().unwrap();
@@ -34,13 +33,11 @@ async fn connection_reset_does_not_raise_sigpipe() {
     collector.answering_with(vec![Answer::never()]);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
 
-    let mut child = Command::new(env::current_exe().unwrap());
-    child.args(["--exact", thread::current().name().unwrap()]);
-    child.env(RECEIVER, listener.local_addr().unwrap().to_string()).env("SSL_CERT_FILE", ca.file());
+    let address = listener.local_addr().unwrap().to_string();
+    let rerun = Rerun::this_test().variable(RECEIVER, address).variable("SSL_CERT_FILE", ca.file());
     tokio::spawn(reset_after_request(listener, collector));
 
-    let output = spawn_blocking(move || child.output()).await.unwrap().unwrap();
-    assert!(output.status.success(), "{output:?}");
+    spawn_blocking(move || rerun.run()).await.unwrap();
 }
 
 async fn host(receiver: SocketAddr) {

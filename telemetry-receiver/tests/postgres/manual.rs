@@ -3,22 +3,22 @@
 //! They run in a separate network namespace, where all ports are free and the manual's host names resolve to loopback.
 //! Commands that build or install packages are covered by `cargo xtask ci --packages`.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::{env, fs};
 
-use telemetry_testkit::{Authority, CodeBlock, Flaw, Node, Page, Place, Postgres, skip, skip_unless};
+use telemetry_testkit::{Authority, CodeBlock, Flaw, Node, Page, Place, Postgres, Rerun, skip, skip_unless};
 
 use crate::support::PROGRAM;
 
-/// The environment variable with the path of the replacement `/etc/hosts`. Only set inside the namespace.
+/// The environment variable with the path of the replacement `/etc/hosts`.
 const HOSTS: &str = "TELEMETRY_TEST_HOSTS";
 
 /// A script that sets up the namespace, with an empty `/var/lib`, and re-executes the test inside it.
 const ENTER: &str = r#"ip link set lo up
 mount --bind "$TELEMETRY_TEST_HOSTS" /etc/hosts
 mount --types tmpfs none /var/lib
-exec "$0" manual::documented_commands_succeed --exact --nocapture"#;
+exec "$0" "$@""#;
 
 /// The script that runs one code block.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/postgres/manual.sh");
@@ -37,7 +37,7 @@ const SKIPPED_LANGUAGES: [&str; 7] = ["nginx", "output", "powershell", "rust", "
 
 #[test]
 fn documented_commands_succeed() {
-    if env::var_os(HOSTS).is_some() {
+    if Rerun::is_child() {
         return run_all();
     }
     skip_unless!(Postgres, Namespaces);
@@ -47,10 +47,8 @@ fn documented_commands_succeed() {
     let hosts = tempfile::NamedTempFile::new().unwrap();
     fs::write(&hosts, "127.0.0.1 localhost db.example.com\n").unwrap();
     // `setsid` detaches the terminal, so that programs read passwords from stdin.
-    let mut enter = Command::new("setsid");
-    enter.args(["--wait", "unshare", "--net", "--mount", "sh", "-euc", ENTER]).arg(env::current_exe().unwrap());
-    let output = enter.env(HOSTS, hosts.path()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+    let enter = ["setsid", "--wait", "unshare", "--net", "--mount", "sh", "-euc", ENTER];
+    Rerun::wrapped(&enter).variable(HOSTS, hosts.path()).run();
 }
 
 fn run_all() {

@@ -1,9 +1,7 @@
 //! Concurrent writers, killed writers and resource limits. Each test reruns itself in a child process.
 
 use std::collections::HashSet;
-use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::thread::{self, sleep};
 use std::time::Duration;
 use std::{env, fs};
@@ -11,35 +9,14 @@ use std::{env, fs};
 use telemetry_core::testing::{PRODUCT, deliver};
 use telemetry_core::{DeliverError, Receipt, Telemetry};
 use telemetry_record_sink::{Record, RecordDirectory, RecordSink, Sha256};
+use telemetry_testkit::Rerun;
 
-/// The environment variable that marks a child process and passes it the history directory.
-const CHILD: &str = "TELEMETRY_RECORD_TEST_DIRECTORY";
+/// The environment variable that passes the history directory to a child process.
+const DIRECTORY: &str = "TELEMETRY_TEST_DIRECTORY";
 
-enum Role {
-    /// The original test process, with the command that reruns the test as a child.
-    Parent(Command),
-    /// The child process, with the history directory to write to.
-    Child(PathBuf),
-}
-
-/// Returns whether this process is the parent or the child. `setup` holds shell commands to run before the child.
-fn role(setup: &str, directory: &Path) -> Role {
-    if let Some(directory) = env::var_os(CHILD) {
-        return Role::Child(directory.into());
-    }
-
-    // The test harness names each thread after its test.
-    let test = thread::current().name().unwrap().to_owned();
-    let program = env::current_exe().unwrap();
-    let mut command = if setup.is_empty() {
-        Command::new(program)
-    } else {
-        let mut shell = Command::new("sh");
-        shell.arg("-c").arg(format!("{setup} exec \"$0\" \"$@\"")).arg(program);
-        shell
-    };
-    command.args(["--exact", &test, "--test-threads=1", "--nocapture"]).env(CHILD, directory).stdout(Stdio::piped());
-    Role::Parent(command)
+/// Returns the directory that the parent has passed, or `None` in the parent.
+fn child_directory() -> Option<PathBuf> {
+    Rerun::is_child().then(|| env::var_os(DIRECTORY).unwrap().into())
 }
 
 /// Records a sample report.
@@ -60,12 +37,13 @@ fn check(directory: &Path) -> usize {
 fn files_are_owner_only_regardless_of_umask() {
     use std::os::unix::fs::PermissionsExt;
 
+    if let Some(directory) = child_directory() {
+        return drop(record(&directory).unwrap());
+    }
+
     let temp = tempfile::tempdir().unwrap();
     let directory = temp.path().join("telemetry/record");
-    match role("umask 000;", &directory) {
-        Role::Child(directory) => return drop(record(&directory).unwrap()),
-        Role::Parent(mut child) => assert!(child.status().unwrap().success()),
-    }
+    Rerun::after("umask 000").variable(DIRECTORY, &directory).run();
 
     for entry in fs::read_dir(&directory).unwrap().map(Result::unwrap) {
         assert_eq!(entry.metadata().unwrap().permissions().mode() & 0o7777, 0o600, "{entry:?}");
@@ -76,19 +54,24 @@ fn files_are_owner_only_regardless_of_umask() {
 #[test]
 fn concurrent_processes_keep_the_hash_chain_intact() {
     const LINES: usize = 50;
-    let temp = tempfile::tempdir().unwrap();
     let record = |directory: &Path| {
         for _ in 0..LINES {
             record(directory).unwrap();
         }
     };
 
-    let mut children = match role("", temp.path()) {
-        Role::Child(directory) => return record(&directory),
-        Role::Parent(mut child) => [(); 3].map(|()| child.spawn().unwrap()),
-    };
-    record(temp.path());
-    assert!(children.iter_mut().all(|child| child.wait().unwrap().success()));
+    if let Some(directory) = child_directory() {
+        return record(&directory);
+    }
+
+    let temp = tempfile::tempdir().unwrap();
+    thread::scope(|scope| {
+        for _ in 0..3 {
+            let rerun = Rerun::this_test().variable(DIRECTORY, temp.path());
+            scope.spawn(|| rerun.run());
+        }
+        record(temp.path());
+    });
     assert_eq!(check(temp.path()), 1 + 4 * LINES);
 
     fs::remove_file(temp.path().join("lock")).unwrap();
@@ -99,17 +82,16 @@ fn concurrent_processes_keep_the_hash_chain_intact() {
 #[test]
 #[cfg(unix)]
 fn full_disk_leaves_no_partial_line() {
+    if let Some(directory) = child_directory() {
+        let recorded = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
+        assert!((1..100).contains(&recorded), "{recorded}");
+        assert!(matches!(record(&directory), Err(DeliverError::Unreachable(_))));
+        return;
+    }
+
     let temp = tempfile::tempdir().unwrap();
     // Limit files to 4 KiB, so that a write fails mid-line, as on a full disk.
-    match role("trap '' XFSZ; ulimit -f 8;", temp.path()) {
-        Role::Child(directory) => {
-            let recorded = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
-            assert!((1..100).contains(&recorded), "{recorded}");
-            assert!(matches!(record(&directory), Err(DeliverError::Unreachable(_))));
-            return;
-        }
-        Role::Parent(mut child) => assert!(child.status().unwrap().success()),
-    }
+    Rerun::after("trap '' XFSZ; ulimit -f 8").variable(DIRECTORY, temp.path()).run();
 
     let lines = check(temp.path());
     record(temp.path()).unwrap();
@@ -119,6 +101,10 @@ fn full_disk_leaves_no_partial_line() {
 /// `cargo xtask release` raises the number of kills through `TELEMETRY_TEST_KILLS`.
 #[test]
 fn no_recorded_line_is_lost_after_a_kill() {
+    if let Some(directory) = child_directory() {
+        record_forever(&directory);
+    }
+
     let kills = env::var_os("TELEMETRY_TEST_KILLS").map_or(25, |kills| kills.to_str().unwrap().parse().unwrap());
     let mut temp = tempfile::tempdir().unwrap();
 
@@ -126,26 +112,21 @@ fn no_recorded_line_is_lost_after_a_kill() {
         if kill % 25 == 0 {
             temp = tempfile::tempdir().unwrap();
         }
-        let mut child = match role("", temp.path()) {
-            Role::Child(directory) => record_forever(&directory),
-            Role::Parent(mut child) => child.spawn().unwrap(),
-        };
+        let mut child = Rerun::this_test().variable(DIRECTORY, temp.path()).start();
 
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
         let hash = |line: String| line.rsplit_once("taken ")?.1.strip_suffix('.')?.parse::<Sha256>().ok();
-        let first = lines.by_ref().find_map(hash).unwrap();
+        let first = child.lines().find_map(hash).unwrap();
 
         // Vary the delay, so that kills land in every phase of a write.
         sleep(Duration::from_micros(kill * 7_919 % 2_500));
-        child.kill().unwrap();
-        child.wait().unwrap();
+        child.kill();
 
         // The next write removes any partial line left by the kill.
         record(temp.path()).unwrap();
         check(temp.path());
         let opened = Record::open(temp.path()).unwrap();
         let recorded: HashSet<_> = opened.events().map(|event| event.hash()).collect();
-        for confirmed in [first].into_iter().chain(lines.filter_map(hash)) {
+        for confirmed in [first].into_iter().chain(child.lines().filter_map(hash)) {
             assert!(recorded.contains(&confirmed), "kill {kill} lost a line");
         }
     }

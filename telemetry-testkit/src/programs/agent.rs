@@ -94,7 +94,7 @@ impl RunningAgent {
 /// The variables that a child process with a cleared environment still needs. Without `SystemRoot`, a program can't open
 /// sockets on Windows.
 pub fn required_variables() -> impl Iterator<Item = (&'static str, OsString)> {
-    ["PATH", "SystemRoot", "TMP"].into_iter().filter_map(|name| Some((name, env::var_os(name)?)))
+    ["PATH", "SystemRoot", "TMP", "TMPDIR"].into_iter().filter_map(|name| Some((name, env::var_os(name)?)))
 }
 
 /// Returns the report that follows this heading in the agent's log.

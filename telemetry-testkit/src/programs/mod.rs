@@ -1,4 +1,4 @@
-//! Runs the agent, the receiver, PostgreSQL, a browser and the manual's commands.
+//! Runs the agent, the receiver, PostgreSQL, a browser, the manual's commands and tests that rerun themselves.
 
 pub(crate) mod agent;
 pub(crate) mod browser;
@@ -7,4 +7,5 @@ pub(crate) mod manual;
 pub(crate) mod packaged;
 pub(crate) mod postgres;
 pub(crate) mod receiver;
+pub(crate) mod rerun;
 pub(crate) mod running;

@@ -1,15 +1,14 @@
 //! Runs a test's server in a child process, for tests that change process-wide state such as the logger.
 
+use std::env;
 use std::path::PathBuf;
-use std::process::{Command, Output};
 use std::time::Duration;
-use std::{env, thread};
 
-use tempfile::TempDir;
+use telemetry_testkit::{Rerun, RerunOutput};
 use usage_telemetry::{Product, Setup, Telemetry};
 
-/// The environment variable that marks a child process and passes it an empty directory.
-const CHILD: &str = "TELEMETRY_TEST_CHILD";
+/// The environment variable that passes an empty directory to the child process.
+const DIRECTORY: &str = "TELEMETRY_TEST_DIRECTORY";
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const HOW_TO_OPT_OUT: &str = "You can opt out of sending telemetry by setting the ORBIT_TELEMETRY_OPTOUT ";
@@ -30,39 +29,24 @@ pub(crate) struct ChildOutput {
 }
 
 impl ChildOutput {
-    pub(crate) fn capture(child: &mut Command) -> Self {
-        let Output { status, stdout, stderr } = child.output().unwrap();
-        let printed = Self { log: String::from_utf8(stdout).unwrap(), stderr: String::from_utf8(stderr).unwrap() };
-
-        assert!(status.success(), "{printed:?}");
-        assert!(printed.log.contains("1 passed"), "{printed:?}");
-        printed
+    /// Runs the child with an empty directory of its own.
+    pub(crate) fn capture(rerun: Rerun) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let RerunOutput { stdout, stderr } = rerun.variable(DIRECTORY, directory.path()).run();
+        Self { log: stdout, stderr }
     }
 }
 
 /// Reruns the current test in a child process and returns its output. In the child, runs `server` and returns `None`.
 pub(crate) fn in_child(server: impl FnOnce()) -> Option<ChildOutput> {
-    if is_child() {
+    if Rerun::is_child() {
         server();
         return None;
     }
 
-    let directory = tempfile::tempdir().unwrap();
-    Some(ChildOutput::capture(&mut child(&directory)))
-}
-
-/// Builds the command that reruns the current test with a clean environment.
-pub(crate) fn child(directory: &TempDir) -> Command {
-    let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", thread::current().name().unwrap(), "--nocapture"]);
-    command.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, directory.path());
-    command
-}
-
-pub(crate) fn is_child() -> bool {
-    env::var_os(CHILD).is_some()
+    Some(ChildOutput::capture(Rerun::this_test()))
 }
 
 pub(crate) fn child_directory() -> PathBuf {
-    env::var_os(CHILD).unwrap().into()
+    env::var_os(DIRECTORY).unwrap().into()
 }

@@ -1,62 +1,32 @@
 //! Tests that environment variables affect only which certificates are trusted. Each test sets them in a child process.
 
 use std::ffi::OsString;
-use std::io::{self, BufRead, BufReader, Lines, Write};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::{env, fs};
+use std::{fs, io};
 
-use telemetry_testkit::{Authority, Collector, Flaw, Listener};
+use telemetry_testkit::{Authority, Collector, Flaw, Listener, Rerun, RunningRerun};
 
 use super::endpoint;
 use crate::tests::host::report;
 
 /// Marks the lines of the child's stdout that contain an outcome.
 const PREFIX: &str = "the child says: ";
-/// An environment variable that is set only in the child process.
-const CHILD: &str = "TELEMETRY_TEST_CHILD";
 
-/// A child process running this test binary. It sends a report to each URL that it reads from stdin.
-struct Reporter {
-    child: Child,
-    stdin: ChildStdin,
-    stdout: Lines<BufReader<ChildStdout>>,
-}
+/// A rerun of the current test, which sends a report to each URL that it reads from stdin.
+struct Reporter(RunningRerun);
 
 impl Reporter {
     fn with<'a>(variables: impl IntoIterator<Item = (&'a str, OsString)>) -> Self {
-        // Test names don't include the crate name, so strip it from the module path.
-        let (_crate, test) = concat!(module_path!(), "::child_process").split_once("::").unwrap();
-
-        let mut command = Command::new(env::current_exe().unwrap());
-        command.args(["--exact", test, "--ignored", "--nocapture"]);
-        command.env_clear().envs(telemetry_testkit::required_variables()).env(CHILD, "1").envs(variables);
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-
-        let stdin = child.stdin.take().unwrap();
-        let stdout = child.stdout.take().unwrap();
-        Self { child, stdin, stdout: BufReader::new(stdout).lines() }
+        Self(Rerun::this_test().variables(variables).start())
     }
 
     /// Sends a report, and returns its outcome.
     fn report(&mut self, url: &str) -> String {
-        writeln!(self.stdin, "{url}").unwrap();
-        let mut lines = self.stdout.by_ref().map(Result::unwrap);
-        lines.find_map(|line| line.split_once(PREFIX).map(|(_, outcome)| outcome.to_owned())).unwrap()
+        self.0.write_line(url);
+        self.0.lines().find_map(|line| line.strip_prefix(PREFIX).map(str::to_owned)).unwrap()
     }
-}
 
-impl Drop for Reporter {
-    fn drop(&mut self) {
-        // The child may have exited already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-#[test]
-#[ignore = "it is the child of the other tests"]
-fn child_process() {
-    if env::var_os(CHILD).is_some() {
+    /// Runs the child's side.
+    fn serve() {
         for url in io::stdin().lines().map(Result::unwrap) {
             println!("{PREFIX}{}", report(endpoint(&url)).outcome);
         }
@@ -69,6 +39,10 @@ fn encrypted(ca: &Authority) -> Collector {
 
 #[test]
 fn ssl_cert_file_is_reloaded_for_each_report() {
+    if Rerun::is_child() {
+        return Reporter::serve();
+    }
+
     let old = Authority::new().unwrap();
     let new = Authority::new().unwrap();
     let collector = encrypted(&new);
@@ -97,6 +71,10 @@ fn ssl_cert_file_is_reloaded_for_each_report() {
 
 #[test]
 fn proxy_and_key_log_environment_variables_are_ignored() {
+    if Rerun::is_child() {
+        return Reporter::serve();
+    }
+
     let ca = Authority::new().unwrap();
     let proxy = Listener::start().unwrap();
     let temp = tempfile::tempdir().unwrap();
