@@ -8,7 +8,7 @@ use rustix::param::clock_ticks_per_second;
 use rustix::process::Pid;
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use rustix::time::{ClockId, clock_gettime};
-use telemetry_testkit::{ClusterState, Release, Request};
+use telemetry_testkit::{ClusterState, Release, Request, succeed};
 
 use super::*;
 
@@ -56,11 +56,15 @@ fn core_count_ignores_the_cpu_affinity_of_the_reporting_process() {
 fn core_count_falls_back_to_the_machine_or_reports_the_stats_error() {
     let node = SimulatedNode::recorded("25.0/defaults").answering(STATS, Answer::status(403)).start().unwrap();
 
-    let cores = value(&report(at(&node.url())), "environment.coreCount");
+    let report = report(at(&node.url()));
 
-    let refused = "absent: access denied to /stats?group=false, which requires an authenticated user";
-    // Outside a container, the provider falls back to the machine's core count.
-    assert!(cores == refused || cores.parse::<u32>().is_ok(), "{cores}");
+    // In a container, the machine's core count may exceed the node's limit.
+    let expected = if value(&report, "environment.isContainer") == "false" {
+        succeed(Command::new("getconf").arg("_NPROCESSORS_ONLN")).trim_end().to_owned()
+    } else {
+        "absent: access denied to /stats?group=false, which requires an authenticated user".to_owned()
+    };
+    check(&report, &[("environment.coreCount", &expected)]);
 }
 
 /// Returns a process's start time according to the kernel.

@@ -55,9 +55,11 @@ fn consent_requires_readable_node_options() {
 }
 
 #[test]
-fn opt_out_message_is_not_worded_as_an_error() {
+fn opted_out_node_withholds_consent() {
+    let node = loaded().option("TelemetryOptout", "True").start().unwrap();
+
     let reason = "since the node's TelemetryOptout option is true. To send reports anyway, ignore the node's opt-out";
-    assert_eq!(Consent::from(crate::OptionsProbe::OptedOut), Consent::opted_out(reason));
+    assert_eq!(consent(as_admin(&node)), Consent::opted_out(reason));
 }
 
 #[test]

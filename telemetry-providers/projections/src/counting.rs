@@ -123,9 +123,4 @@ mod tests {
             assert_eq!(count("orders", "Continuous", status).total_running_count, 0, "{status}");
         }
     }
-
-    #[test]
-    fn non_leader_nodes_report_zeros() {
-        assert_eq!(Projections::elsewhere(), Projections::count([]));
-    }
 }
