@@ -1,6 +1,6 @@
 //! Tests a custom agent with a third-party remote sink, using the session `own-agent.txt`.
 //!
-//! The session runs this test binary as its agent. The `AGENT` environment variable selects that role.
+//! The session runs this test binary as its agent. The `TELEMETRY_TEST_AGENT` environment variable selects that role.
 #![allow(clippy::panic, clippy::unwrap_used, reason = "tests")]
 
 #[cfg(target_os = "linux")]
@@ -17,8 +17,11 @@ use telemetry_core::{
     SinkContext, Sinks, register_sink,
 };
 
+/// The environment variable with the path of this binary. Only the session sets it.
+const AGENT: &str = "TELEMETRY_TEST_AGENT";
+
 fn main() -> ExitCode {
-    if env::var_os("AGENT").is_some() {
+    if env::var_os(AGENT).is_some() {
         return telemetry_agent::main_with(configure);
     }
 
@@ -36,7 +39,7 @@ fn run_session() {
     gone.answering_with(vec![Answer::status(410)]);
 
     session::Session::new()
-        .set("AGENT", env::current_exe().unwrap().display())
+        .set(AGENT, env::current_exe().unwrap().display())
         .set("ENDPOINT", receiver.url())
         .set("GONE", gone.url())
         .check("own-agent");

@@ -8,7 +8,9 @@ use telemetry_testkit::system_errors::connection_refused;
 use telemetry_testkit::{Authority, Collector, Flaw, Listener, ReservedPort, Step};
 
 fn reach(url: &str) -> Result<Reached, ReachError> {
-    HttpEndpoint::parse(url).unwrap().reach()
+    // Set a CA file, because this machine may have no root certificates.
+    let ca = Authority::new().unwrap();
+    HttpEndpoint::parse(url).unwrap().ca_file(ca.file()).reach()
 }
 
 #[test]

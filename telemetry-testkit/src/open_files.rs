@@ -1,6 +1,6 @@
 //! Raises the test process's open file limit.
 
-/// Raises the open file limit enough for twelve parallel tests. The macOS default is 256, and each simulated server
+/// Raises the open file limit enough for many parallel tests. The macOS default is 256, and each server or database
 /// uses several descriptors. The servers call this automatically.
 ///
 /// Child processes inherit the limit, so a test that needs a low limit must set it on the child.

@@ -9,7 +9,7 @@ use telemetry_core::testing::{self, PRODUCT, without_waits};
 use telemetry_core::{
     CollectError, Context, Provider, Providers, Section, Setting, Telemetry, register_provider, register_values,
 };
-use telemetry_testkit::{Answer, Authority, Collector, Flaw};
+use telemetry_testkit::{Answer, Authority, Collector, Flaw, Rerun};
 use usage_telemetry::http::{HttpEndpoint, HttpProxy, ParseEndpointError};
 use usage_telemetry::{Builder, EnvVars, Product, Reading, Setup};
 
@@ -227,6 +227,13 @@ fn server_trusts_a_private_ca() {
 #[test]
 fn reports_use_the_configured_proxy() {
     let ca = Authority::new().unwrap();
+
+    // Provide the system's root certificates, because this machine may have none.
+    if !Rerun::is_child() {
+        Rerun::this_test().variable("SSL_CERT_FILE", ca.file()).run();
+        return;
+    }
+
     let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
     let proxy = Collector::start().unwrap();
     proxy.answering_with(vec![Answer::status(403)]);

@@ -18,6 +18,7 @@ use tempfile::TempDir;
 const PRELUDE: &str = r#"
 exec 2>&1
 set -o pipefail
+umask 022
 trap 'kill -KILL $(jobs -p) 2> /dev/null' EXIT
 launch() { : > "$1"; "${@:2}" 2> "$1" & }
 await() { until grep -q "$1" $2; do sleep 0.05; done 2> /dev/null; }
@@ -66,10 +67,12 @@ impl Session {
     }
 
     /// Freezes the clock in the month of the archived report histories, so that the date can't roll over mid-test.
-    pub(crate) fn with_frozen_clock(self) -> Self {
+    pub(crate) fn with_frozen_clock(mut self) -> Self {
         fs::write(self.path("clock"), "1797940800").unwrap();
-        let library = stopped_clock(&self.path("")).unwrap();
-        self.set("LD_PRELOAD", library.display())
+        for (name, value) in stopped_clock(self.directory.path()).unwrap() {
+            self = self.set(name, value.display());
+        }
+        self
     }
 
     /// Returns the path of a file in the shell's working directory.

@@ -244,10 +244,10 @@ fn released_command_lines_still_work() {
 
 #[test]
 fn agent_handles_restricted_permissions() {
-    let tools =
-        "unshare --net --mount --user true && strace -o /dev/null true && setpriv --reuid=65532 --clear-groups true";
+    skip_unless!(Strace);
+    let tools = "unshare --net --mount --user true && setpriv --reuid=65532 --clear-groups true";
     if !Command::new("sh").args(["-c", tools]).output().unwrap().status.success() {
-        return skip("run as root, and install Debian's packages `strace` and `util-linux`");
+        return skip("run as root, and install Debian's package `util-linux`");
     }
 
     let node = specified_node();

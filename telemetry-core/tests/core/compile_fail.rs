@@ -33,6 +33,8 @@ fn errors(file: &Path, core: &str) -> String {
     let library = newest_library();
     let output = tempfile::tempdir().unwrap();
     let compiled = Command::new("rustc")
+        // By default, rustc shortens type names to fit the terminal.
+        .arg("--diagnostic-width=140")
         .args(["--edition=2024", "--emit=metadata", "--error-format=json", "--out-dir"])
         .args([output.path(), file])
         .arg(format!("-Ldependency={}", library.parent().unwrap().display()))

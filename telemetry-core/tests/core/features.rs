@@ -23,7 +23,7 @@ fn tree(options: &[&str]) -> String {
 }
 
 fn cargo(arguments: &[&str]) -> String {
-    let output = Command::new("cargo").args(arguments).output().unwrap();
+    let output = Command::new("cargo").args(arguments).arg("--locked").output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }

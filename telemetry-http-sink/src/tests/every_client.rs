@@ -30,10 +30,8 @@ impl ClientKind {
             Self::OwnReqwest => HttpEndpoint::parse(url).unwrap().ca_file(ca.file()),
             #[cfg(feature = "reqwest")]
             Self::HostSupplied => {
-                // `reqwest` requires the host to install a crypto provider.
-                let _ = rustls::crypto::ring::default_provider().install_default();
                 let root = reqwest::Certificate::from_pem(&std::fs::read(ca.file()).unwrap()).unwrap();
-                HttpEndpoint::parse(url).unwrap().client(reqwest::Client::builder().no_proxy().tls_certs_only([root]))
+                HttpEndpoint::parse(url).unwrap().client(client_builder().tls_certs_only([root]))
             }
         }
     }

@@ -4,13 +4,11 @@ use std::fs;
 
 use telemetry_testkit::{Authority, Collector, Flaw, Listener, ReservedPort, Step};
 
-use super::attempt;
 use super::host::report;
+use super::{attempt, client_builder};
 use crate::{HttpEndpoint, HttpProxy, Reached, ReceiverAnswer};
 
 fn endpoint(url: &str, builder: reqwest::ClientBuilder) -> HttpEndpoint {
-    // `reqwest` requires the host to install a crypto provider.
-    let _ = rustls::crypto::ring::default_provider().install_default();
     HttpEndpoint::parse(url).unwrap().client(builder)
 }
 
@@ -19,7 +17,7 @@ fn host_client_sends_the_same_request_as_the_built_in_client() {
     let collector = Collector::start().unwrap();
 
     let by_own_client = report(HttpEndpoint::parse(&collector.url()).unwrap());
-    let by_host = report(endpoint(&collector.url(), reqwest::Client::builder().user_agent("of the host")));
+    let by_host = report(endpoint(&collector.url(), client_builder().user_agent("of the host")));
     assert_eq!(by_host.outcome, by_own_client.outcome);
 
     let [mut own_request, mut hosts_request] = <[_; 2]>::try_from(collector.received()).unwrap();
@@ -37,7 +35,7 @@ fn host_client_sends_the_same_request_as_the_built_in_client() {
 fn unencrypted_reports_bypass_the_host_client_proxy() {
     let collector = Collector::start().unwrap();
     let proxy = Listener::start().unwrap();
-    let builder = reqwest::Client::builder().proxy(reqwest::Proxy::all(proxy.url()).unwrap());
+    let builder = client_builder().proxy(reqwest::Proxy::all(proxy.url()).unwrap());
 
     let outcome = report(endpoint(&collector.url(), builder)).outcome;
 
@@ -54,21 +52,21 @@ fn host_client_errors_match_the_built_in_client() {
 
     for url in [closed.url(), closing.url(), other_protocol.url()] {
         let by_own_client = report(HttpEndpoint::parse(&url).unwrap());
-        let by_host = report(endpoint(&url, reqwest::Client::builder()));
+        let by_host = report(endpoint(&url, client_builder()));
         assert_eq!(by_host.outcome, by_own_client.outcome);
     }
 
     let ca = Authority::new().unwrap();
     let expired = Collector::encrypted(ca.certificate(Flaw::Expired).unwrap()).unwrap();
     let trusted = reqwest::Certificate::from_pem(&fs::read(ca.file()).unwrap()).unwrap();
-    let outcome = report(endpoint(&expired.url(), reqwest::Client::builder().tls_certs_only([trusted]))).outcome;
+    let outcome = report(endpoint(&expired.url(), client_builder().tls_certs_only([trusted]))).outcome;
     assert!(outcome.ends_with(": the certificate has expired. Fix: renew it"), "{outcome}");
 }
 
 #[test]
 fn sink_opens_no_connections_of_its_own_with_a_host_client() {
     let listener = Listener::start().unwrap();
-    let endpoint = endpoint(&listener.url().replace("http:", "https:"), reqwest::Client::builder());
+    let endpoint = endpoint(&listener.url().replace("http:", "https:"), client_builder());
 
     assert_eq!(endpoint.reach().unwrap(), Reached::HostClient);
     assert_eq!(endpoint.ask().unwrap(), ReceiverAnswer::Unknown);
@@ -89,7 +87,7 @@ fn host_client_reports_dns_failures() {
         }
     }
 
-    let builder = reqwest::Client::builder().dns_resolver(std::sync::Arc::new(Unknown));
+    let builder = client_builder().dns_resolver(std::sync::Arc::new(Unknown));
 
     let result = attempt(&endpoint("https://telemetry.example.com", builder));
     assert!(result.starts_with("unreachable: can't resolve the host name (no such name). "), "{result}");

@@ -75,6 +75,14 @@ fn endpoint_with(transport: HttpClient, url: &str) -> HttpEndpoint {
     endpoint
 }
 
+/// Returns a host's client builder that ignores this machine's proxy variables and root certificates.
+#[cfg(feature = "reqwest")]
+fn client_builder() -> reqwest::ClientBuilder {
+    // `reqwest` requires the host to install a crypto provider.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    reqwest::Client::builder().no_proxy().tls_certs_only([])
+}
+
 /// Sends a report once, and returns the result as text.
 fn attempt(endpoint: &HttpEndpoint) -> String {
     attempt_within(LONG_DEADLINES, endpoint)

@@ -149,8 +149,8 @@ fn hyphen_means_stdin_or_stdout() {
 
     for options in [
         &["verify", "--database", "-"][..],
-        &["serve", "--database", "-"],
-        &["serve", "--key-file", "-"],
+        &["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0", "--database", "-"],
+        &["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0", "--key-file", "-"],
         &["copy", "--from", "telemetry.sqlite", "--to", "-"],
     ] {
         let message = receiver.fail(options);

@@ -20,8 +20,9 @@ pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_telemetry-receiver");
 /// The current time in all tests: 2026-12-22T12:00:00Z. It is frozen so that no minute or day rolls over mid-test.
 const NOW: Timestamp = Timestamp::constant(1_797_940_800, 0);
 
-/// The `LD_PRELOAD` library that freezes a receiver's clock.
-static CLOCK: LazyLock<PathBuf> = LazyLock::new(|| stopped_clock(Path::new(env!("CARGO_TARGET_TMPDIR"))).unwrap());
+/// The environment variables that freeze a receiver's clock.
+static CLOCK: LazyLock<[(&str, PathBuf); 2]> =
+    LazyLock::new(|| stopped_clock(Path::new(env!("CARGO_TARGET_TMPDIR"))).unwrap());
 
 /// A receiver process with its working directory and database.
 pub(crate) struct TestReceiver {
@@ -295,7 +296,7 @@ pub(crate) fn command(directory: &Path, database: &Path, wrapper: &[&str]) -> Co
     let mut command = Command::new(words[0]);
     command.args(&words[1..]);
     command.env_clear().envs(database::variables(database)).current_dir(directory).stdin(Stdio::null());
-    command.env("LD_PRELOAD", &*CLOCK);
+    command.envs(CLOCK.clone());
     command
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use telemetry_testkit::wait_until;
+use telemetry_testkit::{skip_unless, wait_until};
 
 use crate::support::{TestReceiver, command, exported, query_file, report, uuid, write_database};
 
@@ -92,6 +92,7 @@ fn check_archive(archive: &str, time: &str, reports: u64) {
 /// Commit e9ba781 was the first to queue new reports until the end of their day. Its archive has 12 queued reports.
 #[test]
 fn upgrade_with_queued_reports_preserves_totals() {
+    skip_unless!(Xz);
     let receiver = TestReceiver::from_archive_at("2026-12-21T12:00:00Z", "receiver-e9ba781.tar.xz", &KEEP_ALL);
     receiver.verify(3277);
 
@@ -137,6 +138,7 @@ fn upgrade_day_includes_reports_from_before_and_after_the_upgrade() {
 
 #[test]
 fn reports_and_idempotency_keys_survive_an_upgrade() {
+    skip_unless!(Xz);
     let receiver = with_old_sets();
     receiver.verify(2258);
     check_table(&receiver, "releases-kubernetes.csv", "releases.csv?period=all&environment.isKubernetes=true");
@@ -170,6 +172,7 @@ fn reports_and_idempotency_keys_survive_an_upgrade() {
 
 #[test]
 fn daily_totals_survive_an_upgrade_and_report_expiry() {
+    skip_unless!(Xz);
     let options = [&OPTIONS[..], &["--retention", "1d"]].concat();
     let receiver = TestReceiver::from_archive(WITH_OLD_SETS, &options);
     wait_until(|| !receiver.query("SELECT day FROM usage WHERE day = '2026-12-21'").is_empty());
@@ -204,6 +207,7 @@ fn daily_totals_survive_an_upgrade_and_report_expiry() {
 
 #[test]
 fn totals_of_expired_days_are_replaced_or_erased_only_with_an_explicit_flag() {
+    skip_unless!(Xz);
     let receiver = with_old_sets();
     let lines = |count| {
         (1..=count).map(|installation| {

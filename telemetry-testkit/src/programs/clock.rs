@@ -7,10 +7,11 @@ use std::process::{self, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-/// Compiles an `LD_PRELOAD` library into `directory`. A program that loads it reads the current time, as a Unix
-/// timestamp, from the file `clock` in its working directory.
-pub fn stopped_clock(directory: &Path) -> Result<PathBuf> {
-    let library = directory.join("clock.so");
+const LIBRARY: &str = "stopped-clock.so";
+
+/// Compiles a library into `directory`, and returns the environment variables that preload it. A program that loads it
+/// reads the current time, as a Unix timestamp, from the file `clock` in its working directory.
+pub fn stopped_clock(directory: &Path) -> Result<[(&'static str, PathBuf); 2]> {
     let temporary = directory.join(format!("clock.{}", process::id()));
 
     let mut compiler = Command::new("cc");
@@ -20,8 +21,10 @@ pub fn stopped_clock(directory: &Path) -> Result<PathBuf> {
     ensure!(compiling.wait()?.success(), "the clock can't be compiled");
 
     // Rename instead of overwriting, because another test binary may have the old library loaded.
-    fs::rename(temporary, &library)?;
-    Ok(library)
+    fs::rename(temporary, directory.join(LIBRARY))?;
+
+    // The loader splits `LD_PRELOAD` at spaces, so the directory can't be part of it.
+    Ok([("LD_LIBRARY_PATH", directory.to_owned()), ("LD_PRELOAD", LIBRARY.into())])
 }
 
 const SOURCE: &str = r#"

@@ -10,7 +10,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::wait::{POLL_INTERVAL, TIMEOUT};
-use crate::{Fleet, Running, required_variables};
+use crate::{Fleet, Running, allow_many_open_files, required_variables};
 
 /// The file in the receiver's directory that captures its standard error.
 const LOG_FILE: &str = "log";
@@ -37,6 +37,8 @@ impl Receiver {
     /// Starts the receiver with a prepared command, which may run `program` through a wrapper such as `strace`.
     /// If the receiver exits before it listens, this fails at once, with its log.
     pub fn start_with(mut command: Command, program: &Path, options: &[&str]) -> Result<Self> {
+        allow_many_open_files();
+
         let directory = command.get_current_dir().context("the command has no working directory")?.to_owned();
         let log_file = directory.join(LOG_FILE);
         command.args(["serve", "--listen", "127.0.0.1:0", "--dashboard", "127.0.0.1:0"]).args(options);

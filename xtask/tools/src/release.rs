@@ -1,6 +1,6 @@
 //! `cargo xtask release`: runs all checks, builds the release artifacts, and creates the tag.
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use xshell::cmd;
 use xtask::PROGRAMS;
 
@@ -68,7 +68,7 @@ fn check_versioned_names() -> Result<()> {
         // Matches the versioned names in `telemetry-agent_0.1.0-1_amd64.deb`, `telemetry-agent:0.1.0` and tarballs.
         let name = format!("{program}[-_:][0-9][0-9A-Za-z.+-]*");
         let search = cmd!(shell, "git grep --only-matching {name} -- {VERSIONED_PATHS...}");
-        let names = search.quiet().ignore_status().read()?;
+        let names = search.quiet().read().with_context(|| format!("can't find any versioned name of {program}"))?;
 
         let other = names.lines().find(|name| !name.contains(VERSION));
         ensure!(other.is_none(), "found a reference to a different version: {}", other.unwrap_or_default());
@@ -78,10 +78,13 @@ fn check_versioned_names() -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use telemetry_testkit::skip_unless;
+
     use super::*;
 
     #[test]
     fn docs_and_manifests_reference_the_current_version() {
+        skip_unless!(GitCheckout);
         check_versioned_names().unwrap();
     }
 }

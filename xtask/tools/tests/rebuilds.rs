@@ -42,8 +42,9 @@ struct Crate {
 fn crates(options: &[&str]) -> BTreeSet<Crate> {
     let shell = Shell::new().unwrap();
     let format = "{p}|{f}";
-    let tree =
-        cmd!(shell, "cargo tree --quiet --color=never --prefix=none --format={format} {options...}").read().unwrap();
+    let tree = cmd!(shell, "cargo tree --locked --quiet --color=never --prefix=none --format={format} {options...}")
+        .read()
+        .unwrap();
 
     // Cargo marks repeated crates with an asterisk.
     let entries = tree.lines().filter_map(|line| line.trim_end_matches(" (*)").split_once('|'));

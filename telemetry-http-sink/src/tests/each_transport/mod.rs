@@ -142,13 +142,12 @@ fn dns_failures_are_retryable() {
     let silent: fn(String) -> LookupFuture = |_| Box::pin(pending());
     let unknown: fn(String) -> LookupFuture = |_| Box::pin(async { Err(io::Error::other("no such name")) });
     let closed = ReservedPort::new().unwrap();
-    let localhost = closed.url().replace("127.0.0.1", "localhost");
 
     for (url, lookup, connect_timeout, expected) in [
         ("https://telemetry.example.com:1", silent, SHORT_TIMEOUT, unresolved("timed out")),
         ("https://telemetry.example.com:1", unknown, LONG_TIMEOUT, unresolved("no such name")),
-        // `localhost` bypasses the resolver.
-        (&localhost, silent, LONG_TIMEOUT, format!("{}{CONNECT_FIX}", system_errors::connection_refused())),
+        // An IP address bypasses the resolver.
+        (&closed.url(), silent, LONG_TIMEOUT, format!("{}{CONNECT_FIX}", system_errors::connection_refused())),
     ] {
         let ca = telemetry_testkit::Authority::new().unwrap();
         let mut client = Client::new(&endpoint(url).ca_file(ca.file())).unwrap();
@@ -157,6 +156,16 @@ fn dns_failures_are_retryable() {
 
         assert_eq!(attempt_by(Ok(client), LONG_TIMEOUT, BODY), format!("unreachable: {expected}"));
     }
+}
+
+#[test]
+fn localhost_bypasses_the_resolver() {
+    let collector = Collector::start().unwrap();
+    let mut client = Client::new(&endpoint(&collector.url().replace("127.0.0.1", "localhost"))).unwrap();
+    client.connector.timeout = LONG_TIMEOUT;
+    client.connector.lookup = |_| Box::pin(pending());
+
+    assert_eq!(attempt_by(Ok(client), LONG_TIMEOUT, BODY), "sent: HTTP 200");
 }
 
 #[test]

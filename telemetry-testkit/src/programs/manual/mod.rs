@@ -14,6 +14,9 @@ pub use self::options::check_manual;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
+/// The top-level directories that belong to this project, besides its crates. A checkout can have others, such as `vendor`.
+const OWN_DIRECTORIES: [&str; 3] = ["docs", "examples", "packaging"];
+
 /// Directories that hold no product documentation. Other tests rewrite the pages in `generated`.
 const IGNORED_DIRECTORIES: [&str; 4] = ["target", "templates", "fixtures", "generated"];
 
@@ -129,7 +132,10 @@ fn collect(directory: &str, pages: &mut Vec<Page>) -> Result<()> {
 
         let path = if directory.is_empty() { name } else { format!("{directory}/{name}") };
         if entry.file_type()?.is_dir() {
-            collect(&path, pages)?;
+            let is_nested = !directory.is_empty();
+            if is_nested || OWN_DIRECTORIES.contains(&path.as_str()) || entry.path().join("Cargo.toml").exists() {
+                collect(&path, pages)?;
+            }
         } else if Path::new(&path).extension().is_some_and(|extension| extension == "md") {
             pages.push(Page::read(&path)?);
         }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use serde_json::json;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqlitePool};
+use telemetry_testkit::{allow_many_open_files, skip_unless};
 use tempfile::TempDir;
 
 use super::reports::move_reports_since;
@@ -38,6 +39,8 @@ struct Archive(TempDir);
 
 impl Archive {
     fn unpack(name: &str) -> Self {
+        allow_many_open_files();
+
         let directory = tempfile::tempdir().unwrap();
         let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name);
         let status = Command::new("tar").arg("-xf").arg(archive).arg("-C").arg(directory.path()).status().unwrap();
@@ -149,6 +152,7 @@ const WITH_RETENTION: &str = "UPDATE setting SET value = '2026-12-12' WHERE name
 
 #[tokio::test]
 async fn upgrade_preserves_active_counts_when_old_reports_have_expired() {
+    skip_unless!(Xz);
     let sets_are_deleted =
         "DELETE FROM installation_set WHERE date(day * 86400, 'unixepoch') < '2026-12-12'".to_owned();
     for change in [WITH_RETENTION.to_owned(), format!("{WITH_RETENTION}; {sets_are_deleted}")] {
@@ -167,6 +171,7 @@ async fn upgrade_preserves_active_counts_when_old_reports_have_expired() {
 /// resumes from every possible intermediate state.
 #[tokio::test]
 async fn upgrade_resumes_after_interruption_at_any_transaction() {
+    skip_unless!(Xz);
     let [uninterrupted, interrupted] = [(); 2].map(|()| Archive::unpack(WITH_SETS));
     // Shrink the fixture but keep every case: reports to move and to skip, and sets to convert and to delete.
     let keep_few_days = "UPDATE setting SET value = '2026-12-19' WHERE name = 'first day';
@@ -262,6 +267,7 @@ async fn migration_cost(nodes: u32, installation: &str) -> u64 {
 
 #[tokio::test]
 async fn upgrade_preserves_the_keys_of_erased_reports() {
+    skip_unless!(Xz);
     let archive = Archive::unpack(WITH_SETS);
     let store = archive.open().await;
     let keys = query_strings(&store, "SELECT key FROM receipt ORDER BY key").await;
@@ -273,6 +279,7 @@ async fn upgrade_preserves_the_keys_of_erased_reports() {
 /// A node reported twice, the second time with a newer release. The same file is imported again, with a new field.
 #[tokio::test]
 async fn reimport_after_upgrade_keeps_the_latest_node_values() {
+    skip_unless!(Xz);
     const DAY: Day = Day(20_800);
     const MERGED: &str = "INSERT INTO report (day, installation, node, release, received, reports, dropped, fields)
         VALUES (20800, 'i', 'n', '26.0', 7200, 2, 0, '{\"version\":\"26.0.0\"}')";
