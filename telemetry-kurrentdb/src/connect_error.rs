@@ -185,7 +185,7 @@ impl ConnectError {
     }
 }
 
-/// Reduces untrusted text to a single, truncated line.
+/// Reduces untrusted text to a single, truncated line. Not for local file errors, whose cause follows the path.
 pub(crate) fn sanitize(text: &impl ToString) -> Line {
     Line::new(text.to_string().chars().take(MAX_DISPLAYED_CHARS).collect::<String>())
 }

@@ -45,7 +45,7 @@ impl Route {
             (ACCEPT, HeaderValue::from_static("application/json")),
         ]);
         if let Some(credentials) = credentials {
-            let header = credentials.header().map_err(|error| ConnectError::Password(sanitize(&error)))?;
+            let header = credentials.header().map_err(|error| ConnectError::Password(Line::new(error)))?;
             headers.insert(AUTHORIZATION, header);
         }
 
@@ -138,8 +138,8 @@ impl NodeTls {
     fn new(ca: Option<&Authority>, url: &Url) -> Result<Self, ConnectError> {
         match ca {
             Some(ca) => {
-                let roots = ca.roots().map_err(|error| ConnectError::Authority(sanitize(&error)))?;
-                Self::trusting(roots, url, Some(sanitize(&ca.file().display())))
+                let roots = ca.roots().map_err(|error| ConnectError::Authority(Line::new(error)))?;
+                Self::trusting(roots, url, Some(Line::new(ca.file().display())))
             }
             None => Self::trusting(roots_of_system().map_err(|error| system_error(&error))?, url, None),
         }

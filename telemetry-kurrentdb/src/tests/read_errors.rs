@@ -3,7 +3,7 @@
 use std::fs;
 
 use telemetry_testkit::system_errors::file_not_found;
-use telemetry_testkit::{Authority, Certificate, Flaw, Listener, ReservedPort, Step};
+use telemetry_testkit::{Authority, Certificate, Flaw, Listener, Rerun, ReservedPort, Step};
 
 use super::*;
 
@@ -64,6 +64,13 @@ fn recreated_ca_with_the_same_name_is_not_trusted() {
 
 #[test]
 fn private_ca_is_not_trusted_without_a_ca_file() {
+    // Provide the system's root certificates, because this machine may have none.
+    if !Rerun::is_child() {
+        let system_ca = Authority::new().unwrap();
+        Rerun::this_test().variable("SSL_CERT_FILE", system_ca.file()).run();
+        return;
+    }
+
     let node = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
 
     let cause = "the node's certificate is not signed by a CA that this system trusts";
@@ -112,7 +119,9 @@ fn http_and_https_mismatches_are_diagnosed() {
 
     let use_http = "the node doesn't use TLS, but its URL starts with https://";
     let without_tls = loaded().start().unwrap();
-    check_unreadable(at(&without_tls.url().replace("http", "https")), use_http, use_http);
+    let ca = Authority::new().unwrap();
+    let node = at(&without_tls.url().replace("http", "https")).trusting(crate::Authority::of_file(ca.file()).unwrap());
+    check_unreadable(node, use_http, use_http);
 }
 
 #[test]
@@ -162,6 +171,33 @@ fn wrong_credentials_are_sent_only_once_per_report() {
     let error = node.read_error().unwrap().to_string();
     assert!(error.contains(path.to_str().unwrap()), "{error}");
     assert!(error.contains(&file_not_found().to_string()), "{error}");
+}
+
+#[test]
+fn file_errors_keep_their_cause_after_a_long_path() {
+    // Each `é` is escaped to six characters, so the second path alone exceeds the length of a log line.
+    for name in ["x".repeat(100), "é".repeat(100)] {
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join(&name).join(&name);
+        let [password_file, ca_file] = ["password.txt", "ca.pem"].map(|name| directory.join(name));
+        fs::create_dir_all(&directory).unwrap();
+        fs::write(&password_file, "changeit").unwrap();
+        fs::copy(Authority::new().unwrap().file(), &ca_file).unwrap();
+
+        let closed = ReservedPort::new().unwrap();
+        let with_password = at(&closed.url()).read_as(Credentials::of_file("admin", &password_file).unwrap());
+        let with_ca = at(&closed.url().replace("http", "https")).trusting(crate::Authority::of_file(&ca_file).unwrap());
+        fs::remove_file(password_file).unwrap();
+        fs::remove_file(ca_file).unwrap();
+
+        for (node, file) in [(with_password, "password.txt"), (with_ca, "ca.pem")] {
+            let node = Arc::new(node);
+            report_shared(&node);
+
+            let error = node.read_error().unwrap().to_string();
+            assert!(error.ends_with(&format!("{file}: {}", file_not_found())), "{error}");
+        }
+    }
 }
 
 #[test]
