@@ -55,7 +55,7 @@ fn one_line(error: &clap::Error, definition: &clap::Command) -> String {
 /// Returns the environment variable that supplied an option such as `--listen <ADDRESS>`, if any.
 fn source_variable<'a>(option: &str, definition: &'a clap::Command) -> Option<&'a str> {
     let flag = option.split(' ').next()?;
-    let is_on_command_line = env::args().any(|argument| argument.split('=').next() == Some(flag));
+    let is_on_command_line = env::args_os().any(|argument| argument.to_string_lossy().split('=').next() == Some(flag));
     if is_on_command_line {
         return None;
     }

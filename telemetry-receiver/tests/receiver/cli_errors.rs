@@ -1,7 +1,9 @@
 //! Command-line and configuration errors. Each is reported in one line that says how to fix it.
 
+use std::ffi::OsStr;
 use std::fs;
 use std::net::TcpListener;
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use serde_json::json;
@@ -84,6 +86,16 @@ fn configuration_errors_are_reported_in_one_line() {
         assert!(message.contains(expected), "{message}");
     }
     assert!(!receiver.path("none.sqlite").exists());
+}
+
+#[test]
+fn unknown_option_is_reported_beside_a_non_utf8_argument() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut import = command(directory.path(), directory.path(), &[]);
+
+    let message = support::fail(import.arg("import").arg(OsStr::from_bytes(b"caf\xe9.csv")).arg("--typo"));
+
+    assert!(message.contains("'--typo'"), "{message}");
 }
 
 /// systemd restarts the service after exit code 1. The port may still be held by a receiver that is shutting down.
