@@ -1,9 +1,9 @@
 //! `cargo xtask new`, for crates outside this workspace.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{fs, io};
 
 #[test]
 fn name_can_contain_digits() {
@@ -70,6 +70,17 @@ fn section_cannot_be_remote() {
     let error = new(&["section", "acme-disks", "--remote"], &scratch("remote-section")).unwrap_err();
 
     assert_eq!(error, "xtask: only a sink can be remote. Fix: remove --remote\n");
+}
+
+#[test]
+fn closed_output_ends_the_command_without_a_panic() {
+    let (reader, writer) = io::pipe().unwrap();
+    drop(reader);
+
+    let mut xtask = Command::new(env!("CARGO_BIN_EXE_xtask"));
+    let output = xtask.args(["new", "sink", "acme", "--path"]).arg(scratch("closed")).stdout(writer).output().unwrap();
+
+    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
 }
 
 /// Runs the command, and returns its output, as an error if it failed.

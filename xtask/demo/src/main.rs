@@ -7,6 +7,7 @@ mod agent;
 mod log;
 mod output;
 mod receiver;
+mod stop;
 
 use std::fs;
 use std::process::ExitCode;
@@ -15,12 +16,15 @@ use anyhow::{Context, Result};
 use telemetry_testkit::Node;
 
 use crate::output::{say, step};
+use crate::stop::StopFlag;
 
 fn main() -> ExitCode {
     xtask::run(|_| run())
 }
 
 fn run() -> Result<()> {
+    let stop = StopFlag::install()?;
+
     let directory = xtask::target()?.join("demo");
     if directory.exists() {
         fs::remove_dir_all(&directory).context("can't remove the previous demo's files")?;
@@ -41,7 +45,7 @@ fn run() -> Result<()> {
     agent::show_plugins(&log)?;
 
     step("4. The receiver stores the reports");
-    receiver::build()?;
+    receiver::build(&stop)?;
     let fleet = receiver::fleet();
     let receiver = receiver::start(&directory, &fleet)?;
     let [endpoint, _] = &receiver.urls;
@@ -49,5 +53,5 @@ fn run() -> Result<()> {
 
     step("5. The dashboard shows whether a release made things worse");
     receiver::import(&receiver, &fleet)?;
-    receiver::finish(receiver, &node, &directory)
+    receiver::finish(receiver, &node, &directory, &stop)
 }
