@@ -51,7 +51,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
-      - run: cargo test --workspace --no-fail-fast
+      - run: cargo test --locked --workspace --no-fail-fast
       # Its output is not a terminal here, so it ends by itself.
       - run: cargo xtask demo
       # A server with all crates that the manual tells vendors to embed.

@@ -106,6 +106,14 @@ impl Tally {
         self.skipped.append(&mut skipped);
     }
 
+    /// Like [`Self::tests`] with a single run, but only if `requirement` is met. Otherwise, its error is the result.
+    pub(crate) fn tests_if(&mut self, requirement: Result<()>, name: &str, usual_time: Option<&str>, run: Vec<&str>) {
+        match requirement {
+            Ok(()) => self.tests(name, usual_time, &[run], &[]),
+            Err(error) => self.check(name, || Err(error)),
+        }
+    }
+
     /// Runs `test` and `compile` concurrently, because tests mostly wait. `compile` gets a lower CPU priority.
     pub(crate) fn run_concurrently(&mut self, test: impl FnOnce(&mut Self), compile: impl FnOnce(&mut Self) + Send) {
         let mut compiled = Self::default();
@@ -163,7 +171,8 @@ fn print_failures(stdout: &str, stderr: &str) {
 
 fn run_tests(arguments: &[&str], variables: &[(&str, &str)]) -> Result<Output> {
     let shell = workspace::shell()?;
-    let tests = cmd!(shell, "cargo test --quiet --no-fail-fast {arguments...}").envs(variables.iter().copied());
+    let tests =
+        cmd!(shell, "cargo test --locked --quiet --no-fail-fast {arguments...}").envs(variables.iter().copied());
     Ok(tests.quiet().ignore_status().output()?)
 }
 

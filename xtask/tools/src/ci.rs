@@ -8,7 +8,8 @@ use telemetry_testkit::{CodeBlock, Node, Page, Place};
 use xshell::cmd;
 use xtask::{Half, PROGRAMS};
 
-use crate::checking::{Tally, begin, ensure_installed, require_programs};
+use crate::awkward::AwkwardEnvironment;
+use crate::checking::{Skipped, Tally, begin, ensure_installed, require_programs};
 use crate::workspace::{self, ALL};
 use crate::{cross, integration, libraries, package, public_api};
 
@@ -30,8 +31,9 @@ pub(crate) fn all(tally: &mut Tally) -> Result<()> {
     build_tests(tally)?;
 
     let targets = workspace::test_targets()?;
+    let environment = AwkwardEnvironment::create()?;
     let test_and_check = |tally: &mut Tally| {
-        run_tests(tally, &targets);
+        run_tests(tally, &targets, &environment);
         check_code(tally);
     };
     // These two jobs take about equally long.
@@ -44,7 +46,7 @@ pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
     match half {
         Half::Tests => {
             build_tests(tally)?;
-            run_tests(tally, &workspace::test_targets()?);
+            run_tests(tally, &workspace::test_targets()?, &AwkwardEnvironment::create()?);
             integration::run_hosts(tally);
         }
         Half::Checks => {
@@ -92,13 +94,18 @@ pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
 
 fn build_tests(tally: &mut Tally) -> Result<()> {
     let shell = workspace::shell()?;
-    let build = cmd!(shell, "cargo test --quiet {ALL...} --no-run");
+
+    // Some tests run `cargo tree`, which needs more crates than a build does, and can't download them while testing.
+    let fetch = cmd!(shell, "cargo fetch --locked --quiet");
+    tally.step("Download the dependencies", None, || Ok(fetch.quiet().run()?));
+
+    let build = cmd!(shell, "cargo test --locked --quiet {ALL...} --no-run");
     tally.step("Build the tests", Some("3 min"), || Ok(build.quiet().run()?));
     tally.stop_if_failed()
 }
 
 /// Runs the unit tests, the doctests, and the integration tests in `targets`.
-fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
+fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>, environment: &AwkwardEnvironment) {
     let targets = targets.iter().map(String::as_str);
     let (slowest, others): (Vec<_>, Vec<_>) = targets.partition(|name| SLOWEST_TESTS.contains(name));
 
@@ -107,9 +114,9 @@ fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>) {
     runs.extend(slowest.into_iter().map(|name| vec!["--test", name]));
 
     let runs: Vec<_> = runs.iter().map(|run| [&ALL[..], run].concat()).collect();
-    tally.tests("Run all tests", Some("6 min"), &runs, &[]);
-    tally.step("Start a server without bundled root certificates", Some("1 min"), start_without_bundled_roots);
-    tally.check("Open the pages in a browser", open_pages);
+    tally.tests("Run all tests", Some("6 min"), &runs, &environment.variables());
+    start_without_bundled_roots(tally);
+    open_pages(tally);
 }
 
 /// Checks the code without building programs.
@@ -128,30 +135,50 @@ fn check_dependencies() -> Result<()> {
 }
 
 /// Tests startup without `webpki-roots`. This needs a separate build, because workspace builds always enable it.
-fn start_without_bundled_roots() -> Result<()> {
-    let shell = workspace::shell()?;
-    let tests = ["--no-default-features", "--test", "startup", "empty_root_directory"];
-    Ok(cmd!(shell, "cargo test --quiet --package usage-telemetry --package workspace-hack {tests...}").quiet().run()?)
+fn start_without_bundled_roots(tally: &mut Tally) {
+    let packages = ["--package", "usage-telemetry", "--package", "workspace-hack", "--no-default-features"];
+    let run = [&packages[..], &["--test", "startup", "empty_root_directory"]].concat();
+    tally.tests_if(require_linux(), "Start a server without bundled root certificates", Some("1 min"), run);
 }
 
-fn open_pages() -> Result<()> {
-    require_programs(&["chromium"])?;
-    let shell = workspace::shell()?;
-    let pages = ["--test", "receiver", "--test", "page", "--", "--ignored", "browser"];
-    Ok(cmd!(shell, "cargo test --quiet {ALL...} {pages...}").quiet().run()?)
+/// Runs each page's browser tests as a separate step, so that a filter that matches none of them fails.
+fn open_pages(tally: &mut Tally) {
+    let run = |target| [&ALL[..], &["--test", target, "--", "--ignored", "browser"]].concat();
+    let chromium = || require_programs(&["chromium"]);
+
+    tally.tests_if(chromium(), "Open the settings page in a browser", None, run("page"));
+    tally.tests_if(require_linux().and(chromium()), "Open the dashboard in a browser", None, run("receiver"));
+}
+
+fn require_linux() -> Result<()> {
+    ensure!(cfg!(target_os = "linux"), Skipped("it needs Linux".to_owned()));
+    Ok(())
 }
 
 /// Checks formatting and lints. Any failure ends the run, so that later steps don't repeat compiler errors.
 fn check_style(tally: &mut Tally) -> Result<()> {
-    let shell = workspace::shell()?;
-    tally.step("Check formatting", None, || Ok(cmd!(shell, "cargo fmt --all --check").quiet().run()?));
+    tally.step("Check formatting", None, check_formatting);
     tally.step("Lint", Some("2 min"), || lint(&ALL));
     tally.stop_if_failed()
 }
 
+fn check_formatting() -> Result<()> {
+    let shell = workspace::shell()?;
+    cmd!(shell, "cargo fmt --all --check").quiet().run()?;
+
+    // The examples are outside the workspace.
+    for example in shell.read_dir("examples")? {
+        let manifest = example.join("Cargo.toml");
+        if manifest.exists() {
+            cmd!(shell, "cargo fmt --check --manifest-path {manifest}").quiet().run()?;
+        }
+    }
+    Ok(())
+}
+
 fn lint(packages: &[&str]) -> Result<()> {
     let shell = workspace::shell()?;
-    Ok(cmd!(shell, "cargo clippy --quiet {packages...} --all-targets -- --deny warnings").quiet().run()?)
+    Ok(cmd!(shell, "cargo clippy --locked --quiet {packages...} --all-targets -- --deny warnings").quiet().run()?)
 }
 
 /// The node URL that the manual's commands use.

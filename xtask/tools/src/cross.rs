@@ -33,7 +33,7 @@ fn lint(target: &str) -> Result<()> {
     }
 
     let shell = workspace::shell()?;
-    let mut clippy = cmd!(shell, "cargo clippy --quiet --keep-going {ALL...} --all-targets --target {target}");
+    let mut clippy = cmd!(shell, "cargo clippy --locked --quiet --keep-going {ALL...} --all-targets --target {target}");
     for setting in settings {
         clippy = clippy.args(["--config", &setting]);
     }

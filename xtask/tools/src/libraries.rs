@@ -78,7 +78,7 @@ fn compile_with(package: &str, features: &[&str]) -> Result<()> {
 
     // Selecting `workspace-hack` keeps third-party features unchanged, so Cargo doesn't recheck those crates.
     let packages = ["--package", package, "--package", "workspace-hack"];
-    let check = cmd!(shell, "cargo check --quiet {packages...} --no-default-features --features={features}");
+    let check = cmd!(shell, "cargo check --locked --quiet {packages...} --no-default-features --features={features}");
     let output = check.quiet().ignore_status().output()?;
 
     let printed = String::from_utf8_lossy(&output.stderr);
@@ -151,7 +151,9 @@ pub(crate) fn check_published() -> Result<()> {
     let shell = workspace::shell()?;
 
     // Without `--no-verify`, Cargo would compile all dependencies again for each crate.
-    workspace::succeed(&mut cmd!(shell, "cargo publish --dry-run --workspace --no-verify --allow-dirty").into())?;
+    workspace::succeed(
+        &mut cmd!(shell, "cargo publish --locked --dry-run --workspace --no-verify --allow-dirty").into(),
+    )?;
 
     compile_packages(&published_crates()?)
 }
@@ -167,7 +169,7 @@ fn published_crates() -> Result<Vec<String>> {
 fn compile_packages(crates: &[String]) -> Result<()> {
     let shell = workspace::shell()?;
     let selection = crates.iter().flat_map(|name| ["--package", name]);
-    workspace::succeed(&mut cmd!(shell, "cargo package --no-verify --allow-dirty {selection...}").into())?;
+    workspace::succeed(&mut cmd!(shell, "cargo package --locked --no-verify --allow-dirty {selection...}").into())?;
 
     let packages = workspace::target()?.join("package");
     let unpacked = packages.join("unpacked");
@@ -186,4 +188,19 @@ fn compile_packages(crates: &[String]) -> Result<()> {
 
     shell.change_dir(&unpacked);
     workspace::succeed(&mut cmd!(shell, "cargo check --workspace").env("CARGO_TARGET_DIR", workspace::target()?).into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn published_crates_include_both_licences() {
+        for package in workspace::packages().unwrap().iter().filter(|package| package["publish"].is_null()) {
+            let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+            for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
+                assert!(manifest.with_file_name(licence).exists(), "{} lacks {licence}", package["name"]);
+            }
+        }
+    }
 }

@@ -130,7 +130,7 @@ fn read(list: &str) -> Result<Items> {
 /// The Cargo features of all libraries, and the items that rustdoc finds with these flags.
 fn items_of_workspace(rustdoc_flags: &str) -> Result<Items> {
     let shell = workspace::shell()?;
-    cmd!(shell, "cargo doc --quiet {ALL...} --no-deps")
+    cmd!(shell, "cargo doc --locked --quiet {ALL...} --no-deps")
         .env("RUSTDOC", workspace::root()?.join("xtask/public-api/rustdoc"))
         .env("RUSTDOCFLAGS", format!("-Z unstable-options --output-format json {rustdoc_flags}"))
         .run()?;

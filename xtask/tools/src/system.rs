@@ -7,7 +7,12 @@ pub(crate) use self::windows::*;
 
 #[cfg(unix)]
 mod unix {
+    use std::fs::{self, Permissions};
+    use std::io;
+    use std::os::unix::fs::PermissionsExt;
+
     use rustix::process::{getuid, nice};
+    use tempfile::TempDir;
 
     pub(crate) fn is_root() -> bool {
         getuid().is_root()
@@ -16,6 +21,16 @@ mod unix {
     /// Lowers the CPU priority. On Linux, this affects only the calling thread and the processes that it spawns.
     pub(crate) fn lower_priority() {
         let _ = nice(10);
+    }
+
+    /// Creates a directory with a path of `length` characters. Every user can write to it, because some tests switch users.
+    pub(crate) fn shared_temporary_directory(length: usize) -> io::Result<TempDir> {
+        // The caller's `TMPDIR` may be private, or too long already.
+        const PARENT: &str = "/tmp/";
+
+        let directory = tempfile::Builder::new().prefix("").rand_bytes(length - PARENT.len()).tempdir_in(PARENT)?;
+        fs::set_permissions(&directory, Permissions::from_mode(0o1777))?;
+        Ok(directory)
     }
 }
 
@@ -26,6 +41,11 @@ mod windows {
     }
 
     pub(crate) fn lower_priority() {}
+
+    /// Creates an ordinary temporary directory, because Windows ignores `TMPDIR`.
+    pub(crate) fn shared_temporary_directory(_length: usize) -> std::io::Result<tempfile::TempDir> {
+        tempfile::tempdir()
+    }
 }
 
 /// Moves the calling thread into another process's network namespace.

@@ -24,7 +24,7 @@ pub(crate) fn shell() -> Result<Shell> {
 pub(crate) fn run_test(shell: &Shell, program: &str, test: &str) -> Result<()> {
     // Selecting `workspace-hack` keeps third-party features unchanged, so Cargo doesn't recompile those crates.
     let packages = ["--package", program, "--package", "workspace-hack"];
-    let tests = cmd!(shell, "cargo test --quiet {packages...} --lib --bins {test}").env("UPDATE_EXPECT", "1");
+    let tests = cmd!(shell, "cargo test --locked --quiet {packages...} --lib --bins {test}").env("UPDATE_EXPECT", "1");
     let output = tests.env("CARGO_TARGET_DIR", target()?).quiet().ignore_status().output()?;
 
     let printed = String::from_utf8_lossy(&output.stdout);
@@ -51,7 +51,7 @@ pub(crate) fn packages_with_dependencies(target: &str) -> Result<Vec<Value>> {
 
 fn read_packages(options: &[&str]) -> Result<Vec<Value>> {
     let shell = shell()?;
-    let text = cmd!(shell, "cargo metadata --quiet --format-version 1 {options...}").quiet().read()?;
+    let text = cmd!(shell, "cargo metadata --locked --quiet --format-version 1 {options...}").quiet().read()?;
     let mut metadata: Value = serde_json::from_str(&text)?;
     Ok(serde_json::from_value(metadata["packages"].take())?)
 }

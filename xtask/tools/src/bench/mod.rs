@@ -90,7 +90,7 @@ impl Budgets {
 /// Builds a program in release mode and returns its path.
 fn build(program: &str, features: &[&str]) -> Result<PathBuf> {
     let shell = workspace::shell()?;
-    cmd!(shell, "cargo build --quiet --release --package {program} {features...}").quiet().run()?;
+    cmd!(shell, "cargo build --locked --quiet --release --package {program} {features...}").quiet().run()?;
     Ok(workspace::target()?.join("release").join(program))
 }
 
