@@ -8,7 +8,7 @@ use std::thread::{self, sleep};
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result};
-use telemetry_testkit::Fleet;
+use telemetry_testkit::{Fleet, http};
 use tempfile::TempDir;
 
 use super::connection::Connection;
@@ -35,7 +35,7 @@ const MEMORY_LIMIT: f64 = 256.0;
 /// The interval between reports sent in the background.
 const SEND_INTERVAL: Duration = Duration::from_millis(10);
 
-const PAGES: [&str; 15] = [
+const PAGES: [&str; 16] = [
     "/",
     "/?period=1y",
     "/?period=all&version=25.1",
@@ -47,6 +47,7 @@ const PAGES: [&str; 15] = [
     "/fields/version",
     "/fields/environment.os",
     "/fields/environment.os?environment.isKubernetes=true",
+    "/fields/environment.totalMemory",
     "/fields/persistentSubscriptions.count",
     "/fields/persistentSubscriptions.count?environment.isKubernetes=true&environment.os=Debian",
     "/api/v1/releases.csv?period=all",
@@ -86,7 +87,12 @@ fn measure_installations(
 ) -> Result<()> {
     let copier = program.with_file_name("examples/million");
     let current = LargeReceiver::start(program, &copier, fleet)?;
+    show("all highlights after startup", current.wait_for_highlights().as_secs_f64(), "s");
+
     let other = other_receiver.map(|program| LargeReceiver::start(program, &copier, fleet)).transpose()?;
+    if let Some(other) = &other {
+        other.wait_for_highlights();
+    }
 
     for page in pages {
         let time = median_time(&current.receiver, page)?;
@@ -122,6 +128,15 @@ impl LargeReceiver {
         workspace::succeed(Command::new(copier).arg(directory.path().join("telemetry.sqlite")))?;
 
         Ok(Self { receiver: Receiver::start(program, directory.path(), &[])?, _directory: directory })
+    }
+
+    /// Waits for the background task, which would otherwise slow down the first pages, and returns how long that took.
+    fn wait_for_highlights(&self) -> Duration {
+        let started = Instant::now();
+        let [_, address] = self.receiver.addresses();
+
+        while http::get(&address, "/").body.contains("Still comparing versions") {}
+        started.elapsed()
     }
 
     /// Returns the memory usage in MiB, excluding SQLite's memory-mapped pages, which the kernel can reclaim.
