@@ -84,6 +84,26 @@ fn gauge_that_only_grows_is_not_highlighted() {
 }
 
 #[test]
+fn gauge_that_only_grows_is_recognized_if_everyone_upgrades_at_once() {
+    let highlights = |users: fn(u64) -> u64| {
+        let receiver =
+            shops(&[], |_, days_ago| Some((if days_ago < 8 { "2.0.0" } else { "1.0.0" }, Some(users(days_ago)))));
+        receiver.page(USERS).texts(".high").len()
+    };
+
+    assert_eq!(highlights(|days_ago| 23 - days_ago), 0);
+    assert_eq!(highlights(|days_ago| if days_ago < 8 { 20 } else { 10 }), 1);
+}
+
+#[test]
+fn gauge_at_an_integer_limit_is_not_an_overflow() {
+    let page = shops(&[], |_, _| Some(("1.0.0", Some(1 << 31)))).page(USERS);
+
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 2.1bn | 40");
+    assert!(!page.text().contains("overflow"));
+}
+
+#[test]
 fn version_table_is_hidden_when_the_filter_selects_by_the_gauge() {
     let receiver = shops(&[], doubled_by_an_upgrade);
 

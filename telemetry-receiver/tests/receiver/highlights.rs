@@ -53,20 +53,23 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
     assert_eq!(receiver.page("/fields/shop.crashes").texts("#by-version h2"), ["By version"]);
 }
 
+/// The largest increase is often the cause of the later ones, because installations skip versions.
 #[test]
-fn the_overview_shows_the_newest_two_highlights() {
+fn the_overview_shows_the_newest_two_highlights_and_the_largest() {
     let mut lines = Vec::new();
     for days_ago in 1..=16 {
-        for number in 0..36 {
-            let upgrade = [("2.0.0", 4), ("2.1.0", 2), ("2.2.0", 3)][number % 3];
+        for number in 0..48 {
+            let upgrade = [("2.0.0", 5), ("2.1.0", 4), ("2.2.0", 2), ("2.3.0", 3)][number % 4];
             let (version, crashes) = if days_ago < 8 { upgrade } else { ("1.0.0", 1) };
             lines.push(shop_line(number as u128 + 1, days_ago, version, json!({ "crashes": crashes })));
         }
     }
     let receiver = with_lines(&fields(), &[], lines);
 
-    assert_eq!(receiver.page("/fields/shop.crashes").texts(".high"), ["+200%", "+100%", "+300%"]);
-    assert_eq!(highlights(&receiver), ["+200% after upgrading to 2.2.0", "+100% after upgrading to 2.1.0"]);
+    assert_eq!(receiver.page("/fields/shop.crashes").texts(".high"), ["+200%", "+100%", "+300%", "+400%"]);
+    let expected =
+        ["+200% after upgrading to 2.3.0", "+100% after upgrading to 2.2.0", "+400% after upgrading to 2.0.0"];
+    assert_eq!(highlights(&receiver), expected);
 }
 
 #[test]
@@ -87,22 +90,33 @@ fn a_highlighted_counter_is_never_collapsed() {
     assert_eq!(page.texts("details .counters tbody th"), ["H", "I"]);
 }
 
-#[test]
-fn crash_loops_do_not_hide_an_increase_that_affects_everyone() {
+/// Half of 80 installations upgrade, which triples their crashes, and three of them crash-loop. The other half has
+/// `others` crashes a day from then on, instead of 2.
+fn with_crash_loops(others: u64) -> TestReceiver {
     let mut lines = Vec::new();
     for days_ago in 1..=16 {
-        for number in 1..=40 {
+        for number in 1..=80 {
             let (version, crashes) = match (days_ago, number) {
                 (8.., _) => ("1.0.0", 2),
                 (_, 1) => ("2.0.0", 17_000),
                 (_, 2 | 3) => ("2.0.0", 300),
-                _ => ("2.0.0", 6),
+                (_, ..=40) => ("2.0.0", 6),
+                _ => ("1.0.0", others),
             };
             lines.push(shop_line(number, days_ago, version, json!({ "crashes": crashes })));
         }
     }
+    with_lines(&fields(), &[], lines)
+}
 
-    assert_eq!(highlights(&with_lines(&fields(), &[], lines)).len(), 1);
+#[test]
+fn crash_loops_do_not_hide_an_increase_that_affects_everyone() {
+    assert_eq!(highlights(&with_crash_loops(2)).len(), 1);
+}
+
+#[test]
+fn crash_loops_during_an_outage_are_not_highlighted() {
+    assert_eq!(highlights(&with_crash_loops(6)), [""; 0]);
 }
 
 #[test]

@@ -121,6 +121,27 @@ fn most_common_value_of_a_version_field_is_charted_and_visible() {
 }
 
 #[test]
+fn value_that_was_common_at_the_start_stays_in_the_chart() {
+    let mut lines = Vec::new();
+    for days_ago in 1..=15 {
+        for number in 0..20 {
+            let kernel = if days_ago > 4 { "7.0".to_owned() } else { format!("6.{}", number % 10) };
+            lines.push(shop_line(number + 1, days_ago, "1.0.0", json!({ "kernel": kernel })));
+        }
+    }
+    let receiver = with_lines(&json!([{ "path": "shop.kernel", "type": "version" }]), &[], lines);
+
+    assert_eq!(receiver.page("/fields/shop.kernel").texts(".legend bdi")[0], "7.0");
+}
+
+#[test]
+fn version_that_is_spelled_like_its_series_does_not_include_newer_patches() {
+    let page = shops(&[], 40, |number, _| Some(if number < 10 { "6.4" } else { "6.4.1" }.to_owned())).page("/");
+
+    assert_eq!(page.rows("Releases")[2], "6.4 | 10 25% | 10 25%");
+}
+
+#[test]
 fn most_common_series_is_visible_below_many_newer_ones() {
     let receiver =
         shops(&[], 24, |number, _| Some(if number < 12 { format!("2.{number}.0") } else { "1.0.0".to_owned() }));

@@ -53,9 +53,9 @@ impl<'r> ControlGroup<'r> {
         Self { earlier, later, installations, pairs, rose, fell }
     }
 
-    /// Counts the installations of all other versions whose gauge moved to another bucket.
-    pub(super) fn moves_for(&self, version: &VersionReports) -> Moves {
-        let [up, down] = [&self.rose, &self.fell].map(|moved| moved.andnot_cardinality(&version.installations));
+    /// Counts the installations whose gauge moved to another bucket, except the `excluded` ones.
+    pub(super) fn moves(&self, excluded: &Bitmap) -> Moves {
+        let [up, down] = [&self.rose, &self.fell].map(|moved| moved.andnot_cardinality(excluded));
         Moves { up, down }
     }
 

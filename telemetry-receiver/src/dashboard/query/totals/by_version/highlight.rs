@@ -1,8 +1,8 @@
 //! Decides whether an increase after upgrading is *highlighted* as the effect of the version.
 //!
 //! The increase must stand out against the control group, which rules out an outage, and against chance, which rules
-//! out a few bursts that happen to follow the upgrade. It is *clear* if either the sum of all differences or the number
-//! of large rises is too high to be chance. The second test exists because bursts also hide a real increase from the first.
+//! out a few bursts that happen to follow the upgrade. Either the sum of all differences or the number
+//! of large rises must be too high to be chance. The second test exists because bursts also hide a real increase from the first.
 
 use croaring::Bitmap;
 use hashbrown::HashMap;
@@ -46,7 +46,11 @@ pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, diffe
 
     // A decrease in the control group is often noise, and must not create a highlight.
     let control = control.map_or(100.0, percent).max(100.0);
-    control.is_finite() && percent(upgrade) >= HIGHLIGHT_FACTOR * control && differences.is_clear_increase()
+    let stands_out = control.is_finite() && percent(upgrade) >= HIGHLIGHT_FACTOR * control;
+
+    // During an outage, most pairs rise on any version, so that proves nothing about this one.
+    let is_outage = control >= 100.0 * HIGHLIGHT_FACTOR;
+    stands_out && (differences.is_large() || (differences.is_widespread() && !is_outage))
 }
 
 impl Differences {
@@ -77,13 +81,15 @@ impl Differences {
     }
 
     /// Without a real change, each difference is as likely to be negative as positive. The root of the sum of squares is
-    /// then the standard error of the sum. In the sign test, each pair counts as +1 or −1, so that is the root of `pairs`.
-    fn is_clear_increase(&self) -> bool {
-        let is_large = self.sum >= MIN_STANDARD_ERRORS * self.sum_of_squares.sqrt();
+    /// then the standard error of the sum.
+    fn is_large(&self) -> bool {
+        self.sum >= MIN_STANDARD_ERRORS * self.sum_of_squares.sqrt()
+    }
 
+    /// A sign test: each pair counts as +1 or −1, so the standard error is the root of their number.
+    fn is_widespread(&self) -> bool {
         let others = self.pairs - self.large_rises;
-        let is_widespread = self.large_rises as f64 - others as f64 >= MIN_SIGN_TEST * (self.pairs as f64).sqrt();
-        is_large || is_widespread
+        self.large_rises as f64 - others as f64 >= MIN_SIGN_TEST * (self.pairs as f64).sqrt()
     }
 }
 
