@@ -33,6 +33,7 @@ impl Pooler {
         );
         let file = directory.path().join("pgbouncer.ini");
         fs::write(&file, options).unwrap();
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).unwrap();
 
         let as_nobody: &[_] = match rustix::process::geteuid().is_root() {
             true => &["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"],

@@ -195,6 +195,7 @@ impl Pages<'_> {
     }
 
     async fn assert_equal_without_deltas(&self) {
+        let today = Day::today();
         let mut with_deltas = Vec::new();
         for url in PAGES_WITH_DELTAS {
             with_deltas.push((url, self.visitor.get(url).await));
@@ -202,7 +203,10 @@ impl Pages<'_> {
 
         self.comparison.store.execute(DELETE_DELTAS).await;
         for (url, page) in with_deltas {
-            assert!(self.visitor.get(url).await == page, "{url} is different without the stored deltas");
+            let is_same = self.visitor.get(url).await == page;
+
+            // The pages say how many days the rollup is behind, so they also change at midnight.
+            assert!(is_same || Day::today() != today, "{url} is different without the stored deltas");
         }
     }
 
