@@ -55,8 +55,16 @@ enum Comparison {
 /// Returns a row for each field in either report, in catalogue order. Undeclared fields come last.
 fn rows(message: &Message, report: &Report) -> Result<Vec<Row>, serde_json::Error> {
     let declared: Vec<_> = Catalogue::of_linked().fields().map(|field| field.path).collect();
-    let message_fields = flatten(&message.object, &declared);
+    let mut message_fields = flatten(&message.object, &declared);
     let report_fields = flatten(&serde_json::from_str(report.text())?, &declared);
+
+    // Newer nodes have this flag in a plugin's section.
+    let tcp_plugin = message.object.get(TCP_PLUGIN).and_then(|plugin| plugin["enabled"].as_bool());
+    if let Some(is_enabled) = tcp_plugin
+        && declared.iter().any(|path| path == EXTERNAL_TCP)
+    {
+        message_fields.entry(EXTERNAL_TCP.to_owned()).or_insert(is_enabled.into());
+    }
 
     let mut rows = Vec::new();
     for path in message_fields.keys().chain(report_fields.keys()).collect::<BTreeSet<_>>() {
@@ -122,6 +130,11 @@ const REPORTED_AS_LABEL: &str = "the agent reports a label from a fixed list ins
 const READ_LOCALLY: &str = "read from this machine, because the node's API doesn't expose it";
 const COUNTS: &str = "may have changed since the node's report; only the leader reports these counts";
 
+const EXTERNAL_TCP: &str = "configuration.enableExternalTcp";
+
+/// The section whose `enabled` flag replaces [`EXTERNAL_TCP`] in the message of newer nodes.
+const TCP_PLUGIN: &str = "tcpApi";
+
 /// The leader ID that a node reports until its first election. A 23.10 read-only replica always reports it.
 const NO_LEADER: &str = "00000000-0000-0000-0000-000000000000";
 
@@ -158,6 +171,8 @@ fn expected_difference(path: &str, in_message: Option<&Value>, in_report: Option
 
     match (in_message, in_report) {
         (Some(leader), _) if path == "cluster.leaderId" && leader == NO_LEADER => Some(NO_ELECTION),
+        (None, Some(_)) if path == EXTERNAL_TCP => Some("read from gossip, because the node's report lacks this flag"),
+        (Some(_), None) if path == TCP_PLUGIN => Some("the agent reports its flag as configuration.enableExternalTcp"),
         (Some(section), None) if *section == json!({}) => {
             Some("a section from a node plugin, which the agent doesn't report")
         }

@@ -29,6 +29,36 @@ fn unknown_version_omits_only_version_dependent_fields() {
 }
 
 #[test]
+fn newer_nodes_report_external_tcp_without_a_user() {
+    let secured = SimulatedNode::recorded("25.0/secured-admins").start().unwrap();
+
+    check(&report(at(&secured.url())), &[("configuration.enableExternalTcp", "false")]);
+}
+
+#[test]
+fn gossip_failure_omits_only_external_tcp_from_the_configuration() {
+    let report = report_of(SimulatedNode::recorded("25.0/defaults").answering("/gossip", Answer::status(500)));
+
+    check(&report, &[("configuration.enableExternalTcp", "absent: /gossip returned HTTP 500")]);
+    check(&report, &[("configuration.clusterSize", "1")]);
+}
+
+#[test]
+fn gossip_feeds_external_tcp_only_on_newer_nodes() {
+    let feeds_tcp = |recording| {
+        let simulated = SimulatedNode::recorded(recording).start().unwrap();
+        let node = Arc::new(at(&simulated.url()));
+        report_shared(&node);
+
+        let gossip = node.findings().into_iter().find(|finding| finding.path == "/gossip").unwrap();
+        gossip.feeds.contains(&"configuration.enableExternalTcp")
+    };
+
+    assert!(!feeds_tcp("23.10/defaults"));
+    assert!(feeds_tcp("25.0/defaults"));
+}
+
+#[test]
 fn opt_out_variable_name_depends_on_the_node_version() {
     let variable = |recording| {
         let simulated = SimulatedNode::recorded(recording).start().unwrap();

@@ -1,17 +1,25 @@
 //! Reads the section from a node's options. If access to them is denied, `insecure` is still read from `/info`.
+//!
+//! From 24.6 on, the TCP interface is a plugin. The options don't list plugin settings, so that flag comes from gossip.
 
 use telemetry_core::{CollectError, Reading};
-use telemetry_node_reader::{FromNode, Info, NodeReader, Options};
+use telemetry_node_reader::{FromNode, Info, Members, NodeReader, Options};
 
 use crate::{AuthenticationType, AuthorizationType, Configuration, RunProjections, read_flag, read_number};
 
 const FIRST_WITHOUT_EXTERNAL_TCP: [u32; 2] = [24, 2];
+const FIRST_WITH_TCP_PLUGIN: [u32; 2] = [24, 6];
 const FIRST_WITH_PLUGIN_TYPES: [u32; 2] = [24, 6];
 const FIRST_WITH_DISABLE_TLS: [u32; 2] = [26, 2];
 
 const INVALID_VALUE: CollectError = CollectError::Invalid("the node returned an invalid value");
 const CONTRADICTED: CollectError = CollectError::NotThere(
     "the node's option list contradicts /info, because the list omits options that were spelled differently",
+);
+const NO_OWN_ENTRY: CollectError = CollectError::Invalid("can't identify this node in the gossip response");
+const NO_TCP_PORTS: CollectError = CollectError::Invalid("the node's gossip entry doesn't list its TCP ports");
+const BOTH_TCP_PORTS: CollectError = CollectError::NotThere(
+    "the node's gossip entry lists both TCP ports, which NodeTcpPortAdvertiseAs causes even if TCP is disabled",
 );
 
 impl FromNode for Configuration {
@@ -22,20 +30,40 @@ impl FromNode for Configuration {
             return Err(*cause);
         }
 
-        let node = Responses { options, info: info.ok() };
-        let authorization_type = node.option("AuthorizationType", |text| Ok(AuthorizationType::read(text)));
-        let authentication_type = node.option("AuthenticationType", |text| Ok(AuthenticationType::read(text)));
+        let responses = Responses { options, info: info.ok() };
+        let enable_external_tcp = if responses.is_at_least(&FIRST_WITH_TCP_PLUGIN) == Some(true) {
+            external_tcp_in_gossip(node).await.into()
+        } else {
+            responses.before(&FIRST_WITHOUT_EXTERNAL_TCP, responses.option("EnableExternalTcp", read_flag))
+        };
+
+        let authorization_type = responses.option("AuthorizationType", |text| Ok(AuthorizationType::read(text)));
+        let authentication_type = responses.option("AuthenticationType", |text| Ok(AuthenticationType::read(text)));
 
         Ok(Self {
-            cluster_size: node.option("ClusterSize", read_number),
-            enable_atom_pub_over_http: node.atom_pub(),
-            enable_external_tcp: node.before(&FIRST_WITHOUT_EXTERNAL_TCP, node.option("EnableExternalTcp", read_flag)),
-            insecure: node.insecure(),
-            disable_tls: node.since(&FIRST_WITH_DISABLE_TLS, node.option("DisableTls", read_flag)),
-            run_projections: node.run_projections(),
-            authorization_type: node.since(&FIRST_WITH_PLUGIN_TYPES, authorization_type),
-            authentication_type: node.since(&FIRST_WITH_PLUGIN_TYPES, authentication_type),
+            cluster_size: responses.option("ClusterSize", read_number),
+            enable_atom_pub_over_http: responses.atom_pub(),
+            enable_external_tcp,
+            insecure: responses.insecure(),
+            disable_tls: responses.since(&FIRST_WITH_DISABLE_TLS, responses.option("DisableTls", read_flag)),
+            run_projections: responses.run_projections(),
+            authorization_type: responses.since(&FIRST_WITH_PLUGIN_TYPES, authorization_type),
+            authentication_type: responses.since(&FIRST_WITH_PLUGIN_TYPES, authentication_type),
         })
+    }
+}
+
+/// Returns whether the node lists a port for TCP clients. This doesn't work for 23.10, which always lists one.
+async fn external_tcp_in_gossip(node: NodeReader<'_>) -> Result<bool, CollectError> {
+    let members: Members = node.get("/gossip").await?;
+
+    // Other entries say nothing about this node: seeds that were never reached list ports even if TCP is disabled.
+    let own = members.own().ok_or(NO_OWN_ENTRY)?;
+
+    match (own.has_tcp_port, own.has_secure_tcp_port) {
+        (Some(true), Some(true)) => Err(BOTH_TCP_PORTS),
+        (Some(has_plain), Some(has_secure)) => Ok(has_plain || has_secure),
+        (None, _) | (_, None) => Err(NO_TCP_PORTS),
     }
 }
 
@@ -152,7 +180,7 @@ mod tests {
     #[test]
     fn reported_fields_depend_on_the_node_version() {
         assert_eq!(for_version("23.10.0.0").enable_external_tcp, true.into());
-        assert_eq!(for_version("24.10.0").enable_external_tcp, Reading::NotApplicable);
+        assert_eq!(for_version("24.2.0").enable_external_tcp, Reading::NotApplicable);
 
         assert_eq!(for_version("23.10.0.0").authorization_type, Reading::NotApplicable);
         assert_eq!(for_version("24.10.0").authorization_type, AuthorizationType::Internal.into());
@@ -160,6 +188,50 @@ mod tests {
         assert_eq!(for_version("25.0.0").disable_tls, Reading::NotApplicable);
         assert_eq!(for_version("26.2.0-prerelease").disable_tls, true.into());
         assert_eq!(for_version("99.0.0").disable_tls, true.into());
+    }
+
+    /// Reads the TCP flag from a node that denies access to its options. The other member always lists a port.
+    fn external_tcp(version: &str, own_ports: [Value; 2]) -> Reading<bool> {
+        let member = |http_port: u16, [plain, secure]: [Value; 2]| {
+            json!({
+                "httpEndPointIp": "10.0.0.1", "httpEndPointPort": http_port,
+                "externalTcpPort": plain, "externalSecureTcpPort": secure,
+            })
+        };
+        let members = [member(1, [json!(1113), json!(0)]), member(2, own_ports)];
+        let gossip = json!({"members": members, "serverIp": "10.0.0.1", "serverPort": 2});
+
+        let info = json!({"esVersion": version});
+        read(&[("/info", &info.to_string()), ("/gossip", &gossip.to_string())]).unwrap().enable_external_tcp
+    }
+
+    #[test]
+    fn external_tcp_comes_from_the_own_gossip_entry_since_24_6() {
+        let with_ports = |ports: [u16; 2]| external_tcp("24.6.0", ports.map(Value::from));
+
+        assert_eq!(with_ports([0, 0]), false.into());
+        assert_eq!(with_ports([1113, 0]), true.into());
+        assert_eq!(with_ports([0, 1113]), true.into());
+        assert_eq!(with_ports([1113, 1113]), Reading::Absent(BOTH_TCP_PORTS));
+    }
+
+    #[test]
+    fn missing_tcp_port_is_not_read_as_disabled() {
+        assert_eq!(external_tcp("99.0.0", [json!(0), json!(null)]), Reading::Absent(NO_TCP_PORTS));
+    }
+
+    #[test]
+    fn gossip_ports_are_ignored_for_earlier_and_unknown_versions() {
+        for version in ["23.10.0.0", "24.2.0", "unknown_version"] {
+            assert_eq!(external_tcp(version, [json!(1113), json!(0)]).value(), None, "{version}");
+        }
+    }
+
+    #[test]
+    fn external_tcp_is_omitted_without_an_own_gossip_entry() {
+        let responses = [("/info", r#"{"esVersion": "26.1.0"}"#), ("/gossip", r#"{"members": []}"#)];
+
+        assert_eq!(read(&responses).unwrap().enable_external_tcp, Reading::Absent(NO_OWN_ENTRY));
     }
 
     #[test]

@@ -12,7 +12,7 @@ pub enum Release {
     V20_10,
     /// EventStoreDB 23.10, the first with telemetry.
     V23_10,
-    /// EventStoreDB 24.10, which adds `configurationSource` to options and removes external TCP.
+    /// EventStoreDB 24.10, which adds `configurationSource` to options and lacks `EnableExternalTcp`.
     V24_10,
     /// KurrentDB 25.0, which adds `dbVersion` to `/info`.
     V25_0,
