@@ -341,6 +341,18 @@ fn native_kurrentdb_reports_are_accepted() {
 }
 
 #[test]
+fn native_kurrentdb_reports_share_one_tcp_field() {
+    let receiver = TestReceiver::start();
+    for release in ["23.10", "26.1"] {
+        receiver.post(&[], &read_fixture(&format!("own-telemetry-{release}.json")));
+    }
+
+    let rows = receiver.table("fields/configuration.enableExternalTcp");
+    let nodes: u64 = rows.iter().map(|row| row["nodes"].as_u64().unwrap()).sum();
+    assert_eq!(nodes, 2);
+}
+
+#[test]
 fn secondary_index_counts_are_stored() {
     let receiver = receiver_with_kurrentdb_plugins();
     let indexes = json!({
