@@ -87,7 +87,9 @@ fn run_all() {
 
 fn runs_here(block: &CodeBlock) -> bool {
     let is_other_language = SKIPPED_LANGUAGES.iter().any(|language| block.language.starts_with(language));
-    block.place() == Place::Anywhere && !is_other_language
+    // `receiver/node_logs.rs` runs this block, if `jq` is installed.
+    let needs_jq = block.text.starts_with("jq ");
+    block.place() == Place::Anywhere && !is_other_language && !needs_jq
 }
 
 fn run(block: &CodeBlock, server: &Postgres, ca: &Authority) -> Result<(), String> {

@@ -26,6 +26,7 @@ mod ingest;
 mod kills;
 mod maintenance;
 mod missing_data;
+mod node_logs;
 mod other_products;
 mod overview;
 mod patch_versions;

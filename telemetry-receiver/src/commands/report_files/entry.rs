@@ -10,6 +10,9 @@ use crate::values::json;
 pub(super) const NOT_AN_EXPORT: &str = "expected a line from `telemetry-agent export`. \
     Fix: for other files, specify the timestamp field, such as --time received_at";
 
+const NODE_LOG: &str = "expected a line from `telemetry-agent export`, found a log event. \
+    Fix: extract the reports first, as shown under \"Import KurrentDB's log files\" in docs/receiver/importing.md";
+
 const MISSING_CONSENT: &str =
     "the export doesn't record which reports had consent. Fix: export it again with a newer telemetry-agent";
 
@@ -104,6 +107,11 @@ impl Entry {
         let is_end = line.len() == 1 && line.contains_key("head");
         if is_other_event || is_end {
             return Ok(None);
+        }
+
+        // The usual advice, `--time`, would import the log's other events instead of its reports.
+        if line.contains_key("@mt") {
+            return Err(NODE_LOG.to_owned());
         }
 
         let text = text_of("text").ok_or(NOT_AN_EXPORT)?;
