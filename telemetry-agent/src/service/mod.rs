@@ -10,6 +10,7 @@ use std::{env, io};
 
 use clap::ArgMatches;
 use clap::parser::ValueSource;
+use telemetry_core::Telemetry;
 
 use self::unit::{Process, Unit, Variables};
 use crate::cli::variables::{self, PASSWORD_VARIABLE, affects_consent};
@@ -58,13 +59,19 @@ pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) ->
     let configured = unit.variables()?;
 
     // An operator who opts out in a shell probably thinks that the service is opted out, too.
-    let own_opt_out = opt_outs.iter().find_map(|name| OptOut::from_env(name));
+    let own_opt_out = if command == "send" {
+        OptOut::any_that_stops_sending()
+    } else {
+        opt_outs.iter().find_map(|name| OptOut::from_env(name))
+    };
     let is_service_opted_out =
         opt_outs.iter().any(|name| configured.get(*name).is_some_and(|value| variables::is_true(value)));
     if let Some(opt_out) = &own_opt_out
         && !is_service_opted_out
     {
-        return Err(io::Error::other(unit.explain_shell_opt_out(opt_out.name, command)));
+        // The fix can't repeat a lookalike: `KURRENTDB_TELEMETRY=true` doesn't opt out.
+        let fix = opt_outs.iter().find(|name| **name == opt_out.name).unwrap_or(&PRODUCT.opt_out);
+        return Err(io::Error::other(unit.explain_shell_opt_out(&opt_out.name, fix, command)));
     }
 
     let file = unit.environment_file();
@@ -81,14 +88,23 @@ pub(crate) fn apply(command: &str, matches: &ArgMatches, run: &clap::Command) ->
 
 /// An environment variable that is set to opt out.
 struct OptOut {
-    name: &'static str,
+    name: String,
     value: String,
 }
 
 impl OptOut {
-    fn from_env(name: &'static str) -> Option<Self> {
+    fn from_env(name: &str) -> Option<Self> {
         let value = env::var_os(name)?.to_string_lossy().into_owned();
-        variables::is_true(&value).then_some(Self { name, value })
+        variables::is_true(&value).then_some(Self { name: name.to_owned(), value })
+    }
+
+    /// Finds a variable that would stop a report, including misspellings and lookalikes such as
+    /// `KURRENTDB_TELEMETRY=false`. Re-executing `send` in the service's environment would lose it.
+    fn any_that_stops_sending() -> Option<Self> {
+        let variables = Telemetry::builder(PRODUCT).opt_out_variables();
+        let variable = variables.iter().find(|variable| !variable.consent().is_granted())?;
+
+        Some(Self { name: variable.name().to_string(), value: variable.value()?.to_string() })
     }
 }
 
@@ -111,13 +127,13 @@ fn reexec_as_running_service(
 
     // The running agent may predate an opt-out. Keep the shell's opt-out, and make `send` obey a newly configured one.
     if let Some(OptOut { name, value }) = own_opt_out {
-        variables.insert(name.to_owned(), value);
+        variables.insert(name, value);
     }
     if command == "send" {
         variables.extend(configured.clone().into_iter().filter(|(name, _)| affects_consent(name)));
     }
 
-    reexec(&with_shell_lookalikes(command, variables), &changes)
+    reexec(&variables, &changes)
 }
 
 /// Re-executes this command with the environment that the stopped service would start with. Returns only on failure.
@@ -134,22 +150,7 @@ fn reexec_as_stopped_service(command: &str, unit: &Unit, configured: &Variables)
         output::warn(&[obstacle.to_string()]);
     }
 
-    reexec(&with_shell_lookalikes(command, configured.clone()), "")
-}
-
-/// Forwards the shell's opt-out lookalikes, such as `KURRENTDB_TELEMETRY=false`, to `send`, which must not ignore them.
-/// The other commands only describe the service.
-fn with_shell_lookalikes(command: &str, mut variables: Variables) -> Variables {
-    if command != "send" {
-        return variables;
-    }
-
-    for (name, value) in env::vars_os() {
-        if let Some(name) = name.to_str().filter(|name| PRODUCT.is_opt_out_lookalike(name)) {
-            variables.entry(name.to_owned()).or_insert_with(|| value.to_string_lossy().into_owned());
-        }
-    }
-    variables
+    reexec(configured, "")
 }
 
 /// Converts the service's command-line options to the equivalent environment variables.

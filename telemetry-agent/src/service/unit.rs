@@ -96,12 +96,13 @@ impl Unit {
         })
     }
 
-    /// Explains that an opt-out in this shell doesn't affect the service, and how to opt the service out.
-    pub(super) fn explain_shell_opt_out(&self, name: &str, command: &str) -> String {
+    /// Explains that an opt-out in this shell doesn't affect the service, and how to opt the service out with the
+    /// variable `opt_out`.
+    pub(super) fn explain_shell_opt_out(&self, name: &str, opt_out: &str, command: &str) -> String {
         let place = if assigns(LOGIN_ENVIRONMENT, name) { LOGIN_ENVIRONMENT } else { "this shell" };
         let file = self.environment_file();
         format!(
-            "{name} is set in {place}, which doesn't affect {UNIT}. Fix: to opt out the service, add {name}=true to {file}, then \
+            "{name} is set in {place}, which doesn't affect {UNIT}. Fix: to opt out the service, add {opt_out}=true to {file}, then \
              {RESTART}. To use the service's current configuration instead, run `env --unset={name} telemetry-agent {command}`"
         )
     }
