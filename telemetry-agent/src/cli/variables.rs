@@ -5,7 +5,8 @@ use std::process::ExitCode;
 use std::{env, fs};
 
 use strsim::osa_distance;
-
+use telemetry_core::Telemetry;
+use telemetry_core::host::EnvVars;
 use telemetry_files::systemd::is_name;
 
 use crate::findings::Problem;
@@ -112,11 +113,21 @@ pub(crate) fn ignored_options(path: &Path) -> Vec<String> {
 /// Returns the line numbers of opt-outs that didn't take effect. This includes an opt-out that became part of another
 /// variable's value because the preceding line had no trailing newline.
 fn ignored_opt_outs(file: &[u8], is_set: impl Fn(&str) -> bool) -> Vec<usize> {
-    let opts_out = |name: &str, value: &str| is_opt_out(name) && is_true(value);
+    let opts_out = |name: &str, value: &str| (is_opt_out(name) && is_true(value)) || stops_sending(name, value);
     lines_with(file, |name, value| {
         let is_set = is_name(name.trim()) && is_set(name.trim());
         (opts_out(name, value) && !is_set) || value.rsplit_once('=').is_some_and(|(name, value)| opts_out(name, value))
     })
+}
+
+/// Returns `true` if the core would stop sending for this assignment, as it does for `KURRENTDB_TELEMETRY=false`.
+/// Ignores a prefix such as `export`, quotes and a trailing comment.
+fn stops_sending(name: &str, value: &str) -> bool {
+    let is_outside_name = |character: char| !character.is_ascii_uppercase() && character != '_';
+    let name = name.trim_end().rsplit(is_outside_name).next().unwrap_or_default();
+    let value = value.split([' ', '\t', '"', '\'', ';']).find(|word| !word.is_empty()).unwrap_or_default();
+
+    !Telemetry::builder(PRODUCT).env_vars(EnvVars::from([(name, value)])).decided().is_granted()
 }
 
 /// Returns `true` unless an opt-out's value is empty or clearly false.
@@ -165,5 +176,22 @@ mod tests {
         check(b"A=Beh\xf6rde\nEVENTSTORE_TELEMETRY_OPTOUT=1", Some(2));
         let utf16: Vec<u8> = "\u{feff}DO_NOT_TRACK=1\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
         check(&utf16, Some(1));
+    }
+
+    #[test]
+    fn detects_lookalikes_that_systemd_ignores() {
+        let is_detected =
+            |line: &str| !ignored_opt_outs(line.as_bytes(), |name| name == "KURRENTDB_TELEMETRY").is_empty();
+
+        assert!(is_detected("export KURRENTDB_TELEMETRY=false"));
+        assert!(is_detected("export KURRENTDB_TELEMETRY='off' # for the audit"));
+        assert!(is_detected("export KURRENTDB_NO_TELEMETRY=1"));
+        assert!(is_detected("Environment=KURRENTDB_TELEMETRY=false"));
+        assert!(is_detected("A=http://localhost/v1/reportsKURRENTDB_TELEMETRY=false"));
+
+        assert!(!is_detected("KURRENTDB_TELEMETRY=false"));
+        assert!(!is_detected("export KURRENTDB_TELEMETRY=true"));
+        assert!(!is_detected("export OTHER_KURRENTDB_TELEMETRY=false"));
+        assert!(!is_detected("# export KURRENTDB_TELEMETRY=false"));
     }
 }
