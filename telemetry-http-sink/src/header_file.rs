@@ -11,6 +11,9 @@ use crate::cloud_event::EVENT_HEADERS;
 /// The file size limit in bytes, which is well above what servers accept in headers.
 const MAX_FILE_SIZE: u64 = 1024 * 1024;
 
+/// The maximum number of headers. Servers accept far fewer, and a `HeaderMap` panics if it grows too large.
+const MAX_HEADERS: usize = 1000;
+
 /// Headers that the file can't set, because the sink or HTTP itself controls them. See also [`EVENT_HEADERS`].
 const RESERVED: [&str; 17] = [
     "accept", "accept-encoding", "connection", "content-encoding", "content-length", "content-type", "expect", "host",
@@ -38,6 +41,8 @@ enum HeaderFileError {
     NoHeader(usize),
     #[error("line {line} sets the reserved header {name}")]
     Reserved { line: usize, name: &'static str },
+    #[error("expected at most {MAX_HEADERS} headers")]
+    TooMany,
 }
 
 fn parse(text: &str) -> Result<HeaderMap, HeaderFileError> {
@@ -51,6 +56,9 @@ fn parse(text: &str) -> Result<HeaderMap, HeaderFileError> {
         let (name, value) = parse_line(line).ok_or(HeaderFileError::NoHeader(number))?;
         if let Some(name) = RESERVED.into_iter().chain(EVENT_HEADERS).find(|reserved| name == *reserved) {
             return Err(HeaderFileError::Reserved { line: number, name });
+        }
+        if headers.len() == MAX_HEADERS {
+            return Err(HeaderFileError::TooMany);
         }
         headers.append(name, value);
     }
@@ -110,6 +118,18 @@ mod tests {
         for line in ["s3cret", "X-Key:", "X Key: s3cret", ": s3cret", "X-Key: s3cret\u{1}", "X-Key: s3cr\u{e9}t"] {
             check_file(&format!("\nX-Fine: 1\n{line}\n"), Err(HeaderFileError::NoHeader(3)));
         }
+    }
+
+    #[test]
+    fn header_file_is_limited_to_1000_headers() {
+        let read = |count: usize| {
+            let lines: Vec<_> = (0..count).map(|number| format!("X-{number}: a")).collect();
+            parse(&lines.join("\n")).map(|headers| headers.len())
+        };
+
+        assert_eq!(read(1000), Ok(1000));
+        assert_eq!(read(1001), Err(HeaderFileError::TooMany));
+        assert_eq!(read(30_000), Err(HeaderFileError::TooMany));
     }
 
     #[test]
