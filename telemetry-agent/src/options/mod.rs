@@ -120,13 +120,13 @@ fn core_count(text: &str) -> Result<NonZeroU32, &'static str> {
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Schedule")]
 pub(crate) struct Times {
-    /// How long the agent and the node must be up before a report. Values under an hour require an endpoint on this
-    /// machine.
+    /// How long the agent and the node must be up before a report. Values under an hour are refused if the endpoint is
+    /// on another machine.
     #[arg(long, value_name = "TIME", default_value = "1h", env = "TELEMETRY_AGENT_FIRST_REPORT")]
     #[arg(value_parser = parse_duration)]
     pub(crate) first_report: Duration,
 
-    /// The time between reports. Values under an hour require an endpoint on this machine.
+    /// The time between reports. Values under an hour are refused if the endpoint is on another machine.
     #[arg(long, value_name = "TIME", default_value = "24h", env = "TELEMETRY_AGENT_INTERVAL")]
     #[arg(value_parser = parse_duration)]
     pub(crate) interval: Duration,

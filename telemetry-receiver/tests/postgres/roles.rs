@@ -59,6 +59,7 @@ fn migration_by_a_non_owner_explains_how_to_run_it_as_the_owner() {
     let command = r#"`PGOPTIONS='--search_path="Usage"' telemetry-receiver verify` once as their owner, test,"#;
     let grant = r#"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA "Usage" TO service"#;
     assert!(message.contains(command), "{message}");
+    assert!(message.contains("--key-file"), "{message}");
     assert!(message.contains(grant), "{message}");
 
     sql(r#"CREATE ROLE reader LOGIN; ALTER ROLE reader SET search_path = "Usage";

@@ -75,7 +75,10 @@ impl Schema {
         let search_path = name.replace(' ', "\\ ");
         let verify = format!("PGOPTIONS='--search_path={search_path}' telemetry-receiver verify");
         let grant = self.grant(if self.can_write { Access::Write } else { Access::Read });
-        format!("run `{verify}` once as their owner, {owner}, with that role's URL in --database, and then `{grant}`")
+        format!(
+            "run `{verify}` once as their owner, {owner}, with that role's URL in --database and the \
+            receiver's --key-file, and then `{grant}`"
+        )
     }
 
     fn grant(&self, access: Access) -> String {
