@@ -81,7 +81,8 @@ pub fn skip(fix: &str) {
     let _ = io::stderr().write_all(line.as_bytes());
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use std::os::unix::fs::symlink;
 

@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 #[tokio::test]
 async fn connection_reset_does_not_raise_sigpipe() {
     if Rerun::is_child() {
-        return host(env::var(RECEIVER).unwrap().parse().unwrap()).await;
+        return host(env::var_os(RECEIVER).unwrap().to_str().unwrap().parse().unwrap()).await;
     }
 
     let ca = Authority::new().unwrap();
