@@ -16,7 +16,9 @@ pub(super) fn warn_about_removals(old: &Catalogue, new: &Catalogue) {
 
     if !fields.is_empty() {
         let fields = fields.join(", ");
-        tracing::warn!("Fields were removed from the catalogue and will be dropped from reports: {fields}. {FIX}");
+        tracing::warn!(
+            "Fields were removed from the catalogue and are no longer stored or shown by these names: {fields}. {FIX}"
+        );
     }
 
     for (path, labels) in labels {
@@ -60,7 +62,7 @@ impl<'a> Removals<'a> {
 }
 
 fn removed_labels<'a>(old: &'a Field, new: &Field) -> Vec<&'a str> {
-    if new.is_open() {
+    if new.is_open() || !new.kind.has_labels() {
         return Vec::new();
     }
 
@@ -120,6 +122,13 @@ mod tests {
 
         assert_nothing_is_removed(&[SECOND_RELEASE], &[any_label]);
         assert_nothing_is_removed(&[SECOND_RELEASE], &[upper_case]);
+    }
+
+    #[test]
+    fn labels_of_a_field_that_became_a_flag_are_not_listed() {
+        let label = r#"[{"path": "sso", "type": "label", "labels": ["Yes", "No"]}]"#;
+
+        assert_nothing_is_removed(&[label], &[r#"[{"path": "sso", "type": "flag"}]"#]);
     }
 
     #[test]

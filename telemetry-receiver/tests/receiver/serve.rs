@@ -137,7 +137,9 @@ fn reload_warns_about_removed_fields_and_labels() {
 
     let log = receiver.log();
     assert!(
-        log.contains("WARN Fields were removed from the catalogue and will be dropped from reports: acme.users. "),
+        log.contains(
+            "WARN Fields were removed from the catalogue and are no longer stored or shown by these names: acme.users. "
+        ),
         "{log}"
     );
     assert!(

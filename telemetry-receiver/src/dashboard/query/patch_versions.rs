@@ -35,7 +35,7 @@ pub(crate) async fn bands(query: &Query<'_>, selected: &Segment) -> sqlx::Result
     // Most fleets already fail the test on the last day, which saves reading the others.
     let path = version_path(query);
     let mut on_last_day = Counts::new();
-    record(&mut on_last_day, selected.distribution(RELEASE), 0, 1);
+    record(&mut on_last_day, selected, RELEASE, 0, 1);
     if query.audience == Audience::Public || path == RELEASE || dominant(&on_last_day).is_empty() {
         return Ok(None);
     }
@@ -93,15 +93,15 @@ async fn read_counts(query: &Query<'_>, path: &str) -> sqlx::Result<(Counts, Cou
         };
 
         let Some(segment) = segment else { continue };
-        record(&mut by_series, segment.distribution(RELEASE), index, days.len());
-        record(&mut by_version, segment.distribution(path), index, days.len());
+        record(&mut by_series, &segment, RELEASE, index, days.len());
+        record(&mut by_version, &segment, path, index, days.len());
     }
     Ok((by_series, by_version))
 }
 
-/// Stores the values of the day at `index`, in a chart of this many `days`.
-fn record(counts: &mut Counts, distribution: Option<Distribution<'_>>, index: usize, days: usize) {
-    for (value, count) in distribution.iter().flat_map(Distribution::values) {
+/// Stores a field's values on the day at `index`, in a chart of this many `days`.
+fn record(counts: &mut Counts, segment: &Segment, path: &str, index: usize, days: usize) {
+    for (value, count) in segment.distribution(path).iter().flat_map(Distribution::values) {
         counts.entry(value.to_owned()).or_insert_with(|| vec![0; days])[index] = count;
     }
 }

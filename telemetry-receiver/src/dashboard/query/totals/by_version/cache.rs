@@ -77,7 +77,7 @@ impl ByVersionCache {
             Ok(table) => Entry::Computed(table.clone()),
             Err(_) => Entry::Failed(Instant::now()),
         };
-        self.insert(source, query, field, entry);
+        self.insert(&source, query, field, entry);
         result
     }
 
@@ -106,13 +106,13 @@ impl ByVersionCache {
     }
 
     /// Stores an entry. One from another source replaces all others, unless it comes from an older snapshot.
-    fn insert(&self, source: Source, query: &Query<'_>, field: &Field, entry: Entry) {
+    fn insert(&self, source: &Source, query: &Query<'_>, field: &Field, entry: Entry) {
         let mut cached = self.lock();
-        cached.take_if(|cached| cached.source != source && cached.opened <= query.opened);
+        cached.take_if(|cached| cached.source != *source && cached.opened <= query.opened);
 
         let empty = || Cached { source: source.clone(), opened: query.opened, entries: HashMap::new() };
         let cached = cached.get_or_insert_with(empty);
-        if cached.source == source {
+        if cached.source == *source {
             cached.entries.insert((query.url.period, field.path.clone()), entry);
         }
     }
