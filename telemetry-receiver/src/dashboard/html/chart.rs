@@ -3,7 +3,7 @@
 use maud::{Markup, Render, html};
 
 use super::colour_class;
-use crate::dashboard::format::{ALL_DIGITS, long_day, short_day};
+use crate::dashboard::format::{ALL_DIGITS, Unit, byte_unit, long_day, short_day};
 use crate::dashboard::page::{Chart, ChartKind, Point, Series, Sparkline};
 
 /// The height of the SVG `viewBox`. Horizontally, one unit is one day.
@@ -30,7 +30,7 @@ impl Render for Chart {
 
         let width = self.days.len() - 1;
         let edges = upper_edges(self);
-        let top = axis_maximum(edges.iter().flatten().flatten().copied().fold(0.0, f64::max));
+        let top = axis_maximum(edges.iter().flatten().flatten().copied().fold(0.0, f64::max), &self.unit);
         let dates = width.min(MAX_DATE_LABELS);
         let has_shading = !self.days_without_reports.is_empty();
 
@@ -110,7 +110,15 @@ fn upper_edges(chart: &Chart) -> Vec<Heights> {
 }
 
 /// Returns the y-axis maximum, at least `highest`. It and its midpoint are labelled, so both are round numbers.
-fn axis_maximum(highest: f64) -> f64 {
+fn axis_maximum(highest: f64, unit: &Unit) -> f64 {
+    let Unit::Bytes { exponent } = unit else { return round_up(highest) };
+
+    // Round in the displayed unit. Beyond 1,024 of it, the label would switch to the next one, and no longer be round.
+    let (length, _) = byte_unit(highest, *exponent);
+    (round_up(highest / length).min(1024.0) * length).max(highest)
+}
+
+fn round_up(highest: f64) -> f64 {
     let steps = [2.0, 4.0, 6.0, 8.0, 10.0, 12.0, 14.0, 16.0, 24.0, 30.0, 50.0];
     let tops = (0..=f64::MAX_10_EXP).flat_map(|power| steps.map(|step| step * 10_f64.powi(power)));
     tops.filter(|top| *top >= highest).reduce(f64::min).unwrap_or(highest)
@@ -225,10 +233,22 @@ mod tests {
 
     #[test]
     fn axis_maximum_is_a_round_number_just_above_the_peak() {
-        assert_eq!(axis_maximum(203_000.0), 240_000.0);
-        assert_eq!(axis_maximum(41.0), 50.0);
-        assert_eq!(axis_maximum(17.0), 20.0);
-        assert_eq!(axis_maximum(2.1), 4.0);
+        assert_eq!(axis_maximum(203_000.0, &Unit::NONE), 240_000.0);
+        assert_eq!(axis_maximum(41.0, &Unit::NONE), 50.0);
+        assert_eq!(axis_maximum(17.0, &Unit::NONE), 20.0);
+        assert_eq!(axis_maximum(2.1, &Unit::NONE), 4.0);
+    }
+
+    #[test]
+    fn byte_axis_is_round_in_the_displayed_unit() {
+        let label = |highest, exponent| {
+            let unit = Unit::Bytes { exponent };
+            unit.amount(axis_maximum(highest, &unit), ALL_DIGITS)
+        };
+
+        assert_eq!(label(6.5e12, 0), "6 TiB");
+        assert_eq!(label(1010.0, 20), "1 GiB");
+        assert_eq!(label(41.0, 28), "12 GiB");
     }
 
     #[test]
