@@ -83,7 +83,8 @@ async fn read_counts(query: &Query<'_>, path: &str) -> sqlx::Result<(Counts, Cou
         }
     }
 
-    let (mut by_series, mut by_version) = (Counts::new(), Counts::new());
+    let mut by_series = Counts::new();
+    let mut by_version = Counts::new();
     for (index, &day) in days.iter().enumerate() {
         let segment = if query.url.is_filtered() {
             query.segment(day, &[RELEASE, path]).await?
