@@ -113,7 +113,11 @@ pub(crate) fn ignored_options(path: &Path) -> Vec<String> {
 /// Returns the line numbers of opt-outs that didn't take effect. This includes an opt-out that became part of another
 /// variable's value because the preceding line had no trailing newline.
 fn ignored_opt_outs(file: &[u8], is_set: impl Fn(&str) -> bool) -> Vec<usize> {
-    let opts_out = |name: &str, value: &str| (is_opt_out(name) && is_true(value)) || stops_sending(name, value);
+    // The real variable overrides any lookalike, so it makes no difference then that systemd ignores one.
+    let is_decided = is_set(PRODUCT.opt_out);
+    let opts_out =
+        |name: &str, value: &str| (is_opt_out(name) && is_true(value)) || (!is_decided && stops_sending(name, value));
+
     lines_with(file, |name, value| {
         let is_set = is_name(name.trim()) && is_set(name.trim());
         (opts_out(name, value) && !is_set) || value.rsplit_once('=').is_some_and(|(name, value)| opts_out(name, value))
@@ -193,5 +197,12 @@ mod tests {
         assert!(!is_detected("export KURRENTDB_TELEMETRY=true"));
         assert!(!is_detected("export OTHER_KURRENTDB_TELEMETRY=false"));
         assert!(!is_detected("# export KURRENTDB_TELEMETRY=false"));
+    }
+
+    #[test]
+    fn ignored_lookalike_is_accepted_beside_the_real_variable() {
+        let file = b"export KURRENTDB_TELEMETRY=false\nKURRENTDB_TELEMETRY_OPTOUT=true";
+
+        assert!(ignored_opt_outs(file, |name| name == PRODUCT.opt_out).is_empty());
     }
 }
