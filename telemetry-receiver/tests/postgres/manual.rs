@@ -88,7 +88,7 @@ fn run_all() {
 fn runs_here(block: &CodeBlock) -> bool {
     let is_other_language = SKIPPED_LANGUAGES.iter().any(|language| block.language.starts_with(language));
     // `receiver/node_logs.rs` runs this block, if `jq` is installed.
-    let needs_jq = block.text.starts_with("jq ");
+    let needs_jq = block.text.contains(" jq ");
     block.place() == Place::Anywhere && !is_other_language && !needs_jq
 }
 

@@ -39,7 +39,7 @@ fn receiver_with_log() -> TestReceiver {
 fn documented_command_imports_only_the_reports_in_a_node_log() {
     skip_unless!(Jq);
     let blocks = Page::read("docs/receiver/importing.md").unwrap().code_blocks();
-    let recipe = blocks.iter().find(|block| block.text.starts_with("jq ")).unwrap();
+    let recipe = blocks.iter().find(|block| block.text.contains(" jq ")).unwrap();
 
     let receiver = receiver_with_log();
     let path = format!("{}:{}", Path::new(PROGRAM).parent().unwrap().display(), env::var_os("PATH").unwrap().display());
