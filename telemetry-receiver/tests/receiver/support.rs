@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use sqlx::SqlitePool;
-use telemetry_testkit::{DashboardPage, Fleet, Receiver, http, stopped_clock, succeed};
+use telemetry_testkit::{DashboardPage, Fleet, Receiver, http, stopped_clock, succeed, wait_until};
 use tempfile::TempDir;
 
 use crate::database;
@@ -160,18 +160,16 @@ impl TestReceiver {
         assert!(verified.starts_with(&expected) && verified.contains("totals are correct"), "{expected} {verified}");
     }
 
+    /// Requests a path of the dashboard. On a busy machine, the overview is repeated until it has its highlights.
     pub(crate) fn get(&self, path: &str) -> http::Response {
-        http::get(&self.dashboard, path)
+        let mut response = None;
+        wait_until(|| !response.insert(http::get(&self.dashboard, path)).body.contains("Still comparing versions"));
+        response.unwrap()
     }
 
     #[track_caller]
     pub(crate) fn page(&self, url: &str) -> DashboardPage {
-        // On a busy machine, the overview's highlights take longer than it waits for them.
-        let mut response = self.get(url);
-        while response.body.contains("Still comparing versions") {
-            response = self.get(url);
-        }
-
+        let response = self.get(url);
         let page = DashboardPage::parse(url, &response.body);
         assert_eq!(response.status, 200, "{url}: {}", page.text());
         page
