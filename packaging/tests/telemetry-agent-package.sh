@@ -61,7 +61,8 @@ telemetry-agent check | grep "Reports will be sent to"
 echo KURRENTDB_TELEMETRY_OPTOUT=true >> $options
 telemetry-agent check 2>&1 | grep "the running agent hasn't picked up the changes to KURRENTDB_TELEMETRY_OPTOUT"
 systemctl restart telemetry-agent
-telemetry-agent check | grep 'Reports will not be sent: KURRENTDB_TELEMETRY_OPTOUT is true'
+# `restart` returns before the agent has replaced its predecessor's status file.
+wait_until sh -c "telemetry-agent check | grep 'Reports will not be sent: KURRENTDB_TELEMETRY_OPTOUT is true'"
 
 # A changed password also needs a restart.
 echo wrong > /etc/telemetry-agent/password
