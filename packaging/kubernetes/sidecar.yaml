@@ -11,7 +11,7 @@ spec:
       # the sidecar, so a missing image or an invalid option can delay the node's startup.
       initContainers:
         - name: telemetry-agent
-          image: telemetry-agent:0.1.1
+          image: telemetry-agent:0.1.2
           restartPolicy: Always
           env:
             - name: TELEMETRY_AGENT_NODE
