@@ -3,9 +3,10 @@ groups:
   - name: telemetry-receiver
     rules:
       # With a few hundred installations or more, reports arrive around the clock. With fewer, raise the threshold. If this fires, check
-      # the receiver's log, the proxy, and the certificate that senders see.
+      # the receiver's log, the proxy, and the certificate that senders see. The metric vanishes while the receiver or its database
+      # is down, so the rule uses its highest value of the past week.
       - alert: TelemetryReceiverGetsNoReports
-        expr: time() - max by (job) (telemetry_receiver_last_report_timestamp_seconds) > 3600
+        expr: time() - max by (job) (max_over_time(telemetry_receiver_last_report_timestamp_seconds[1w])) > 3600
         for: 5m
         labels:
           severity: warning

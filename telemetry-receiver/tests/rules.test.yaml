@@ -17,6 +17,19 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: receiver }
             exp_annotations: { summary: No telemetry reports have arrived in the last hour }
+  - name: the receiver is down for three hours
+    interval: 5m
+    input_series:
+      - series: telemetry_receiver_last_report_timestamp_seconds{instance="a", job="receiver"}
+        values: 0+300x12 stale _x35 14700+300x12
+    alert_rule_test:
+      - { eval_time: 2h, alertname: TelemetryReceiverGetsNoReports }
+      - eval_time: 4h
+        alertname: TelemetryReceiverGetsNoReports
+        exp_alerts:
+          - exp_labels: { severity: warning, job: receiver }
+            exp_annotations: { summary: No telemetry reports have arrived in the last hour }
+      - { eval_time: 5h, alertname: TelemetryReceiverGetsNoReports }
   - name: installations rest on weekends, and a fifth stays away after two weeks
     interval: 5m
     input_series:
