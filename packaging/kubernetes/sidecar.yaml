@@ -1,5 +1,4 @@
-# The agent runs in the node's pod and reads the node through the loopback address. It needs Kubernetes 1.29, but no access to the
-# Kubernetes API.
+# The agent runs in the node's pod. It needs Kubernetes 1.29, but no access to the Kubernetes API.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,15 +6,26 @@ metadata:
 spec:
   template:
     spec:
-      # An init container with `restartPolicy: Always` is a sidecar: it starts before the node and stops after it. The node waits for
-      # the sidecar, so a missing image or an invalid option can delay the node's startup.
+      # An init container with `restartPolicy: Always` is a sidecar: it starts before the node and stops after it. A missing image or
+      # an invalid option takes the node out of service, because a pod isn't ready while its sidecar is down. Try the settings before
+      # the rollout, as docs/agent/install.md describes.
       initContainers:
         - name: telemetry-agent
           image: telemetry-agent:0.1.2
           restartPolicy: Always
           env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            # The host must be in the node's certificate, such as $(POD_NAME).kurrentdb.default.svc.cluster.local.
             - name: TELEMETRY_AGENT_NODE
               value: https://127.0.0.1:2113
+            # For TLS: the node is in this pod whatever its URL, and its certificate is signed by a private CA.
+            # - name: TELEMETRY_AGENT_SAME_MACHINE
+            #   value: "yes"
+            # - name: TELEMETRY_AGENT_CA_FILE
+            #   value: /run/secrets/telemetry-node-ca/ca.crt
             # The `telemetry-agent` secret holds the `user` and `password` of a node user in $ops. Without it, the agent can't
             # determine whether the node is opted out, and sends nothing.
             - name: TELEMETRY_AGENT_USER
@@ -43,11 +53,11 @@ spec:
             initialDelaySeconds: 30
             periodSeconds: 60
             timeoutSeconds: 5
+          # Requests default to the limits, so the pod keeps its Guaranteed class. A namespace with a CPU quota would reject the whole
+          # pod without the CPU limit.
           resources:
-            requests:
-              cpu: 1m
-              memory: 16Mi
             limits:
+              cpu: 100m
               memory: 64Mi
           securityContext:
             runAsUser: 65532
@@ -65,6 +75,10 @@ spec:
             - name: telemetry-secret
               mountPath: /run/secrets/telemetry-agent
               readOnly: true
+            # For TLS:
+            # - name: telemetry-node-ca
+            #   mountPath: /run/secrets/telemetry-node-ca
+            #   readOnly: true
       volumes:
         # After rescheduling, the agent starts a new schedule. Use a persistent volume to continue the old one.
         - name: telemetry-state
@@ -75,3 +89,10 @@ spec:
             secretName: telemetry-agent
             # The node must be able to start without the secret.
             optional: true
+        # For TLS: the secret from which the node gets its CA certificate. `items` keeps private keys away from the agent.
+        # - name: telemetry-node-ca
+        #   secret:
+        #     secretName: kurrentdb-ca
+        #     items:
+        #       - key: ca.crt
+        #         path: ca.crt

@@ -59,8 +59,10 @@ spec:
             requests:
               cpu: 50m
               memory: 32Mi
-            # Memory use peaks during the daily count. This is enough for a million reports a day.
+            # Memory use peaks during the daily count. This is enough for a million reports a day. A namespace with a CPU quota
+            # rejects pods without a CPU limit.
             limits:
+              cpu: 2
               memory: 256Mi
           securityContext:
             runAsUser: 65532
