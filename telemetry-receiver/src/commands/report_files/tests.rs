@@ -205,3 +205,27 @@ fn psql_expanded_format_is_rejected_with_a_hint() {
 
     assert!(error.ends_with("the file is in psql's expanded format. Fix: export it with `psql --csv`"), "{error}");
 }
+
+#[test]
+fn unclosed_quote_that_swallows_rows_is_reported_with_its_line() {
+    for line_end in ["\n", "\r\n", "\r"] {
+        for later_row in ["2025-01-10,west", "2025-01-10,\"west\"", "\"2025-01-10\",west", "2025-01-10,\"\""] {
+            let mut lines = vec!["at,name"];
+            lines.extend(["2025-01-10,\"north\""; 1000]);
+            lines.extend(["2025-01-10,\"south", later_row]);
+
+            let error = read(lines.join(line_end).as_bytes(), "at", None).unwrap_err();
+
+            assert!(error.contains("line 1002 has an unclosed quote"), "{later_row} {line_end:?}: {error}");
+        }
+    }
+}
+
+#[test]
+fn quotes_that_swallow_no_rows_are_accepted() {
+    for last_cell in ["\"cut", "\"cut\n\n(2 rows)\n", "\"a\" b\n", "\"a \"\"b\"\"\nc,d\"", "\"a\nb,c\" \n"] {
+        let text = format!("at,name\n2025-01-10,19\" rack\n2025-01-10,{last_cell}");
+
+        assert_eq!(read(text.as_bytes(), "at", None).map(|reports| reports.len()), Ok(2), "{text}");
+    }
+}

@@ -33,6 +33,23 @@ struct Quoting {
 /// Standard CSV quoting.
 const DOUBLE_QUOTES: Quoting = Quoting { mark: b'"', escape: None };
 
+impl Quoting {
+    /// Returns the index of the quote that closes the one at `opening`.
+    fn closing_quote(self, row: &[u8], opening: usize) -> Option<usize> {
+        let mut index = opening + 1;
+        loop {
+            let byte = *row.get(index)?;
+            if Some(byte) == self.escape || row[index..].starts_with(&[self.mark; 2]) {
+                index += 2;
+            } else if byte == self.mark {
+                return Some(index);
+            } else {
+                index += 1;
+            }
+        }
+    }
+}
+
 impl Dialect {
     /// Infers one candidate dialect per common separator from the start of a table.
     pub(super) fn candidates(start: &str) -> [Self; 4] {
@@ -72,6 +89,37 @@ impl Dialect {
         }
 
         builder.from_reader(text)
+    }
+
+    /// Returns the index of a quote in a row's original text that has swallowed further rows. Unlike the quote of a
+    /// multi-line cell, it is never closed, or is closed by a quote that doesn't end a cell.
+    pub(super) fn unclosed_quote(self, row: &[u8]) -> Option<usize> {
+        let quoting = self.quoting?;
+        let ends_cell = |byte: &u8| *byte == self.separator || is_line_break(byte);
+
+        let mut index = 0;
+        loop {
+            if *row.get(index)? == quoting.mark {
+                let opening = index;
+                let closing = quoting.closing_quote(row, opening);
+                index = closing.map_or(row.len(), |closing| closing + 1);
+
+                let next = row[index..].iter().find(|byte| **byte != b' ');
+                let is_closed = closing.is_some() && next.is_none_or(ends_cell);
+                if !is_closed && row[opening..index].iter().any(is_line_break) {
+                    let mut further_lines = row[opening..].split(is_line_break).skip(1);
+                    return further_lines.any(|line| self.could_be_report(line, quoting)).then_some(opening);
+                }
+            }
+
+            index += row[index..].iter().position(ends_cell)? + 1;
+        }
+    }
+
+    /// Returns `true` if a line has several values or a JSON object, unlike a footer or the rest of a truncated cell.
+    fn could_be_report(self, line: &[u8], quoting: Quoting) -> bool {
+        let values = line.split(|byte| *byte == self.separator).filter(|cell| !cell.trim_ascii().is_empty());
+        values.count() > 1 || line.starts_with(&[quoting.mark, b'{'])
     }
 
     /// Returns a cell's JSON text, unescaping it if necessary.
@@ -130,6 +178,10 @@ impl JsonCell {
             }
         })
     }
+}
+
+fn is_line_break(byte: &u8) -> bool {
+    matches!(byte, b'\r' | b'\n')
 }
 
 /// Returns `true` if at least one cell starts with a quote, and all such cells use valid CSV quoting.
