@@ -60,7 +60,7 @@ fn values_reported_by_too_few_installations_are_hidden() {
 
     let hidden = |columns| ",fewer than 10".repeat(columns);
     for (field, rows) in [
-        ("coreCount", ["\"1\",10,10,10,0,10".to_owned(), format!("\"5 to 8\"{}", hidden(5))]),
+        ("coreCount", ["\"1\",10,,10,0,10".to_owned(), format!("\"5 to 8\"{},{}", hidden(1), hidden(3))]),
         ("osVersion", ["\"12\",10,10,0,10".to_owned(), format!("\"each other value\"{}", hidden(4))]),
     ] {
         let csv = receiver.get(&format!("/api/v1/fields/environment.{field}.csv")).body;
