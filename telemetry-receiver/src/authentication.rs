@@ -31,6 +31,16 @@ impl Secrets {
                 format!("{} is empty. Fix: add a secret to the file or remove the option", path.display()).into()
             );
         }
+
+        // Such a line stays valid, because a generated password can start with any character.
+        if let Some(index) = text.lines().position(|line| line.trim_start().starts_with('#')) {
+            tracing::warn!(
+                "Line {} of {} starts with # and is accepted as a secret: this file has no comments. \
+                Fix: remove the line if it is a comment",
+                index + 1,
+                path.display()
+            );
+        }
         Ok(Self(secrets))
     }
 
