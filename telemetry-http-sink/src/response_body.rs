@@ -8,7 +8,7 @@ use hyper::Response;
 use hyper::body::Body;
 use hyper::header::{CONTENT_TYPE, HeaderMap};
 use serde_json::Value;
-use telemetry_core::Line;
+use telemetry_core::{Line, UntrustedValue};
 use tokio::time::{Instant, timeout_at};
 
 /// The response body limit in bytes.
@@ -54,7 +54,7 @@ impl ResponseBody {
     }
 
     fn parse(body: &[u8]) -> Self {
-        let body: Value = serde_json::from_slice(body).unwrap_or_default();
+        let UntrustedValue(body) = serde_json::from_slice(body).unwrap_or_default();
         let dropped = body["dropped"].as_array().map(Vec::as_slice).unwrap_or_default();
 
         Self {
@@ -112,6 +112,9 @@ fn is_json(headers: &HeaderMap) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+    use telemetry_testkit::{Random, bad_json};
+
     use super::*;
 
     fn render(body: &str) -> String {
@@ -142,6 +145,26 @@ mod tests {
     fn unrecognized_bodies_are_ignored() {
         for body in ["", "<html>", "7", "[]", r#"{"error": {"code": 7}}"#, r#"{"dropped": 7}"#, r#"{"dropped": [7]"#] {
             assert_eq!(render(body), "", "{body}");
+        }
+    }
+
+    #[test]
+    fn member_with_the_reserved_key_does_not_affect_the_others() {
+        let body = format!(r#"{{"error": {}, "droppedCount": 1}}"#, bad_json::nested_in_strings());
+
+        assert_eq!(render(&body), " (the receiver dropped 1 field)");
+    }
+
+    #[test]
+    fn mutated_bodies_become_one_short_printable_line() {
+        let dropped = json!([{ "field": "acme.users", "reason": "not in the catalogue" }]);
+        let body = json!({ "error": "no valid field", "dropped": dropped, "droppedCount": 1 });
+
+        for seed in 0..500 {
+            let message = ResponseBody::parse(&bad_json::mutate(&body, &mut Random(seed))).to_string();
+
+            assert!(message.len() < 500, "seed {seed}: {message}");
+            assert!(message.bytes().all(|byte| matches!(byte, b' '..=b'~')), "seed {seed}: {message}");
         }
     }
 }

@@ -23,6 +23,7 @@
 //! # }
 //! ```
 
+pub mod bad_json;
 #[cfg(feature = "dashboard-page")]
 mod dashboard_page;
 mod fleet;

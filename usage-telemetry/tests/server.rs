@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use log::{LevelFilter, Log, Metadata, Record};
-use telemetry_testkit::Collector;
+use telemetry_testkit::{Answer, Collector, bad_json};
 use usage_telemetry::{Builder, Counter, EnvVars, Product, Section, Setup, register_counters};
 
 /// How imports are used.
@@ -80,6 +80,22 @@ fn report_is_logged_recorded_and_sent() {
     assert!(log.contains(body) && log.contains("INFO telemetry: Telemetry report sent to "), "{log}");
     let record = usage_telemetry::record::Record::open(&directory.path().join("telemetry-reports")).unwrap();
     assert!(record.events().any(|event| event.text() == Some(body)));
+}
+
+#[test]
+fn deeply_nested_response_does_not_crash_the_server() {
+    let _counters = COUNTERS.lock();
+    let directory = tempfile::tempdir().unwrap();
+    let collector = Collector::start().unwrap();
+    let body = format!(r#"{{"error": {}, "droppedCount": 7}}"#, bad_json::nested_in_strings());
+    collector.answering_with(vec![Answer::json(body)]);
+
+    let running = telemetry(directory.path(), Some(&collector.url())).start();
+    let outcome = running.report_now().wait(Duration::from_secs(60)).unwrap();
+    let _ = running.stop(Duration::from_secs(60));
+
+    assert!(outcome.is_delivered(), "{outcome}");
+    assert!(outcome.to_string().contains("the receiver dropped 7 fields"), "{outcome}");
 }
 
 #[test]

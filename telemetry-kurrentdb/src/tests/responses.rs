@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use telemetry_core::CollectError;
-use telemetry_testkit::{CANARIES, ClusterState, ENDLESS, Listener, Release, Step, wrong_answers};
+use telemetry_testkit::{
+    CANARIES, ClusterState, ENDLESS, Listener, Random, Recording, Release, Step, bad_json, wrong_answers,
+};
 
 use super::*;
 
@@ -57,6 +59,29 @@ fn malformed_response_omits_the_section() {
     for response in wrong_answers().into_iter().chain([gzip, Answer::json("[]")]) {
         let uptime = value(&report_of(loaded().answering(STATS, response)), "uptime");
         assert!(uptime == no_json || uptime.starts_with(no_object), "{uptime}");
+    }
+}
+
+#[test]
+fn mutated_responses_never_make_a_provider_panic() {
+    let recording = Recording::open("23.10/single-loaded").unwrap();
+    let files = ["info", "gossip", "stats-flat", "info-options", "epoch-0", "subscriptions", "projections-continuous"];
+
+    for seed in 0..30 {
+        let mut random = Random(seed);
+        let mut node = loaded();
+        for (path, file) in PATHS.into_iter().zip(files) {
+            // Some responses stay intact, because they decide whether the others are requested.
+            if random.chance(50) {
+                let json = serde_json::from_str(&recording.text(&format!("{file}.json")).unwrap()).unwrap();
+                node = node.answering(path, Answer::json(bad_json::mutate(&json, &mut random)));
+            }
+        }
+
+        let report = report_of(node);
+
+        assert!(!report.absences().to_string().contains("panic"), "seed {seed}: {}", report.absences());
+        assert!(report.text().is_ascii(), "seed {seed}: {report}");
     }
 }
 

@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use serde_json::{Map, Value};
+use telemetry_core::UntrustedValue;
 
 /// The initial buffer capacity, which is enough for most serialized reports.
 const INITIAL_CAPACITY: usize = 4096;
@@ -20,9 +21,11 @@ const LOW_SURROGATES: Range<u32> = 0xdc00..0xe000;
 /// The characters that separate JSON values.
 const PUNCTUATION: [char; 10] = [',', ':', '[', ']', '{', '}', ' ', '\t', '\r', '\n'];
 
-/// Parses JSON, falling back to [`repair`] if it is invalid.
+/// Parses JSON, falling back to [`repair`] if it is invalid. Never pass the result to `serde_json::from_value`,
+/// which gives one key a special meaning.
 pub(crate) fn read(text: &str) -> serde_json::Result<Value> {
-    serde_json::from_str(text).or_else(|_| serde_json::from_str(&repair(text)))
+    let UntrustedValue(value) = serde_json::from_str(text).or_else(|_| serde_json::from_str(&repair(text)))?;
+    Ok(value)
 }
 
 /// Looks up a path such as `body` or `request.body`. Keys may themselves contain dots.

@@ -2,6 +2,8 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+#[path = "../receiver/bad_input.rs"]
+mod bad_input;
 mod commits;
 #[path = "../receiver/concurrency.rs"]
 mod concurrency;

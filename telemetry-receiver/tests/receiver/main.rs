@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod backup_and_restore;
+mod bad_input;
 mod browser;
 mod churn;
 mod cli_errors;

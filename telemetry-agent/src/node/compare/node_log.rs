@@ -14,6 +14,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use serde_json::{Deserializer, Map, Value};
+use telemetry_core::UntrustedObject;
 use telemetry_http_client::file;
 
 use crate::node::NodeError;
@@ -56,7 +57,7 @@ fn message_at(log: &str, position: usize) -> Option<Message> {
 }
 
 fn parse_json_event(line: &str) -> Option<Message> {
-    let event: Value = serde_json::from_str(line).ok()?;
+    let UntrustedObject(event) = serde_json::from_str(line).ok()?;
 
     // `@mt` is the text of the event, and `@t` its time.
     let text = event.get("@mt")?.as_str()?;
@@ -66,19 +67,22 @@ fn parse_json_event(line: &str) -> Option<Message> {
 
     let (_heading, object) = text.split_once('\n')?;
     let written = event.get("@t").and_then(Value::as_str).and_then(output::parse_time);
-    Some(Message { written, object: serde_json::from_str(object).ok()? })
+    let UntrustedObject(object) = serde_json::from_str(object).ok()?;
+    Some(Message { written, object })
 }
 
 fn parse_console_output(from_heading: &str) -> Option<Message> {
     let (_heading, rest) = from_heading.split_once('\n')?;
 
     // Other lines follow the object, so only the first JSON value is read.
-    let object = Deserializer::from_str(rest).into_iter().next()?.ok()?;
+    let UntrustedObject(object) = Deserializer::from_str(rest).into_iter().next()?.ok()?;
     Some(Message { written: None, object })
 }
 
 #[cfg(test)]
 mod tests {
+    use telemetry_testkit::bad_json;
+
     use super::*;
 
     fn event(time: &str, template: &str) -> String {
@@ -140,5 +144,15 @@ mod tests {
     fn timestamp_is_parsed_from_the_log_event() {
         assert_eq!(find(&message("1")).unwrap().written, output::parse_time("2026-11-22T17:48:32.35487Z"));
         assert_eq!(find(&event("yesterday", "Telemetry not sent; opted out:\n{}")).unwrap().written, None);
+    }
+
+    #[test]
+    fn reserved_key_is_an_ordinary_key() {
+        let member = format!(r#""plugin": {{"{}": 1}}"#, bad_json::RESERVED_KEY);
+        let text = format!("{}\n{{{member}, \"version\": \"1\"}}", HEADINGS[0]);
+
+        check_log(&[&text], Some("1"));
+        check_log(&[&event("", &text)], Some("1"));
+        check_log(&[&message("1").replacen('{', &format!("{{{member},"), 1)], Some("1"));
     }
 }
