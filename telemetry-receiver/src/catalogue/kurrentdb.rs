@@ -23,10 +23,3 @@ pub(crate) fn external_tcp<'c>(report: &Map<String, Value>, catalogue: &'c Catal
     let field = catalogue.field(EXTERNAL_TCP).filter(|field| field.kind == Kind::Flag)?;
     Some((field, is_enabled))
 }
-
-/// Returns the text without the `Microsoft` of `Microsoft Windows 10.0.20348`, if the field is the operating system.
-///
-/// A second label in the provider would do the same, but would change the fields that every server has published.
-pub(super) fn without_os_vendor<'t>(field: &Field, text: &'t str) -> Option<&'t str> {
-    text.strip_prefix("Microsoft ").filter(|name| field.path == "environment.os" && name.starts_with("Windows"))
-}

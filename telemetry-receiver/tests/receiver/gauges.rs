@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::dashboard::{assert_contains, shop_line, with_lines};
 use crate::field_pages::sheets;
-use crate::support::TestReceiver;
+use crate::support::{TestReceiver, exported, report};
 
 const USERS: &str = "/fields/shop.users";
 
@@ -52,6 +52,26 @@ fn upgrade_that_doubles_a_gauge_is_highlighted_on_its_page_and_the_overview() {
     assert_eq!(page.row("By version", "2.0.0"), "+100% | 0% | 20 | 20");
     assert_eq!(page.row("By release", "2.0"), "20 | 20 | 20");
     assert_eq!(receiver.page("/").texts(".numbers .high"), ["+100% after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn built_in_gauge_is_not_highlighted_even_if_a_fields_file_repeats_it() {
+    let line = |number, days_ago| {
+        let (version, cores) = doubled_by_an_upgrade(number, days_ago).unwrap();
+        let mut report = report(number, number, version);
+        report["environment"]["coreCount"] = cores.into();
+        exported(&report, days_ago, number << 16 | u128::from(days_ago))
+    };
+    let fields =
+        json!([{ "path": "environment.coreCount", "type": "count", "crate": "telemetry-provider-environment" }]);
+    let lines = (1..=22).flat_map(|days_ago| (1..=40).map(move |number| line(number, days_ago)));
+    let receiver = with_lines(&fields, &[], lines);
+
+    let page = receiver.page("/fields/environment.coreCount");
+    assert_eq!(page.row("By version", "2.0.0"), "+100% | 0% | 20 | 20");
+    assert_eq!(page.texts(".high"), [""; 0]);
+    assert_contains(&page.text(), "Built-in gauges are never highlighted");
+    assert_eq!(receiver.page("/").texts(".high"), [""; 0]);
 }
 
 #[test]

@@ -173,3 +173,58 @@ fn band_that_is_too_narrow_for_its_label_is_in_the_legend() {
     assert_eq!(page.texts(".split .plot text"), ["3.0", "1.0"]);
     assert_eq!(page.texts(".split .legend bdi"), ["2.0"]);
 }
+
+#[test]
+fn stray_builds_do_not_take_the_colours_of_common_series() {
+    let version = |number, _| Some(if number < 12 { format!("4.{}.0", number % 3) } else { format!("9.{number}.0") });
+    let receiver = shops(&[], 20, version);
+
+    let named = ["9.19", "9.18", "9.17", "9.16", "9.15", "4.2", "4.1", "4.0"];
+    assert_eq!(bands(&receiver.page("/")), [&named[..], &["Other"]].concat());
+    assert_eq!(receiver.page("/fields/environment.coreCount").row("By release", "4.0"), "4 | 4 | 4");
+}
+
+#[test]
+fn new_series_and_formerly_large_series_get_a_colour() {
+    let receiver = shops(&[], 29, |number, days_ago| match number {
+        _ if days_ago > 10 => Some("1.0.0".to_owned()),
+        ..24 => Some(format!("2.{}.0", number / 3)),
+        _ => Some(format!("3.{}.0", (number - 24) / 2)),
+    });
+
+    // Only one installation runs 3.2.
+    assert_eq!(bands(&receiver.page("/")), ["3.1", "3.0", "2.7", "2.6", "2.5", "2.4", "2.3", "1.0", "Other"]);
+}
+
+#[test]
+fn two_series_are_not_split_if_most_installations_would_be_other() {
+    let bands_with = |installations| {
+        bands(&shops(&[], installations, |number, _| Some(format!("1.{}.{number}", number % 2))).page("/"))
+    };
+
+    assert_eq!(bands_with(16).last().unwrap(), "Other");
+    assert_eq!(bands_with(17), ["1.1", "1.0"]);
+}
+
+#[test]
+fn share_of_a_version_includes_installations_without_one() {
+    let version = |number, _| Some(["0.4.1", "0.4.2", "0.4.2", "unknown"][number as usize % 4].to_owned());
+
+    assert_eq!(shops(&[], 40, version).page("/fields/version").row("Distribution", "0.4.2"), "20 50% | 20 50%");
+}
+
+#[test]
+fn patch_upgrade_is_among_the_largest_changes() {
+    assert_eq!(shops(&[], 40, one_series).page("/").rows("Largest changes"), ["Release: 0.7.2 | 0 | 30 75%"]);
+}
+
+#[test]
+fn footer_explains_the_first_week_of_data() {
+    let footer = |days| {
+        let receiver = shops(&[], 1, |_, days_ago| (days_ago <= days).then(|| "1.0.0".to_owned()));
+        receiver.page("/").texts("footer").concat()
+    };
+
+    assert!(footer(7).contains("one report makes an installation active"));
+    assert!(footer(8).contains("becomes active on the second day"));
+}

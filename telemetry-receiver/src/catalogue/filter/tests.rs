@@ -170,3 +170,16 @@ fn week_parameter_creates_one_condition_per_counter() {
     assert_eq!(selection.to_string(), "_week=exports%3Apdf&_week=exports%3Acsv&_week=a%3Ab%3A1..");
     assert!(read(&["users:1.."]).unwrap_err().contains("expected a counter"));
 }
+
+#[test]
+fn lookup_finds_the_same_values_as_a_scan() {
+    let values = ["", "1", "1.2", "1.2-rc.1", "1.2.0", "1.20", "10.1", "PT30S ", "oss-v1.2.0", "other", "v1.2"];
+    let stored = values.map(|value| (value.to_owned(), ())).into();
+
+    for wanted in values.map(|value| value.trim_end().to_owned()) {
+        for pattern in [Values::Exactly(wanted.clone()), Values::Versions(Some(wanted.clone()), Some(wanted))] {
+            let found: BTreeSet<_> = pattern.find(&stored).into_iter().map(|(value, ())| value.as_str()).collect();
+            assert_eq!(found, values.into_iter().filter(|value| pattern.contains(value)).collect(), "{pattern:?}");
+        }
+    }
+}
