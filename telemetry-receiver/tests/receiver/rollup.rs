@@ -218,3 +218,16 @@ fn derived_fields_are_omitted_from_exports_and_multi_field_downloads() {
         }
     }
 }
+
+#[test]
+fn nightly_count_logs_its_day_and_reports() {
+    let mut receiver = TestReceiver::start_at("2026-12-22T12:00:00Z");
+    for (number, version) in [(1, "25.0.0"), (2, "26.1.0"), (3, "26.1.0")] {
+        assert_eq!(receiver.post_with_key(number, &report(number, number, version)), 202);
+    }
+
+    receiver.set_clock("2026-12-23T00:05:00Z");
+    receiver.restart();
+
+    wait_until(|| receiver.log().contains("INFO Counted 3 reports from 2026-12-22 in "));
+}
