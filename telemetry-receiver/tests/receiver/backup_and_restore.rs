@@ -9,7 +9,7 @@ use rustix::process::Signal;
 use telemetry_testkit::skip_unless;
 
 use crate::kills::is_long_run;
-use crate::support::{TestReceiver, exported, query_file, report, write_database};
+use crate::support::{TestReceiver, exported, query_file, report, with_database, write_database};
 
 /// Posts reports to a new receiver and kills it, so that they exist only in the write-ahead log (WAL).
 fn killed_receiver(reports: u128) -> TestReceiver {
@@ -60,6 +60,49 @@ fn restore_keeps_every_database_it_replaces() {
 
     let replaced = ["telemetry.sqlite.replaced", "telemetry.sqlite.replaced.2", "telemetry.sqlite.replaced.1"];
     assert_eq!(replaced.map(|file| report_count(&receiver, file)), [0, 0, 3]);
+}
+
+#[test]
+fn restore_is_refused_while_another_program_has_the_database_open() {
+    let receiver = killed_receiver(3);
+
+    let message = with_database(&receiver.path("telemetry.sqlite"), async |pool| {
+        sqlx::query("SELECT * FROM usage").fetch_all(pool).await?;
+        Ok(receiver.fail(&["restore", "early.sqlite"]))
+    });
+
+    assert!(message.contains("another program has"), "{message}");
+    assert!(!receiver.path("telemetry.sqlite.new").exists());
+    receiver.verify(3);
+}
+
+/// Kubernetes replaces the files of a mounted secret, and the receiver's lock stays on the old key file.
+#[test]
+fn restore_detects_a_running_receiver_whose_key_file_was_replaced() {
+    let receiver = TestReceiver::start();
+    receiver.succeed(&["backup", "early.sqlite"]);
+    assert_eq!(receiver.post_with_key(1, &report(1, 1, "26.1.0")), 202);
+    // The rollup for this page must not release the receiver's lock on the database file.
+    receiver.page("/");
+    fs::copy(receiver.path("telemetry.key"), receiver.path("new.key")).unwrap();
+    fs::rename(receiver.path("new.key"), receiver.path("telemetry.key")).unwrap();
+
+    let message = receiver.fail(&["restore", "early.sqlite"]);
+
+    assert!(message.contains("another program has"), "{message}");
+    receiver.verify(1);
+}
+
+#[test]
+fn restore_replaces_a_damaged_database() {
+    let receiver = killed_receiver(3);
+    receiver.succeed(&["backup", "late.sqlite"]);
+    remove_files(&receiver, "telemetry.sqlite");
+    fs::write(receiver.path("telemetry.sqlite"), [0xff; 8192]).unwrap();
+
+    receiver.succeed(&["restore", "late.sqlite"]);
+
+    receiver.verify(3);
 }
 
 #[test]
