@@ -107,8 +107,8 @@ pub(crate) async fn add_version(mut response: Response) -> Response {
 async fn add_headers(mut response: Response) -> Response {
     let style_hash = STANDARD.encode(Sha256::digest(html::STYLE));
     let policy = format!(
-        "default-src 'none'; style-src 'sha256-{style_hash}'; img-src 'self'; base-uri 'none'; form-action 'none'; \
-         frame-ancestors 'none'"
+        "default-src 'none'; style-src 'sha256-{style_hash}' 'self'; img-src 'self'; base-uri 'none'; \
+         form-action 'none'; frame-ancestors 'none'"
     );
 
     let headers = response.headers_mut();
@@ -133,6 +133,7 @@ async fn respond(
         None if HOME_PATHS.contains(&&*path) => shared.home_page(&parameters).await,
         None if path == "badge.svg" => shared.badge().await,
         None if path == "icon.svg" => Ok(svg(html::images::ICON.to_owned())),
+        None if path == "style.css" => Ok(([(CONTENT_TYPE, "text/css; charset=utf-8")], html::STYLE).into_response()),
         None => shared.field_page(&path, &parameters).await,
     };
     response.unwrap_or_else(|error| error_response(&error, uri.path()))
