@@ -133,8 +133,13 @@ impl Command {
             service::apply(name, matches, run).map_err(|error| Usage::Error(error.to_string()))?;
         }
 
-        let read = Self::from_arg_matches(&matches).map_err(|error| Usage::new(error, &command))?;
-        Ok((read, unknown.iter().map(|name| format!("ignoring unknown environment variable {name}")).collect()))
+        let mut read = Self::from_arg_matches(&matches).map_err(|error| Usage::new(error, &command))?;
+        let mut warnings: Vec<_> =
+            unknown.iter().map(|name| format!("ignoring unknown environment variable {name}")).collect();
+        if let (Self::Run(options), Some((_, matches))) = (&mut read, matches.subcommand()) {
+            warnings.extend(options.node.discard_incomplete_secret(matches));
+        }
+        Ok((read, warnings))
     }
 }
 

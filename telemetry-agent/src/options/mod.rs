@@ -285,7 +285,7 @@ mod endpoint {
 /// Stubs for builds without the `kurrentdb` feature, which have no node options.
 #[cfg(not(feature = "kurrentdb"))]
 pub(crate) mod node {
-    use clap::Args;
+    use clap::{ArgMatches, Args};
 
     #[derive(Args, Debug)]
     pub(crate) struct NodeOptions {
@@ -297,6 +297,10 @@ pub(crate) mod node {
     impl NodeOptions {
         pub(crate) fn warnings(&self) -> Vec<String> {
             Vec::new()
+        }
+
+        pub(crate) fn discard_incomplete_secret(&mut self, _matches: &ArgMatches) -> Option<String> {
+            None
         }
 
         pub(crate) fn description(&self) -> String {

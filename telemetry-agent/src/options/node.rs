@@ -3,14 +3,17 @@
 #![expect(clippy::doc_markdown, reason = "these doc comments are what --help prints")]
 
 use std::convert::Infallible;
+use std::env;
 use std::path::{Path, PathBuf};
 
-use clap::{Args, ValueEnum};
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, ValueEnum};
 use telemetry_http_client::text::{self, TextError};
 use telemetry_kurrentdb::{NodeAddress, NodeAddressError};
 
 #[cfg(feature = "release")]
 use self::operator::OperatorOptions;
+use crate::cli::variables::PASSWORD_VARIABLE;
 use crate::files::{self, CREDENTIALS};
 
 #[derive(Args, Debug)]
@@ -66,6 +69,35 @@ impl NodeOptions {
         });
         let file = self.password_file.as_deref().and_then(|file| files::world_readable_warning("password file", file));
         [in_address, file].into_iter().flatten().collect()
+    }
+
+    /// Discards the credentials of a mounted secret that lacks the user or the password, and returns a warning.
+    ///
+    /// Exiting instead would take the database out of service, because a pod isn't ready while its sidecar is down.
+    pub(crate) fn discard_incomplete_secret(&mut self, matches: &ArgMatches) -> Option<String> {
+        let file = files::service_directory("CREDENTIALS_DIRECTORY")?.join("password");
+        let file = file.display();
+        if self.address.is_none() || env::var_os(PASSWORD_VARIABLE).is_some_and(|value| !value.is_empty()) {
+            return None;
+        }
+
+        match (matches.value_source("user"), matches.value_source("password_file")) {
+            (None, Some(ValueSource::DefaultValue)) => {
+                self.password_file = None;
+                Some(format!(
+                    "ignoring the password in {file}: no user is set. Fix: set TELEMETRY_AGENT_USER (in Kubernetes, add \
+                     the key `user` to the secret) and restart the agent"
+                ))
+            }
+            (Some(ValueSource::EnvVariable), None) => {
+                self.user = None;
+                Some(format!(
+                    "ignoring TELEMETRY_AGENT_USER: {file} is missing. Fix: add the key `password` to the Kubernetes \
+                     secret, or use the password.conf drop-in for the service, and restart the agent"
+                ))
+            }
+            _ => None,
+        }
     }
 
     /// Returns the node's address and whether credentials are set. It omits the user name, which must not be logged.

@@ -1,5 +1,6 @@
 //! Tests nodes that start and stop while the agent runs, and comparison with their built-in reports.
 
+use std::fs;
 use std::time::Duration;
 
 use telemetry_testkit::{
@@ -135,7 +136,7 @@ fn compare_explains_every_difference_for_recorded_nodes() {
         // Some recorded nodes logged no message.
         let log =
             format!("{}/../telemetry-testkit/recorded/{name}/own-telemetry.log.jsonl", env!("CARGO_MANIFEST_DIR"));
-        if std::fs::exists(&log).unwrap() {
+        if fs::exists(&log).unwrap() {
             let node = Node::recorded(&name).start().unwrap();
             let agent = agent().option("--node", node.url()).option("--node-log", log).option("--user", "admin");
             let output = agent.variable("TELEMETRY_AGENT_PASSWORD", "changeit").to_its_end(&["compare"]).unwrap();
@@ -172,4 +173,33 @@ fn report_is_postponed_for_a_freshly_started_node() {
     };
     agent.wait_until("a status with the new time", is_alive).unwrap();
     assert_eq!(receiver.connections(), 0);
+}
+
+#[test]
+fn only_run_tolerates_a_secret_without_a_user() {
+    let node = leader(Release::V25_0).start().unwrap();
+    let secret = tempfile::tempdir().unwrap();
+    fs::write(secret.path().join("password"), "changeit").unwrap();
+    let agent = agent().option("--node", node.url()).variable("CREDENTIALS_DIRECTORY", secret.path().display());
+
+    let log = agent.start().unwrap().wait_for("Telemetry reports will be collected").unwrap();
+
+    assert!(log.contains("WARN Ignoring the password in "), "{log}");
+    assert!(log.contains("(no credentials)"), "{log}");
+    assert_eq!(agent.to_its_end(&["check"]).unwrap().status.code(), Some(2));
+}
+
+#[test]
+fn only_run_tolerates_a_secret_without_a_password() {
+    let node = leader(Release::V25_0).start().unwrap();
+    let secret = tempfile::tempdir().unwrap();
+    let agent = agent().option("--node", node.url()).variable("CREDENTIALS_DIRECTORY", secret.path().display());
+    let agent = agent.variable("TELEMETRY_AGENT_USER", "ops");
+
+    let log = agent.start().unwrap().wait_for("Telemetry reports will be collected").unwrap();
+
+    assert!(log.contains("WARN Ignoring TELEMETRY_AGENT_USER: "), "{log}");
+    assert!(log.contains("(no credentials)"), "{log}");
+    assert_eq!(agent.to_its_end(&["check"]).unwrap().status.code(), Some(2));
+    assert_eq!(agent.to_its_end(&["run", "--user", "ops"]).unwrap().status.code(), Some(2));
 }
