@@ -107,6 +107,10 @@ pub struct Diagnosis {
     pub answer: ReceiverAnswer,
     /// The result of [`HttpEndpoint::header_names`].
     pub header_names: Vec<String>,
+    /// The HTTP status of the response to a `GET` request for the endpoint's URL, or `None` if there was no response.
+    ///
+    /// If the answer is [`ReceiverAnswer::Unknown`], the status may come from a proxy in front of the endpoint.
+    pub status: Option<u16>,
 }
 
 impl HttpEndpoint {
@@ -120,9 +124,9 @@ impl HttpEndpoint {
         let explain = |failure: SendFailure| failure.explanation_through(self.proxy_in_use());
 
         let reached = self.reach_with(Client::new(self)?).map_err(explain)?;
-        let answer = self.ask_with(self.client_for(product)?).map_err(explain)?;
+        let Probe { answer, status } = self.ask_with(self.client_for(product)?).map_err(explain)?;
         let header_names = self.header_names().map_err(Explanation::without_fix)?;
-        Ok(Diagnosis { reached, answer, header_names })
+        Ok(Diagnosis { reached, answer, header_names, status })
     }
 
     /// Loads the CA and header files, connects and verifies the certificate, as the sink does for a report. No request is sent,
@@ -213,7 +217,7 @@ impl HttpEndpoint {
     /// If reports can't be sent.
     pub fn ask(&self) -> Result<ReceiverAnswer, ReachError> {
         let client = Client::new(self).map_err(OpenError::new)?;
-        self.ask_with(client).map_err(|failure| failure.into_reach_error(self))
+        self.ask_with(client).map(|probe| probe.answer).map_err(|failure| failure.into_reach_error(self))
     }
 
     /// Sends a `GET` request with a report's headers. A `telemetry-receiver` responds as it would to the report itself.
@@ -226,7 +230,7 @@ impl HttpEndpoint {
     /// If reports can't be sent.
     pub fn ask_as(&self, product: &str) -> Result<ReceiverAnswer, ReachError> {
         let client = self.client_for(product).map_err(OpenError::new)?;
-        self.ask_with(client).map_err(|failure| failure.into_reach_error(self))
+        self.ask_with(client).map(|probe| probe.answer).map_err(|failure| failure.into_reach_error(self))
     }
 
     /// Returns a client that sends `product` in the `ce-source` header.
@@ -237,23 +241,33 @@ impl HttpEndpoint {
         Ok(client)
     }
 
-    fn ask_with(&self, client: Client) -> Result<ReceiverAnswer, SendFailure> {
+    fn ask_with(&self, client: Client) -> Result<Probe, SendFailure> {
         if self.http_client.is_host_supplied() {
-            return Ok(ReceiverAnswer::Unknown);
+            return Ok(Probe::NO_RESPONSE);
         }
 
         match on_own_thread(move || async move { client.ask().await }) {
             Ok(result) => result,
-            Err(_no_thread) => Ok(ReceiverAnswer::Unknown),
+            Err(_no_thread) => Ok(Probe::NO_RESPONSE),
         }
     }
 }
 
+/// The result of a `GET` request to the endpoint.
+struct Probe {
+    answer: ReceiverAnswer,
+    status: Option<u16>,
+}
+
+impl Probe {
+    const NO_RESPONSE: Self = Self { answer: ReceiverAnswer::Unknown, status: None };
+}
+
 impl Client {
-    async fn ask(&self) -> Result<ReceiverAnswer, SendFailure> {
-        let answer = self.ask_at(self.endpoint().url.clone()).await?;
-        if answer != ReceiverAnswer::Refuses(404) {
-            return Ok(answer);
+    async fn ask(&self) -> Result<Probe, SendFailure> {
+        let probe = self.ask_at(self.endpoint().url.clone()).await?;
+        if probe.answer != ReceiverAnswer::Refuses(404) {
+            return Ok(probe);
         }
 
         // A receiver accepts reports on any path, but handles this `GET` only on `/v1/reports`.
@@ -261,25 +275,26 @@ impl Client {
         own_url.set_path("/v1/reports");
         own_url.set_query(None);
 
-        match self.ask_at(own_url).await? {
+        let answer = match self.ask_at(own_url).await?.answer {
             // A reverse proxy routes `/v1/reports` to the dashboard, but the configured path may still be correct.
-            ReceiverAnswer::Dashboard => Ok(ReceiverAnswer::Unknown),
-            answer => Ok(answer),
-        }
+            ReceiverAnswer::Dashboard => ReceiverAnswer::Unknown,
+            answer => answer,
+        };
+        Ok(Probe { answer, ..probe })
     }
 
-    async fn ask_at(&self, url: Url) -> Result<ReceiverAnswer, SendFailure> {
-        let answer = match timeout(RESPONSE_TIMEOUT, self.get(url)).await {
-            Ok(Ok(response)) => receiver_answer(&response),
+    async fn ask_at(&self, url: Url) -> Result<Probe, SendFailure> {
+        let probe = match timeout(RESPONSE_TIMEOUT, self.get(url)).await {
+            Ok(Ok(response)) => Probe { answer: receiver_answer(&response), status: Some(response.status().as_u16()) },
             Ok(Err(failure)) if failure.step != Step::Request => return Err(failure),
             // The server is reachable, and may accept reports even though it didn't respond to the `GET`.
-            Ok(Err(_)) | Err(_) => ReceiverAnswer::Unknown,
+            Ok(Err(_)) | Err(_) => Probe::NO_RESPONSE,
         };
 
-        if answer == ReceiverAnswer::Unknown && self.connector.speaks_tls().await {
-            return Ok(ReceiverAnswer::Encrypted);
+        if probe.answer == ReceiverAnswer::Unknown && self.connector.speaks_tls().await {
+            return Ok(Probe { answer: ReceiverAnswer::Encrypted, ..probe });
         }
-        Ok(answer)
+        Ok(probe)
     }
 }
 

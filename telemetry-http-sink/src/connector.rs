@@ -1,12 +1,12 @@
 //! Connects to an endpoint: DNS lookup, TCP, proxy tunnel and TLS handshake.
 
 use std::error::Error;
-use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{env, io};
 
 use rustls::RootCertStore;
 use telemetry_core::OpenError;
@@ -27,6 +27,8 @@ pub(crate) struct Connector {
     pub(crate) timeout: Duration,
     /// The DNS resolver, which tests replace with a stub.
     pub(crate) lookup: fn(String) -> LookupFuture,
+    /// A variable such as `HTTPS_PROXY` that the operator may expect this connection to follow.
+    pub(crate) ignored_proxy_variable: Option<&'static str>,
 }
 
 impl HttpEndpoint {
@@ -52,6 +54,7 @@ impl Connector {
             tls,
             timeout: CONNECT_TIMEOUT,
             lookup: |name| Box::pin(tcp::lookup(name)),
+            ignored_proxy_variable: ignored_proxy_variable(endpoint),
         })
     }
 
@@ -111,7 +114,15 @@ impl Connector {
     }
 
     pub(crate) fn failure(&self, step: Step, error: &(dyn Error + 'static)) -> SendFailure {
-        SendFailure::new(step, error, self.tls.as_ref())
+        let mut failure = SendFailure::new(step, error, self.tls.as_ref());
+
+        if let (Step::Lookup | Step::Connect, Some(variable)) = (failure.step, self.ignored_proxy_variable) {
+            failure.explanation = Explanation::new(
+                format_args!("{}; {variable} is set, but telemetry ignores it", failure.explanation.cause),
+                "use telemetry's own proxy setting (--endpoint-proxy for the agent), or check the URL and the server",
+            );
+        }
+        failure
     }
 
     /// Runs `work` with a deadline, and attributes any error to `step`.
@@ -124,6 +135,17 @@ impl Connector {
         let result = timeout_at(deadline, work).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         result.map_err(|error| self.failure(step, &error))
     }
+}
+
+/// Returns the proxy variable that is set, if the sink itself connects directly to another machine.
+fn ignored_proxy_variable(endpoint: &HttpEndpoint) -> Option<&'static str> {
+    let is_direct = endpoint.proxy_in_use().is_none() && !endpoint.http_client.is_host_supplied();
+    if !is_direct || endpoint.destination().is_loopback() {
+        return None;
+    }
+
+    let is_set = |name: &&str| env::var_os(name).is_some_and(|value| !value.is_empty());
+    ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"].into_iter().find(is_set)
 }
 
 /// Creates a TLS client that trusts the CA file if one is set, and the default roots otherwise.

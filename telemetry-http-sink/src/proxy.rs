@@ -5,7 +5,7 @@ use std::{fmt, io};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use http_body_util::Full;
-use hyper::header::{HOST, HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
+use hyper::header::{HOST, HeaderMap, HeaderValue, PROXY_AUTHENTICATE, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
@@ -42,7 +42,13 @@ impl HttpProxy {
             return Err(ParseProxyError::Blank);
         }
 
-        let url = Url::parse(&text).map_err(|error| ParseProxyError::Unreadable(UrlError(error)))?;
+        // A backslash ends the host, so a user such as `corp\ann` would be reported as a path or an invalid port.
+        let has_backslash = text.rsplit_once('@').is_some_and(|(credentials, _)| credentials.contains('\\'));
+        Self::parse_url(&text).map_err(|error| if has_backslash { ParseProxyError::Backslash } else { error })
+    }
+
+    fn parse_url(text: &str) -> Result<Self, ParseProxyError> {
+        let url = Url::parse(text).map_err(|error| ParseProxyError::Unreadable(UrlError(error)))?;
         if url.scheme() != "http" {
             return Err(ParseProxyError::Scheme);
         }
@@ -87,6 +93,9 @@ pub enum ParseProxyError {
     /// The URL has a path, query or fragment.
     #[error("expected a proxy URL without a path, query or fragment")]
     Path,
+    /// The user name or the password contains a backslash, as in `corp\ann`.
+    #[error("the proxy's user name or password contains a backslash. Fix: encode it as %5C")]
+    Backslash,
 }
 
 /// The `User-Agent` for every request, including `CONNECT` requests to a proxy.
@@ -104,7 +113,7 @@ pub(crate) async fn open_tunnel(
     let response = connection.send(request).await.map_err(io::Error::other)?;
 
     if !response.status().is_success() {
-        return Err(tunnel_error(response.status(), proxy, target));
+        return Err(tunnel_error(response.status(), response.headers(), proxy, target));
     }
 
     let tunnel = hyper::upgrade::on(response).await.map_err(io::Error::other)?;
@@ -112,11 +121,15 @@ pub(crate) async fn open_tunnel(
 }
 
 /// Builds the error for a failed `CONNECT`. Only 408, 429 and 5xx (the proxy can't reach the endpoint) are retryable.
-fn tunnel_error(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Error {
+fn tunnel_error(status: StatusCode, headers: &HeaderMap, proxy: &HttpProxy, target: &Url) -> io::Error {
     let target = host_and_port(target);
     let can_retry = status.is_server_error() || matches!(status.as_u16(), 408 | 429);
 
     let (cause, fix) = match status.as_u16() {
+        407 if offers_only_other_schemes(headers) => (
+            "doesn't offer Basic authentication, the only kind that telemetry supports".to_owned(),
+            "enable Basic authentication on the proxy, or let it allow the endpoint without a login",
+        ),
         // Tinyproxy responds with 401 instead of 407.
         401 | 407 if has_credentials(proxy.url()) => {
             ("rejected the credentials".to_owned(), "correct the user name and password in the proxy URL")
@@ -130,6 +143,17 @@ fn tunnel_error(status: StatusCode, proxy: &HttpProxy, target: &Url) -> io::Erro
     // `SendFailure::new` treats `InvalidData` as a permanent error.
     let kind = if can_retry { io::ErrorKind::Other } else { io::ErrorKind::InvalidData };
     io::Error::new(kind, Explanation::new(format_args!("the proxy {cause} (HTTP {})", status.as_u16()), fix))
+}
+
+/// Returns `true` if the proxy lists its authentication schemes, such as NTLM, and Basic isn't among them.
+fn offers_only_other_schemes(headers: &HeaderMap) -> bool {
+    let offers_basic = |header: &HeaderValue| {
+        let challenges = String::from_utf8_lossy(header.as_bytes());
+        let mut schemes = challenges.split(',').filter_map(|challenge| challenge.split_whitespace().next());
+        schemes.any(|scheme| scheme.eq_ignore_ascii_case("basic"))
+    };
+
+    headers.contains_key(PROXY_AUTHENTICATE) && !headers.get_all(PROXY_AUTHENTICATE).iter().any(offers_basic)
 }
 
 fn request(proxy: &HttpProxy, target: &Url) -> hyper::http::Result<telemetry_http_client::Request> {
@@ -182,6 +206,13 @@ mod tests {
         check("http://proxy.example.com/", Ok("http://proxy.example.com:80"));
         check("http://[::1]:3128", Ok("http://[::1]:3128"));
         check("http://acme:s3cret@192.0.2.7:3128", Ok("http://192.0.2.7:3128"));
+    }
+
+    #[test]
+    fn backslash_in_the_credentials_must_be_encoded() {
+        check(r"http://corp\ann:s3cret@proxy.example.com:3128", Err(ParseProxyError::Backslash));
+        check(r"ann:s3cret\x@proxy.example.com:3128", Err(ParseProxyError::Backslash));
+        check("http://corp%5Cann:s3cret@proxy.example.com:3128", Ok("http://proxy.example.com:3128"));
     }
 
     #[test]

@@ -70,7 +70,7 @@ impl ReceiverCheck {
 
 /// Connects to the endpoint. Returns a phrase to print after its URL, and the names of the request headers.
 #[cfg(feature = "http-sink")]
-fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(&'static str, Vec<String>), Problem> {
+fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(String, Vec<String>), Problem> {
     let diagnosis = endpoint.diagnose(product.name).map_err(|explanation| {
         let reason = format!("can't reach {address}: {}", Line::new(explanation.cause));
         Problem::new(reason, explanation.fix.unwrap_or("correct the endpoint's settings"))
@@ -96,7 +96,21 @@ fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result
         (_, Reached::Proxy) => "is accepting connections through the proxy and has a valid certificate",
         _ => "is accepting unencrypted connections",
     };
+
+    let result = match diagnosis.status {
+        Some(status) if diagnosis.answer == ReceiverAnswer::Unknown && may_block_reports(status) => format!(
+            "{result}. Delivery is unconfirmed: a GET request returned HTTP {status}, possibly from a proxy. To test \
+             delivery, run `telemetry-agent send`"
+        ),
+        _ => result.to_owned(),
+    };
     Ok((result, diagnosis.header_names))
+}
+
+/// Returns `true` for a redirect or an error, except for the usual responses to `GET` from a `POST`-only endpoint.
+#[cfg(feature = "http-sink")]
+fn may_block_reports(status: u16) -> bool {
+    status >= 300 && !matches!(status, 404 | 405 | 501)
 }
 
 /// Explains an HTTP error status from a `telemetry-receiver`.

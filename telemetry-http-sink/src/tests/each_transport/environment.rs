@@ -6,7 +6,10 @@ use std::{fs, io};
 use telemetry_testkit::{Authority, Collector, Flaw, Listener, Rerun, RunningRerun};
 
 use super::endpoint;
+use crate::connector::Connector;
+use crate::failure::Step;
 use crate::tests::host::report;
+use crate::{HttpEndpoint, HttpProxy};
 
 /// Marks the lines of the child's stdout that contain an outcome.
 const PREFIX: &str = "the child says: ";
@@ -91,4 +94,26 @@ fn proxy_and_key_log_environment_variables_are_ignored() {
 
     assert_eq!(proxy.connections(), 0);
     assert!(!keys.exists(), "the keys of TLS were logged");
+}
+
+#[test]
+fn failed_direct_connection_mentions_the_ignored_proxy_variable() {
+    if !Rerun::is_child() {
+        Rerun::this_test().variable("HTTPS_PROXY", "http://127.0.0.1:1").run();
+        return;
+    }
+
+    let ca = Authority::new().unwrap();
+    let is_mentioned = |endpoint: &HttpEndpoint, step| {
+        let connector = Connector::new(&endpoint.clone().ca_file(ca.file())).unwrap();
+        let failure = connector.failure(step, &io::Error::from(io::ErrorKind::TimedOut));
+        failure.explanation.cause.ends_with("HTTPS_PROXY is set, but telemetry ignores it")
+    };
+    let remote = endpoint("https://telemetry.example.com");
+
+    assert!(is_mentioned(&remote, Step::Lookup));
+    assert!(is_mentioned(&remote, Step::Connect));
+    assert!(!is_mentioned(&remote, Step::Request));
+    assert!(!is_mentioned(&remote.proxy(HttpProxy::parse("127.0.0.1:1").unwrap()), Step::Connect));
+    assert!(!is_mentioned(&endpoint("https://127.0.0.1:1"), Step::Connect));
 }

@@ -153,6 +153,7 @@ fn dns_failures_are_retryable() {
         let mut client = Client::new(&endpoint(url).ca_file(ca.file())).unwrap();
         client.connector.timeout = connect_timeout;
         client.connector.lookup = lookup;
+        client.connector.ignored_proxy_variable = None;
 
         assert_eq!(attempt_by(Ok(client), LONG_TIMEOUT, BODY), format!("unreachable: {expected}"));
     }
@@ -180,6 +181,7 @@ fn unreachable_ipv6_address_does_not_mask_a_refused_ipv4_connection() {
     let mut client = Client::new(&endpoint(&url).ca_file(ca.file())).unwrap();
     client.connector.timeout = LONG_TIMEOUT;
     client.connector.lookup = |_| Box::pin(async { Ok(vec![Ipv4Addr::LOCALHOST.into(), UNUSABLE.into()]) });
+    client.connector.ignored_proxy_variable = None;
 
     let result = attempt_by(Ok(client), LONG_TIMEOUT, BODY);
     assert!(result.starts_with("unreachable: ") && result.ends_with(CONNECT_FIX), "{result}");

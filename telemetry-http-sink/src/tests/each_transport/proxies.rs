@@ -82,6 +82,23 @@ fn rejected_tunnels_are_reported_as_proxy_errors() {
 }
 
 #[test]
+fn password_is_blamed_only_if_the_proxy_offers_basic_authentication() {
+    let unsupported = "doesn't offer Basic authentication, the only kind that telemetry supports (HTTP 407). Fix: enable \
+                       Basic authentication on the proxy, or let it allow the endpoint without a login";
+    let rejected = "rejected the credentials (HTTP 407). Fix: correct the user name and password in the proxy URL";
+
+    for (challenges, expected) in [
+        ("Negotiate, NTLM", unsupported),
+        ("Digest realm=\"basic\"", unsupported),
+        ("NTLM, BASIC realm=\"corp\"", rejected),
+        ("NTLM\r\nProxy-Authenticate: Basic realm=\"corp\"", rejected),
+    ] {
+        let response = hostile::status("407", &format!("Proxy-Authenticate: {challenges}\r\n"));
+        check(response, LONG_DEADLINES, &format!("refused: through the proxy PROXY: the proxy {expected}"));
+    }
+}
+
+#[test]
 fn proxy_is_used_only_for_https_endpoints() {
     let (ca, encrypted_collector) = encrypted();
     let unencrypted_collector = Collector::start().unwrap();
