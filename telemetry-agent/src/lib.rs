@@ -46,7 +46,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cli::{Command, Format, variables};
+use cli::{Command, Format};
 use files::DirectoryError;
 use options::{Options, Reports};
 use product::PRODUCT;
@@ -79,7 +79,7 @@ pub fn main() -> ExitCode {
 /// ```
 #[must_use = "return this exit code from `main`"]
 pub fn main_with(configure: impl FnOnce(Builder) -> Builder) -> ExitCode {
-    if let Some(exit_code) = variables::run() {
+    if let Some(exit_code) = service::environment_file::run() {
         return exit_code;
     }
 

@@ -1,7 +1,6 @@
 //! Builds the rows of the settings table: each setting that affects sending, and its problem, if any.
 
 use std::collections::BTreeSet;
-use std::env;
 
 use telemetry_core::{Builder, Consent, Doubt, OptOutVariable};
 
@@ -72,7 +71,7 @@ pub(super) fn configuration() -> Vec<Setting> {
     let state = if unit.is_running() {
         Setting::new("configuration", UNIT)
     } else {
-        let problem = unit.obstacle(|name| env::var_os(name).is_some()).unwrap_or_else(|| {
+        let problem = unit.obstacle(&service::environment_file::process_variables()).unwrap_or_else(|| {
             Problem::new(format!("{UNIT} is not running"), format!("run `systemctl enable --now {UNIT}`"))
         });
         Setting::new("configuration", format!("{UNIT} (not running)")).with(Effect::NotRunning, problem)

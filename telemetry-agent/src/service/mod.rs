@@ -3,6 +3,7 @@
 //! Libraries read environment variables such as `SSL_CERT_FILE` directly, so the configuration can't be passed as a
 //! value. Instead, the command re-executes itself in the service's environment, with [`SERVICE_VARIABLE`] as a marker.
 
+pub(crate) mod environment_file;
 mod unit;
 
 use std::process::Command;
@@ -145,7 +146,7 @@ fn reexec_as_stopped_service(command: &str, unit: &Unit, configured: &Variables)
 
     // `check` reports the obstacle in its own output.
     if command != "check"
-        && let Some(obstacle) = unit.obstacle(|name| configured.contains_key(name))
+        && let Some(obstacle) = unit.obstacle(configured)
     {
         output::warn(&[obstacle.to_string()]);
     }

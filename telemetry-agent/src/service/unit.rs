@@ -8,7 +8,7 @@ use std::{fs, io, iter};
 
 use telemetry_files::systemd;
 
-use super::{RESTART, UNIT};
+use super::{RESTART, UNIT, environment_file};
 use crate::cli::variables;
 use crate::files::{CREDENTIALS, if_exists, permission_hint};
 use crate::findings::Problem;
@@ -53,9 +53,10 @@ impl Unit {
         self.value("MainPID") != "0"
     }
 
-    /// Returns why the service failed or can't start. `is_set` tests whether a variable would be set at startup.
-    pub(crate) fn obstacle(&self, is_set: impl Fn(&str) -> bool + Copy) -> Option<Problem> {
-        let ignored = self.environment_files().find_map(|file| variables::ignored_opt_out(file.as_ref(), is_set));
+    /// Returns why the service failed or can't start. `variables` is the environment that it would start with.
+    pub(crate) fn obstacle(&self, variables: &Variables) -> Option<Problem> {
+        let ignored =
+            self.environment_files().find_map(|file| environment_file::ignored_opt_out(file.as_ref(), variables));
         if let Some(problem) = ignored.or_else(|| self.missing_credential()) {
             return Some(problem);
         }
@@ -160,7 +161,7 @@ impl Unit {
 
     /// Returns a warning for each option in the environment files that systemd ignores.
     pub(super) fn ignored_options(&self) -> Vec<String> {
-        self.environment_files().flat_map(|file| variables::ignored_options(file.as_ref())).collect()
+        self.environment_files().flat_map(|file| environment_file::ignored_options(file.as_ref())).collect()
     }
 
     /// Returns the environment that the service would get if it started now.

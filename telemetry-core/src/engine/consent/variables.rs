@@ -54,6 +54,12 @@ impl EnvVars {
 
 impl<K: Into<OsString>, V: Into<OsString>, const N: usize> From<[(K, V); N]> for EnvVars {
     fn from(variables: [(K, V); N]) -> Self {
+        Self::from_iter(variables)
+    }
+}
+
+impl<K: Into<OsString>, V: Into<OsString>> FromIterator<(K, V)> for EnvVars {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(variables: I) -> Self {
         let given = variables.into_iter().map(|(name, value)| (name.into(), value.into()));
         Self { given: Some(given.collect()) }
     }
