@@ -80,8 +80,11 @@ fn with_flag(telemetry: Builder, no_telemetry: bool) -> Builder {
     if no_telemetry { telemetry.disable() } else { telemetry }
 }
 
+/// The sections and fields that only earlier versions reported.
+const REMOVED_PATHS: &[&str] = &["imports.retries"];
+
 fn without_excluded(telemetry: Builder, paths: &[String]) -> Builder {
-    paths.iter().fold(telemetry, Builder::without)
+    paths.iter().filter(|path| !REMOVED_PATHS.contains(&path.as_str())).fold(telemetry, Builder::without)
 }
 
 #[expect(clippy::print_stdout, reason = "the manual shows a command")]
@@ -202,6 +205,14 @@ fn users_can_exclude_sections_and_fields() {
     assert_eq!(report.get("version"), None);
     assert_eq!(report["environment"].get("gpuCount"), None);
     assert!(report["environment"]["processorArchitecture"].is_string(), "{report}");
+}
+
+#[test]
+fn excluding_a_removed_field_is_not_an_error() {
+    let check = |path: &str| without_excluded(orbit(""), &[path.to_owned()]).check();
+
+    check("imports.retries").unwrap();
+    check("imports.misspelled").unwrap_err();
 }
 
 #[test]
