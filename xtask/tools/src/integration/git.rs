@@ -2,16 +2,21 @@
 //!
 //! Cargo parses every `Cargo.toml` in a Git dependency. An invalid manifest or a duplicate package name produces a
 //! diagnostic in every user's build, even if nothing depends on that package.
+//!
+//! This case also follows the manual's steps for upgrading such a dependency to another version.
 
 use std::fs;
 use std::io::Read;
 use std::net::TcpListener;
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use xshell::cmd;
+use tempfile::TempDir;
+use xshell::{Shell, cmd};
 
 use super::outside::{Package, built_program, isolated, output_of};
+use crate::package::VERSION;
 use crate::workspace::{self, root, target};
 
 /// The placeholder for this repository in the fixtures' manifests.
@@ -20,9 +25,14 @@ const WORKSPACE_PLACEHOLDER: &str = "https://git.example.com/telemetry.git";
 /// The placeholder for the plugin's repository in the agent's manifest.
 const PLUGIN_PLACEHOLDER: &str = "https://git.example.com/plugin.git";
 
+/// The version that upgrades start from. Within one version, Cargo would apply a `[patch]` without `cargo update`.
+const OLD_VERSION: &str = "0.1.0";
+
 pub(super) fn git_agent_builds_without_warnings_and_sends_reports() -> Result<()> {
-    let workspace_url = publish(&root()?, &target()?.join("git-agent.git"))?;
-    let plugin_url = publish_plugin(&workspace_url)?;
+    let workspace_url = publish_workspace()?;
+    let plugin_url = publish_plugin("git-plugin.git", &format!("git = {workspace_url:?}"))?;
+    check_upgrade_to_tag(&workspace_url, &plugin_url)?;
+    check_upgrade_with_pinned_plugin(&workspace_url)?;
 
     let package = Package::sharing_dependencies("xtask/fixtures/git-agent")?;
     package.replace_in_manifest(WORKSPACE_PLACEHOLDER, &workspace_url)?;
@@ -49,40 +59,141 @@ pub(super) fn git_agent_builds_without_warnings_and_sends_reports() -> Result<()
     Ok(())
 }
 
-/// Commits the plugin fixture to a new repository, with its dependency on `workspace_url`. Returns the repository's URL.
-fn publish_plugin(workspace_url: &str) -> Result<String> {
-    let shell = workspace::shell()?;
-    let fixture = root()?.join("xtask/fixtures/git-plugin");
-    let copy = tempfile::tempdir()?;
+/// Moves a server and its plugin between versions with the manual's command.
+fn check_upgrade_to_tag(workspace_url: &str, plugin_url: &str) -> Result<()> {
+    let server = Server::new(plugin_url)?;
+    server.write_manifest(&format!("git = {workspace_url:?}"), "")?;
+    server.check_core_version(VERSION)?;
 
-    for file in ["Cargo.toml", "src/lib.rs"] {
-        let text = shell.read_file(fixture.join(file))?;
-        shell.write_file(copy.path().join(file), text.replace(WORKSPACE_PLACEHOLDER, workspace_url))?;
+    for version in [OLD_VERSION, VERSION] {
+        server.cargo(&["update", "telemetry-core", "--precise", &format!("v{version}")])?;
+        server.check_core_version(version)?;
     }
-    publish(copy.path(), &target()?.join("git-plugin.git"))
+    Ok(())
 }
 
-/// Commits the files in `directory`, including uncommitted changes, to a new repository. Returns the repository's URL.
-fn publish(directory: &Path, repository: &Path) -> Result<String> {
-    let shell = workspace::shell()?;
-    shell.remove_path(repository)?;
-    cmd!(shell, "git init --quiet --bare {repository}").quiet().run()?;
+/// Follows the manual's steps to upgrade a server whose plugin pins the old version.
+fn check_upgrade_with_pinned_plugin(workspace_url: &str) -> Result<()> {
+    let pinned = format!("git = {workspace_url:?}, rev = \"v{OLD_VERSION}\"");
+    let server = Server::new(&publish_plugin("git-pinned-plugin.git", &pinned)?)?;
+    server.write_manifest(&pinned, "")?;
+    server.check_core_version(OLD_VERSION)?;
 
-    // A fixed author and date make the hash reproducible, so Cargo can reuse its previous build.
-    shell.set_var("GIT_DIR", repository);
-    shell.set_var("GIT_INDEX_FILE", repository.join("index"));
-    shell.set_var("GIT_WORK_TREE", directory);
-    for role in ["AUTHOR", "COMMITTER"] {
-        shell.set_var(format!("GIT_{role}_NAME"), "xtask");
-        shell.set_var(format!("GIT_{role}_EMAIL"), "xtask@example.com");
-        shell.set_var(format!("GIT_{role}_DATE"), "2026-01-01T00:00:00Z");
+    let library = root()?.join("usage-telemetry");
+    let core = root()?.join("telemetry-core");
+    let patch = format!("[patch.{workspace_url:?}]\ntelemetry-core = {{ path = {core:?} }}");
+    server.write_manifest(&format!("path = {library:?}"), &patch)?;
+    server.cargo(&["update", "telemetry-core"])?;
+    server.check_core_version(VERSION)
+}
+
+/// A server with a plugin, which keeps its lock file between commands. It isn't compiled, because Cargo rejects a second
+/// copy of the core as soon as it resolves the dependencies.
+struct Server {
+    directory: TempDir,
+    plugin_url: String,
+}
+
+impl Server {
+    fn new(plugin_url: &str) -> Result<Self> {
+        let shell = workspace::shell()?;
+        let directory = tempfile::tempdir()?;
+        shell.write_file(directory.path().join("src/lib.rs"), "")?;
+        shell.copy_file("Cargo.lock", &directory)?;
+
+        Ok(Self { directory, plugin_url: plugin_url.to_owned() })
     }
 
-    cmd!(shell, "git add --all").quiet().run()?;
-    let tree = cmd!(shell, "git write-tree").quiet().read()?;
-    let commit = cmd!(shell, "git commit-tree -m Copy {tree}").quiet().read()?;
-    cmd!(shell, "git update-ref HEAD {commit}").quiet().run()?;
+    fn write_manifest(&self, library_source: &str, patch: &str) -> Result<()> {
+        let plugin_url = &self.plugin_url;
+        let manifest = format!(
+            r#"
+            [package]
+            name = "server"
+            edition = "2024"
 
-    let path = repository.display().to_string().replace('\\', "/");
-    Ok(format!("file:///{}", path.trim_start_matches('/')))
+            [dependencies]
+            git-plugin = {{ git = {plugin_url:?} }}
+            usage-telemetry = {{ {library_source} }}
+
+            [workspace]
+
+            {patch}
+            "#
+        );
+        Ok(fs::write(self.directory.path().join("Cargo.toml"), manifest)?)
+    }
+
+    fn check_core_version(&self, version: &str) -> Result<()> {
+        let tree = self.cargo(&["tree", "--invert", "telemetry-core"])?;
+        ensure!(tree.starts_with(&format!("telemetry-core v{version} ")), "expected version {version}:\n{tree}");
+        Ok(())
+    }
+
+    fn cargo(&self, arguments: &[&str]) -> Result<String> {
+        output_of(Command::new("cargo").args(arguments).current_dir(&self.directory))
+    }
+}
+
+/// Commits this workspace to a new repository twice, as `OLD_VERSION` and as it is, and tags both. Returns the URL.
+fn publish_workspace() -> Result<String> {
+    let repository = Repository::create("git-agent.git", &root()?)?;
+    let manifest = fs::read_to_string(root()?.join("Cargo.toml"))?;
+
+    for version in [OLD_VERSION, VERSION] {
+        repository.commit(&manifest.replace(&format!("version = {VERSION:?}"), &format!("version = {version:?}")))?;
+        cmd!(repository.shell, "git update-ref refs/tags/v{version} HEAD").quiet().run()?;
+    }
+    Ok(repository.url)
+}
+
+/// Commits the plugin fixture to a new repository, with `core_source` as the keys of its dependency. Returns the URL.
+fn publish_plugin(name: &str, core_source: &str) -> Result<String> {
+    let fixture = root()?.join("xtask/fixtures/git-plugin");
+    let manifest = fs::read_to_string(fixture.join("Cargo.toml"))?;
+
+    let repository = Repository::create(name, &fixture)?;
+    repository.commit(&manifest.replace(&format!("git = {WORKSPACE_PLACEHOLDER:?}"), core_source))?;
+    Ok(repository.url)
+}
+
+/// A bare Git repository in the target directory.
+struct Repository {
+    shell: Shell,
+    url: String,
+}
+
+impl Repository {
+    /// Creates the repository and stages the files in `directory`, including uncommitted changes.
+    fn create(name: &str, directory: &Path) -> Result<Self> {
+        let shell = workspace::shell()?;
+        let repository = target()?.join(name);
+        shell.remove_path(&repository)?;
+        cmd!(shell, "git init --quiet --bare {repository}").quiet().run()?;
+
+        shell.set_var("GIT_DIR", &repository);
+        shell.set_var("GIT_INDEX_FILE", repository.join("index"));
+        shell.set_var("GIT_WORK_TREE", directory);
+        // A fixed author and date make the hash reproducible, so Cargo can reuse its previous build.
+        for role in ["AUTHOR", "COMMITTER"] {
+            shell.set_var(format!("GIT_{role}_NAME"), "xtask");
+            shell.set_var(format!("GIT_{role}_EMAIL"), "xtask@example.com");
+            shell.set_var(format!("GIT_{role}_DATE"), "2026-01-01T00:00:00Z");
+        }
+        cmd!(shell, "git add --all").quiet().run()?;
+
+        let path = repository.display().to_string().replace('\\', "/");
+        Ok(Self { shell, url: format!("file:///{}", path.trim_start_matches('/')) })
+    }
+
+    /// Commits the staged files with `manifest` as their `Cargo.toml`, without touching the working tree.
+    fn commit(&self, manifest: &str) -> Result<()> {
+        let shell = &self.shell;
+        let blob = cmd!(shell, "git hash-object -w --stdin").stdin(manifest).quiet().read()?;
+        cmd!(shell, "git update-index --cacheinfo 100644,{blob},Cargo.toml").quiet().run()?;
+
+        let tree = cmd!(shell, "git write-tree").quiet().read()?;
+        let commit = cmd!(shell, "git commit-tree -m Copy {tree}").quiet().read()?;
+        Ok(cmd!(shell, "git update-ref HEAD {commit}").quiet().run()?)
+    }
 }
