@@ -68,8 +68,8 @@ pub(crate) fn write(new: &NewCrate) -> Result<()> {
 
 fn write_outside(new: &NewCrate, directory: &Path) -> Result<()> {
     let name = &new.name;
-    let package =
-        Package { name: name.clone(), directory: directory.to_owned(), source: format!("path = \"../{name}\"") };
+    let dependency_block = format!("```toml\n[dependencies]\n{name} = {{ path = \"../{name}\" }}\n```\n\n");
+    let package = Package { name: name.clone(), directory: directory.to_owned(), dependency_block };
     write_sources(new, &package)?;
 
     let workspace = relative_path(&root()?.canonicalize()?, &directory.canonicalize()?);
@@ -146,11 +146,8 @@ fn write_built_in_sink(new: &NewCrate) -> Result<()> {
 
 /// Writes a crate of this workspace, and lists it in the workspace's members under the comment `group`.
 fn write_member(new: &NewCrate, package: &str, directory: &str, group: &str) -> Result<()> {
-    let package = Package {
-        name: package.to_owned(),
-        directory: root()?.join(directory),
-        source: r#"git = "https://git.example.com/telemetry.git""#.to_owned(),
-    };
+    let package =
+        Package { name: package.to_owned(), directory: root()?.join(directory), dependency_block: String::new() };
     write_sources(new, &package)?;
 
     let mut dependencies = "telemetry-core.workspace = true".to_owned();
@@ -169,8 +166,8 @@ fn write_member(new: &NewCrate, package: &str, directory: &str, group: &str) -> 
 struct Package {
     name: String,
     directory: PathBuf,
-    /// The `path` or `git` key for the dependency line in the crate's README.
-    source: String,
+    /// The README's block for adding the crate. It is empty for a crate of this workspace, because crates.io shows its own.
+    dependency_block: String,
 }
 
 /// Creates the crate's directory with all files except the manifest.
@@ -229,7 +226,7 @@ fn fill(template: &str, new: &NewCrate, package: &Package) -> String {
         .replace("DESCRIPTION", &description)
         .replace("FIELD", &camel_case(&new.name))
         .replace("PACKAGE", &package.name)
-        .replace("SOURCE", &package.source)
+        .replace("DEPENDENCY_BLOCK\n", &package.dependency_block)
         .replace("TYPE", &type_name)
 }
 
