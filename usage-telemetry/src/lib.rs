@@ -90,6 +90,28 @@
 //! }
 //! ```
 //!
+//! # Before you ship
+//!
+//! - **Operators opt out** with an [environment variable](Product::opt_out) that is named after your product, such as
+//!   `ORBIT_TELEMETRY_OPTOUT=true`, or with `DO_NOT_TRACK=true`. Reports are then logged, but not sent.
+//! - **Nothing is sent in the first hour.** The first report is due an hour after startup, then one every 24 hours. To
+//!   test your endpoint without waiting, call [`Builder::report_once`] instead of `start`.
+//! - **Add `telemetry=info` to your log filter** if it selects by crate. The startup notice and the reports are logged
+//!   through `tracing` or `log`, with the target `telemetry`.
+//!
+//! # Receive reports
+//!
+//! The `telemetry-receiver` program stores reports and shows them on a dashboard. It drops the fields that it doesn't
+//! know, so it needs a *fields file* that lists yours. Call [`testing::assert_fields_file`] in a test, with your builder
+//! and the path `telemetry-fields.json`. Then write the file and start the receiver:
+//!
+//! ```sh
+//! UPDATE_FIELDS=1 cargo test
+//! telemetry-receiver serve --catalogue telemetry-fields.json
+//! ```
+//!
+//! The endpoint is then `http://127.0.0.1:8480/v1/reports`, and the dashboard is at `http://127.0.0.1:8481`.
+//!
 //! # Cargo features
 //!
 //! Each section's feature adds one crate, which is re-exported as a module. The server's `version` is always reported,
@@ -119,6 +141,7 @@
 //! contributes a provider or a sink should depend on `telemetry-core` instead, and your server lists that crate in
 //! [`link!`].
 
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![cfg_attr(not(test), deny(unused_crate_dependencies))]
 
 mod setup;
@@ -126,35 +149,68 @@ mod setup;
 pub use setup::Setup;
 #[expect(deprecated, reason = "released programs call it")]
 pub use setup::builder;
-pub use telemetry_core::*;
-pub use telemetry_core_derive::{FacadeLabel as Label, FacadeSection as Section};
 
-/// Sends reports to an HTTP endpoint.
+// The glob keeps every name of the core available. It is hidden, because rustdoc would also list the core's hidden items.
+#[doc(hidden)]
+pub use telemetry_core::*;
+
+#[doc(inline)]
+pub use telemetry_core::{
+    Builder, CollectError, Consent, Context, Counter, CounterBy, Product, Provider, Reading, Schedule, Sink, Telemetry,
+    catalogue, event, host, link, ranges, register_counters, register_provider, register_sink, register_values,
+    testing, value,
+};
+
+// `{self}` imports a trait without the core's derive macro of the same name.
+#[doc(inline)]
+pub use telemetry_core::{
+    Label::{self},
+    Section::{self},
+};
+/// Declares an enum as a fixed list of labels. See [the trait](trait@Label) for an example.
+///
+#[doc(inline)]
+pub use telemetry_core_derive::FacadeLabel as Label;
+/// Declares a report section. See [the trait](trait@Section) for an example and the list of attributes.
+///
+#[doc(inline)]
+pub use telemetry_core_derive::FacadeSection as Section;
+
+#[doc(inline)]
 pub use telemetry_http_sink as http;
-/// Logs reports through `tracing` or `log`.
+#[doc(inline)]
 pub use telemetry_log_sink as log;
-/// The settings page where users can view reports and turn them off.
 #[cfg(feature = "page")]
+#[doc(inline)]
 pub use telemetry_page as page;
 #[cfg(feature = "cluster")]
+#[doc(inline)]
 pub use telemetry_provider_cluster as cluster;
 #[cfg(feature = "configuration")]
+#[doc(inline)]
 pub use telemetry_provider_configuration as configuration;
 #[cfg(feature = "database")]
+#[doc(inline)]
 pub use telemetry_provider_database as database;
 #[cfg(feature = "environment")]
+#[doc(inline)]
 pub use telemetry_provider_environment as environment;
 #[cfg(feature = "gossip")]
+#[doc(inline)]
 pub use telemetry_provider_gossip as gossip;
 #[cfg(feature = "installation")]
+#[doc(inline)]
 pub use telemetry_provider_installation as installation;
 #[cfg(feature = "persistent-subscriptions")]
+#[doc(inline)]
 pub use telemetry_provider_persistent_subscriptions as persistent_subscriptions;
 #[cfg(feature = "projections")]
+#[doc(inline)]
 pub use telemetry_provider_projections as projections;
 #[cfg(feature = "uptime")]
+#[doc(inline)]
 pub use telemetry_provider_uptime as uptime;
-/// Keeps the report history in local files.
+#[doc(inline)]
 pub use telemetry_record_sink as record;
 
 /// Compiles the README's examples as doctests.
