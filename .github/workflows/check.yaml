@@ -20,6 +20,8 @@ jobs:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
+      # The runner's rustup installs the pinned toolchain without these components.
+      - run: rustup toolchain install --no-self-update && rustup component add clippy rustfmt
       # Keeps the compiled crates of other projects until `Cargo.lock` or the toolchain changes.
       - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
         with:
@@ -50,6 +52,7 @@ jobs:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
+      - run: rustup toolchain install --no-self-update && rustup component add clippy rustfmt
       - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
       - run: cargo test --locked --workspace --no-fail-fast
       # Its output is not a terminal here, so it ends by itself.

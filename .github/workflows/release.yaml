@@ -25,6 +25,8 @@ jobs:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
+      # The runner's rustup installs the pinned toolchain without these components.
+      - run: rustup toolchain install --no-self-update && rustup component add clippy rustfmt
       - run: sudo .ci/tools ${{ matrix.tools }}
       # Tests of the packages need root.
       - run: >-
@@ -35,6 +37,12 @@ jobs:
           name: ${{ matrix.processor }}
           path: target/package/downloads
           if-no-files-found: error
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        if: matrix.processor == 'x86_64'
+        with:
+          name: notes
+          path: target/package/release-notes.md
+          if-no-files-found: error
   publish:
     needs: build
     runs-on: ubuntu-24.04
@@ -44,7 +52,7 @@ jobs:
       id-token: write
       attestations: write
     steps:
-      # Each processor gets a directory of its own.
+      # Each artifact gets a directory of its own.
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           path: built
@@ -58,7 +66,9 @@ jobs:
       - uses: actions/attest-build-provenance@e8998f949152b193b063cb0ec769d69d929409be # v2.4.0
         with:
           subject-checksums: downloads/SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" downloads/*
+      - run: >-
+          gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME"
+          --notes-file built/notes/release-notes.md downloads/*
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

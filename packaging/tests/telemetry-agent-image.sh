@@ -1,5 +1,7 @@
 # Tests the root of the agent's image, in ./image. `cargo xtask package` runs this as root.
 # Only a DNS server knows the name in NODE. authority.pem signed the certificate of ENDPOINT.
+grep '^rustls v' image/usr/share/doc/telemetry-agent/LICENSES.txt
+
 mkdir image/proc
 mount --bind /proc image/proc
 

@@ -1,4 +1,6 @@
 # Tests the root of the receiver's image, in ./image. `cargo xtask package` runs this as root.
+grep '^rustls v' image/usr/share/doc/telemetry-receiver/LICENSES.txt
+
 mkdir image/proc
 mount --bind /proc image/proc
 

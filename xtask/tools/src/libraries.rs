@@ -1,14 +1,14 @@
 //! Checks that the libraries compile with few features, with minimal dependency versions, and as published packages.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use xshell::cmd;
 
 use crate::package::VERSION;
-use crate::workspace;
+use crate::workspace::{self, list_files_recursively};
 
 /// Compiles each package without features and with each feature alone.
 pub(crate) fn check_each_feature() -> Result<()> {
@@ -84,20 +84,6 @@ fn compile_with(package: &str, features: &[&str]) -> Result<()> {
     let printed = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success() && printed.is_empty(), "{package} with the features {features:?}:\n{printed}");
     Ok(())
-}
-
-fn list_files_recursively(directory: &Path) -> Result<Vec<PathBuf>> {
-    let mut files = Vec::new();
-
-    for entry in fs::read_dir(directory)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            files.extend(list_files_recursively(&path)?);
-        } else {
-            files.push(path);
-        }
-    }
-    Ok(files)
 }
 
 /// The libraries that a server depends on directly. They pull in the remaining ones.
@@ -193,6 +179,17 @@ fn compile_packages(crates: &[String]) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn published_crates_name_the_repository_only_in_their_manifests() {
+        for package in workspace::packages().unwrap().iter().filter(|package| package["publish"].is_null()) {
+            let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+            let readme = fs::read_to_string(manifest.with_file_name("README.md")).unwrap();
+
+            assert_eq!(package["repository"], env!("CARGO_PKG_REPOSITORY"), "{}", package["name"]);
+            assert!(!readme.contains("git.example.com"), "the README of {} has a placeholder", package["name"]);
+        }
+    }
 
     #[test]
     fn published_crates_include_both_licences() {

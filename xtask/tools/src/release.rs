@@ -12,15 +12,21 @@ use crate::{system, workspace};
 /// The paths to search for versioned package and image names.
 const VERSIONED_PATHS: [&str; 3] = ["README.md", "docs", "packaging"];
 
-/// Creates the release tag without pushing it.
-pub(crate) fn tag(version: &str) -> Result<()> {
-    let shell = workspace::shell()?;
-    let tag = format!("v{version}");
-    Ok(cmd!(shell, "git tag --annotate {tag} --message {tag}").run()?)
+/// The workspace's `repository`, which every published crate inherits.
+const REPOSITORY: &str = env!("CARGO_PKG_REPOSITORY");
+
+/// The release notes, in the target directory. They stay out of `downloads`, whose files are all published.
+const NOTES_FILE: &str = "package/release-notes.md";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mode {
+    DryRun,
+    /// Creates the release tag without pushing it.
+    CreateTag,
 }
 
 /// Runs `checks`, which also build the release artifacts. A skipped check counts as a failure.
-pub(crate) fn prepare(version: &str, checks: fn(&mut Tally) -> Result<()>) -> Result<()> {
+pub(crate) fn run(version: &str, mode: Mode, checks: fn(&mut Tally) -> Result<()>) -> Result<()> {
     ensure!(
         VERSION == version,
         "the workspace version is {VERSION}. Fix: set `version` in the root Cargo.toml to {version}"
@@ -28,16 +34,35 @@ pub(crate) fn prepare(version: &str, checks: fn(&mut Tally) -> Result<()>) -> Re
 
     ensure!(system::is_root(), "the package tests require root");
     check_clean_tree()?;
-    check_tag(version)?;
     check_versioned_names()?;
+
+    let tag = format!("v{version}");
+    let is_tagged = is_head_tagged(&tag)?;
+    if let Err(error) = check_repository(REPOSITORY) {
+        // The release workflow publishes the files of a dry run, so an existing tag also makes the release real.
+        if is_tagged || mode == Mode::CreateTag {
+            return Err(error);
+        }
+        line(format_args!("warning: {error}"));
+    }
+
+    let shell = workspace::shell()?;
+    let notes = notes(&shell.read_file("CHANGELOG.md")?, version, REPOSITORY)?;
+    shell.write_file(workspace::target()?.join(NOTES_FILE), notes)?;
 
     let mut tally = Tally::default();
     checks(&mut tally)?;
+    tally.step("Check that the working tree is still clean", None, check_clean_tree);
     tally.finish_without_skips()?;
 
-    headline(format_args!("v{version} is ready"));
+    headline(format_args!("{tag} is ready"));
     line(package::downloads()?.display());
-    package::write_checksums()
+    package::write_checksums()?;
+
+    if mode == Mode::CreateTag && !is_tagged {
+        cmd!(shell, "git tag --annotate {tag} --message {tag}").run()?;
+    }
+    Ok(())
 }
 
 /// Fails if the working tree has uncommitted changes.
@@ -49,16 +74,46 @@ fn check_clean_tree() -> Result<()> {
 }
 
 /// Fails if the tag points to a different commit. It may already exist, because pushing it triggers this command.
-fn check_tag(version: &str) -> Result<()> {
+fn is_head_tagged(tag: &str) -> Result<bool> {
     let shell = workspace::shell()?;
-    let tag = format!("v{version}");
-
     let tagged = cmd!(shell, "git tag --list {tag}").quiet().read()?;
     let head_tags = cmd!(shell, "git tag --points-at HEAD").quiet().read()?;
 
     let is_at_head = head_tags.lines().any(|name| name == tag);
     ensure!(tagged.is_empty() || is_at_head, "the tag {tag} points to a different commit");
+    Ok(is_at_head)
+}
+
+/// Fails if the URL is the placeholder, because the links of a published crate can't be corrected.
+fn check_repository(url: &str) -> Result<()> {
+    ensure!(
+        !url.contains(".example.com/"),
+        "`repository` in the root Cargo.toml is the placeholder {url}. Fix: follow \"First release\" in CONTRIBUTING.md"
+    );
     Ok(())
+}
+
+/// Returns a version's section of the changelog, with its relative links pointing to the tagged files.
+fn notes(changelog: &str, version: &str, repository: &str) -> Result<String> {
+    let heading = format!("## {version}");
+    let after_heading = changelog.lines().skip_while(|text| *text != heading).skip(1);
+    let section = after_heading.take_while(|text| !text.starts_with("## ")).collect::<Vec<_>>().join("\n");
+    let section = section.trim();
+    ensure!(!section.is_empty(), "CHANGELOG.md has no notes for this version. Fix: add them under \"{heading}\"");
+
+    let files = format!("{}/blob/v{version}/", repository.trim_end_matches('/').trim_end_matches(".git"));
+    let mut notes = String::new();
+    for part in section.split_inclusive("](") {
+        let is_relative_link = notes.ends_with("](") && !part.starts_with("https://") && !part.starts_with("http://");
+        if is_relative_link {
+            notes += &files;
+            if part.starts_with('#') {
+                notes += "CHANGELOG.md";
+            }
+        }
+        notes += part;
+    }
+    Ok(notes + "\n")
 }
 
 /// Checks that documented package and image names have the current version, because users copy them verbatim.
@@ -81,6 +136,32 @@ mod tests {
     use telemetry_testkit::skip_unless;
 
     use super::*;
+
+    const URL: &str = "https://github.com/acme/telemetry.git";
+
+    #[test]
+    fn placeholder_repository_is_rejected() {
+        assert!(check_repository("https://git.example.com/acme.git").is_err());
+        assert!(check_repository(URL).is_ok());
+    }
+
+    #[test]
+    fn notes_are_one_section_of_the_changelog() {
+        let changelog = "# Changelog\n\n## 0.1.10\n\nTen\n\n## 0.1.1\n\n### Agent\n\nOne\n\n## 0.1.0\n\nZero\n";
+
+        assert_eq!(notes(changelog, "0.1.1", URL).unwrap(), "### Agent\n\nOne\n");
+        assert_eq!(notes(changelog, "0.1.0", URL).unwrap(), "Zero\n");
+        assert!(notes(changelog, "0.1.2", URL).is_err());
+    }
+
+    #[test]
+    fn relative_links_in_notes_lead_to_the_tagged_files() {
+        let changelog = "## 1.0.0\n[a](docs/a.md#b) [c](https://c.example) [d](#010)";
+
+        let files = "https://github.com/acme/telemetry/blob/v1.0.0";
+        let expected = format!("[a]({files}/docs/a.md#b) [c](https://c.example) [d]({files}/CHANGELOG.md#010)\n");
+        assert_eq!(notes(changelog, "1.0.0", URL).unwrap(), expected);
+    }
 
     #[test]
     fn docs_and_manifests_reference_the_current_version() {

@@ -1,7 +1,8 @@
 //! Helpers for querying the workspace and running commands in it.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
@@ -69,6 +70,20 @@ pub(crate) fn copy_source(to: &Path) -> Result<()> {
     let shell = shell()?;
     shell.remove_path(to)?;
     Ok(cmd!(shell, "git checkout-index --all --prefix={to}/").quiet().run()?)
+}
+
+pub(crate) fn list_files_recursively(directory: &Path) -> Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+
+    for entry in fs::read_dir(directory)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            files.extend(list_files_recursively(&path)?);
+        } else {
+            files.push(path);
+        }
+    }
+    Ok(files)
 }
 
 /// Runs a command. Errors contain its output.

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use xshell::{Cmd, Shell, cmd};
 
 use super::build::{BuildDirectories, Linkage, source_date_epoch, target_triple};
+use super::licences;
 use crate::checking::{ensure_installed, require_programs};
 use crate::terminal::line;
 use crate::workspace;
@@ -63,6 +64,7 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
     shell.change_dir(&directories.source);
     shell.remove_path(file)?;
     workspace::run_test(&shell, program, MAN_PAGE_TEST)?;
+    write_licences(program, &directories.source.join("packaging/generated").join(program))?;
 
     let pack = cmd!(
         shell,
@@ -70,6 +72,11 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
     );
     let pack = pack.env("CARGO_TARGET_DIR", directories.target(Linkage::Dynamic));
     Ok(pack.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().ignore_stdout().run()?)
+}
+
+fn write_licences(program: &str, directory: &Path) -> Result<()> {
+    let text = licences::collect(program, &target_triple())?;
+    Ok(workspace::shell()?.write_file(directory.join(licences::FILE_NAME), text)?)
 }
 
 /// Checks that the package doesn't require a newer glibc than Ubuntu 22.04 ships.
@@ -117,7 +124,7 @@ pub(super) fn make_tarball(program: &str) -> Result<()> {
     Ok(shell.remove_path(tree)?)
 }
 
-/// Builds a container image with the statically linked program and CA certificates.
+/// Builds a container image with the statically linked program, its licences and CA certificates.
 pub(super) fn build_image(program: &str) -> Result<()> {
     require_programs(&["buildah"])?;
     let shell = workspace::shell()?;
@@ -160,6 +167,7 @@ fn write_image_files(program: &str, root: &Path) -> Result<()> {
         cmd!(shell, "cp --recursive {catalogues} {share}").quiet().run()?;
     }
 
+    write_licences(program, &root.join("usr/share/doc").join(program))?;
     shell.copy_file(built, root.join("usr/bin").join(program))?;
     shell.copy_file(Path::new("/").join(CERTIFICATES), root.join(CERTIFICATES))?;
     // Without this file, some resolvers ignore /etc/hosts.
@@ -172,14 +180,19 @@ pub(super) fn write_sbom(program: &str) -> Result<()> {
     let shell = workspace::shell()?;
     let triple = target_triple();
 
+    // The tool writes a file into every crate of the workspace, so it runs on a copy.
+    let copy = workspace::target()?.join("package/sbom");
+    workspace::copy_source(&copy)?;
+    shell.change_dir(&copy);
+
     let list = cmd!(shell, "{tool} cyclonedx --quiet --manifest-path {program}/Cargo.toml --target {triple}");
     let list = list.args(["--format", "json", "--spec-version", "1.5", "--no-build-deps"]);
     // `SOURCE_DATE_EPOCH` keeps the current time and a random serial number out of the file.
     list.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().run()?;
 
-    let generated = workspace::root()?.join(program).join(format!("{program}.cdx.json"));
-    fs::copy(&generated, downloads()?.join(format!("{}.cdx.json", stem(program))))?;
-    Ok(fs::remove_file(generated)?)
+    let generated = copy.join(program).join(format!("{program}.cdx.json"));
+    fs::copy(generated, downloads()?.join(format!("{}.cdx.json", stem(program))))?;
+    Ok(shell.remove_path(copy)?)
 }
 
 /// Writes and prints the checksums of all release artifacts.

@@ -3,6 +3,7 @@
 
 mod build;
 mod formats;
+mod licences;
 mod machine;
 
 use std::path::Path;
