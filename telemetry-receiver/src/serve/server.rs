@@ -40,8 +40,8 @@ const RESERVED_FILES: u32 = 128;
 /// The lowest connection limit per listener, however low the open file limit is.
 const MIN_CONNECTIONS: u32 = 8;
 
-/// The read buffer size, which also limits the size of request headers.
-const BUFFER_BYTES: usize = 16 * 1024;
+/// The default header limit. It is low, because anyone can open connections to send reports.
+const MAX_HEADER_BYTES: usize = 16 * 1024;
 
 /// The grace period for in-flight requests at shutdown.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -54,6 +54,8 @@ pub(crate) struct Server {
     listener: TcpListener,
     address: SocketAddr,
     tls: Option<Arc<Live<TlsAcceptor>>>,
+    /// The limit on a request's headers, which is also the size of each connection's read buffer.
+    max_header_bytes: usize,
     /// The maximum number of concurrent connections. Further ones wait in the listen backlog.
     max_connections: u32,
     /// Each open connection holds one permit.
@@ -72,7 +74,19 @@ impl Server {
 
         let max_connections = max_connections(address);
         let permits = Arc::new(Semaphore::new(max_connections as usize));
-        Ok(Self { listener, address, tls, max_connections, permits, permit_needed: Arc::default() })
+        Ok(Self {
+            listener,
+            address,
+            tls,
+            max_header_bytes: MAX_HEADER_BYTES,
+            max_connections,
+            permits,
+            permit_needed: Arc::default(),
+        })
+    }
+
+    pub(crate) fn with_header_limit(self, max_header_bytes: usize) -> Self {
+        Self { max_header_bytes, ..self }
     }
 
     /// Returns the server's base URL, such as `http://127.0.0.1:8480`.
@@ -104,6 +118,7 @@ impl Server {
 
             let connection = Connection {
                 router: router.clone(),
+                max_header_bytes: self.max_header_bytes,
                 has_request: AtomicBool::new(false),
                 permit_needed: Arc::clone(&self.permit_needed),
                 stopped: stopped.clone(),
@@ -151,6 +166,7 @@ async fn accept(listener: &TcpListener) -> TcpStream {
 
 struct Connection {
     router: Router,
+    max_header_bytes: usize,
     /// Whether the client has sent at least one request.
     has_request: AtomicBool,
     permit_needed: Arc<Notify>,
@@ -184,7 +200,7 @@ impl Connection {
         });
 
         let mut http = http1::Builder::new();
-        http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(BUFFER_BYTES);
+        http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(self.max_header_bytes);
         let mut connection = pin!(http.serve_connection(TokioIo::new(stream), service));
 
         tokio::select! {

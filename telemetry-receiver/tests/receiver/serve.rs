@@ -293,3 +293,12 @@ systemctl try-restart telemetry-receiver
     // For the first certificate, the hook is run by hand, without `RENEWED_LINEAGE`.
     assert_eq!(run_hook(None), installed);
 }
+
+#[test]
+fn dashboard_accepts_large_single_sign_on_cookies() {
+    let receiver = TestReceiver::start();
+    let cookie = "x".repeat(60 * 1024);
+    let request = format!("GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nCookie: sso={cookie}\r\n\r\n");
+
+    assert_eq!(http::send(&receiver.dashboard, request.as_bytes()).unwrap().status, 200);
+}
