@@ -1,11 +1,9 @@
-//! Times the dashboard with a million installations, and with a million reports over a year while more arrive.
+//! Times the dashboard with a million installations.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::{self, sleep};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use telemetry_testkit::{Fleet, http};
@@ -20,20 +18,11 @@ use crate::workspace::{self, Receiver};
 const SEED_INSTALLATIONS: u32 = 370;
 const SEED_DAYS: u32 = 90;
 
-/// A fleet of this size produces a million reports per year.
-const INSTALLATIONS: u32 = 1_400;
-const DAYS: u32 = 73;
-const REPEATS: u32 = 5;
-const RETENTION: [&str; 2] = ["--retention", "400d"];
-
 /// The number of times that each page is loaded.
 const ROUNDS: usize = 11;
 
 /// The limit in `packaging/kubernetes/receiver/receiver.yaml`, in MiB.
 const MEMORY_LIMIT: f64 = 256.0;
-
-/// The interval between reports sent in the background.
-const SEND_INTERVAL: Duration = Duration::from_millis(10);
 
 const PAGES: [&str; 16] = [
     "/",
@@ -72,10 +61,7 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     measure_installations(&program, other_receiver, &fleet, &PAGES, budgets)?;
 
     headline("The same data with six counters");
-    measure_installations(&program, other_receiver, &fleet.with_counters(), &PAGES_WITH_COUNTERS, budgets)?;
-
-    headline("Dashboard with a million reports over one year");
-    measure_reports(&program)
+    measure_installations(&program, other_receiver, &fleet.with_counters(), &PAGES_WITH_COUNTERS, budgets)
 }
 
 fn measure_installations(
@@ -145,33 +131,6 @@ impl LargeReceiver {
     }
 }
 
-fn measure_reports(program: &Path) -> Result<()> {
-    let directory = tempfile::tempdir()?;
-    let start = |options: &[&str]| Receiver::start(program, directory.path(), &[&RETENTION, options].concat());
-
-    let started = Instant::now();
-    start(&[])?.import(&Fleet::until_yesterday(INSTALLATIONS, DAYS).repeating(REPEATS), &RETENTION)?;
-    show("import", started.elapsed().as_secs_f64(), "s");
-    show("overview, first load after startup", load_time(&start(&["--public"])?, "/")?, "ms");
-
-    let receiver = start(&[])?;
-    let is_done = AtomicBool::new(false);
-    thread::scope(|scope| {
-        let sending = scope.spawn(|| send_until(&receiver, &is_done));
-        let measured = show_times(&receiver, &PAGES);
-        is_done.store(true, Ordering::Relaxed);
-        show("reports received in the meantime", sending.join().ok().context("the sender failed")?? as f64, "");
-        measured
-    })
-}
-
-fn show_times(receiver: &Receiver, pages: &[&str]) -> Result<()> {
-    for page in pages {
-        show(page, median_time(receiver, page)?, "ms");
-    }
-    Ok(())
-}
-
 fn median_time(receiver: &Receiver, page: &str) -> Result<f64> {
     let times = (0..ROUNDS).map(|_| load_time(receiver, page)).collect::<Result<Vec<_>>>();
     Ok(median(times.with_context(|| format!("can't read {page}"))?))
@@ -182,21 +141,4 @@ fn load_time(receiver: &Receiver, page: &str) -> Result<f64> {
     let started = Instant::now();
     Connection::open(&receiver.urls[1])?.get(page)?;
     Ok(milliseconds(started.elapsed()))
-}
-
-/// Sends today's reports in a loop until `is_done` is set, and returns how many were sent.
-fn send_until(receiver: &Receiver, is_done: &AtomicBool) -> Result<u64> {
-    let mut export = Vec::new();
-    Fleet::new(INSTALLATIONS, 1, SystemTime::now()).export(&mut export)?;
-    let lines = String::from_utf8(export)?;
-
-    let mut connection = Connection::open(&receiver.urls[0])?;
-    let mut sent = 0;
-    for line in lines.lines().cycle().take_while(|_| !is_done.load(Ordering::Relaxed)) {
-        let line: serde_json::Value = serde_json::from_str(line)?;
-        connection.post(sent, line["text"].as_str().context("found a line without a report")?)?;
-        sent += 1;
-        sleep(SEND_INTERVAL);
-    }
-    Ok(sent)
 }
