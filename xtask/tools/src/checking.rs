@@ -218,7 +218,8 @@ mod tests {
         let mut tally = Tally::default();
         tally.run_concurrently(
             |tally| tally.check("tests", || Ok(())),
-            |tally| tally.check("compiling", || Err(anyhow::anyhow!("a warning"))),
+            // A check that really failed would print `FAILED` in the log of a passing run.
+            |tally| tally.failed.push("compiling".to_owned()),
         );
 
         assert_eq!(tally.passed, 1);
