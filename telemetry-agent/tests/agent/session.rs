@@ -2,14 +2,17 @@
 //!
 //! A line that begins with `$ ` is a command. Indented lines are its output, with the exit code at the end if it is not 0.
 
-use std::env;
 use std::fmt::Display;
-use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+use std::{env, fs, thread};
 
 use expect_test::expect_file;
 use regex_lite::Regex;
+use rustix::process::{Pid, Signal, kill_process};
 use telemetry_testkit::{ReservedPort, stopped_clock};
 use tempfile::TempDir;
 
@@ -26,6 +29,9 @@ await() { until grep -q "$1" $2; do sleep 0.05; done 2> /dev/null; }
 
 /// The marker printed before each command's exit code.
 const END: &str = "exit code: ";
+
+/// The time limit for each command. A whole session can take much longer on a busy machine.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(100);
 
 /// Patterns for text that varies between runs, each with its placeholder.
 const REDACTIONS: [(&str, &str); 10] = [
@@ -134,15 +140,16 @@ impl Session {
         let script: String = commands.map(|command| format!("{command}\necho \"{END}$?\"\n")).collect();
         let programs = Path::new(env!("CARGO_BIN_EXE_telemetry-agent")).parent().unwrap();
 
+        // `timeout` has no limit of its own here. It forwards SIGTERM to the shell and all its children.
         let mut shell = Command::new("timeout");
-        shell.args(["--kill-after=1", "100", "bash", "-c", &format!("{PRELUDE}{script}")]).current_dir(&self.directory);
+        shell.args(["--kill-after=1", "0", "bash", "-c", &format!("{PRELUDE}{script}")]).current_dir(&self.directory);
         shell.env_clear().envs(self.variables.iter().map(|(name, value)| (name, value)));
         shell.env(
             "PATH",
             format!("{}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", programs.display()),
         );
 
-        let mut output = String::from_utf8_lossy(&shell.output().unwrap().stdout).into_owned();
+        let mut output = read_output(&mut shell);
         for password in ["s3cret", "changeit"] {
             assert!(!output.contains(password), "a password is shown: {output}");
         }
@@ -155,4 +162,32 @@ impl Session {
         }
         output
     }
+}
+
+/// Runs the shell and returns its output. Stops the shell if a command exceeds [`COMMAND_TIMEOUT`].
+fn read_output(shell: &mut Command) -> String {
+    let mut shell = shell.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
+    let pid = Pid::from_child(&shell);
+    let (command_ended, ended_commands) = mpsc::channel();
+    thread::spawn(move || {
+        loop {
+            match ended_commands.recv_timeout(COMMAND_TIMEOUT) {
+                Ok(()) => {}
+                Err(RecvTimeoutError::Timeout) => kill_process(pid, Signal::TERM).unwrap(),
+                Err(RecvTimeoutError::Disconnected) => break,
+            }
+        }
+    });
+
+    let mut output = String::new();
+    for line in BufReader::new(shell.stdout.take().unwrap()).split(b'\n') {
+        let line = format!("{}\n", String::from_utf8_lossy(&line.unwrap()));
+        if line.contains(END) {
+            command_ended.send(()).unwrap();
+        }
+        output += &line;
+    }
+
+    shell.wait().unwrap();
+    output
 }

@@ -63,6 +63,13 @@ fn scheduled_reports_update_status_and_metrics() {
 }
 
 #[test]
+fn files_and_their_directories_are_synced() {
+    skip_unless!(Strace);
+    let receiver = Collector::start().unwrap();
+    Session::new().set("ENDPOINT", receiver.url()).check("durability");
+}
+
+#[test]
 fn schedule_options_control_report_timing() {
     let node = specified_node();
     Session::new().set("NODE", node.url()).check("schedule");
