@@ -141,6 +141,15 @@ mod tests {
         assert_eq!(render(&long), format!(": {}", "x".repeat(MAX_ERROR_LENGTH)));
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn body_over_64_kib_is_ignored() {
+        for (size, is_read) in [(65_536, true), (65_537, false)] {
+            let body = format!(r#"{{"error":"{}"}}"#, "x".repeat(size - 12));
+            let response = Response::builder().header(CONTENT_TYPE, "application/json").body(body).unwrap();
+            assert_eq!(ResponseBody::read(response, Instant::now()).await.has_error(), is_read, "{size} bytes");
+        }
+    }
+
     #[test]
     fn unrecognized_bodies_are_ignored() {
         for body in ["", "<html>", "7", "[]", r#"{"error": {"code": 7}}"#, r#"{"dropped": 7}"#, r#"{"dropped": [7]"#] {

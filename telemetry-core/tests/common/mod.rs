@@ -16,6 +16,7 @@ pub use std::time::{Duration, Instant};
 
 pub use telemetry_core::testing::{LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written, without_waits};
 pub use telemetry_core::*;
+pub use telemetry_testkit::wait_until;
 // These variants shadow the core's types of the same name, which remain available under `event::`.
 pub use written::Step::{Attempt, ConsentChanged, Delay, Notice, Opened, Outcome, Posted, Report, Warning};
 pub use written::*;
@@ -193,16 +194,6 @@ pub fn reports(host: Builder, transcript: &Transcript, count: usize) -> Vec<Writ
 #[track_caller]
 pub fn one_report(host: Builder, transcript: &Transcript) -> Vec<Written> {
     reports(host, transcript, 1)
-}
-
-/// Polls a condition until it is true. Use this when there is no event to wait for.
-#[track_caller]
-pub fn wait_until(condition: impl Fn() -> bool) {
-    let begin = Instant::now();
-    while !condition() {
-        assert!(begin.elapsed() < TIMEOUT, "it never came true");
-        thread::sleep(Duration::from_millis(5));
-    }
 }
 
 /// Starts a report whose first attempt fails with `error`, and returns while the engine is waiting to retry.

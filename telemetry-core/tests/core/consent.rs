@@ -108,33 +108,30 @@ fn unknown_consent_warns_once() {
     assert_eq!(warned(by_host), [false, false]);
 }
 
+/// Returns a source that grants consent for the notice and the first `attempts`. Like a node, it caches its reads.
+fn changing_after(attempts: usize, later: Consent) -> impl AsyncFn(&Context) -> Consent {
+    let reads = AtomicUsize::new(0);
+    async move |cx| {
+        let earlier_reads = *cx.once(async || reads.fetch_add(1, Ordering::SeqCst)).await;
+        if earlier_reads <= attempts { Consent::Granted } else { later }
+    }
+}
+
 #[test]
 fn consent_is_rechecked_before_each_attempt() {
-    let transcript = Transcript::to(loopback()).answering([Err(busy(0))]);
-    let asked = AtomicUsize::new(0);
-
-    // Calls 0 and 1 are the consent checks for the notice and the report.
-    let consent = async move |_: &Context| match asked.fetch_add(1, Ordering::SeqCst) {
-        0 | 1 => Consent::Granted,
-        _ => Consent::opted_out("since the server is opted out"),
-    };
+    let transcript = Transcript::to(loopback()).answering([Err(busy(0)), Err(busy(0))]);
+    let consent = changing_after(2, Consent::opted_out("since the server is opted out"));
     let written = one_report(without_waits(host(&transcript)).consent(consent), &transcript);
-    let outcome =
-        "Telemetry report not delivered to http://localhost:8080: HTTP 503; opted out since the server is opted out";
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
+    let outcome = "Telemetry report not delivered to http://localhost:8080 (2 attempts): HTTP 503; opted out since the \
+                   server is opted out";
+    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Posted, Attempt, Outcome]);
     assert_eq!(outcomes(&written), [outcome]);
 }
 
 #[test]
 fn consent_is_rechecked_before_each_sink() {
     let transcript = Transcript::to(loopback());
-    let asked = AtomicUsize::new(0);
-
-    // Calls 0 and 1 are the consent checks for the notice and the report.
-    let consent = async move |_: &Context| match asked.fetch_add(1, Ordering::SeqCst) {
-        0 | 1 => Consent::Granted,
-        _ => Consent::unknown_for_now("since the server restarts"),
-    };
+    let consent = changing_after(1, Consent::unknown_for_now("since the server restarts"));
     let host = host(&transcript).setting(Fault::new(FaultKind::Refuse, &[])).sink::<Faulty<Remote>>().consent(consent);
     let outcome = start(host).report();
     let sent = "Telemetry report sent to http://127.0.0.9:80: taken";

@@ -52,6 +52,24 @@ fn hand_written_sections_are_limited_to_declared_fields() {
 }
 
 #[test]
+fn hand_written_map_sections_are_limited_to_declared_labels() {
+    struct OtherLabels;
+
+    impl Section for OtherLabels {
+        const DECLARATION: Declaration = {
+            let shape = Shape::Map { meaning: "A state.", labels: &["No"] };
+            Declaration::new("written", "States.", Placement::Object, shape, Origin::new("by-hand", "1.0.0"))
+        };
+
+        fn values(&self) -> Values {
+            Values::map(member_map(1).entries())
+        }
+    }
+
+    check_report(bare().values(|| Ok(OtherLabels)), "{}", "written (its values don't match its declaration)");
+}
+
+#[test]
 fn usize_and_isize_fields_serialize_as_integers() {
     /// Queues.
     #[derive(Section)]

@@ -104,6 +104,20 @@ fn stalled_tls_handshake_times_out() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn connecting_is_limited_to_three_seconds() {
+    let ca = Authority::new().unwrap();
+    let silent = Listener::start().unwrap();
+
+    for client in CLIENTS {
+        let endpoint = client.endpoint(&silent.url().replace("http:", "https:"), &ca);
+        let start = tokio::time::Instant::now();
+
+        assert!(Client::new(&endpoint).unwrap().get(endpoint.url).await.is_err());
+        assert_eq!(start.elapsed().as_secs(), 3, "{client:?}");
+    }
+}
+
 #[test]
 fn hanging_request_can_be_cancelled() {
     let ca = Authority::new().unwrap();

@@ -6,8 +6,9 @@ use std::sync::mpsc;
 use std::{io, thread};
 
 use telemetry_core::CollectError;
-use telemetry_testkit::{Authority, Flaw, GrpcCall, Interruption, READ_STREAM, Rights, User};
+use telemetry_testkit::{GrpcCall, Interruption, READ_STREAM, Rights, User};
 
+use super::requests::report_encrypted;
 use super::*;
 
 const FIELD: &str = "database.firstEpochId";
@@ -60,14 +61,6 @@ fn event(data: &str) -> Answer {
     successful([&[0, 0, 0, 0, u8::try_from(message.len()).unwrap()], message.as_slice()].concat())
 }
 
-/// Starts the node with authentication and TLS, and collects a report as its administrator.
-fn report_encrypted(node: NodeBuilder) -> Report {
-    let ca = Authority::new().unwrap();
-    let node = node.secured().encrypted(ca.certificate(Flaw::None).unwrap()).start().unwrap();
-
-    report(as_admin(&node).trusting(crate::Authority::of_file(ca.file()).unwrap()))
-}
-
 #[test]
 fn first_epoch_is_read_with_one_grpc_call_matching_the_recording() {
     let simulated = default_node().start().unwrap();
@@ -108,7 +101,7 @@ fn recorded_grpc_responses_yield_the_expected_epoch_id_or_error() {
 
 #[test]
 fn grpc_works_with_tls_and_authentication() {
-    check_field(&report_encrypted(default_node()), EPOCH_ID);
+    check_field(&report_encrypted(PATIENT, default_node()).0, EPOCH_ID);
 }
 
 #[test]
@@ -164,7 +157,7 @@ fn first_epoch_falls_back_to_grpc_if_atom_pub_is_unavailable() {
 #[test]
 fn proxy_without_http2_is_diagnosed() {
     check_field(&report_of(default_node().without_http2()), NO_GRPC);
-    check_field(&report_encrypted(default_node().without_http2()), NO_GRPC);
+    check_field(&report_encrypted(PATIENT, default_node().without_http2()).0, NO_GRPC);
 
     // A proxy that speaks HTTP/1.1 to the node forwards the node's 426 or 505.
     for response in [Answer::status(426), Answer::status(505), Answer::status(404), failed("12")] {

@@ -63,7 +63,7 @@ fn recreated_ca_with_the_same_name_is_not_trusted() {
 }
 
 #[test]
-fn private_ca_is_not_trusted_without_a_ca_file() {
+fn system_roots_apply_only_without_a_ca_file() {
     // Provide the system's root certificates, because this machine may have none.
     if !Rerun::is_child() {
         let system_ca = Authority::new().unwrap();
@@ -71,10 +71,15 @@ fn private_ca_is_not_trusted_without_a_ca_file() {
         return;
     }
 
-    let node = encrypted(Authority::new().unwrap().certificate(Flaw::None).unwrap());
+    let signer = Authority::new().unwrap();
+    let node = encrypted(signer.certificate(Flaw::None).unwrap());
 
     let cause = "the node's certificate is not signed by a CA that this system trusts";
     check_unreadable(as_admin(&node), cause, cause);
+
+    fs::copy(signer.file(), std::env::var_os("SSL_CERT_FILE").unwrap()).unwrap();
+    check(&report(as_admin(&node)), &[("version", "\"23.10.0.0\"")]);
+    check(&report(trusting(&Authority::new().unwrap(), &node)), &[("version", &format!("absent: {UNTRUSTED_CA}"))]);
 }
 
 #[test]

@@ -109,6 +109,15 @@ mod tests {
     }
 
     #[test]
+    fn active_chunk_is_absent_without_a_checkpoint_or_a_chunk_size() {
+        let active_chunk = |stats| read(&[("/stats?group=false", stats), ("/info/options", "[]")]).active_chunk_number;
+
+        assert_eq!(active_chunk("{}"), Reading::Absent(NO_CHECKPOINT));
+        assert_eq!(active_chunk(r#"{"es-checksum": -1}"#), Reading::Absent(NO_CHECKPOINT));
+        assert_eq!(active_chunk(r#"{"es-checksum": 1}"#), Reading::Absent(NO_CHUNK_SIZE));
+    }
+
+    #[test]
     fn chunk_size_option_applies_from_version_24_6() {
         let active_chunk = |version: &str, size: &str| {
             let database = read(&[

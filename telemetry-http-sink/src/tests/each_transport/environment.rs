@@ -1,11 +1,11 @@
 //! Tests that environment variables affect only which certificates are trusted. Each test sets them in a child process.
 
 use std::ffi::OsString;
-use std::{fs, io};
+use std::{env, fs, io};
 
 use telemetry_testkit::{Authority, Collector, Flaw, Listener, Rerun, RunningRerun};
 
-use super::endpoint;
+use super::{attempt, endpoint};
 use crate::connector::Connector;
 use crate::failure::Step;
 use crate::tests::host::report;
@@ -70,6 +70,22 @@ fn ssl_cert_file_is_reloaded_for_each_report() {
 
     fs::copy(new.file(), &file).unwrap();
     assert!(reporter.report(&collector.url()).ends_with("HTTP 200"));
+}
+
+#[test]
+fn ca_file_replaces_the_system_roots() {
+    let ca = Authority::new().unwrap();
+    if !Rerun::is_child() {
+        let collector = encrypted(&ca);
+        Rerun::this_test().variable("SSL_CERT_FILE", ca.file()).variable("TELEMETRY_TEST_URL", collector.url()).run();
+        return;
+    }
+
+    let endpoint = endpoint(&env::var("TELEMETRY_TEST_URL").unwrap());
+    assert_eq!(attempt(&endpoint), "sent: HTTP 200");
+
+    let result = attempt(&endpoint.ca_file(ca.file()));
+    assert!(result.contains("not signed by"), "{result}");
 }
 
 #[test]
