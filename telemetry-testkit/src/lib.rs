@@ -64,7 +64,7 @@ pub use programs::packaged::write_manual_pages;
 pub use programs::postgres::Postgres;
 pub use programs::receiver::Receiver;
 pub use programs::rerun::{Rerun, RerunOutput, RunningRerun};
-pub use programs::running::{Running, succeed};
+pub use programs::running::{Running, succeed, unpack};
 pub use random::Random;
 pub use skip::{Requirement, skip};
 pub use wait::wait_until;

@@ -1,16 +1,25 @@
-//! Tests the scheduler together with the dashboard's background task. They run in-process, so that time can be skipped.
+//! Tests the parts of `serve` in-process, so that time can be skipped.
 
+use std::fs::File;
+use std::future::pending;
+use std::io::Write;
+use std::net::TcpStream;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use axum::Router;
+use axum::routing::get;
+use clap::Parser;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time;
 
 use super::scheduler::Scheduler;
-use crate::cli::options::Retention;
+use super::server::Server;
+use crate::cli::options::{Command, Retention};
 use crate::files::live::LiveFiles;
+use crate::store::rollup;
 use crate::store::tables::reports::NewReport;
 use crate::store::tests::support::{TestStore, catalogue, day, report_with};
 use crate::store::tests::visitor::Visitor;
@@ -57,4 +66,73 @@ async fn highlights_are_computed_after_a_rollup_without_a_request() {
     // Without the task, the overview can show only what is cached.
     task.abort();
     assert_eq!(visitor.page("/").await.texts(".high"), ["+200% after upgrading to 2.0.0"]);
+}
+
+async fn run_scheduler_once(store: &TestStore) {
+    let catalogue = LiveFiles::default().open(Vec::new(), || Ok(catalogue(&json!([])))).unwrap();
+    let (revision, mut revisions) = watch::channel(None);
+    tokio::select! {
+        () = Scheduler::new((*store).clone(), catalogue, &Retention { days: None }).run(revision) => {}
+        _ = revisions.changed() => {}
+    }
+}
+
+#[tokio::test]
+async fn expired_reports_are_deleted_unless_the_clock_has_jumped() {
+    let today = Day::today();
+    for (last_run, days_left) in [(today, 1), (today - 4, 2)] {
+        let store = TestStore::with_fields(&json!([])).await;
+        for days_ago in [93, 88] {
+            store.add(reports(today, days_ago..=days_ago, "1.0.0", 0)).await;
+            rollup::run(&store, today - days_ago + 1).await.unwrap();
+        }
+        store.execute(&format!("UPDATE setting SET value = '{last_run}' WHERE name = 'last day'")).await;
+
+        run_scheduler_once(&store).await;
+
+        assert_eq!(store.calendar().await.reported.len(), days_left, "last run on {last_run}");
+    }
+}
+
+#[tokio::test]
+async fn upgrade_backup_is_deleted_after_a_week() {
+    let store = TestStore::with_fields(&json!([])).await;
+    let backup = store.directory.path().join("telemetry.sqlite.before-update");
+
+    for (hours, is_kept) in [(7 * 24 - 1, true), (7 * 24 + 1, false)] {
+        File::create(&backup).unwrap().set_modified(SystemTime::now() - Duration::from_secs(3600 * hours)).unwrap();
+        run_scheduler_once(&store).await;
+        assert_eq!(backup.exists(), is_kept, "after {hours} hours");
+    }
+}
+
+#[test]
+fn metrics_without_a_password_are_served_only_on_loopback() {
+    for (address, is_served) in [("127.0.0.1:1", true), ("0.0.0.0:1", false), ("[::]:1", false), ("10.0.0.1:1", false)]
+    {
+        let command = Command::parse_from(["telemetry-receiver", "serve", "--public", "--dashboard", address]);
+        let Command::Serve(options) = command else { unreachable!() };
+
+        let metrics = Router::new().route("/metrics", get(""));
+        assert_eq!(super::protect(Router::new(), metrics, None, &options).has_routes(), is_served, "{address}");
+    }
+}
+
+#[tokio::test]
+async fn shutdown_waits_five_seconds_for_a_stalled_request() {
+    let server = Server::bind(([127, 0, 0, 1], 0).into(), None).await.unwrap();
+    let mut client = TcpStream::connect(server.url().replace("http://", "")).unwrap();
+    client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+
+    let (stop, stopped) = watch::channel(false);
+    let (record_time, stop_time) = watch::channel(time::Instant::now());
+    let stop_and_stall = move || {
+        time::pause();
+        record_time.send_replace(time::Instant::now());
+        stop.send_replace(true);
+        pending::<()>()
+    };
+    server.serve(Router::new().route("/", get(stop_and_stall)), stopped).await;
+
+    assert_eq!(stop_time.borrow().elapsed().as_secs(), 5);
 }

@@ -146,7 +146,31 @@ fn uuid(text: &str) -> Option<Identifier> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::HashSet;
+
     use super::*;
+
+    /// Good keys fail this test less than once in 10²⁴ runs.
+    #[test]
+    fn every_digit_of_a_new_key_is_random() {
+        let secrets: Vec<_> = (0..1000).map(|_| new_secret().unwrap().into_bytes()).collect();
+
+        let mut columns = HashSet::new();
+        for position in 0..64 {
+            let column: Vec<_> = secrets.iter().map(|secret| secret[position]).collect();
+            assert_eq!(column.iter().collect::<HashSet<_>>().len(), 16, "values of digit {position}");
+            assert!(columns.insert(column), "digit {position} repeats an earlier one");
+        }
+    }
+
+    #[test]
+    fn hashes_depend_on_the_key() {
+        let directory = tempfile::tempdir().unwrap();
+        let [one, other] = ["one", "other"].map(|name| Key::read_or_create(&directory.path().join(name)).unwrap());
+
+        assert_ne!(one.hash_identifier("shop"), other.hash_identifier("shop"));
+        assert_ne!(one.hash_content("{}"), other.hash_content("{}"));
+    }
 
     #[test]
     fn uuids_are_normalized() {

@@ -6,8 +6,9 @@ use std::path::Path;
 use std::process::Output;
 
 use rustix::process::Signal;
-use telemetry_testkit::skip_unless;
+use telemetry_testkit::{skip_unless, succeed};
 
+use crate::dashboard::assert_contains;
 use crate::kills::is_long_run;
 use crate::support::{TestReceiver, exported, query_file, report, with_database, write_database};
 
@@ -200,6 +201,40 @@ fn hyphen_means_stdin_or_stdout() {
         assert!(message.contains(" - "), "{message}");
     }
     assert!(!receiver.path("-").exists());
+}
+
+#[test]
+fn keys_backups_and_restored_databases_are_synced_with_their_directory() {
+    skip_unless!(Strace);
+    let receiver = killed_receiver(0);
+    // Only the command's own thread matters, because SQLite's syncs could hide a missing one of ours.
+    let calls = |option, arguments: &[&str]| {
+        let strace = ["/usr/bin/strace", "-fyYz", "--output=trace", "--trace=write,fsync,/^rename,/^link", option];
+        succeed(&mut receiver.wrapped_command(&strace, arguments));
+
+        let trace = fs::read_to_string(receiver.path("trace")).unwrap();
+        let calls = trace.lines().filter_map(|line| describe_call(line.split_once("<command> ")?.1));
+        calls.collect::<Vec<_>>().join(", ")
+    };
+
+    let new_file = "fsync part, rename, fsync directory";
+    assert_contains(&calls("-q", &["import", "-", "--database", "other.sqlite", "--key-file", "other.key"]), new_file);
+    assert_contains(&calls("-q", &["backup", "new.sqlite"]), new_file);
+
+    let restore = calls("--inject=/^link:error=EPERM", &["restore", "new.sqlite"]);
+    assert_contains(&restore, "write new, fsync new");
+    assert_contains(&restore, "fsync replaced, fsync directory, rename, fsync directory");
+}
+
+/// Shortens a line such as `fsync(3</tmp/a.part>) = 0` to the call and the file's extension: `fsync part`.
+fn describe_call(line: &str) -> Option<String> {
+    if line.starts_with("rename") {
+        return Some("rename".to_owned());
+    }
+
+    let path = Path::new(line.split(['<', '>']).nth(1)?);
+    let target = if path.is_dir() { "directory" } else { path.extension()?.to_str()? };
+    Some(format!("{} {target}", line.split_once('(')?.0))
 }
 
 #[test]

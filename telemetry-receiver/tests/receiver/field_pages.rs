@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use telemetry_testkit::{DashboardPage, wait_until};
 use zip::ZipArchive;
 
-use crate::dashboard::{shop_line, with_fleet, with_lines};
+use crate::dashboard::{shop_line, shop_lines, with_fleet, with_lines};
 use crate::recount::{Recount, Snapshot};
 use crate::support::{TestReceiver, exported, fleet, report};
 
@@ -78,17 +78,14 @@ fn filter_without_matches_produces_an_empty_workbook() {
 /// 21 installations report 7 sales a day, and one 700. Ten upgrade and then report 14. One day has no reports.
 #[test]
 fn counter_page_shows_daily_totals_and_per_version_averages() {
-    let mut lines = Vec::new();
-    for days_ago in (1..=15).filter(|days_ago| *days_ago != 8) {
-        for number in 1..=22 {
-            let (version, sales) = match number {
-                22 => ("1.0.0", 700),
-                1..=10 if days_ago <= 3 => ("2.0.0", 14),
-                _ => ("1.0.0", 7),
-            };
-            lines.push(shop_line(number, days_ago, version, json!({ "sales": sales })));
-        }
-    }
+    let lines = shop_lines(1..=22, (1..=15).filter(|days_ago| *days_ago != 8), |number, days_ago| {
+        let (version, sales) = match number {
+            22 => ("1.0.0", 700),
+            1..=10 if days_ago <= 3 => ("2.0.0", 14),
+            _ => ("1.0.0", 7),
+        };
+        (version, json!({ "sales": sales }))
+    });
     let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
     let page = receiver.page("/fields/shop.sales");
 

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::dashboard::{assert_contains, shop_line, with_lines};
+use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
 use crate::support::{TestReceiver, time, uuid};
 
 const HIGHLIGHT: &str = ".remark .high";
@@ -20,18 +20,14 @@ fn fields() -> Value {
 
 /// Builds reports with an upgrade to 2.0.0 a week ago. Crashes rise 3× for installations 1 to 12, and 5× for others.
 fn lines(installations: RangeInclusive<u128>) -> Vec<Value> {
-    let mut lines = Vec::new();
-    for days_ago in 1..=16 {
-        for number in installations.clone() {
-            let (version, crashes) = match (days_ago, number) {
-                (8.., _) => ("1.0.0", 1),
-                (_, ..=12) => ("2.0.0", 3),
-                _ => ("2.0.0", 5),
-            };
-            lines.push(shop_line(number, days_ago, version, json!({ "crashes": crashes, "sales": 4 })));
-        }
-    }
-    lines
+    shop_lines(installations, 1..=16, |number, days_ago| {
+        let (version, crashes) = match (days_ago, number) {
+            (8.., _) => ("1.0.0", 1),
+            (_, ..=12) => ("2.0.0", 3),
+            _ => ("2.0.0", 5),
+        };
+        (version, json!({ "crashes": crashes, "sales": 4 }))
+    })
 }
 
 fn highlights(receiver: &TestReceiver) -> Vec<String> {
@@ -56,14 +52,11 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
 /// The largest increase is often the cause of the later ones, because installations skip versions.
 #[test]
 fn the_overview_shows_the_newest_two_highlights_and_the_largest() {
-    let mut lines = Vec::new();
-    for days_ago in 1..=16 {
-        for number in 0..48 {
-            let upgrade = [("2.0.0", 5), ("2.1.0", 4), ("2.2.0", 2), ("2.3.0", 3)][number % 4];
-            let (version, crashes) = if days_ago < 8 { upgrade } else { ("1.0.0", 1) };
-            lines.push(shop_line(number as u128 + 1, days_ago, version, json!({ "crashes": crashes })));
-        }
-    }
+    let lines = shop_lines(1..=48, 1..=16, |number, days_ago| {
+        let upgrade = [("2.0.0", 5), ("2.1.0", 4), ("2.2.0", 2), ("2.3.0", 3)][number as usize % 4];
+        let (version, crashes) = if days_ago < 8 { upgrade } else { ("1.0.0", 1) };
+        (version, json!({ "crashes": crashes }))
+    });
     let receiver = with_lines(&fields(), &[], lines);
 
     assert_eq!(receiver.page("/fields/shop.crashes").texts(".high"), ["+200%", "+100%", "+300%", "+400%"]);
@@ -77,13 +70,12 @@ fn a_highlighted_counter_is_never_collapsed() {
     let names = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "worse"];
     let fields = names.map(|name| json!({ "path": format!("shop.{name}"), "type": "count", "accumulates": true }));
 
-    let mut lines = Vec::new();
-    for days_ago in 1..=16 {
+    let lines = shop_lines(1..=12, 1..=16, |_, days_ago| {
         let mut shop: Value = names.into_iter().map(|name| (name, 1)).collect();
         let (version, worse) = if days_ago < 8 { ("2.0.0", 3) } else { ("1.0.0", 1) };
         shop["worse"] = json!(worse);
-        lines.extend((1..=12).map(|number| shop_line(number, days_ago, version, shop.clone())));
-    }
+        (version, shop)
+    });
     let page = with_lines(&json!(fields), &[], lines).page("/");
 
     assert_eq!(page.texts("article > .counters .high"), ["+200% after upgrading to 2.0.0"]);
@@ -93,19 +85,16 @@ fn a_highlighted_counter_is_never_collapsed() {
 /// Half of 80 installations upgrade, which triples their crashes, and three of them crash-loop. The other half has
 /// `others` crashes a day from then on, instead of 2.
 fn with_crash_loops(others: u64) -> TestReceiver {
-    let mut lines = Vec::new();
-    for days_ago in 1..=16 {
-        for number in 1..=80 {
-            let (version, crashes) = match (days_ago, number) {
-                (8.., _) => ("1.0.0", 2),
-                (_, 1) => ("2.0.0", 17_000),
-                (_, 2 | 3) => ("2.0.0", 300),
-                (_, ..=40) => ("2.0.0", 6),
-                _ => ("1.0.0", others),
-            };
-            lines.push(shop_line(number, days_ago, version, json!({ "crashes": crashes })));
-        }
-    }
+    let lines = shop_lines(1..=80, 1..=16, |number, days_ago| {
+        let (version, crashes) = match (days_ago, number) {
+            (8.., _) => ("1.0.0", 2),
+            (_, 1) => ("2.0.0", 17_000),
+            (_, 2 | 3) => ("2.0.0", 300),
+            (_, ..=40) => ("2.0.0", 6),
+            _ => ("1.0.0", others),
+        };
+        (version, json!({ "crashes": crashes }))
+    });
     with_lines(&fields(), &[], lines)
 }
 
@@ -145,9 +134,8 @@ fn filtered_and_public_overviews_have_no_highlights() {
 
 #[test]
 fn filters_and_periods_do_not_share_a_cached_table() {
-    let old_lines = (40..=42)
-        .flat_map(|days_ago| (1..=12).map(move |number| shop_line(number, days_ago, "0.9.0", json!({ "crashes": 1 }))));
-    let receiver = with_lines(&fields(), &[], old_lines.chain(lines(1..=12)));
+    let old_lines = shop_lines(1..=12, 40..=42, |_, _| ("0.9.0", json!({ "crashes": 1 })));
+    let receiver = with_lines(&fields(), &[], [old_lines, lines(1..=12)].concat());
     let versions = |query| receiver.page(&format!("/fields/shop.crashes?{query}")).texts("#by-version tbody th");
 
     assert_eq!(versions(""), ["2.0.0", "1.0.0", "0.9.0"]);

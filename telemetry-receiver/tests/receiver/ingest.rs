@@ -128,6 +128,8 @@ fn gzipped_reports_are_accepted() {
 
     assert_eq!(post(&gzip(VALID)), 202);
     assert_eq!(post(&gzip(&format!("{}5", " ".repeat(300_000)))), 413, "too large when it is unpacked");
+    let damaged_end = [gzip(&" ".repeat(300_000)), b"not gzip".to_vec()].concat();
+    assert_eq!(post(&damaged_end), 413, "it was unpacked beyond the limit");
     assert_eq!(post(&gzip(VALID)[..20]), 400, "cut off");
     receiver.verify(1);
 }
@@ -211,6 +213,11 @@ fn oversized_reports_are_rejected_immediately() {
         let response = http::send(&receiver.reports, &[head.as_bytes(), &vec![b' '; sent]].concat()).unwrap();
         assert_eq!(response.status, 413, "{sent} of {announced} bytes");
     }
+
+    // Each chunk is 1 KiB, and the body never ends.
+    let chunks = format!("400\r\n{:1024}\r\n", "").repeat(257);
+    let request = format!("POST /v1/reports HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}");
+    assert_eq!(http::send(&receiver.reports, request.as_bytes()).unwrap().status, 413);
 }
 
 #[test]
@@ -228,6 +235,9 @@ fn get_request_validates_the_token_and_product() {
     assert_eq!(accepted.json(), json!({ "receiver": "telemetry-receiver" }));
 
     assert_eq!(check(&[]).status, 401);
+    for wrong in ["", "Bearer", "Bearer t0ke", "Basic t0ken", "t0ken"] {
+        assert_eq!(check(&[&format!("Authorization: {wrong}")]).status, 401, "{wrong}");
+    }
     assert_eq!(check(&[token, "ce-source: urn:telemetry-product:Other"]).status, 422);
 }
 

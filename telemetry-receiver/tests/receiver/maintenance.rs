@@ -74,9 +74,16 @@ fn copy_does_not_restore_erased_installations() {
     receiver.succeed(&["backup", "copy.sqlite"]);
     receiver.succeed(&["erase", "--installation", &uuid(1)]);
 
+    // These reports have new idempotency keys, so they aren't skipped as duplicates.
+    let lines = |key| [0, 1, 9].map(|days| exported(&report(1, 1, "26.1.1"), days, key + u128::from(days)));
+    let in_copy = ["--database", "copy.sqlite", "--key-file", "telemetry.key"];
+    receiver.import(&in_copy, lines(100));
     receiver.succeed(&["copy", "--from", "copy.sqlite", "--to", "telemetry.sqlite", "--key-file", "telemetry.key"]);
-
     receiver.verify(1);
+
+    // The erasure itself is copied, too.
+    receiver.succeed(&["copy", "--from", "telemetry.sqlite", "--to", "copy.sqlite", "--key-file", "telemetry.key"]);
+    assert_eq!(receiver.import(&in_copy, lines(200)), "Imported 0 reports; skipped 3 from erased installations\n");
 }
 
 #[test]

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{assert_contains, shop_line, with_lines};
-use crate::support::{TestReceiver, exported, report};
+use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, exported, report, uuid};
 
 #[test]
 fn small_counts_are_hidden_and_others_rounded() {
@@ -69,11 +69,13 @@ fn values_reported_by_too_few_installations_are_hidden() {
     }
 }
 
+const DAYS_AGO: [u64; 6] = [36, 29, 22, 15, 8, 1];
+
 /// The fields of [`shops`].
 const PATHS: [&str; 7] = ["shop.db", "shop.theme", "shop.sso", "shop.beta", "shop.jobs", "shop.users", "shop.sales"];
 
-/// Starts a public receiver with 44 installations on release 1.0, plus one with the given version and settings.
-fn shops(version: &str, settings: &Value) -> TestReceiver {
+/// Starts a public receiver whose catalogue contains [`PATHS`].
+fn public_receiver(lines: Vec<Value>) -> TestReceiver {
     let fields = json!([
         { "path": "shop.db", "type": "label", "labels": ["sqlite", "oracle", "mysql"] },
         { "path": "shop.theme", "type": "label" },
@@ -83,18 +85,60 @@ fn shops(version: &str, settings: &Value) -> TestReceiver {
         { "path": "shop.users", "type": "count", "feature": false },
         { "path": "shop.sales", "type": "count", "accumulates": true },
     ]);
-
-    let mut lines = Vec::new();
-    for days_ago in [36, 29, 22, 15, 8, 1] {
-        // 14 and 24 are just below a rounding boundary, so one more installation would be visible.
-        for number in 1..=44 {
-            let db = if number <= 14 { "oracle" } else { "sqlite" };
-            let shop = json!({ "db": db, "theme": "dark", "sso": number <= 24, "jobs": 0, "users": 3, "sales": 7 });
-            lines.push(shop_line(number, days_ago, "1.0.0", shop));
-        }
-        lines.push(shop_line(99, days_ago, version, settings.clone()));
-    }
     with_lines(&fields, &["--public"], lines)
+}
+
+/// Starts a public receiver with 44 installations on release 1.0, plus one with the given version and settings.
+fn shops(version: &str, settings: &Value) -> TestReceiver {
+    // 14 and 24 are just below a rounding boundary, so one more installation would be visible.
+    let mut lines = shop_lines(1..=44, DAYS_AGO, |number, _| {
+        let db = if number <= 14 { "oracle" } else { "sqlite" };
+        ("1.0.0", json!({ "db": db, "theme": "dark", "sso": number <= 24, "jobs": 0, "users": 3, "sales": 7 }))
+    });
+    lines.extend(DAYS_AGO.map(|days_ago| shop_line(99, days_ago, version, settings.clone())));
+    public_receiver(lines)
+}
+
+/// Asserts that two receivers serve identical pages and downloads, in every format, for each query string.
+fn assert_same_responses(receivers: [&TestReceiver; 2], paths: &[&str], queries: &[&str]) {
+    let fields = paths.iter().map(|path| format!("fields/{path}"));
+    let tables = ["installations", "releases", "flags", "counts", "numbers", "unused"].map(str::to_owned);
+    let mut routes = vec![String::new(), "badge.svg".to_owned()];
+    routes.extend(fields.clone());
+    for name in fields.chain(tables) {
+        routes.extend(["csv", "json", "xlsx"].map(|extension| format!("api/v1/{name}.{extension}")));
+    }
+
+    for route in routes {
+        for parameters in queries {
+            let url = format!("/{route}?{parameters}");
+            let [one, other] = receivers.map(|receiver| receiver.get(&url));
+            assert_eq!(one.status, 200, "{url}");
+            assert!(one.bytes == other.bytes, "{url} differs:\n{}\n{}", one.body, other.body);
+        }
+    }
+}
+
+/// The two fleets differ in every count and share, but only by less than the rounding.
+#[test]
+fn no_page_chart_or_download_reveals_an_exact_count() {
+    let [one, other] = [[20, 30, 40], [21, 32, 41]].map(|sizes| {
+        let groups = [("1.0.0", "oracle", 36), ("1.0.0", "sqlite", 36), ("2.0.0", "sqlite", 22)];
+        let mut lines = Vec::new();
+        for (size, (version, db, age)) in sizes.into_iter().zip(groups) {
+            let shop = json!({ "db": db, "sso": age > 22, "beta": false, "users": 1, "sales": 1 });
+            for _ in 0..size {
+                let number = (lines.len() as u128 + 1) << 8;
+                let report = json!({ "version": version, "database": { "firstEpochId": uuid(number) }, "shop": shop });
+                let days = DAYS_AGO.into_iter().filter(|days_ago| *days_ago <= age);
+                lines.extend(days.map(|days_ago| exported(&report, days_ago, number | u128::from(days_ago))));
+            }
+        }
+        public_receiver(lines)
+    });
+
+    assert_eq!(other.page("/").number("Active installations on"), "90");
+    assert_same_responses([&one, &other], &["shop.db", "shop.sso", "shop.users", "shop.sales"], &["", "version=1.0"]);
 }
 
 #[test]
@@ -106,22 +150,8 @@ fn no_response_leaks_the_settings_of_a_single_installation() {
     let other =
         shops("2.4.1", &json!({ "db": "mysql", "sso": false, "beta": false, "jobs": 0, "users": 1, "sales": 70_000 }));
 
-    let fields = PATHS.iter().chain(&["version", "_reports", "_nodes", "_oldest"]).map(|path| format!("fields/{path}"));
-    let tables = ["installations", "releases", "flags", "counts", "numbers", "unused"].map(str::to_owned);
-    let mut routes = vec![String::new(), "badge.svg".to_owned()];
-    for name in fields.chain(tables) {
-        routes.extend(["csv", "json", "xlsx"].map(|extension| format!("api/v1/{name}.{extension}")));
-        routes.push(name);
-    }
-
-    for route in routes {
-        for parameters in ["version=2.4", "version=2..&vs=start&period=all"] {
-            let url = format!("/{route}?{parameters}");
-            let [one, other] = [&one, &other].map(|receiver| receiver.get(&url));
-            assert_eq!(one.status, 200, "{url}");
-            assert!(one.bytes == other.bytes, "{url} differs:\n{}\n{}", one.body, other.body);
-        }
-    }
+    let paths = [&PATHS[..], &["version", "_reports", "_nodes", "_oldest"]].concat();
+    assert_same_responses([&one, &other], &paths, &["version=2.4", "version=2..&vs=start&period=all"]);
 
     // Unfiltered pages must also hide a field that only this installation reports.
     for url in ["/fields/shop.beta", "/api/v1/fields/shop.beta.csv", "/api/v1/fields/shop.beta.xlsx"] {

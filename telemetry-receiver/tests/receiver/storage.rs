@@ -107,10 +107,12 @@ fn identifiers_addresses_and_unknown_text_are_not_stored() {
     let installation = 0xc0ff_ee00_c0ff_ee00;
     let node = 0xbeef_beef_beef;
     let peer = 0xfeed_feed_feed;
+    let leader = 0xface_face_face;
 
     let mut body = report(installation, node, "26.1.0");
     body["gossip"] = json!({ (uuid(peer)): "Leader", canary: "Leader" });
     body["cluster"]["nodeState"] = canary.into();
+    body["cluster"]["leaderId"] = uuid(leader).into();
     body[canary] = json!({ canary: canary });
     let headers = ["Idempotency-Key: canary-7c1f.example.com", "X-Forwarded-For: canary-7c1f.example.com"];
 
@@ -122,7 +124,7 @@ fn identifiers_addresses_and_unknown_text_are_not_stored() {
     // Sanity check: the search does find stored text.
     assert!(receiver.has_stored("environment.coreCount"));
     let address = client.local_addr().unwrap().to_string();
-    for text in [canary, &uuid(installation), &uuid(node), &uuid(peer), &address] {
+    for text in [canary, &uuid(installation), &uuid(node), &uuid(peer), &uuid(leader), &address] {
         assert!(!receiver.has_stored(text), "{text}");
     }
 }
@@ -152,22 +154,23 @@ fn erase_includes_reports_from_the_same_cluster_that_lack_the_identifier() {
         report["cluster"]["leaderId"] = uuid(leader).into();
         report
     };
-    let without_identifier = |leader, node| {
+    let without_identifier = |leader, node, days_ago| {
         let mut report = led_by(leader, node);
         report["database"] = Value::Null;
-        exported(&report, 2, node)
+        exported(&report, days_ago, node << 8 | u128::from(days_ago))
     };
-    // Node 1 reports the identifier once, and node 2 never. Node 3 belongs to another cluster.
-    let lines =
-        [exported(&led_by(1, 1), 3, 100), without_identifier(1, 1), without_identifier(1, 2), without_identifier(3, 3)];
-    receiver.import(&[], lines.clone());
+    // Node 1 reports the identifier once, and then changes its leader. Node 2 shares only the first leader with it.
+    let unidentified = |days_ago| [without_identifier(8, 1, days_ago), without_identifier(7, 2, days_ago)];
+    let other_cluster = without_identifier(9, 3, 2);
+    receiver.import(&[], [[exported(&led_by(7, 1), 3, 100), other_cluster], unidentified(2)].concat());
 
     assert_eq!(receiver.succeed(&["export", "--installation", &uuid(100)]).lines().count(), 3);
     assert_eq!(receiver.succeed(&["erase", "--installation", &uuid(100)]), "Erased 3 reports\n");
     receiver.verify(1);
 
-    let again = receiver.import(&[], lines);
-    assert!(again.starts_with("Imported 0 reports"), "{again}");
+    // Reports from other days have new idempotency keys.
+    let again = receiver.import(&[], [0, 2, 60].map(unidentified).concat());
+    assert_eq!(again, "Imported 0 reports; skipped 6 from erased installations\n");
 
     // Another installation has a node with the same identifier.
     let other = receiver.import(&[], [exported(&report(200, 1, "26.1.0"), 2, 200)]);

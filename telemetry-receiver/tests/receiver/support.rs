@@ -271,9 +271,7 @@ impl TestReceiver {
 fn unpack(archive: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(archive);
-    let mut tar = Command::new("tar");
-    tar.arg("--extract").arg("--file").arg(archive).arg("--directory").arg(directory.path());
-    assert!(tar.status().unwrap().success());
+    telemetry_testkit::unpack(archive, directory.path());
     database::restore(directory.path());
     directory
 }

@@ -52,3 +52,9 @@ pub fn succeed(command: &mut Command) -> String {
     assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
+
+/// Extracts a tar archive into `directory`.
+#[track_caller]
+pub fn unpack(archive: impl AsRef<Path>, directory: &Path) {
+    succeed(Command::new("tar").arg("-xf").arg(archive.as_ref()).arg("-C").arg(directory));
+}

@@ -1,13 +1,12 @@
 //! Tests upgrades of the `tests/data` fixtures, including interruptions and states that are hard to reach end to end.
 
 use std::path::Path;
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use serde_json::json;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqlitePool};
-use telemetry_testkit::{allow_many_open_files, skip_unless};
+use telemetry_testkit::{allow_many_open_files, skip_unless, unpack};
 use tempfile::TempDir;
 
 use super::reports::move_reports_since;
@@ -42,9 +41,7 @@ impl Archive {
         allow_many_open_files();
 
         let directory = tempfile::tempdir().unwrap();
-        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name);
-        let status = Command::new("tar").arg("-xf").arg(archive).arg("-C").arg(directory.path()).status().unwrap();
-        assert!(status.success());
+        unpack(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(name), directory.path());
         Self(directory)
     }
 
