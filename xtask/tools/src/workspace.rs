@@ -21,8 +21,10 @@ pub(crate) fn shell() -> Result<Shell> {
     Ok(shell)
 }
 
-/// Runs one of a program's unit tests to regenerate files. `shell` must be in the workspace or a copy of it.
-pub(crate) fn run_test(shell: &Shell, program: &str, test: &str) -> Result<()> {
+/// Runs one of a program's unit tests to regenerate files.
+pub(crate) fn run_test(program: &str, test: &str) -> Result<()> {
+    let shell = shell()?;
+
     // Selecting `workspace-hack` keeps third-party features unchanged, so Cargo doesn't recompile those crates.
     let packages = ["--package", program, "--package", "workspace-hack"];
     let tests = cmd!(shell, "cargo test --locked --quiet {packages...} --lib --bins {test}").env("UPDATE_EXPECT", "1");

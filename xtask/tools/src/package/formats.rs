@@ -53,6 +53,7 @@ pub(crate) fn downloads() -> Result<PathBuf> {
 pub(super) fn build_debian(program: &str) -> Result<()> {
     let directories = BuildDirectories::new()?;
     directories.program(program, Linkage::Dynamic)?;
+    workspace::run_test(program, MAN_PAGE_TEST)?;
     pack_debian(program, &directories, &debian_path(program)?)
 }
 
@@ -63,7 +64,6 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
     let triple = target_triple();
     shell.change_dir(&directories.source);
     shell.remove_path(file)?;
-    workspace::run_test(&shell, program, MAN_PAGE_TEST)?;
     write_licences(program, &directories.source.join("packaging/generated").join(program))?;
 
     let pack = cmd!(

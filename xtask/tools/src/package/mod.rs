@@ -60,6 +60,12 @@ fn check_reproducible(name: &str) -> Result<()> {
         compare(&program, &directories.program(name, linkage)?)?;
     }
 
+    // Generating the man pages in the copy would leave test libraries with its paths in the shared target directory.
+    // Cargo doesn't notice that, so later tests would read and write the copy's files.
+    let shell = workspace::shell()?;
+    let packaging = directories.source.join("packaging");
+    cmd!(shell, "cp --recursive packaging/generated {packaging}").quiet().run()?;
+
     let rebuilt = again.join("again.deb");
     formats::pack_debian(name, &directories, &rebuilt)?;
     compare(&formats::debian_path(name)?, &rebuilt)
