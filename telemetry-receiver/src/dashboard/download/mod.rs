@@ -50,7 +50,7 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
             };
 
             // Excel has limits, such as a million rows.
-            let file = excel::workbook(&table, chart.as_ref()).map_err(|cause| {
+            let file = excel::workbook(table, chart.as_ref()).map_err(|cause| {
                 PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("Can't create the Excel file: {cause}"))
             })?;
             Ok((headers(XLSX), file).into_response())
