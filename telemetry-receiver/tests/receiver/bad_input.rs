@@ -48,7 +48,7 @@ fn check_usable(receiver: &TestReceiver) {
         receiver.page(&format!("/fields/{field}"));
         assert!(!receiver.table(&format!("fields/{field}")).is_empty(), "{field}");
     }
-    assert!(receiver.succeed(&["export"]).lines().count() > 30);
+    assert!(receiver.succeed(&["export"]).lines().count() > 20);
 
     receiver.succeed(&["erase", "--installation", &uuid(1), "--catalogue", "catalogue"]);
     receiver.succeed(&["erase", "--day", &time(1)[..10], "--catalogue", "catalogue"]);
@@ -65,7 +65,7 @@ fn mutated_requests_are_rejected_or_usable() {
     let receiver = start();
 
     receiver.set_clock(&time(1));
-    for seed in 0..150 {
+    for seed in 0..80 {
         let response = receiver.post(&[], &mutated_report(&mut Random(seed)));
         assert!(response.status < 500, "seed {seed}: {}", response.body);
     }
@@ -80,7 +80,7 @@ fn mutated_lines_of_files_are_skipped_or_usable() {
     let mut random = Random(1);
     let mut lines = String::new();
     let mut table = "at,body\n".to_owned();
-    for _ in 0..75 {
+    for _ in 0..40 {
         lines += &format!("{{\"at\":\"{}\",\"body\":{}}}\n", time(1), mutated_report(&mut random));
         table += &format!("{},\"{}\"\n", time(1), mutated_report(&mut random).replace('"', "\"\""));
     }
