@@ -20,6 +20,8 @@ mod html;
 mod names;
 mod page;
 mod query;
+#[cfg(test)]
+mod tests;
 mod url_parameters;
 
 use std::path::PathBuf;

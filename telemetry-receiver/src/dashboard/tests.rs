@@ -1,0 +1,109 @@
+//! Tests how the task for highlights shares the database with requests, imports and rollups.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use tokio::sync::{SemaphorePermit, watch};
+use tokio::time;
+
+use super::url_parameters::{DEFAULT_PERIOD, PERIODS};
+use super::*;
+use crate::files::live::LiveFiles;
+use crate::store::rollup;
+use crate::store::tests::support::{TestStore, catalogue, day, report_with};
+use crate::store::tests::visitor::Visitor;
+
+const COUNTERS: [&str; 2] = ["crashes", "sales"];
+
+/// Creates a dashboard with reports from 2025 that have yet to be rolled up.
+async fn dashboard() -> (TestStore, Visitor, HighlightTask) {
+    let fields = json!(COUNTERS.map(|path| json!({ "path": path, "type": "count", "accumulates": true })));
+    let store = TestStore::with_fields(&fields).await;
+    let values = json!({ "version": "1.0.0", "crashes": 1, "sales": 1 });
+    store.add((1..=12).flat_map(|number| [-415, -408, -401].map(|day_no| report_with(number, day_no, &values)))).await;
+
+    let catalogue = LiveFiles::default().open(Vec::new(), move || Ok(catalogue(&fields))).unwrap();
+    let (visitor, task) = Visitor::with_task(&store, catalogue);
+    (store, visitor, task)
+}
+
+/// Announces new data, and runs the task until it has no more work.
+async fn run(mut task: HighlightTask) {
+    let (_, mut revisions) = watch::channel(None);
+    revisions.mark_changed();
+    task.requests.close();
+    task.run(revisions).await;
+}
+
+/// Counts the tables that the default period lacks.
+async fn missing_tables(shared: &Shared) -> usize {
+    let catalogue = shared.dashboard.catalogue.current();
+    let query = Query::open_in_background(&shared.dashboard.store, &catalogue, DEFAULT_PERIOD).await.unwrap().unwrap();
+    let fields = COUNTERS.map(|path| catalogue.field(path).unwrap());
+    shared.by_version.cached(&query, &fields).await.unwrap().missing.len()
+}
+
+/// Lends the task a permit, and polls it until it returns the permit. This relies on the semaphore being fair.
+async fn step<'a>(shared: &'a Shared, all: SemaphorePermit<'a>, mut task: impl Future + Unpin) -> SemaphorePermit<'a> {
+    // Yielding renews Tokio's budget, without which the task couldn't join the semaphore's queue.
+    tokio::task::yield_now().await;
+    let _ = time::timeout(Duration::ZERO, &mut task).await;
+    drop(all);
+
+    tokio::select! {
+        biased;
+        all = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32) => all.unwrap(),
+        _ = task => unreachable!("the task ended early"),
+    }
+}
+
+#[tokio::test]
+async fn task_never_starts_a_rollup() {
+    let (store, _, task) = dashboard().await;
+
+    run(task).await;
+
+    assert_eq!(store.snapshot().await.unwrap().sets_revision().await.unwrap(), 0);
+}
+
+#[tokio::test]
+async fn task_starts_with_the_default_period_takes_a_permit_per_table_and_stops_if_the_data_changes() {
+    let (store, _, task) = dashboard().await;
+    rollup::run(&store, day(-400)).await.unwrap();
+    let shared = Arc::clone(&task.shared);
+    let _ = time::timeout(Duration::ZERO, shared.highlights.wait_for(PERIODS[0])).await;
+    let mut task = pin!(run(task));
+    let mut permits = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32).await.unwrap();
+
+    // The first step only finds out which tables are missing.
+    for missing in [2, 1] {
+        permits = step(&shared, permits, &mut task).await;
+        assert_eq!(missing_tables(&shared).await, missing);
+    }
+
+    store.execute("UPDATE setting SET value = '1000' WHERE name = 'sets revision'").await;
+    drop(permits);
+    task.await;
+    assert_eq!(missing_tables(&shared).await, 2);
+}
+
+#[tokio::test]
+async fn overview_waits_two_seconds_for_a_busy_task_without_holding_a_permit() {
+    let (store, visitor, mut task) = dashboard().await;
+    rollup::run(&store, day(-400)).await.unwrap();
+
+    let (page, free_permits) = tokio::join!(visitor.get("/"), async {
+        time::timeout(Duration::from_secs(120), task.requests.recv()).await.unwrap();
+        task.shared.permits.available_permits()
+    });
+    assert!(page.contains("Still comparing versions"));
+    assert_eq!(free_permits, MAX_CONCURRENT_REQUESTS);
+
+    // The last request finds the queue full.
+    time::pause();
+    for _ in 0..=PERIODS.len() {
+        let start = time::Instant::now();
+        time::timeout(Duration::from_secs(3), task.shared.highlights.wait_for(DEFAULT_PERIOD)).await.unwrap();
+        assert_eq!(start.elapsed().as_secs(), 2);
+    }
+}
