@@ -154,6 +154,8 @@ pub use setup::builder;
 #[doc(hidden)]
 pub use telemetry_core::*;
 
+// docs.rs would otherwise show badges for the core's `engine` feature, which this crate always enables.
+#[cfg_attr(docsrs, doc(auto_cfg = false))]
 #[doc(inline)]
 pub use telemetry_core::{
     Builder, CollectError, Consent, Context, Counter, CounterBy, Product, Provider, Reading, Schedule, Sink, Telemetry,
