@@ -54,6 +54,7 @@ CREATE TABLE telemetry_day (
 CREATE TABLE telemetry_set (
     day BIGINT NOT NULL,
     -- A path, or one of the built-in or special fields in `sets/mod.rs`. With `.+` before it, see `tables/deltas.rs`.
+    -- With `.increase.` before it, see `tables/field_names.rs`.
     field TEXT NOT NULL,
     value TEXT NOT NULL,
     installations BLOB NOT NULL,

@@ -25,6 +25,7 @@ mod highlights;
 mod import_and_erase;
 mod ingest;
 mod kills;
+mod lifetime_totals;
 mod maintenance;
 mod missing_data;
 mod node_logs;

@@ -17,10 +17,10 @@ use crate::values::day::Day;
 
 /// Pages that read deltas or stored counter sums, either directly or through a filter. The overview comes last,
 /// because it shows the tables that the field pages have cached.
-const PAGES_WITH_DELTAS: [&str; 15] = [
+const PAGES_WITH_DELTAS: [&str; 16] = [
     "/?os=a", "/?_left=os:a", "/?_left=ssl:true", "/?_left=size:1..", "/?_left=size:3..4", "/?_back=25.0",
     "/fields/version", "/fields/os?_mixed=false", "/fields/os?size=3..", "/fields/ssl?_new=true", "/fields/size",
-    "/fields/_oldest", "/fields/calls", "/fields/calls?os=a", "/",
+    "/fields/_oldest", "/fields/calls", "/fields/calls?os=a", "/fields/orders~increase", "/",
 ];
 
 /// An optional `(field, value)` filter.

@@ -1,0 +1,20 @@
+//! Converts between a field's path and the `field` column of sets and counts. They differ only for increases.
+//!
+//! Earlier releases skip unknown fields that begin with a dot. They would roll any other field forward, and warn that
+//! their catalogue lacks it. The path itself can't begin with a dot, because proxies often block such URLs.
+
+use crate::catalogue::field::{increase_of, total_of_increase};
+use crate::store::database::statement::Value;
+
+const INCREASE: &str = ".increase.";
+
+pub(super) fn to_column(field: &str) -> Value<'_> {
+    match total_of_increase(field) {
+        Some(total) if !field.starts_with('.') => Value::Text(format!("{INCREASE}{total}").into()),
+        _ => field.into(),
+    }
+}
+
+pub(super) fn from_column(column: String) -> String {
+    column.strip_prefix(INCREASE).map(increase_of).unwrap_or(column)
+}

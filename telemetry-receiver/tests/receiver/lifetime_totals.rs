@@ -1,0 +1,131 @@
+//! The counters that the receiver derives from lifetime totals.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::dashboard::{assert_contains, shop_line, with_fleet, with_lines};
+use crate::support::{TestReceiver, fleet};
+
+const TOTAL: &str = "/fields/shop.orders";
+const INCREASE: &str = "/fields/shop.orders~increase";
+
+fn catalogue(total: Option<&str>) -> Value {
+    json!([{ "path": "shop.orders", "type": "count", "total": total }])
+}
+
+/// Starts a receiver with 29 days of 40 installations. `shop(installation, days_ago)` returns `None` to skip a report.
+fn shops(shop: impl Fn(u64, u64) -> Option<Value>) -> TestReceiver {
+    let line = |number: u64, days_ago| Some(shop_line(number.into(), days_ago, "1.0.0", shop(number, days_ago)?));
+    let lines = (1..=29).flat_map(|days_ago| (1..=40).filter_map(move |number| line(number, days_ago)));
+    with_lines(&catalogue(Some("lifetime")), &[], lines)
+}
+
+/// Returns a total that rises by 2 a day.
+fn steady(days_ago: u64) -> Value {
+    json!({ "orders": 60 - 2 * days_ago })
+}
+
+/// Starts a receiver with one installation that reports these totals on consecutive days.
+fn one_shop(totals: &[u64]) -> TestReceiver {
+    let line = |(total, days_ago)| shop_line(1, days_ago, "1.0.0", json!({ "orders": total }));
+    with_lines(&catalogue(Some("lifetime")), &[], totals.iter().rev().zip(1..).map(line))
+}
+
+fn increases(receiver: &TestReceiver) -> Vec<f64> {
+    receiver.table("fields/shop.orders~increase").iter().map(|row| row["sum"].as_f64().unwrap()).collect()
+}
+
+#[test]
+fn falls_and_rises_from_zero_are_not_increases() {
+    assert_eq!(increases(&one_shop(&[0, 50, 53, 20, 55])), [0.0, 3.0, 0.0, 2.0]);
+}
+
+#[test]
+fn increase_of_the_largest_total_is_exact() {
+    assert_eq!(increases(&one_shop(&[(1 << 53) - 3, 1 << 53])), [3.0]);
+}
+
+#[test]
+fn increase_is_a_counter_and_replaces_the_comparisons_of_its_total() {
+    let receiver = shops(|_, days_ago| Some(steady(days_ago)));
+
+    let overview = receiver.page("/");
+    assert_contains(&overview.row("Counters", "Orders increase"), "40 100% | 80");
+    assert_contains(&overview.text(), "No significant differences");
+    receiver.check_links(&overview, 3);
+
+    assert_eq!(receiver.page(INCREASE).row("By version", "1.0.0"), "– | – | 2 | 100% | 40");
+    assert_eq!(receiver.page(TOTAL).attributes("#by-version a", "href"), [format!("..{INCREASE}?#by-version")]);
+}
+
+#[test]
+fn first_week_of_an_increase_is_not_a_baseline() {
+    // The period starts 15 days ago, and half of the installations report weekly.
+    let daily_total = |days_with_total| {
+        let shop = |days_ago| if days_ago <= days_with_total { steady(days_ago) } else { json!({}) };
+        let receiver = shops(|number, days_ago| (number <= 20 || number % 7 == days_ago % 7).then(|| shop(days_ago)));
+        receiver.page(INCREASE).figure("Daily total")
+    };
+
+    assert_eq!(daily_total(27), "80 | average of the last 7 days");
+    assert_eq!(daily_total(28), "80 | 0% since 7 Dec | average of the last 7 days");
+}
+
+#[test]
+fn reports_without_the_total_do_not_lower_the_average_increase() {
+    let receiver = shops(|number, days_ago| Some(if number <= 15 { steady(days_ago) } else { json!({}) }));
+
+    assert_eq!(receiver.page(INCREASE).row("By version", "1.0.0"), "– | – | 2 | 100% | 15");
+}
+
+#[test]
+fn total_can_be_removed_and_declared_again() {
+    let receiver = one_shop(&[5, 8]);
+    let stored_fields = |total| {
+        fs::write(receiver.path("changed"), catalogue(total).to_string()).unwrap();
+        receiver.succeed(&["import", "export", "--catalogue", "changed"]);
+        receiver.query("SELECT DISTINCT field FROM telemetry_count WHERE field LIKE '%increase%'")
+    };
+
+    assert_eq!(stored_fields(None), [""; 0]);
+    // Earlier releases warn about unknown fields, unless they begin with a dot.
+    assert_eq!(stored_fields(Some("lifetime")), [".increase.shop.orders"]);
+}
+
+#[test]
+fn increases_return_after_an_earlier_release_has_counted() {
+    let receiver = one_shop(&[5, 8]);
+    let days_with_method_2 = "SELECT field FROM telemetry_set WHERE field = '.method' AND value = '2'";
+    assert_eq!(receiver.query(days_with_method_2).len(), 2, "version 0.1.1 would count these days again");
+
+    // Version 0.1.1 stages rules without totals, and stores nothing about them.
+    receiver.query(
+        r#"INSERT INTO setting VALUES ('noted fields', '{"kinds": {}, "labels": {}, "release_path": "version"}')"#,
+    );
+    receiver.query("DELETE FROM telemetry_count WHERE field LIKE '.increase.%'");
+    receiver.query("DELETE FROM telemetry_set WHERE field LIKE '.%orders%' OR field = '.method' AND value <> '2'");
+
+    receiver.verify(2);
+    assert_eq!(increases(&receiver), [3.0]);
+}
+
+#[test]
+fn erase_refuses_to_filter_by_an_increase() {
+    let receiver = TestReceiver::start();
+
+    for filter in ["database.epochNumber~increase=1..", "_week=database.epochNumber~increase:1.."] {
+        let error = receiver.fail(&["erase", "--day", "2026-12-21", "--where", filter]);
+        assert_contains(&error, "database.epochNumber~increase is computed from several days");
+    }
+}
+
+#[test]
+fn only_highlight_of_the_demo_is_the_elections_of_its_faulty_version() {
+    let (receiver, _) = with_fleet(&fleet(200, 91).with_backup_plugin(), &[]);
+    let overview = receiver.page("/");
+
+    assert_eq!(overview.texts(".high").len(), 1);
+    assert_contains(&overview.row("Counters", "Restarts and elections"), "after upgrading to 25.1.0");
+    assert_contains(&overview.row("Counters", "Data written"), "GiB");
+}
