@@ -229,3 +229,52 @@ fn quotes_that_swallow_no_rows_are_accepted() {
         assert_eq!(read(text.as_bytes(), "at", None).map(|reports| reports.len()), Ok(2), "{text}");
     }
 }
+
+#[test]
+fn footers_and_the_rest_of_a_damaged_cell_are_not_swallowed_rows() {
+    for note in [
+        "\"a\nsaid \\\"hi\\\" ok, bye\"\n",
+        "\"a\nthe \"big\" one, ok\"\n",
+        "\"Dear team,\nthanks, and\n",
+        "\"cut\nTotal,2\n",
+        "\"cut\n1,000 rows selected.\n",
+        "\"a\nb, c\"\t\n",
+        "\"a\nb, c\";\n",
+        "\"a\nb, c\"\x1a",
+    ] {
+        let text = format!("at,id,version,note\n2025-01-10,a,1.0,x\n2025-01-10,b,1.0,{note}");
+
+        // A separator after an inner quote adds a cell, which skips only that row.
+        match read(text.as_bytes(), "at", None) {
+            Ok(reports) => assert_eq!(reports.len(), 2, "{text}"),
+            Err(error) => assert!(error.contains("the row has 5 values for 4 columns"), "{text}: {error}"),
+        }
+    }
+}
+
+#[test]
+fn cells_after_an_inner_quote_are_not_a_swallowed_row() {
+    let text = b"note,at,id,version\nx,2025-01-10,a,1.0\n\"Rack\n19\\\" wide\",2025-01-10,b,1.0\n";
+
+    assert_eq!(read(text, "at", None).map(|reports| reports.len()), Ok(2));
+}
+
+#[test]
+fn truncated_multiline_json_skips_only_its_row() {
+    let text = b"at,body\n2025-01-10,\"{\"\"a\"\": 1}\"\n2025-01-10,\"{\n \"\"a\"\": 1, \"\"b";
+
+    let message = read(text, "at", Some("body")).unwrap_err();
+
+    assert!(message.contains("Skipped 1 unreadable line"), "{message}");
+}
+
+#[test]
+fn swallowed_rows_are_detected_even_if_short_or_sparse() {
+    for rest in ["\nTIME,x", "\nTIME,,,,x", "\nTIME,\"x\",1,2,3", ",1,2,3\nTIME,19\" rack,1,2,3"] {
+        let text = format!("at,note,a,b,c\nTIME,x,1,2,3\nTIME,\"cut{rest}\n").replace("TIME", "2025-01-10");
+
+        let error = read(text.as_bytes(), "at", None).unwrap_err();
+
+        assert!(error.contains("line 3 has an unclosed quote"), "{text}: {error}");
+    }
+}

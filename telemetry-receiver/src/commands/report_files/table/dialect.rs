@@ -93,7 +93,9 @@ impl Dialect {
 
     /// Returns the index of a quote in a row's original text that has swallowed further rows. Unlike the quote of a
     /// multi-line cell, it is never closed, or is closed by a quote that doesn't end a cell.
-    pub(super) fn unclosed_quote(self, row: &[u8]) -> Option<usize> {
+    ///
+    /// The parser found `cells` cells in the row, and the header has `columns`.
+    pub(super) fn unclosed_quote(self, row: &[u8], cells: usize, columns: usize) -> Option<usize> {
         let quoting = self.quoting?;
         let ends_cell = |byte: &u8| *byte == self.separator || is_line_break(byte);
 
@@ -106,9 +108,14 @@ impl Dialect {
 
                 let next = row[index..].iter().find(|byte| **byte != b' ');
                 let is_closed = closing.is_some() && next.is_none_or(ends_cell);
-                if !is_closed && row[opening..index].iter().any(is_line_break) {
+                let is_inner_quote = cells == columns
+                    && closing.is_some_and(|closing| self.is_partial_cell(&row[opening..closing], columns));
+
+                if !is_closed && !is_inner_quote && row[opening..index].iter().any(is_line_break) {
+                    // Some programs omit empty cells at the end, so all rows may be shorter than the header.
+                    let width = cells.min(columns);
                     let mut further_lines = row[opening..].split(is_line_break).skip(1);
-                    return further_lines.any(|line| self.could_be_report(line, quoting)).then_some(opening);
+                    return further_lines.any(|line| self.could_be_report(line, quoting, width)).then_some(opening);
                 }
             }
 
@@ -116,10 +123,24 @@ impl Dialect {
         }
     }
 
-    /// Returns `true` if a line has several values or a JSON object, unlike a footer or the rest of a truncated cell.
-    fn could_be_report(self, line: &[u8], quoting: Quoting) -> bool {
-        let values = line.split(|byte| *byte == self.separator).filter(|cell| !cell.trim_ascii().is_empty());
-        values.count() > 1 || line.starts_with(&[quoting.mark, b'{'])
+    /// Returns `true` if quoted text stops in the middle of a cell, and has too few separators to have reached the same
+    /// column of another row. The quote after it is then just badly escaped, as in `19" rack`.
+    fn is_partial_cell(self, text: &[u8], columns: usize) -> bool {
+        let stops_inside_cell = text.last().is_some_and(|byte| *byte != self.separator && !is_line_break(byte));
+        stops_inside_cell && text.split(|byte| *byte == self.separator).count() < columns
+    }
+
+    /// Returns `true` if a line has most of a row's `width` cells or a JSON object, unlike a footer or the rest of a cell.
+    fn could_be_report(self, line: &[u8], quoting: Quoting, width: usize) -> bool {
+        // A word after a doubled quote, such as a JSON key, only occurs inside a cell.
+        let after_doubled_quote = line.trim_ascii_start().strip_prefix(&[quoting.mark; 2]);
+        if after_doubled_quote.and_then(<[u8]>::first).is_some_and(u8::is_ascii_alphabetic) {
+            return false;
+        }
+
+        let cells = || line.split(|byte| *byte == self.separator);
+        let values = cells().filter(|cell| !cell.trim_ascii().is_empty());
+        (values.count() > 1 && cells().count() * 2 > width) || line.starts_with(&[quoting.mark, b'{'])
     }
 
     /// Returns a cell's JSON text, unescaping it if necessary.
