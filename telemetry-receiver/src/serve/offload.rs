@@ -19,6 +19,9 @@ use tokio::task::{self, JoinError};
 /// The thread limit per router, so that a crowd of waiting visitors can't exhaust the blocking pool.
 const MAX_THREADS: usize = 16;
 
+/// These files need no computation, and a page that has loaded must not wait for them behind slow pages.
+const STATIC_PATHS: [&str; 2] = ["/style.css", "/icon.svg"];
+
 /// Runs `work` on a blocking thread. Dropping the returned future cancels the work when it next waits.
 pub(super) async fn run<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
     // A rollup's future is too large to be copied around on the stack.
@@ -41,12 +44,16 @@ pub(super) async fn run<T: Send + 'static>(work: impl Future<Output = T> + Send 
     }
 }
 
-/// Makes a router handle its requests on blocking threads.
+/// Makes a router handle its requests on blocking threads, except those for static files.
 pub(super) fn routes(router: Router) -> Router {
     router.layer(middleware::from_fn_with_state(Arc::new(Semaphore::new(MAX_THREADS)), respond))
 }
 
 async fn respond(State(threads): State<Arc<Semaphore>>, request: Request, next: Next) -> Response {
+    if STATIC_PATHS.contains(&request.uri().path()) {
+        return next.run(request).await;
+    }
+
     let _permit = threads.acquire().await;
     run(next.run(request)).await
 }
@@ -70,6 +77,19 @@ mod tests {
         let response = TowerToHyperService::new(routes(router)).call(Request::new(Body::empty())).await;
 
         assert_eq!(response.unwrap().status(), 200);
+    }
+
+    #[tokio::test]
+    async fn static_files_need_no_blocking_thread() {
+        let worker = thread::current().id();
+        for path in ["/style.css", "/icon.svg"] {
+            let router = Router::new().route(path, get(async move || assert_eq!(thread::current().id(), worker)));
+            let request = Request::get(path).body(Body::empty()).unwrap();
+
+            let response = TowerToHyperService::new(routes(router)).call(request).await;
+
+            assert_eq!(response.unwrap().status(), 200);
+        }
     }
 
     #[tokio::test]
