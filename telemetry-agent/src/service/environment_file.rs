@@ -97,16 +97,15 @@ fn find_ignored_opt_out(file: &[u8], real: &Variables) -> Option<usize> {
 /// purpose by a later line or file.
 fn misread_assignments<'a>(file: &[u8], text: &'a str, real: &Variables) -> Vec<Assignment<'a>> {
     let mut assignments = Vec::new();
-    // Even a correct line can be lost: in a file that isn't UTF-8, or after a line that continues into the next ones.
-    let mut may_be_lost = file != text.as_bytes();
+    // Even a correct line can be lost: in a file that isn't UTF-8 outside its comments, or after an open quote.
+    let is_invalid = |line: &str| !is_comment(line) && line.contains(char::REPLACEMENT_CHARACTER);
+    let mut may_be_lost = file.contains(&0) || text.lines().any(is_invalid);
+    let mut is_continuation = false;
 
     for (line_number, line) in (1..).zip(text.lines()) {
         if !is_comment(line) {
             let assignment = leading_assignment(line_number, line);
-            let is_understood = systemd::environment_file(line)
-                .any(|(name, value)| name == assignment.name && value == assignment.value && real.contains_key(&name));
-
-            if may_be_lost || !is_understood {
+            if may_be_lost || is_continuation || !is_understood_or_overridden(line, &assignment, real) {
                 assignments.push(assignment);
             }
             assignments.extend(glued_opt_outs(line_number, line));
@@ -114,20 +113,35 @@ fn misread_assignments<'a>(file: &[u8], text: &'a str, real: &Variables) -> Vec<
         }
 
         // Older versions of systemd also continue comments.
-        may_be_lost |= line.ends_with('\\');
+        is_continuation = line.ends_with('\\');
     }
     assignments
 }
 
+/// Returns `true` if systemd reads a line as `intended`, or if a later line or file replaced the value that it read.
+fn is_understood_or_overridden(line: &str, intended: &Assignment<'_>, real: &Variables) -> bool {
+    let Some((name, value)) = systemd::environment_file(line).next() else { return false };
+    let Some(real_value) = real.get(&name) else { return false };
+
+    name == intended.name && (value == intended.value || first_word(real_value) != first_word(&value))
+}
+
 /// Reads a line such as `export NAME=value` or `NAME: value`. A name without a value means `true`.
 fn leading_assignment(line_number: usize, line: &str) -> Assignment<'_> {
-    let (start, value) = line.split_once('=').or_else(|| line.split_once(':')).unwrap_or((line, "true"));
+    let (start, value) = line.split_once('=').or_else(|| split_at_colon(line)).unwrap_or((line, "true"));
 
     let is_outside_name = |character: char| !character.is_ascii_alphanumeric() && character != '_';
     let words = || start.rsplit(is_outside_name).filter(|word| !word.is_empty());
     let name = words().find(|word| is_opt_out(word)).or_else(|| words().next()).unwrap_or_default();
 
     Assignment { line_number, name, value: first_word(value) }
+}
+
+/// Splits a line at its first colon. Colons before an opt-out are skipped, as in `env: DO_NOT_TRACK: 1`.
+fn split_at_colon(line: &str) -> Option<(&str, &str)> {
+    line.match_indices(':')
+        .filter_map(|(position, _)| line.get(..position).zip(line.get(position + 1..)))
+        .find(|(start, _)| is_opt_out(start) || !is_opt_out(line))
 }
 
 /// Returns the opt-outs inside a line's value. Appending to a file without a trailing newline puts them there.
@@ -157,7 +171,7 @@ fn stops_sending(variables: &Variables) -> bool {
 /// Returns the first word of a value, without quotes or a comment.
 fn first_word(value: &str) -> &str {
     let value = value.split('#').next().unwrap_or_default();
-    let is_separator = |character: char| character.is_whitespace() || matches!(character, '"' | '\'' | ';');
+    let is_separator = |character: char| character.is_whitespace() || matches!(character, '"' | '\'' | ';' | '&');
     value.split(is_separator).find(|word| !word.is_empty()).unwrap_or_default()
 }
 
@@ -197,6 +211,7 @@ mod tests {
         check(b"export DO_NOT_TRACK=1 # was DO_NOT_TRACK=0", "", Some(1));
         check(b"\xef\xbb\xbfDO_NOT_TRACK=1", "", Some(1));
         check(b"DO_NOT_TRACK: yes", "", Some(1));
+        check(b"env: DO_NOT_TRACK: 1", "", Some(1));
         check(b"setenv DO_NOT_TRACK 1", "", Some(1));
         check(b"A=/v1/reportsDO_NOT_TRACK=1", "A=/v1/reportsDO_NOT_TRACK=1", Some(1));
         check(b"Environment=DO_NOT_TRACK=1", "Environment=DO_NOT_TRACK=1", Some(1));
@@ -231,6 +246,7 @@ mod tests {
         check(b"A=/v1/reports?do_not_track=1", "A=/v1/reports?do_not_track=1", None);
         check(b"export KURRENTDB_TELEMETRY_OPTOUT='false'", "", None);
         check(b"export KURRENTDB_TELEMETRY=true", "", None);
+        check(b"A=http://x/?OPTOUT=false&b=0", "A=http://x/?OPTOUT=false&b=0", None);
         check(b"export OTHER_KURRENTDB_TELEMETRY=false", "", None);
     }
 
@@ -244,7 +260,13 @@ mod tests {
     fn opt_out_can_be_overridden_on_purpose() {
         check(b"DO_NOT_TRACK=1\nDO_NOT_TRACK=0", "DO_NOT_TRACK=0", None);
         check(b"export KURRENTDB_TELEMETRY=false", "KURRENTDB_TELEMETRY_OPTOUT=false", None);
+        check(b"DO_NOT_TRACK=1 # until audit\nDO_NOT_TRACK=0", "DO_NOT_TRACK=0", None);
+        check(b"KURRENTDB_TELEMETRY=false # audit\nKURRENTDB_TELEMETRY=true", "KURRENTDB_TELEMETRY=true", None);
+
         // A second environment file overrides this one.
+        check(b"KURRENTDB_TELEMETRY_OPTOUT=true # until audit", "KURRENTDB_TELEMETRY_OPTOUT=false", None);
+        check(b"A=a \\\n b\nDO_NOT_TRACK=1", "A=a  b\nDO_NOT_TRACK=0", None);
+        check(b"# Beh\xf6rde\nDO_NOT_TRACK=1", "DO_NOT_TRACK=0", None);
         check(b"A=Ann's\nDO_NOT_TRACK='1'", "A=Ann's\nDO_NOT_TRACK=0", None);
     }
 }
