@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, ValueEnum};
 use telemetry_http_client::text::{self, TextError};
-use telemetry_kurrentdb::{NodeAddress, NodeAddressError};
+use telemetry_kurrentdb::{Credentials, NodeAddress, NodeAddressError, PasswordError};
 
 #[cfg(feature = "release")]
 use self::operator::OperatorOptions;
@@ -89,11 +89,12 @@ impl NodeOptions {
                      the key `user` to the secret) and restart the agent"
                 ))
             }
-            (Some(ValueSource::EnvVariable), None) => {
+            (Some(ValueSource::EnvVariable), None | Some(ValueSource::DefaultValue)) if self.lacks_password() => {
                 self.user = None;
+                self.password_file = None;
                 Some(format!(
-                    "ignoring TELEMETRY_AGENT_USER: {file} is missing. Fix: add the key `password` to the Kubernetes \
-                     secret, or use the password.conf drop-in for the service, and restart the agent"
+                    "ignoring TELEMETRY_AGENT_USER: {file} is missing or empty. Fix: set the key `password` in the \
+                     Kubernetes secret, or use the password.conf drop-in for the service, and restart the agent"
                 ))
             }
             _ => None,
@@ -136,6 +137,13 @@ impl NodeOptions {
     pub(crate) fn identity(&self) -> Vec<u8> {
         let address = self.address.as_ref().map(|address| format!("Some(NodeAddress({address}))"));
         address.unwrap_or_else(|| "None".to_owned()).into_bytes()
+    }
+
+    /// Whether the password file is unset or empty.
+    fn lacks_password(&self) -> bool {
+        let Some(file) = self.password_file.as_deref() else { return true };
+        let user = self.user.as_deref().unwrap_or_default();
+        matches!(Credentials::of_file(user, file), Err(PasswordError::Empty { .. }))
     }
 }
 

@@ -203,3 +203,20 @@ fn only_run_tolerates_a_secret_without_a_password() {
     assert_eq!(agent.to_its_end(&["check"]).unwrap().status.code(), Some(2));
     assert_eq!(agent.to_its_end(&["run", "--user", "ops"]).unwrap().status.code(), Some(2));
 }
+
+#[test]
+fn only_run_tolerates_a_secret_with_an_empty_password() {
+    let node = leader(Release::V25_0).start().unwrap();
+    for password in ["", "\n"] {
+        let secret = tempfile::tempdir().unwrap();
+        fs::write(secret.path().join("password"), password).unwrap();
+        let agent = agent().option("--node", node.url()).variable("CREDENTIALS_DIRECTORY", secret.path().display());
+        let agent = agent.variable("TELEMETRY_AGENT_USER", "ops");
+
+        let log = agent.start().unwrap().wait_for("Telemetry reports will be collected").unwrap();
+
+        assert!(log.contains("password is missing or empty"), "{log}");
+        assert!(log.contains("(no credentials)"), "{log}");
+        assert_eq!(agent.to_its_end(&["check"]).unwrap().status.code(), Some(2));
+    }
+}
