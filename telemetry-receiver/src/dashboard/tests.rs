@@ -6,18 +6,20 @@ use std::time::Duration;
 use tokio::sync::{SemaphorePermit, watch};
 use tokio::time;
 
-use super::url_parameters::{DEFAULT_PERIOD, PERIODS};
+use super::query::breakdown::Shape;
+use super::url_parameters::{DEFAULT_PERIOD, PERIODS, Period};
 use super::*;
 use crate::files::live::LiveFiles;
 use crate::store::rollup;
 use crate::store::tests::support::{TestStore, catalogue, day, report_with};
 use crate::store::tests::visitor::Visitor;
 
-const COUNTERS: [&str; 2] = ["crashes", "sales"];
+const FIELDS: [&str; 2] = ["crashes", "sales"];
 
 /// Creates a dashboard with reports from 2025 that have yet to be rolled up.
-async fn dashboard() -> (TestStore, Visitor, HighlightTask) {
-    let fields = json!(COUNTERS.map(|path| json!({ "path": path, "type": "count", "accumulates": true })));
+async fn dashboard(shape: Shape) -> (TestStore, Visitor, HighlightTask) {
+    let fields =
+        json!(FIELDS.map(|path| json!({ "path": path, "type": "count", "accumulates": shape == Shape::Counter })));
     let store = TestStore::with_fields(&fields).await;
     let values = json!({ "version": "1.0.0", "crashes": 1, "sales": 1 });
     store.add((1..=12).flat_map(|number| [-415, -408, -401].map(|day_no| report_with(number, day_no, &values)))).await;
@@ -35,11 +37,11 @@ async fn run(mut task: HighlightTask) {
     task.run(revisions).await;
 }
 
-/// Counts the tables that the default period lacks.
-async fn missing_tables(shared: &Shared) -> usize {
+/// Counts the tables that a period lacks.
+async fn missing_tables(shared: &Shared, period: Period) -> usize {
     let catalogue = shared.dashboard.catalogue.current();
-    let query = Query::open_in_background(&shared.dashboard.store, &catalogue, DEFAULT_PERIOD).await.unwrap().unwrap();
-    let fields = COUNTERS.map(|path| catalogue.field(path).unwrap());
+    let query = Query::open_in_background(&shared.dashboard.store, &catalogue, period).await.unwrap().unwrap();
+    let fields = FIELDS.map(|path| catalogue.field(path).unwrap());
     shared.by_version.cached(&query, &fields).await.unwrap().missing.len()
 }
 
@@ -59,7 +61,7 @@ async fn step<'a>(shared: &'a Shared, all: SemaphorePermit<'a>, mut task: impl F
 
 #[tokio::test]
 async fn task_never_starts_a_rollup() {
-    let (store, _, task) = dashboard().await;
+    let (store, _, task) = dashboard(Shape::Counter).await;
 
     run(task).await;
 
@@ -68,7 +70,7 @@ async fn task_never_starts_a_rollup() {
 
 #[tokio::test]
 async fn task_starts_with_the_default_period_takes_a_permit_per_table_and_stops_if_the_data_changes() {
-    let (store, _, task) = dashboard().await;
+    let (store, _, task) = dashboard(Shape::Counter).await;
     rollup::run(&store, day(-400)).await.unwrap();
     let shared = Arc::clone(&task.shared);
     let _ = time::timeout(Duration::ZERO, shared.highlights.wait_for(PERIODS[0])).await;
@@ -78,18 +80,36 @@ async fn task_starts_with_the_default_period_takes_a_permit_per_table_and_stops_
     // The first step only finds out which tables are missing.
     for missing in [2, 1] {
         permits = step(&shared, permits, &mut task).await;
-        assert_eq!(missing_tables(&shared).await, missing);
+        assert_eq!(missing_tables(&shared, DEFAULT_PERIOD).await, missing);
     }
 
     store.execute("UPDATE setting SET value = '1000' WHERE name = 'sets revision'").await;
     drop(permits);
     task.await;
-    assert_eq!(missing_tables(&shared).await, 2);
+    assert_eq!(missing_tables(&shared, DEFAULT_PERIOD).await, 2);
+}
+
+#[tokio::test]
+async fn only_gauges_outside_the_default_period_yield_to_a_waiting_overview() {
+    for (shape, missing) in [(Shape::Counter, 0), (Shape::Gauge, 1)] {
+        let (store, _, task) = dashboard(shape).await;
+        rollup::run(&store, day(-400)).await.unwrap();
+        let shared = Arc::clone(&task.shared);
+        for period in [PERIODS[0], PERIODS[2]] {
+            let _ = time::timeout(Duration::ZERO, shared.highlights.wait_for(period)).await;
+        }
+
+        run(task).await;
+
+        assert_eq!(missing_tables(&shared, DEFAULT_PERIOD).await, 0);
+        assert_eq!(missing_tables(&shared, PERIODS[0]).await, missing);
+        assert_eq!(missing_tables(&shared, PERIODS[2]).await, 0);
+    }
 }
 
 #[tokio::test]
 async fn overview_waits_two_seconds_for_a_busy_task_without_holding_a_permit() {
-    let (store, visitor, mut task) = dashboard().await;
+    let (store, visitor, mut task) = dashboard(Shape::Counter).await;
     rollup::run(&store, day(-400)).await.unwrap();
 
     let (page, free_permits) = tokio::join!(visitor.get("/"), async {
