@@ -124,7 +124,10 @@ fn export(record: &Record, options: &ExportOptions) -> Result<(), Box<dyn Error>
 fn write_new_file(path: &Path, text: &str) -> io::Result<()> {
     let mut file = telemetry_files::create_private(path)?;
 
-    let written = file.write_all(text.as_bytes()).and_then(|()| telemetry_files::sync(&file));
+    let written = file
+        .write_all(text.as_bytes())
+        .and_then(|()| telemetry_files::sync(&file))
+        .and_then(|()| telemetry_files::sync_directory_of(path));
     if written.is_err() {
         drop(file);
         let _ = fs::remove_file(path);
