@@ -169,7 +169,7 @@ fn read_output(shell: &mut Command) -> String {
     let mut shell = shell.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
     let pid = Pid::from_child(&shell);
     let (command_ended, ended_commands) = mpsc::channel();
-    thread::spawn(move || {
+    let watchdog = move || {
         loop {
             match ended_commands.recv_timeout(COMMAND_TIMEOUT) {
                 Ok(()) => {}
@@ -177,7 +177,8 @@ fn read_output(shell: &mut Command) -> String {
                 Err(RecvTimeoutError::Disconnected) => break,
             }
         }
-    });
+    };
+    thread::Builder::new().spawn(watchdog).unwrap();
 
     let mut output = String::new();
     for line in BufReader::new(shell.stdout.take().unwrap()).split(b'\n') {

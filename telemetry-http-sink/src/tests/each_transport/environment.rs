@@ -81,7 +81,7 @@ fn ca_file_replaces_the_system_roots() {
         return;
     }
 
-    let endpoint = endpoint(&env::var("TELEMETRY_TEST_URL").unwrap());
+    let endpoint = endpoint(env::var_os("TELEMETRY_TEST_URL").unwrap().to_str().unwrap());
     assert_eq!(attempt(&endpoint), "sent: HTTP 200");
 
     let result = attempt(&endpoint.ca_file(ca.file()));
