@@ -228,3 +228,13 @@ fn footer_explains_the_first_week_of_data() {
     assert!(footer(7).contains("one report makes an installation active"));
     assert!(footer(8).contains("becomes active on the second day"));
 }
+
+#[test]
+fn unknown_release_is_not_pinned_by_its_colour() {
+    let receiver = shops(&[], 14, |number, _| match number {
+        ..2 => Some("unknown".to_owned()),
+        _ => Some(format!("1.{}.0", number.min(11))),
+    });
+
+    assert_eq!(receiver.page("/").texts("details .releases tbody th"), ["1.3", "1.2", "Unknown"]);
+}
