@@ -73,6 +73,13 @@ fn first_week_of_an_increase_is_not_a_baseline() {
 }
 
 #[test]
+fn weekly_reporters_are_not_shown_as_lacking_the_increase() {
+    let receiver = shops(|number, days_ago| (number % 7 == days_ago % 7).then(|| steady(days_ago)));
+
+    assert!(receiver.page(INCREASE).find_figure("Reported by").is_none());
+}
+
+#[test]
 fn reports_without_the_total_do_not_lower_the_average_increase() {
     let receiver = shops(|number, days_ago| Some(if number <= 15 { steady(days_ago) } else { json!({}) }));
 
