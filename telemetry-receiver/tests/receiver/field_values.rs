@@ -106,7 +106,7 @@ fn downloads_preserve_fractional_sums() {
     let charted: f64 = sheets[1].last().unwrap()[1].parse().unwrap();
     assert!((0.28..0.32).contains(&charted), "{charted}");
 
-    assert_eq!(with_costs(&["--public"]).table("fields/cost")[0]["sum"], "fewer than 10");
+    assert!(with_costs(&["--public"]).table("fields/cost")[0]["sum"].is_null());
 }
 
 #[test]
