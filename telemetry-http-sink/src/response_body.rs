@@ -8,7 +8,8 @@ use hyper::Response;
 use hyper::body::Body;
 use hyper::header::{CONTENT_TYPE, HeaderMap};
 use serde_json::Value;
-use telemetry_core::{Line, UntrustedValue};
+use telemetry_core::Line;
+use telemetry_files::json::UntrustedValue;
 use tokio::time::{Instant, timeout_at};
 
 /// The response body limit in bytes.

@@ -2,8 +2,11 @@
 //!
 //! Files have owners and modes on Unix only. On Windows, a file inherits its directory's permissions, so the ownership
 //! functions do nothing.
+//!
+//! [`json`] parses the contents of untrusted files and responses.
 
 mod durable;
+pub mod json;
 #[cfg_attr(unix, path = "unix.rs")]
 #[cfg_attr(not(unix), path = "windows.rs")]
 mod system;

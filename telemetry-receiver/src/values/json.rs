@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use serde_json::{Map, Value};
-use telemetry_core::UntrustedValue;
+use telemetry_files::json::UntrustedValue;
 
 /// The initial buffer capacity, which is enough for most serialized reports.
 const INITIAL_CAPACITY: usize = 4096;

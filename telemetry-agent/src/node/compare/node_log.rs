@@ -14,7 +14,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use serde_json::{Deserializer, Map, Value};
-use telemetry_core::UntrustedObject;
+use telemetry_files::json::UntrustedObject;
 use telemetry_http_client::file;
 
 use crate::node::NodeError;
