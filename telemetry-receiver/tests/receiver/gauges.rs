@@ -75,6 +75,23 @@ fn built_in_gauge_is_not_highlighted_even_if_a_fields_file_repeats_it() {
 }
 
 #[test]
+fn median_that_is_only_known_as_a_range_has_no_change() {
+    let median = |uptime_at_start: &str, uptime_now: &str| {
+        let line = |number: u128, days_ago: u64| {
+            let mut report = report(number, number, "26.1.0");
+            report["uptime"] = if days_ago == 1 { uptime_now } else { uptime_at_start }.into();
+            exported(&report, days_ago, number << 16 | u128::from(days_ago))
+        };
+        let lines = (1..=15).flat_map(|days_ago| (1..=20).map(move |number| line(number, days_ago)));
+        with_lines(&json!([]), &[], lines).page("/fields/uptime").figure("Median")
+    };
+
+    assert_eq!(median("100.00:00:00", "1100.00:00:00"), "over a year");
+    assert_eq!(median("1100.00:00:00", "100.00:00:00"), "100 days");
+    assert_contains(&median("100.00:00:00", "300.00:00:00"), "% since");
+}
+
+#[test]
 fn weekly_reports_of_a_gauge_are_not_divided_by_seven() {
     let receiver = shops(&[], |_, days_ago| (days_ago % 7 == 1).then_some(("1.0.0", Some(14))));
 
