@@ -278,3 +278,12 @@ fn swallowed_rows_are_detected_even_if_short_or_sparse() {
         assert!(error.contains("line 3 has an unclosed quote"), "{text}: {error}");
     }
 }
+
+#[test]
+fn swallowed_rows_are_detected_if_only_the_damaged_row_has_all_cells() {
+    let text = "at,id,version,os,arch,note\nTIME,a,1.0\nTIME,b,1.0,linux,x64,\"cut\nTIME,c,1.0\n";
+
+    let error = read(text.replace("TIME", "2025-01-10").as_bytes(), "at", None).unwrap_err();
+
+    assert!(error.contains("line 3 has an unclosed quote"), "{error}");
+}

@@ -23,6 +23,14 @@ pub(super) struct Dialect {
     has_bare_json: bool,
 }
 
+/// The number of cells in the row that is being checked, and in earlier rows.
+#[derive(Clone, Copy)]
+pub(super) struct CellCounts {
+    pub(super) row: usize,
+    pub(super) header: usize,
+    pub(super) shortest_report: usize,
+}
+
 #[derive(Clone, Copy, Debug)]
 struct Quoting {
     mark: u8,
@@ -93,9 +101,7 @@ impl Dialect {
 
     /// Returns the index of a quote in a row's original text that has swallowed further rows. Unlike the quote of a
     /// multi-line cell, it is never closed, or is closed by a quote that doesn't end a cell.
-    ///
-    /// The parser found `cells` cells in the row, and the header has `columns`.
-    pub(super) fn unclosed_quote(self, row: &[u8], cells: usize, columns: usize) -> Option<usize> {
+    pub(super) fn unclosed_quote(self, row: &[u8], cells: CellCounts) -> Option<usize> {
         let quoting = self.quoting?;
         let ends_cell = |byte: &u8| *byte == self.separator || is_line_break(byte);
 
@@ -108,12 +114,12 @@ impl Dialect {
 
                 let next = row[index..].iter().find(|byte| **byte != b' ');
                 let is_closed = closing.is_some() && next.is_none_or(ends_cell);
-                let is_inner_quote = cells == columns
-                    && closing.is_some_and(|closing| self.is_partial_cell(&row[opening..closing], columns));
+                let is_inner_quote = cells.row == cells.header
+                    && closing.is_some_and(|closing| self.is_partial_cell(&row[opening..closing], cells.header));
 
                 if !is_closed && !is_inner_quote && row[opening..index].iter().any(is_line_break) {
-                    // Some programs omit empty cells at the end, so all rows may be shorter than the header.
-                    let width = cells.min(columns);
+                    // Some programs omit empty cells at the end, so rows may be shorter than the header.
+                    let width = cells.row.min(cells.header).min(cells.shortest_report);
                     let mut further_lines = row[opening..].split(is_line_break).skip(1);
                     return further_lines.any(|line| self.could_be_report(line, quoting, width)).then_some(opening);
                 }
