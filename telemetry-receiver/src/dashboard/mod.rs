@@ -38,7 +38,7 @@ use base64::engine::general_purpose::STANDARD;
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 use sha2::{Digest, Sha256};
-use tokio::sync::Semaphore;
+use tokio::sync::{Mutex, Semaphore};
 
 pub(crate) use self::audience::Audience;
 use self::error::PageError;
@@ -79,6 +79,8 @@ struct Shared {
     dashboard: Dashboard,
     /// One permit for each snapshot of the database that may be open.
     permits: Semaphore,
+    /// Held while an Excel file is built, because two large ones exceed the memory limit of the Kubernetes manifest.
+    workbook: Mutex<()>,
     by_version: ByVersionCache,
     highlights: Queue,
 }
@@ -87,7 +89,13 @@ struct Shared {
 pub(crate) fn router(dashboard: Dashboard) -> (Router, HighlightTask) {
     let (highlights, requests) = Queue::new();
     let permits = Semaphore::new(MAX_CONCURRENT_REQUESTS);
-    let shared = Arc::new(Shared { dashboard, permits, by_version: ByVersionCache::default(), highlights });
+    let shared = Arc::new(Shared {
+        dashboard,
+        permits,
+        workbook: Mutex::default(),
+        by_version: ByVersionCache::default(),
+        highlights,
+    });
 
     let wrong_listener = "this is the dashboard's address. Fix: send reports to the --listen address\n";
     let router = Router::new()
@@ -188,6 +196,9 @@ impl Shared {
 
     async fn download(&self, file: &str, parameters: &[(String, String)]) -> Result<Response, PageError> {
         let (name, extension) = file.rsplit_once('.').ok_or(PageError::NOT_FOUND)?;
+
+        // Wait for the lock first, so that a queued Excel file doesn't take the permit of a page.
+        let _workbook = if extension == "xlsx" { Some(self.workbook.lock().await) } else { None };
         let _permit = self.permits.acquire().await;
         let catalogue = self.dashboard.catalogue.current();
 

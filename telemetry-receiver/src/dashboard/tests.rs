@@ -1,4 +1,4 @@
-//! Tests how the task for highlights shares the database with requests, imports and rollups.
+//! Tests how requests and the task for highlights share the database with each other, with imports and with rollups.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -125,5 +125,21 @@ async fn overview_waits_two_seconds_for_a_busy_task_without_holding_a_permit() {
         let start = time::Instant::now();
         time::timeout(Duration::from_secs(3), task.shared.highlights.wait_for(DEFAULT_PERIOD)).await.unwrap();
         assert_eq!(start.elapsed().as_secs(), 2);
+    }
+}
+
+#[tokio::test]
+async fn second_excel_download_waits_without_a_permit() {
+    let (_store, _, HighlightTask { shared, .. }) = dashboard(Shape::Counter).await;
+
+    for (file, free_permits) in [("counts.csv", 0), ("counts.xlsx", 1)] {
+        let permits = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32).await.unwrap();
+        let mut both = pin!(async { tokio::join!(shared.download(file, &[]), shared.download(file, &[])) });
+        let _ = time::timeout(Duration::ZERO, &mut both).await;
+
+        // The semaphore hands these permits straight to the downloads in its queue.
+        drop(permits);
+
+        assert_eq!(shared.permits.available_permits(), free_permits, "{file}");
     }
 }
