@@ -51,6 +51,7 @@ async fn step<'a>(shared: &'a Shared, all: SemaphorePermit<'a>, mut task: impl F
     tokio::task::yield_now().await;
     let _ = time::timeout(Duration::ZERO, &mut task).await;
     drop(all);
+    assert_eq!(shared.permits.available_permits(), MAX_CONCURRENT_REQUESTS - 1, "the task must wait for a permit");
 
     tokio::select! {
         biased;
