@@ -11,6 +11,7 @@ use telemetry_testkit::{skip_unless, succeed};
 use crate::dashboard::assert_contains;
 use crate::kills::is_long_run;
 use crate::support::{TestReceiver, exported, query_file, report, with_database, write_database};
+use crate::upgrades::{DATABASE, KEY_FILE};
 
 /// Posts reports to a new receiver and kills it, so that they exist only in the write-ahead log (WAL).
 fn killed_receiver(reports: u128) -> TestReceiver {
@@ -220,6 +221,11 @@ fn keys_backups_and_restored_databases_are_synced_with_their_directory() {
     let new_file = "fsync part, rename, fsync directory";
     assert_contains(&calls("-q", &["import", "-", "--database", "other.sqlite", "--key-file", "other.key"]), new_file);
     assert_contains(&calls("-q", &["backup", "new.sqlite"]), new_file);
+
+    // Opening the database of an earlier release backs it up first.
+    write_database(&receiver.path("old.sqlite"), DATABASE);
+    fs::write(receiver.path("old.key"), KEY_FILE).unwrap();
+    assert_contains(&calls("-q", &["verify", "--database", "old.sqlite", "--key-file", "old.key"]), new_file);
 
     let restore = calls("--inject=/^link:error=EPERM", &["restore", "new.sqlite"]);
     assert_contains(&restore, "write new, fsync new");

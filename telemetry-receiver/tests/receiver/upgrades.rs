@@ -9,8 +9,8 @@ use telemetry_testkit::{skip_unless, wait_until};
 use crate::support::{TestReceiver, command, exported, query_file, report, uuid, write_database};
 
 /// A dump from commit 583a358: three reports from two installations. One report has the idempotency key 1.
-const DATABASE: &str = include_str!("../data/database-583a358.sql");
-const KEY_FILE: &str = include_str!("../data/database-583a358.key");
+pub(crate) const DATABASE: &str = include_str!("../data/database-583a358.sql");
+pub(crate) const KEY_FILE: &str = include_str!("../data/database-583a358.key");
 
 /// SQLite and PostgreSQL databases from commit 99a77951, with that release's responses. They hold reports from
 /// 2026-10-23 to 2026-12-21, and only daily totals for some days in August. The archive's README has their history.
