@@ -77,11 +77,14 @@ fn choice_persists_across_restarts() {
     choose(&page, "reports=off", SAME_ORIGIN).unwrap();
     assert_switch(&page, "Reports are off", &["on"]);
     drop(page);
+    fs::hard_link(directory.path().join("new/choice"), directory.path().join("earlier")).unwrap();
 
     let restarted = Page::start(host(), choice.clone());
     assert_eq!(restarted.telemetry().status().consent().to_string(), OFF);
     choose(&restarted, "reports=on", SAME_ORIGIN).unwrap();
     assert_switch(&restarted, "Reports are on", &["off"]);
+    let earlier = fs::read_to_string(directory.path().join("earlier")).unwrap();
+    assert_eq!(earlier.trim(), "off", "the file must be replaced, because a crash could interrupt overwriting it");
 
     let restarted_again = Page::start(host(), choice);
     assert!(restarted_again.telemetry().status().consent().is_granted());
