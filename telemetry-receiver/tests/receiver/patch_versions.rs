@@ -3,7 +3,7 @@
 use serde_json::json;
 use telemetry_testkit::{DashboardPage, wait_until};
 
-use crate::dashboard::{shop_line, with_lines};
+use crate::dashboard::{shop_line, shop_lines, with_lines};
 use crate::field_pages::sheets;
 use crate::support::TestReceiver;
 
@@ -122,13 +122,10 @@ fn most_common_value_of_a_version_field_is_charted_and_visible() {
 
 #[test]
 fn value_that_was_common_at_the_start_stays_in_the_chart() {
-    let mut lines = Vec::new();
-    for days_ago in 1..=15 {
-        for number in 0..20 {
-            let kernel = if days_ago > 4 { "7.0".to_owned() } else { format!("6.{}", number % 10) };
-            lines.push(shop_line(number + 1, days_ago, "1.0.0", json!({ "kernel": kernel })));
-        }
-    }
+    let lines = shop_lines(1..=20, 1..=15, |number, days_ago| {
+        let kernel = if days_ago > 4 { "7.0".to_owned() } else { format!("6.{}", number % 10) };
+        ("1.0.0", json!({ "kernel": kernel }))
+    });
     let receiver = with_lines(&json!([{ "path": "shop.kernel", "type": "version" }]), &[], lines);
 
     assert_eq!(receiver.page("/fields/shop.kernel").texts(".legend bdi")[0], "7.0");
