@@ -54,6 +54,7 @@ use self::url_parameters::Period;
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::counted_field;
 use crate::files::live::Live;
+use crate::offload;
 use crate::store::database::Store;
 
 /// Kept low to leave enough database connections for storing reports.
@@ -61,6 +62,9 @@ const MAX_CONCURRENT_REQUESTS: usize = 2;
 
 /// The paths that serve the overview. All but the first are kept for backward compatibility.
 const HOME_PATHS: [&str; 7] = ["", "installations", "releases", "unused", "flags", "counts", "numbers"];
+
+/// A URL's query parameters.
+type Parameters = Vec<(String, String)>;
 
 /// The dashboard's inputs and settings.
 pub(crate) struct Dashboard {
@@ -78,9 +82,9 @@ pub(crate) struct Dashboard {
 struct Shared {
     dashboard: Dashboard,
     /// One permit for each snapshot of the database that may be open.
-    permits: Semaphore,
+    permits: Arc<Semaphore>,
     /// Held while an Excel file is built, because two large ones exceed the memory limit of the Kubernetes manifest.
-    workbook: Mutex<()>,
+    workbook: Arc<Mutex<()>>,
     by_version: ByVersionCache,
     highlights: Queue,
 }
@@ -88,11 +92,11 @@ struct Shared {
 /// Returns the dashboard's routes, and the task that a private dashboard needs for its highlights.
 pub(crate) fn router(dashboard: Dashboard) -> (Router, HighlightTask) {
     let (highlights, requests) = Queue::new();
-    let permits = Semaphore::new(MAX_CONCURRENT_REQUESTS);
+    let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS));
     let shared = Arc::new(Shared {
         dashboard,
         permits,
-        workbook: Mutex::default(),
+        workbook: Arc::default(),
         by_version: ByVersionCache::default(),
         highlights,
     });
@@ -135,16 +139,16 @@ async fn add_headers(mut response: Response) -> Response {
 async fn respond(
     State(shared): State<Arc<Shared>>,
     uri: Uri,
-    extract::Query(parameters): extract::Query<Vec<(String, String)>>,
+    extract::Query(parameters): extract::Query<Parameters>,
 ) -> Response {
     let path = percent_decode_str(uri.path().trim_start_matches('/')).decode_utf8_lossy();
     let response = match path.strip_prefix("api/v1/") {
-        Some(file) => shared.download(file, &parameters).await,
-        None if HOME_PATHS.contains(&&*path) => shared.home_page(&parameters).await,
-        None if path == "badge.svg" => shared.badge().await,
+        Some(file) => shared.download(file, parameters).await,
+        None if HOME_PATHS.contains(&&*path) => shared.home_page(parameters).await,
+        None if path == "badge.svg" => shared.compute(Shared::badge).await,
         None if path == "icon.svg" => Ok(svg(html::images::ICON.to_owned())),
         None if path == "style.css" => Ok(([(CONTENT_TYPE, "text/css; charset=utf-8")], html::STYLE).into_response()),
-        None => shared.field_page(&path, &parameters).await,
+        None => shared.compute(|shared| shared.field_page(path.to_string(), parameters)).await,
     };
     response.unwrap_or_else(|error| error_response(&error, uri.path()))
 }
@@ -161,19 +165,26 @@ fn error_response(error: &PageError, path: &str) -> Response {
 }
 
 impl Shared {
-    async fn home_page(&self, parameters: &[(String, String)]) -> Result<Response, PageError> {
-        let (response, incomplete_period) = self.render_home(parameters).await?;
+    /// Runs a request's queries and computation on another thread, once it has a permit.
+    async fn compute<F>(self: &Arc<Self>, work: impl FnOnce(Arc<Self>) -> F) -> F::Output
+    where
+        F: Future<Output: Send> + Send + 'static,
+    {
+        offload::run_with_permit(&self.permits, work(Arc::clone(self))).await
+    }
+
+    async fn home_page(self: &Arc<Self>, parameters: Parameters) -> Result<Response, PageError> {
+        let (response, incomplete_period) = self.compute(|shared| shared.render_home(parameters.clone())).await?;
         let Some(period) = incomplete_period else { return Ok(response) };
 
         self.highlights.wait_for(period).await;
-        Ok(self.render_home(parameters).await?.0)
+        Ok(self.compute(|shared| shared.render_home(parameters)).await?.0)
     }
 
     /// Renders the overview with the cached highlights. Also returns its period if any have yet to be computed.
-    async fn render_home(&self, parameters: &[(String, String)]) -> Result<(Response, Option<Period>), PageError> {
-        let _permit = self.permits.acquire().await;
+    async fn render_home(self: Arc<Self>, parameters: Parameters) -> Result<(Response, Option<Period>), PageError> {
         let catalogue = self.dashboard.catalogue.current();
-        let Some(query) = self.query(&catalogue, parameters).await? else {
+        let Some(query) = self.query(&catalogue, &parameters).await? else {
             let steps = FirstSteps::read(&self.dashboard, &catalogue).await?;
             return Ok((Html(html::first_steps(&steps).into_string()).into_response(), None));
         };
@@ -183,31 +194,34 @@ impl Shared {
         Ok((Html(html::home(&page).into_string()).into_response(), incomplete_period))
     }
 
-    async fn field_page(&self, path: &str, parameters: &[(String, String)]) -> Result<Response, PageError> {
-        let _permit = self.permits.acquire().await;
+    async fn field_page(self: Arc<Self>, path: String, parameters: Parameters) -> Result<Response, PageError> {
         let catalogue = self.dashboard.catalogue.current();
         let field = path.strip_prefix("fields/").and_then(|path| counted_field(&catalogue, path));
         let field = field.ok_or(PageError::NOT_FOUND)?;
 
-        let query = self.query(&catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
+        let query = self.query(&catalogue, &parameters).await?.ok_or(PageError::NO_REPORT)?;
         let page = FieldPage::read(&query, &self.by_version, field).await?;
         Ok(Html(html::field(&page).into_string()).into_response())
     }
 
-    async fn download(&self, file: &str, parameters: &[(String, String)]) -> Result<Response, PageError> {
+    async fn download(self: &Arc<Self>, file: &str, parameters: Parameters) -> Result<Response, PageError> {
         let (name, extension) = file.rsplit_once('.').ok_or(PageError::NOT_FOUND)?;
+        let (name, extension) = (name.to_owned(), extension.to_owned());
 
         // Wait for the lock first, so that a queued Excel file doesn't take the permit of a page.
-        let _workbook = if extension == "xlsx" { Some(self.workbook.lock().await) } else { None };
-        let _permit = self.permits.acquire().await;
-        let catalogue = self.dashboard.catalogue.current();
+        let workbook = if extension == "xlsx" { Some(Arc::clone(&self.workbook).lock_owned().await) } else { None };
 
-        let query = self.query(&catalogue, parameters).await?.ok_or(PageError::NO_REPORT)?;
-        download::respond(&query, name, extension).await
+        let render = async move |shared: Arc<Self>| {
+            // The thread holds the lock, because it finishes a workbook even if the visitor has left.
+            let _workbook = workbook;
+            let catalogue = shared.dashboard.catalogue.current();
+            let query = shared.query(&catalogue, &parameters).await?.ok_or(PageError::NO_REPORT)?;
+            download::respond(&query, &name, &extension).await
+        };
+        self.compute(render).await
     }
 
-    async fn badge(&self) -> Result<Response, PageError> {
-        let _permit = self.permits.acquire().await;
+    async fn badge(self: Arc<Self>) -> Result<Response, PageError> {
         let latest = latest_count(&self.dashboard.store).await?;
 
         let noun = format::plural(latest.noun, latest.installations);

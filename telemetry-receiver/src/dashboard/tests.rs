@@ -1,10 +1,11 @@
 //! Tests how requests and the task for highlights share the database with each other, with imports and with rollups.
 
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{SemaphorePermit, watch};
-use tokio::time;
+use tokio::{runtime, task, time};
 
 use super::query::breakdown::Shape;
 use super::url_parameters::{DEFAULT_PERIOD, PERIODS, Period};
@@ -48,7 +49,7 @@ async fn missing_tables(shared: &Shared, period: Period) -> usize {
 /// Lends the task a permit, and polls it until it returns the permit. This relies on the semaphore being fair.
 async fn step<'a>(shared: &'a Shared, all: SemaphorePermit<'a>, mut task: impl Future + Unpin) -> SemaphorePermit<'a> {
     // Yielding renews Tokio's budget, without which the task couldn't join the semaphore's queue.
-    tokio::task::yield_now().await;
+    task::yield_now().await;
     let _ = time::timeout(Duration::ZERO, &mut task).await;
     drop(all);
     assert_eq!(shared.permits.available_permits(), MAX_CONCURRENT_REQUESTS - 1, "the task must wait for a permit");
@@ -135,12 +136,51 @@ async fn second_excel_download_waits_without_a_permit() {
 
     for (file, free_permits) in [("counts.csv", 0), ("counts.xlsx", 1)] {
         let permits = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32).await.unwrap();
-        let mut both = pin!(async { tokio::join!(shared.download(file, &[]), shared.download(file, &[])) });
+        let mut both =
+            pin!(async { tokio::join!(shared.download(file, Vec::new()), shared.download(file, Vec::new())) });
         let _ = time::timeout(Duration::ZERO, &mut both).await;
 
         // The semaphore hands these permits straight to the downloads in its queue.
         drop(permits);
 
         assert_eq!(shared.permits.available_permits(), free_permits, "{file}");
+    }
+}
+
+/// Polls a request on a new runtime for up to `limit`, and returns whether that started a blocking thread.
+async fn starts_a_thread(visitor: &Arc<Visitor>, url: &'static str, limit: Duration) -> bool {
+    let is_started = Arc::new(AtomicBool::new(false));
+    let mut builder = runtime::Builder::new_current_thread();
+    let flag = Arc::clone(&is_started);
+    builder.enable_all().on_thread_start(move || flag.store(true, Ordering::SeqCst));
+
+    let visitor = Arc::clone(visitor);
+    let request = async move { time::timeout(limit, visitor.get(url)).await.is_ok() };
+    task::spawn_blocking(move || builder.build().unwrap().block_on(request)).await.unwrap();
+
+    is_started.load(Ordering::SeqCst)
+}
+
+#[tokio::test]
+async fn requests_get_a_blocking_thread_only_with_a_permit() {
+    let (store, visitor, HighlightTask { shared, .. }) = dashboard(Shape::Counter).await;
+    rollup::run(&store, day(-400)).await.unwrap();
+    let visitor = Arc::new(visitor);
+
+    for url in ["/?version=1.0", "/fields/sales", "/api/v1/counts.csv", "/badge.svg"] {
+        assert!(starts_a_thread(&visitor, url, Duration::MAX).await, "{url}");
+
+        let _permits = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32).await.unwrap();
+        assert!(!starts_a_thread(&visitor, url, Duration::ZERO).await, "{url}");
+    }
+}
+
+#[tokio::test]
+async fn static_files_need_no_permit() {
+    let (_store, visitor, HighlightTask { shared, .. }) = dashboard(Shape::Counter).await;
+    let _permits = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32).await.unwrap();
+
+    for url in ["/style.css", "/icon.svg"] {
+        time::timeout(Duration::ZERO, visitor.get(url)).await.expect(url);
     }
 }

@@ -5,20 +5,26 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use axum::Router;
-use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use tokio::sync::Semaphore;
 
-use crate::dashboard;
 use crate::ingest::statistics::{RequestCounts, Statistics};
 use crate::store::database::Store;
 use crate::store::database::error::UNAVAILABLE;
 use crate::values::day::Day;
+use crate::{dashboard, offload};
+
+/// Separate from the dashboard's limit, so that slow pages don't delay a scrape.
+const MAX_CONCURRENT_REQUESTS: usize = 2;
 
 pub(super) fn router(store: Store, statistics: Arc<Statistics>) -> Router {
-    Router::new().route("/metrics", get(read_metrics)).with_state((store, statistics))
+    // On the first day of data, reading the metrics can start a rollup.
+    let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS));
+    let respond = async move || offload::run_with_permit(&permits, read_metrics(store, statistics)).await;
+    Router::new().route("/metrics", get(respond))
 }
 
 /// The metrics that come from the database, and so are the same for all of its receivers.
@@ -31,7 +37,7 @@ struct Stored {
     first_time: u64,
 }
 
-async fn read_metrics(State((store, statistics)): State<(Store, Arc<Statistics>)>) -> Response {
+async fn read_metrics(store: Store, statistics: Arc<Statistics>) -> Response {
     match read_stored(&store).await {
         Ok(stored) => {
             let text = render(&statistics.counts(), &stored);
