@@ -280,10 +280,23 @@ fn swallowed_rows_are_detected_even_if_short_or_sparse() {
 }
 
 #[test]
-fn swallowed_rows_are_detected_if_only_the_damaged_row_has_all_cells() {
-    let text = "at,id,version,os,arch,note\nTIME,a,1.0\nTIME,b,1.0,linux,x64,\"cut\nTIME,c,1.0\n";
+fn swallowed_rows_that_omit_most_cells_are_recognized_by_their_time() {
+    for short_row in ["TIME,b,1.0", "\"TIME\",b,1.0"] {
+        let text = format!("at,id,version,os,arch,note\nTIME,a,1.0,linux,x64,\"cut\n{short_row}\n");
 
-    let error = read(text.replace("TIME", "2025-01-10").as_bytes(), "at", None).unwrap_err();
+        let error = read(text.replace("TIME", "2025-01-10").as_bytes(), "at", None).unwrap_err();
 
-    assert!(error.contains("line 3 has an unclosed quote"), "{error}");
+        assert!(error.contains("line 2 has an unclosed quote"), "{short_row}: {error}");
+    }
+}
+
+#[test]
+fn footer_is_not_a_swallowed_row_even_if_reports_are_as_short() {
+    for footer in ["Total,2", "Exported,TIME", "TIME"] {
+        let text = format!("at,id,version,os,arch,note\nTIME,a\nTIME,b,1.0,linux,x64,\"cut\n{footer}\n");
+
+        let reports = read(text.replace("TIME", "2025-01-10").as_bytes(), "at", None);
+
+        assert_eq!(reports.map(|reports| reports.len()), Ok(2), "{footer}");
+    }
 }

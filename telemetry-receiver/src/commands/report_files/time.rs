@@ -41,9 +41,13 @@ pub(crate) fn read(value: &Value) -> Option<SystemTime> {
 
 /// Guesses a line's timestamp field by picking the latest time. Others, such as the install date, are earlier.
 pub(crate) fn guess_field(line: &Object) -> Option<&str> {
-    let possible_days = Days::of_reports();
-    let times = line.iter().filter_map(|(name, value)| Some((read(value)?, name.as_str())));
-    times.filter(|(time, _)| possible_days.contains((*time).into())).max().map(|(_, name)| name)
+    let times = line.iter().filter_map(|(name, value)| Some((read_plausible(value)?, name.as_str())));
+    times.max().map(|(_, name)| name)
+}
+
+/// Like [`read`], but only for a time that a report can have. Any small number is otherwise a time in 1970.
+pub(super) fn read_plausible(value: &Value) -> Option<SystemTime> {
+    read(value).filter(|time| Days::of_reports().contains((*time).into()))
 }
 
 fn from_iso_8601(text: &str) -> Option<Timestamp> {

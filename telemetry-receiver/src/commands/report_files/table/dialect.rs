@@ -7,6 +7,8 @@ use std::ops::Range;
 use csv::{ReaderBuilder, Terminator};
 use serde_json::Value;
 
+use super::header::InputColumn;
+use crate::commands::report_files::time;
 use crate::values::json;
 
 /// The number of quoted cells to check before concluding that a table uses quoting.
@@ -21,14 +23,6 @@ pub(super) struct Dialect {
     ends_rows_with_return: bool,
     /// Whether JSON cells are unquoted.
     has_bare_json: bool,
-}
-
-/// The number of cells in the row that is being checked, and in earlier rows.
-#[derive(Clone, Copy)]
-pub(super) struct CellCounts {
-    pub(super) row: usize,
-    pub(super) header: usize,
-    pub(super) shortest_report: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -101,7 +95,9 @@ impl Dialect {
 
     /// Returns the index of a quote in a row's original text that has swallowed further rows. Unlike the quote of a
     /// multi-line cell, it is never closed, or is closed by a quote that doesn't end a cell.
-    pub(super) fn unclosed_quote(self, row: &[u8], cells: CellCounts) -> Option<usize> {
+    ///
+    /// The parser found `cells` cells in the row.
+    pub(super) fn unclosed_quote(self, row: &[u8], cells: usize, columns: &[InputColumn]) -> Option<usize> {
         let quoting = self.quoting?;
         let ends_cell = |byte: &u8| *byte == self.separator || is_line_break(byte);
 
@@ -114,14 +110,15 @@ impl Dialect {
 
                 let next = row[index..].iter().find(|byte| **byte != b' ');
                 let is_closed = closing.is_some() && next.is_none_or(ends_cell);
-                let is_inner_quote = cells.row == cells.header
-                    && closing.is_some_and(|closing| self.is_partial_cell(&row[opening..closing], cells.header));
+                let is_inner_quote = cells == columns.len()
+                    && closing.is_some_and(|closing| self.is_partial_cell(&row[opening..closing], columns.len()));
 
                 if !is_closed && !is_inner_quote && row[opening..index].iter().any(is_line_break) {
-                    // Some programs omit empty cells at the end, so rows may be shorter than the header.
-                    let width = cells.row.min(cells.header).min(cells.shortest_report);
+                    // Some programs omit empty cells at the end, so all rows may be shorter than the header.
+                    let width = cells.min(columns.len());
                     let mut further_lines = row[opening..].split(is_line_break).skip(1);
-                    return further_lines.any(|line| self.could_be_report(line, quoting, width)).then_some(opening);
+                    let is_row = |line| self.could_be_report(line, quoting, width) || self.has_time(line, columns);
+                    return further_lines.any(is_row).then_some(opening);
                 }
             }
 
@@ -147,6 +144,14 @@ impl Dialect {
         let cells = || line.split(|byte| *byte == self.separator);
         let values = cells().filter(|cell| !cell.trim_ascii().is_empty());
         (values.count() > 1 && cells().count() * 2 > width) || line.starts_with(&[quoting.mark, b'{'])
+    }
+
+    /// Returns `true` if a line has several cells and a timestamp in the time column, which reveals even a short row.
+    fn has_time(self, line: &[u8], columns: &[InputColumn]) -> bool {
+        let is_time = |cell| time::read_plausible(&String::from_utf8_lossy(cell).trim_matches('"').into()).is_some();
+        let mut cells = line.split(|byte| *byte == self.separator).zip(columns);
+
+        line.contains(&self.separator) && cells.any(|(cell, column)| column.is_required && is_time(cell))
     }
 
     /// Returns a cell's JSON text, unescaping it if necessary.
