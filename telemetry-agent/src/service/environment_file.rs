@@ -46,7 +46,7 @@ pub(super) fn ignored_opt_out(path: &Path, real: &Variables) -> Option<Problem> 
     Some(Problem::new(
         reason,
         format!(
-            "put {name}=true on its own line without `export` or a comment, remove any stray quote or backslash above it, save the file as UTF-8 without a byte order mark, and restart the service. To keep sending, remove that line instead"
+            "put {name}=true on its own line without `export` or a comment, remove any stray quote or backslash above it, save the file as UTF-8 without a byte order mark, and restart the service. To keep sending, remove the opt-out from that line instead"
         ),
     ))
 }
