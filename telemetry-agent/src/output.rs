@@ -123,7 +123,7 @@ pub(crate) fn format_time(time: SystemTime) -> Option<String> {
 
 /// Parses a time such as `2026-11-28T12:00:00Z`.
 pub(crate) fn parse_time(text: &str) -> Option<SystemTime> {
-    Some(text.trim().parse::<Timestamp>().ok()?.into())
+    text.trim().parse::<Timestamp>().ok()?.try_into().ok()
 }
 
 /// Formats a duration in whole seconds, such as `1h 30m`.

@@ -127,8 +127,8 @@ fn format_utc(time: SystemTime) -> String {
 }
 
 fn format_relative(time: Timestamp, now: Timestamp) -> String {
-    let time = time.to_zoned(TimeZone::UTC);
-    let now = now.to_zoned(TimeZone::UTC);
+    let time = time.to_zoned_datetime(TimeZone::UTC);
+    let now = now.to_zoned_datetime(TimeZone::UTC);
 
     let day = match time.date().duration_since(now.date()).as_hours() / 24 {
         -1 => "yesterday at",

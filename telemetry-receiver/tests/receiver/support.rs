@@ -355,5 +355,5 @@ pub(crate) fn time(days_ago: u64) -> String {
 
 /// Creates a simulated fleet whose reports end yesterday, because the receiver rolls up only complete days.
 pub(crate) fn fleet(installations: u32, days: u32) -> Fleet {
-    Fleet::new(installations, days, time(1).parse::<Timestamp>().unwrap().into())
+    Fleet::new(installations, days, time(1).parse::<Timestamp>().unwrap().try_into().unwrap())
 }

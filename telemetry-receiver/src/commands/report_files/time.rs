@@ -34,7 +34,7 @@ pub(crate) fn read(value: &Value) -> Option<SystemTime> {
     };
 
     match from_iso_8601(text).or_else(|| from_other_format(text)) {
-        Some(time) => Some(time.into()),
+        Some(time) => time.try_into().ok(),
         None => from_number(text.replace(',', ".").parse().ok()?),
     }
 }
@@ -91,7 +91,7 @@ fn from_number(number: f64) -> Option<SystemTime> {
 }
 
 fn in_utc(time: DateTime) -> Option<Timestamp> {
-    Some(time.to_zoned(TimeZone::UTC).ok()?.timestamp())
+    Some(time.to_zoned_datetime(TimeZone::UTC).ok()?.timestamp())
 }
 
 #[cfg(test)]
