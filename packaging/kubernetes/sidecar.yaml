@@ -11,7 +11,7 @@ spec:
       # the rollout, as docs/agent/install.md describes.
       initContainers:
         - name: telemetry-agent
-          image: telemetry-agent:0.1.2
+          image: telemetry-agent:0.1.3
           restartPolicy: Always
           env:
             - name: POD_NAME
