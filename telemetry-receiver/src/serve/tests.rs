@@ -12,7 +12,7 @@ use axum::Router;
 use axum::routing::get;
 use clap::Parser;
 use serde_json::json;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time;
 
 use super::scheduler::Scheduler;
@@ -135,4 +135,25 @@ async fn shutdown_waits_five_seconds_for_a_stalled_request() {
     server.serve(Router::new().route("/", get(stop_and_stall)), stopped).await;
 
     assert_eq!(stop_time.borrow().elapsed().as_secs(), 5);
+}
+
+#[tokio::test]
+async fn request_is_cancelled_by_default_when_its_client_leaves() {
+    let server = Server::bind(([127, 0, 0, 1], 0).into(), None).await.unwrap();
+    let mut client = TcpStream::connect(server.url().replace("http://", "")).unwrap();
+    client.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
+
+    let (started, mut handlers) = mpsc::unbounded_channel();
+    let stall = move || async move {
+        let (_running, ended) = oneshot::channel::<()>();
+        started.send(ended).unwrap();
+        pending::<()>().await;
+    };
+    let (_stop, stopped) = watch::channel(false);
+    tokio::spawn(async move { server.serve(Router::new().route("/", get(stall)), stopped).await });
+    let ended = handlers.recv().await.unwrap();
+
+    drop(client);
+
+    assert!(time::timeout(Duration::from_secs(120), ended).await.is_ok(), "the handler is still running");
 }

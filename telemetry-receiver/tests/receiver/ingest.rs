@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::Write;
+use std::net::{Shutdown, TcpStream};
 use std::path::Path;
 
 use flate2::Compression;
@@ -84,6 +85,8 @@ fn common_header_variants_are_accepted() {
         "Content-Type: application/x-www-form-urlencoded",
         // A proxy decompressed the body but kept the header.
         "Content-Encoding: gzip",
+        "Content-Encoding: GZIP",
+        "Content-Encoding: Identity",
     ] {
         let response = receiver.post(&[header], VALID);
         assert_eq!(response.status, 202, "{header}: {}", response.body);
@@ -114,6 +117,24 @@ fn invalid_requests_get_descriptive_errors() {
 
     check(&[], &json!({ "version": "1".repeat(300_000) }).to_string(), 413, "256 KiB");
     check(&[], &json!(vec![json!({}); 4097]).to_string(), 413, "4096 reports");
+}
+
+#[test]
+fn sender_may_close_the_connection_after_the_last_byte() {
+    let receiver = TestReceiver::start();
+    let send_and_close = |request: &str| {
+        let mut stream = TcpStream::connect(&receiver.reports).unwrap();
+        stream.write_all(request.as_bytes()).unwrap();
+        stream.shutdown(Shutdown::Write).unwrap();
+        http::Response::read(stream).unwrap().status
+    };
+    let request = http::report_request(&[], &format!("{VALID}\n"));
+
+    for _ in 0..10 {
+        assert_eq!(send_and_close(&request), 202);
+    }
+    assert_eq!(send_and_close(request.trim_end()), 400, "the body is valid JSON, but one byte short");
+    receiver.verify(10);
 }
 
 #[test]
