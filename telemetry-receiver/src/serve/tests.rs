@@ -5,7 +5,10 @@ use std::future::pending;
 use std::io::Write;
 use std::net::TcpStream;
 use std::ops::RangeInclusive;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::{Context, Wake, Waker};
+use std::thread::{self, ThreadId};
 use std::time::{Duration, SystemTime};
 
 use axum::Router;
@@ -66,6 +69,33 @@ async fn highlights_are_computed_after_a_rollup_without_a_request() {
     // Without the task, the overview can show only what is cached.
     task.abort();
     assert_eq!(visitor.page("/").await.texts(".high"), ["+200% after upgrading to 2.0.0"]);
+}
+
+/// A waker that reports the thread that wakes it.
+struct ThreadReporter(mpsc::UnboundedSender<ThreadId>);
+
+impl Wake for ThreadReporter {
+    fn wake(self: Arc<Self>) {
+        self.0.send(thread::current().id()).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn rollup_does_not_run_on_a_worker_thread() {
+    let store = TestStore::with_fields(&json!([])).await;
+    let catalogue = LiveFiles::default().open(Vec::new(), || Ok(catalogue(&json!([])))).unwrap();
+    let (revision, mut revisions) = watch::channel(None);
+
+    // The thread that has done the rollup announces the revision.
+    let (reporter, mut threads) = mpsc::unbounded_channel();
+    let waker = Waker::from(Arc::new(ThreadReporter(reporter)));
+    let mut announcement = pin!(revisions.changed());
+    assert!(announcement.as_mut().poll(&mut Context::from_waker(&waker)).is_pending());
+
+    tokio::spawn(Scheduler::new(store.clone(), catalogue, &Retention { days: None }).run(revision));
+
+    let only_worker = thread::current().id();
+    assert_ne!(threads.recv().await.unwrap(), only_worker);
 }
 
 async fn run_scheduler_once(store: &TestStore) {

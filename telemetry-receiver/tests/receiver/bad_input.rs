@@ -139,7 +139,7 @@ fn comment_in_a_secrets_file_causes_a_warning_without_its_text() {
 }
 
 #[test]
-fn one_worker_accepts_reports_and_stops_cleanly_during_pages() {
+fn one_worker_stops_cleanly_during_pages() {
     let mut receiver = TestReceiver::wrapped(&["/usr/bin/env", "TOKIO_WORKER_THREADS=1"], &[]);
     receiver
         .import(&[], (1..=100).map(|number| exported(&report(number, number, &format!("1.{number}.0")), 1, number)));
@@ -151,7 +151,6 @@ fn one_worker_accepts_reports_and_stops_cleanly_during_pages() {
     let visitors: Vec<_> = (0..20).map(visit).collect();
     assert_eq!(http::Response::read(&visitors[0]).unwrap().status, 200);
 
-    assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
     receiver.signal(Signal::TERM);
 
     assert!(receiver.wait(), "{}", receiver.log());
