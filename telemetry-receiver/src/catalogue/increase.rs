@@ -14,9 +14,13 @@ pub(super) fn field(total: &Field) -> Option<Field> {
     let (title, note) = match total.path.as_str() {
         "database.epochNumber" if total.is_standard => (
             Some("Restarts and elections".to_owned()),
-            "Restarting a single node or a cluster's leader causes an election, so planned restarts count, too. ",
+            "Restarting a single node or a cluster's leader causes an election, so planned restarts count, too. \
+             The server's built-in report includes re-elections of the same leader only after the next restart or \
+             change of leader, so a spike can come with the release that fixes them. The agent's value is current. ",
         ),
-        "database.activeChunkNumber" if total.is_standard => (Some("Data written".to_owned()), ""),
+        "database.activeChunkNumber" if total.is_standard => {
+            (Some("Data written".to_owned()), "The log is measured in whole chunks, so it moves in steps of 256 MiB. ")
+        }
         _ => (total.title.as_ref().map(|title| format!("{title} (increase)")), ""),
     };
 

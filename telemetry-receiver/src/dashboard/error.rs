@@ -21,6 +21,10 @@ impl PageError {
         StatusCode::SERVICE_UNAVAILABLE,
         "Filters are unavailable until the database migration is complete",
     );
+    pub(super) const RECOUNTING: Self = Self::fixed(
+        StatusCode::SERVICE_UNAVAILABLE,
+        "This increase is unavailable until the stored reports have been recounted",
+    );
 
     pub(super) fn new(status: StatusCode, text: String) -> Self {
         Self { status, text: text.into() }

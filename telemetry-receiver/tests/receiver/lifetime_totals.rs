@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
 
 use crate::dashboard::{assert_contains, shop_line, with_fleet, with_lines};
 use crate::support::{TestReceiver, fleet};
@@ -68,7 +69,8 @@ fn first_week_of_an_increase_is_not_a_baseline() {
         receiver.page(INCREASE).figure("Daily total")
     };
 
-    assert_eq!(daily_total(27), "80 | average of the last 7 days");
+    assert_eq!(daily_total(20), "80 | average of the last 7 days");
+    assert_eq!(daily_total(27), "80 | 0% since 14 Dec | average of the last 7 days");
     assert_eq!(daily_total(28), "80 | 0% since 7 Dec | average of the last 7 days");
 }
 
@@ -87,17 +89,22 @@ fn reports_without_the_total_do_not_lower_the_average_increase() {
 }
 
 #[test]
-fn total_can_be_removed_and_declared_again() {
-    let receiver = one_shop(&[5, 8]);
-    let stored_fields = |total| {
-        fs::write(receiver.path("changed"), catalogue(total).to_string()).unwrap();
-        receiver.succeed(&["import", "export", "--catalogue", "changed"]);
-        receiver.query("SELECT DISTINCT field FROM telemetry_count WHERE field LIKE '%increase%'")
-    };
+fn only_serve_removes_a_total() {
+    let mut receiver = one_shop(&[5, 8]);
+    let stored_fields = "SELECT DISTINCT field FROM telemetry_count WHERE field LIKE '%increase%'";
 
-    assert_eq!(stored_fields(None), [""; 0]);
+    fs::write(receiver.path("without"), catalogue(None).to_string()).unwrap();
+    receiver.succeed(&["import", "export", "--catalogue", "without"]);
+    assert_eq!(increases(&receiver), [3.0]);
+
+    fs::rename(receiver.path("without"), receiver.path("catalogue")).unwrap();
+    receiver.restart();
+    wait_until(|| receiver.query(stored_fields).is_empty());
+
+    fs::write(receiver.path("with"), catalogue(Some("lifetime")).to_string()).unwrap();
+    receiver.succeed(&["import", "export", "--catalogue", "with"]);
     // Earlier releases warn about unknown fields, unless they begin with a dot.
-    assert_eq!(stored_fields(Some("lifetime")), [".increase.shop.orders"]);
+    assert_eq!(receiver.query(stored_fields), [".increase.shop.orders"]);
 }
 
 #[test]
@@ -118,12 +125,17 @@ fn increases_return_after_an_earlier_release_has_counted() {
 }
 
 #[test]
-fn erase_refuses_to_filter_by_an_increase() {
+fn erase_refuses_filters_that_reports_cannot_answer() {
     let receiver = TestReceiver::start();
+    let increases = ["database.epochNumber~increase=1..", "_week=database.epochNumber~increase:1.."];
+    let segments = ["_new=false", "_gone=true", "_largest=true", "_mixed=true", "_back=25.1", "_left=edition:oss"];
 
-    for filter in ["database.epochNumber~increase=1..", "_week=database.epochNumber~increase:1.."] {
+    for filter in increases.into_iter().chain(segments) {
         let error = receiver.fail(&["erase", "--day", "2026-12-21", "--where", filter]);
-        assert_contains(&error, "database.epochNumber~increase is computed from several days");
+        assert_contains(&error, "is computed for the dashboard, so no report contains it");
+    }
+    for filter in ["version=25.1", "_nodes=2..", "_reports=65..", "_oldest=..25.0", "_not=edition:oss"] {
+        receiver.succeed(&["erase", "--day", "2026-12-21", "--where", filter]);
     }
 }
 

@@ -234,6 +234,16 @@ fn notes_list_likely_counters_that_are_not_already_marked() {
 }
 
 #[test]
+fn notes_mention_lifetime_totals_if_a_count_is_proposed() {
+    let notes = |orders: fn(u128) -> Value| {
+        propose((0..48).map(|number| json!({ "serverId": uuid(number % 12 + 1), "orders": orders(number) }))).notes
+    };
+
+    assert!(notes(|number| json!(100 + number)).contains(r#""total": "lifetime""#));
+    assert!(!notes(|_| json!(true)).contains("lifetime"));
+}
+
+#[test]
 fn extending_a_catalogue_preserves_its_entries_and_formatting() {
     let old = r#"[
   {"path": "id", "type": "identifier", "installation": true},

@@ -57,6 +57,10 @@ impl Line {
         self.kind == "ignored"
     }
 
+    pub(crate) fn is_count(&self) -> bool {
+        self.kind == "count"
+    }
+
     pub(crate) fn has(&self, key: &str) -> bool {
         self.keys.iter().any(|(known, _)| *known == key)
     }

@@ -39,12 +39,16 @@ impl Visitor {
     }
 
     pub(crate) async fn get(&self, url: &str) -> String {
+        self.get_with_status(url, 200).await
+    }
+
+    pub(super) async fn get_with_status(&self, url: &str, expected: u16) -> String {
         let response = self.0.call(Request::get(url).body(Body::empty()).unwrap()).await.unwrap();
         let status = response.status();
         let body = body::to_bytes(response.into_body(), usize::MAX).await.unwrap();
 
         let text = String::from_utf8(body.into()).unwrap();
-        assert_eq!(status, 200, "{url}: {text}");
+        assert_eq!(status, expected, "{url}: {text}");
         text
     }
 

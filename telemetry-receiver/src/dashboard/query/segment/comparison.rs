@@ -29,8 +29,7 @@ impl Comparison {
     pub(crate) async fn read(query: &Query<'_>, fields: &[String]) -> Result<Self, PageError> {
         let fields: Vec<_> = fields.iter().map(String::as_str).collect();
         let Some(selected) = query.segment(query.timeline.last, &fields).await? else {
-            let is_upgrading = query.snapshot.lock().await.is_upgrading().await?;
-            return Err(if is_upgrading { PageError::UPGRADING } else { PageError::DELETED });
+            return Err(why_unknown(query).await?);
         };
 
         let is_filtered = query.url.is_filtered();
@@ -84,6 +83,20 @@ impl Comparison {
             Baseline::All | Baseline::Nothing => vec![&self.all],
         }
     }
+}
+
+/// Explains why the filter can't be evaluated on the last day.
+async fn why_unknown(query: &Query<'_>) -> sqlx::Result<PageError> {
+    if query.snapshot.lock().await.is_upgrading().await? {
+        return Ok(PageError::UPGRADING);
+    }
+
+    for field in query.needed_sets(&[]) {
+        if query.has_last_week() && query.awaits_recount(&field).await? {
+            return Ok(PageError::RECOUNTING);
+        }
+    }
+    Ok(PageError::DELETED)
 }
 
 /// Drops the fields that are still in their [first week](crate::dashboard::query::known_days) at the start.

@@ -162,10 +162,11 @@ impl Pages<'_> {
 
         let week = self.last - 6..=self.last;
         assert!(self.has_all_sets(week.clone()), "{total:?} is of a part of a week");
-        if total.text.contains(" since ") {
+        if let Some((_, date)) = total.text.split_once(" since ") {
             let overview = self.visitor.page(&format!("/?{query}")).await;
             let start = self.parse_day(&overview.find_figure("Active on ").unwrap().text);
-            assert!(first <= start - 6 && self.has_all_sets(start - 6..=start), "{total:?} compares a part of a week");
+            let baseline = self.baseline_day(counter, first, start).expect(&total.text);
+            assert!(date.starts_with(&baseline.date().strftime("%-d %b").to_string()), "{total:?}, not {baseline}");
         }
         if !self.is_model_current(week.clone()) {
             return;
@@ -192,6 +193,27 @@ impl Pages<'_> {
         // Allow 5%: the page may round to two significant digits, and stored values are approximate.
         let expected = sum as f64 / days.len() as f64;
         assert!((total.number - expected).abs() <= 0.05 * expected, "{counter}?{query}: {total:?}, not {expected}");
+    }
+
+    /// Returns the end of the earliest week with which a counter can be compared. It was first stored on `first`.
+    fn baseline_day(&self, counter: &str, first: Day, start: Day) -> Option<Day> {
+        // An increase is incomplete for a week after the last day that lacks it.
+        let is_increase = counter.ends_with("~increase");
+        let complete_from = match self.with_sets.range(..first).next_back() {
+            Some(&lacking) if is_increase => first.max(lacking + 7),
+            _ => first,
+        };
+        let is_complete = |end: Day| complete_from <= end - 6 && self.has_all_sets(end - 6..=end);
+        let has_clean_edges = |end: Day| self.has_reports(end - 7) && self.has_reports(end);
+
+        if !is_complete(if is_increase { start + 7 } else { start }) || !has_clean_edges(self.last) {
+            return None;
+        }
+        start.through(self.last - 7).step_by(7).find(|end| is_complete(*end) && has_clean_edges(*end))
+    }
+
+    fn has_reports(&self, day: Day) -> bool {
+        self.comparison.calendar.rolled_up.get(&day).is_some_and(|reports| *reports > 0)
     }
 
     async fn assert_equal_without_deltas(&self) {
@@ -246,9 +268,9 @@ impl Pages<'_> {
         let with_field = self.days_with(field).await;
         let newest = with_field.last().copied().unwrap_or(Day::EPOCH);
 
-        let has_reports = |day: &Day| self.comparison.calendar.rolled_up.get(day).is_some_and(|reports| *reports > 0);
         let lacks_field = |day: &Day| {
-            let reference_day = self.with_sets.range(..=day).rfind(|day| has_reports(day) || with_field.contains(day));
+            let reference_day =
+                self.with_sets.range(..=day).rfind(|day| self.has_reports(**day) || with_field.contains(day));
             reference_day.is_none_or(|day| !with_field.contains(day))
         };
         self.with_sets.range(..newest).copied().filter(lacks_field).collect()
