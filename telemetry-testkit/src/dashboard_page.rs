@@ -52,6 +52,12 @@ impl DashboardPage {
         select(self.html.root_element(), selector).into_iter().filter_map(|element| element.attr(name)).collect()
     }
 
+    /// Returns the tooltip of each day of each chart, with whitespace collapsed.
+    pub fn tooltips(&self) -> Vec<String> {
+        let tooltips = self.attributes(".days i", "data-tip");
+        tooltips.iter().map(|text| text.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+    }
+
     /// Returns the number of the headline figure whose label starts with `name`.
     #[track_caller]
     pub fn number(&self, name: &str) -> String {

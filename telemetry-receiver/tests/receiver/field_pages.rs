@@ -93,7 +93,7 @@ fn counter_page_shows_daily_totals_and_per_version_averages() {
     assert_eq!(page.rows("By version"), ["2.0.0 | – | – | 14 | 100% | 10", "1.0.0 | – | – | 6.4 | 100% | 22"]);
     assert!(!page.text().contains("Ever used"));
 
-    let days = page.texts(".plot title");
+    let days = page.tooltips();
     assert_eq!(days[0], "14 Dec No reports received", "a day without reports is a gap, and no 0");
     assert_eq!(days[1], "15 Dec Daily total: 848 Without 1 outlier: 147");
 }
@@ -180,4 +180,22 @@ fn dropped_fields_notice_counts_only_affected_reports() {
     }
 
     wait_until(|| receiver.page("/").text().contains(" 1 report on the last day had fields "));
+}
+
+#[test]
+fn tab_title_names_the_field_and_the_filter() {
+    let receiver = with_lines(&json!([]), &[], [shop_line(1, 1, "1.0.0", json!({}))]);
+
+    let page = receiver.page("/fields/environment.os?version=1.0");
+
+    assert_eq!(page.texts("head title"), ["Operating system – Release: 1.0 – Usage"]);
+}
+
+#[test]
+fn each_date_on_the_axis_is_in_the_place_of_its_day() {
+    let receiver = with_lines(&json!([]), &[], (1..=15).map(|days_ago| shop_line(1, days_ago, "1.0.0", json!({}))));
+
+    let axis = receiver.page("/fields/environment.os").texts(".x > *");
+
+    assert_eq!(axis, ["14 Dec", "15 Dec", "", "17 Dec", "", "19 Dec", "", "21 Dec"]);
 }

@@ -39,7 +39,7 @@ fn total_chart_includes_silent_installations_and_ends_at_the_headline() {
     assert_eq!(page.number("Total"), "600");
     assert_eq!(page.texts(".axis"), ["Total", "Number of installations"]);
     assert_eq!(page.attributes(".plot > svg", "aria-label")[0], "Total: 520 on 7 December, and 600 on 21 December");
-    assert!(page.texts(".plot title").contains(&"15 Dec Total: 960".to_owned()));
+    assert!(page.tooltips().contains(&"15 Dec Total: 960".to_owned()));
 }
 
 #[test]

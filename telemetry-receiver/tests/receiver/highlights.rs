@@ -45,8 +45,10 @@ fn the_overview_links_to_the_highlighted_version_of_a_counter() {
 
     assert_contains(&page.row("Counters", "Crashes"), "+200% after upgrading to 2.0.0");
     assert_eq!(page.texts(HIGHLIGHT).len(), 1);
+    assert_eq!(page.attributes(".highlights a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
     assert_eq!(page.attributes(".remark a", "href"), ["fields/shop.crashes?period=30d#by-version"]);
     assert_eq!(receiver.page("/fields/shop.crashes").texts("#by-version h2"), ["By version"]);
+    assert_eq!(receiver.page("/fields/shop.crashes").texts(".method summary"), ["How these figures are calculated"]);
 }
 
 /// The largest increase is often the cause of the later ones, because installations skip versions.
@@ -63,6 +65,24 @@ fn the_overview_shows_the_newest_two_highlights_and_the_largest() {
     let expected =
         ["+200% after upgrading to 2.3.0", "+100% after upgrading to 2.2.0", "+400% after upgrading to 2.0.0"];
     assert_eq!(highlights(&receiver), expected);
+}
+
+#[test]
+fn the_overview_leads_with_three_highlights_by_version_and_then_by_size() {
+    let lines = shop_lines(1..=24, 1..=16, |number, days_ago| match (days_ago, number) {
+        (8.., _) => ("1.0.0", json!({ "crashes": 1, "sales": 1 })),
+        (_, ..=12) => ("2.9.0", json!({ "crashes": 5, "sales": 4 })),
+        _ => ("2.10.0", json!({ "crashes": 2, "sales": 3 })),
+    });
+
+    let page = with_lines(&fields(), &[], lines).page("/");
+
+    let expected = [
+        "+200% Shop › Sales after upgrading to 2.10.0",
+        "+100% Shop › Crashes after upgrading to 2.10.0",
+        "+400% Shop › Crashes after upgrading to 2.9.0",
+    ];
+    assert_eq!(page.texts(".highlights a"), expected);
 }
 
 #[test]

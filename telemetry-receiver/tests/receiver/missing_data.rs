@@ -160,7 +160,7 @@ fn daily_total_is_zero_when_all_reports_omit_the_counter() {
 
     let page = receiver.page("/fields/shop.sales");
     assert_eq!(page.figure("Daily total"), "40 | 0% since 7 Dec | average of the last 7 days");
-    assert_eq!(page.texts(".plot title")[..2], ["7 Dec Daily total: 140", "8 Dec Daily total: 0"]);
+    assert_eq!(page.tooltips()[..2], ["7 Dec Daily total: 140", "8 Dec Daily total: 0"]);
 }
 
 #[test]

@@ -90,6 +90,19 @@ impl Browser {
         self.wait_for_page()
     }
 
+    /// Moves the mouse to the centre of the first element that matches a CSS selector.
+    pub fn hover(&mut self, selector: &str) -> Result<()> {
+        let event = self.evaluate(&format!(
+            "{{
+                const element = document.querySelector({selector:?});
+                element.scrollIntoView({{ block: 'center' }});
+                const box = element.getBoundingClientRect();
+                ({{ type: 'mouseMoved', x: box.x + box.width / 2, y: box.y + box.height / 2 }})
+            }}"
+        ))?;
+        self.run("Input.dispatchMouseEvent", &event).map(drop)
+    }
+
     /// Presses and releases a key.
     pub fn press(&mut self, key: Key) -> Result<()> {
         let (code, text) = match key {

@@ -31,7 +31,6 @@ impl Render for Chart {
         let width = self.days.len() - 1;
         let edges = upper_edges(self);
         let top = axis_maximum(edges.iter().flatten().flatten().copied().fold(0.0, f64::max), &self.unit);
-        let dates = width.min(MAX_DATE_LABELS);
         let has_shading = !self.days_without_reports.is_empty();
 
         // Each series is named once: inside its band if there is room, and otherwise in the legend.
@@ -48,18 +47,19 @@ impl Render for Chart {
 
         html! {
             @if let Some(title) = &self.axis_title { p.axis aria-hidden="true" { (title) } }
-            div.plot {
+            // Safari on iOS turns a tap into `:hover` only inside an element that can take the focus.
+            div.plot tabindex="-1" {
                 div.y aria-hidden="true" { @for height in [top, top / 2.0, 0.0] { span { (self.unit.amount(height, ALL_DIGITS)) } } }
                 svg role="img" aria-label=(description(self)) {
                     svg viewBox={ "0 0 " (width) " " (HEIGHT) } preserveAspectRatio="none" {
                         path.rule d=(format!("M0 0H{width}M0 {}H{width}M0 {HEIGHT}H{width}", HEIGHT / 2.0)) {}
                         (shapes(self, &edges, top))
                         (shading(&self.days_without_reports, width))
-                        @for index in 0..=width { (tooltip(self, index)) }
                     }
                     @for label in &labels { (label) }
                 }
-                div.x aria-hidden="true" { @for step in 0..=dates { span { (short_day(self.days[width * step / dates])) } } }
+                div.days aria-hidden="true" { @for index in 0..=width { (tooltip(self, index)) } }
+                (x_axis(self))
             }
             @if !keys.is_empty() || has_shading {
                 p.legend {
@@ -124,20 +124,30 @@ fn round_up(highest: f64) -> f64 {
     tops.filter(|top| *top >= highest).reduce(f64::min).unwrap_or(highest)
 }
 
+/// Labels a few days. The others get an empty element, so that even spacing puts each date below its day.
+fn x_axis(chart: &Chart) -> Markup {
+    let width = chart.days.len() - 1;
+    let has_label = |index| (0..=MAX_DATE_LABELS).any(|step| index == width * step / MAX_DATE_LABELS);
+
+    html! {
+        div.x aria-hidden="true" {
+            @for (index, day) in chart.days.iter().enumerate() {
+                @if has_label(index) { span { (short_day(*day)) } } @else { i {} }
+            }
+        }
+    }
+}
+
 /// Shades the days without reports, so that their gap doesn't look like a rendering bug.
 fn shading(days: &[usize], width: usize) -> Markup {
     let column = |index: &usize| {
-        let (left, right) = edges_of_day(*index, width);
+        let left = (*index as f64 - 0.5).max(0.0);
+        let right = (*index as f64 + 0.5).min(width as f64);
         format!("M{left} 0H{right}V{HEIGHT}H{left}Z")
     };
     html! {
         @if !days.is_empty() { path.shading d=(days.iter().map(column).collect::<String>()) {} }
     }
-}
-
-/// Returns the left and right edges of the column centred on a day.
-fn edges_of_day(index: usize, width: usize) -> (f64, f64) {
-    ((index as f64 - 0.5).max(0.0), (index as f64 + 0.5).min(width as f64))
 }
 
 /// Draws a chart's lines or bands. Each band extends down to 0, and the next one is drawn over its lower part.
@@ -197,10 +207,8 @@ fn band_label(series: &Series, edge: &Heights, top: f64) -> Option<Markup> {
     Some(html! { text x=(format!("{x:.1}%")) y=(format!("{y:.1}%")) { (series.name) } })
 }
 
-/// Draws an invisible column that shows a day's values on hover.
+/// Draws an invisible column that shows a day's values on hover or on a tap. Touch screens don't show a `title`.
 fn tooltip(chart: &Chart, index: usize) -> Markup {
-    let (left, right) = edges_of_day(index, chart.days.len() - 1);
-
     let mut lines = vec![short_day(chart.days[index])];
     if chart.days_without_reports.contains(&index) {
         lines.push(NO_REPORTS.to_owned());
@@ -211,7 +219,10 @@ fn tooltip(chart: &Chart, index: usize) -> Markup {
             lines.push(format!("{}: {text}", series.name));
         }
     }
-    html! { rect x=(left) width=(right - left) height=(HEIGHT) { title { (lines.join("\n")) } } }
+
+    // From the middle on, the tooltip opens to the left, so that it stays on the screen.
+    let is_late = index >= chart.days.len() / 2;
+    html! { i class=[is_late.then_some("late")] data-tip=(lines.join("\n")) {} }
 }
 
 /// Returns the screen reader text: the first and last value of each series, with their dates.
