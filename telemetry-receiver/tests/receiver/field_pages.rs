@@ -199,3 +199,27 @@ fn each_date_on_the_axis_is_in_the_place_of_its_day() {
 
     assert_eq!(axis, ["14 Dec", "15 Dec", "", "17 Dec", "", "19 Dec", "", "21 Dec"]);
 }
+
+#[test]
+fn only_a_truncated_table_points_to_the_download() {
+    let has_pointer = |labels| {
+        let lines = shop_lines(1..=labels, [1], |number, _| ("1.0.0", json!({ "theme": format!("t{number}") })));
+        let receiver = with_lines(&json!([{ "path": "shop.theme", "type": "label" }]), &[], lines);
+        receiver.page("/fields/shop.theme").text().contains("To see all values")
+    };
+
+    assert!(has_pointer(100));
+    assert!(!has_pointer(50));
+}
+
+#[test]
+fn small_cohorts_are_tinted_only_on_a_private_dashboard() {
+    let darkest_cells = |options| {
+        let shop = |_, _| ("1.0.0", json!({}));
+        let lines = [shop_lines(1..=1, 1..=29, shop), shop_lines(2..=11, 1..=18, shop)].concat();
+        with_lines(&json!([]), options, lines).page("/").texts(".stays .t5")
+    };
+
+    assert_eq!(darkest_cells(&[]), ["10 of 10"]);
+    assert_eq!(darkest_cells(&["--public"]), [""; 0]);
+}

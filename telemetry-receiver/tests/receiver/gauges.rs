@@ -75,7 +75,7 @@ fn built_in_gauge_is_not_highlighted_even_if_a_fields_file_repeats_it() {
 }
 
 #[test]
-fn median_that_is_only_known_as_a_range_has_no_change() {
+fn median_stands_beside_the_earlier_one_without_a_percentage() {
     let median = |uptime_at_start: &str, uptime_now: &str| {
         let line = |number: u128, days_ago: u64| {
             let mut report = report(number, number, "26.1.0");
@@ -86,9 +86,8 @@ fn median_that_is_only_known_as_a_range_has_no_change() {
         with_lines(&json!([]), &[], lines).page("/fields/uptime").figure("Median")
     };
 
-    assert_eq!(median("100.00:00:00", "1100.00:00:00"), "over a year");
-    assert_eq!(median("1100.00:00:00", "100.00:00:00"), "100 days");
-    assert_contains(&median("100.00:00:00", "300.00:00:00"), "% since");
+    assert_eq!(median("100.00:00:00", "1100.00:00:00"), "over a year | was 100 days on 14 Dec");
+    assert_eq!(median("1100.00:00:00", "100.00:00:00"), "100 days | was over a year on 14 Dec");
 }
 
 #[test]

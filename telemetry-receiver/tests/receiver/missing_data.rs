@@ -58,14 +58,14 @@ fn counter_is_not_compared_with_a_partial_week() {
     assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120 | 0%");
 
     expire(&receiver, 17..=22);
-    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120");
+    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120 | –");
 }
 
 #[test]
 fn new_counter_is_averaged_only_over_days_since_it_appeared() {
     let receiver = shops(1..=15, |_, day| if day <= 2 { json!({ "sales": 7 }) } else { json!({}) });
 
-    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 140");
+    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 140 | –");
 }
 
 /// Earlier releases didn't store `_oldest` or `_nodes`, and closed days are never recounted.

@@ -88,6 +88,7 @@ fn generated_catalogue_accepts_all_sample_reports() {
         Added 15 fields to the catalogue.
         These fields are marked "ignored" and will not be stored: build, sentAt
         Skipped 1 field (empty, or sent by fewer than three installations): edition
+        If a count only grows and survives restarts, add "total": "lifetime" to get its daily increase.
     "#]]
     .assert_eq(&proposal.notes);
 
@@ -271,6 +272,7 @@ fn extending_a_catalogue_preserves_its_entries_and_formatting() {
         No product version found.
           If a field contains the version as a string, set "type": "version" and "release": true on it.
         Added 1 field to the catalogue.
+        If a count only grows and survives restarts, add "total": "lifetime" to get its daily increase.
         These values of plugins[].* will be counted as "other" until you add them to its labels: "mail"
     "#]]
     .assert_eq(&proposal.notes);

@@ -14,7 +14,7 @@ fn small_counts_are_hidden_and_others_rounded() {
     // The exact share is 15 of 24, or 63%.
     let page = receiver.page("/");
     assert_eq!(page.number("Active installations on"), "20");
-    assert_eq!(page.rows("Releases"), ["26.1 | 20 60% | 20 100%", "25.0 | fewer than 10 | fewer than 10"]);
+    assert_eq!(page.rows("Releases"), ["26.1 | 20 60% | 20 100%", "25.0 | <10 | <10"]);
     let counts: Vec<_> = receiver.table("releases").iter().map(|row| row["installations"].clone()).collect();
     assert_eq!(counts, [json!(20), json!("fewer than 10")]);
     assert_contains(&receiver.get("/badge.svg").body, "aria-label=\"20 installations\"");
@@ -55,7 +55,7 @@ fn values_reported_by_too_few_installations_are_hidden() {
     receiver.import(&[], clusters.chain(singles));
 
     let cores = receiver.page("/fields/environment.coreCount");
-    assert_eq!(cores.rows("Distribution"), ["1 | 10 80%", "5 to 8 | fewer than 10"]);
+    assert_eq!(cores.rows("Distribution"), ["1 | 10 80%", "5 to 8 | <10"]);
     assert_eq!(receiver.page("/fields/environment.osVersion").rows("Distribution"), ["12 | 10 80%"]);
 
     let hidden = |columns| ",fewer than 10".repeat(columns);
@@ -167,7 +167,7 @@ fn public_pages_omit_totals_and_outliers() {
 
     // The 90th percentile of 45 installations would describe four of them.
     let page = receiver.page("/");
-    assert_eq!(page.row("Shop", "Users"), "3 | 0% | –");
+    assert_eq!(page.row("Shop", "Users"), "3 | 3 | –");
     assert_eq!(page.row("Counters", "Sales"), "50 100%");
 
     for url in ["/", "/fields/shop.users", "/fields/shop.sales", "/fields/_reports"] {
