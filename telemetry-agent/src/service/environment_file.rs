@@ -4,6 +4,7 @@
 //! value. Such lines are laid over the real environment as their author meant them. If the result opts out and the real
 //! environment doesn't, the service must not start.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs};
@@ -11,11 +12,13 @@ use std::{env, fs};
 use telemetry_core::Telemetry;
 use telemetry_files::systemd;
 
-use super::unit::Variables;
 use crate::cli::variables::{PREFIX, is_opt_out, is_true};
 use crate::findings::Problem;
 use crate::output;
 use crate::product::PRODUCT;
+
+/// The values of environment variables, by name.
+pub(super) type Variables = BTreeMap<String, String>;
 
 /// Runs `check-environment FILE`, which the service uses to find lines that systemd ignores. Returns `None` for any
 /// other command. It bypasses clap, because it must work even when an option is invalid.

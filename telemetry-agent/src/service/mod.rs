@@ -13,7 +13,8 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 use telemetry_core::Telemetry;
 
-use self::unit::{Process, Unit, Variables};
+use self::environment_file::Variables;
+use self::unit::{Process, Unit};
 use crate::cli::variables::{self, PASSWORD_VARIABLE, affects_consent};
 use crate::product::PRODUCT;
 use crate::{output, system};

@@ -1,6 +1,6 @@
 //! Queries systemd for the installed service's files, environment, process and last failure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -8,7 +8,8 @@ use std::{fs, io, iter};
 
 use telemetry_files::systemd;
 
-use super::{RESTART, UNIT, environment_file};
+use super::environment_file::{self, Variables};
+use super::{RESTART, UNIT};
 use crate::cli::variables;
 use crate::files::{CREDENTIALS, if_exists, permission_hint};
 use crate::findings::Problem;
@@ -29,8 +30,6 @@ const DIRECTORIES: [(&str, &str); 3] = [
 
 /// The environment file that applies to login sessions, but not to services.
 const LOGIN_ENVIRONMENT: &str = "/etc/environment";
-
-pub(super) type Variables = BTreeMap<String, String>;
 
 /// The service's main process.
 pub(super) struct Process {
