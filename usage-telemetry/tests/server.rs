@@ -126,6 +126,14 @@ fn unwritable_report_history_fails_the_config_check() {
 }
 
 #[test]
+fn version_is_normalized() {
+    let preview = Setup::new(product(), "v1.0.0-RC1-ee").builder().preview().unwrap();
+
+    let report = preview.report().text();
+    assert!(report.contains(r#""version": "1.0.0-rc1""#), "{report}");
+}
+
+#[test]
 fn server_without_a_data_directory_reports_its_version() {
     let preview = Setup::new(product(), "4.2.0").builder().preview().unwrap();
 

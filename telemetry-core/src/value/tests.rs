@@ -67,6 +67,39 @@ fn check<T: FromStr<Err: Debug + PartialEq> + ToString>(text: &str, expected: Re
 }
 
 #[test]
+fn lossy_version_parser_keeps_what_a_version_can_contain() {
+    for (text, expected) in [
+        ("1.0.0-RC1", "1.0.0-rc1"),
+        ("v3.1.4", "3.1.4"),
+        ("V3.1.4", "3.1.4"),
+        ("1.4.0-ee", "1.4.0"),
+        ("2.0.0-next.1", "2.0.0"),
+        ("2.0.0-rc.1+büro", "2.0.0-rc.1"),
+        ("1.2.3-", "1.2.3"),
+        ("1.2.3 (abc123 2026-01-01)", "1.2.3"),
+        (" 1.2.3-beta\r\n", "1.2.3-beta"),
+        ("26.0.2-prerelease.20260101.2091bb932", "26.0.2-prerelease.20260101"),
+    ] {
+        assert_eq!(Version::parse_lossy(text).unwrap().to_string(), expected, "{text:?}");
+        assert!(text.parse::<Version>().is_err(), "{text:?}");
+    }
+}
+
+#[test]
+fn lossy_version_parser_leaves_valid_versions_unchanged() {
+    for text in ["7", "23.10.0.0", "01.2", "1.2.3-1+deb12u3", "1.0~rc1", "5.14.0-362.el9_3.x86_64", "1.0-9-g2091bb9"] {
+        assert_eq!(Version::parse_lossy(text).unwrap().to_string(), text);
+    }
+}
+
+#[test]
+fn lossy_version_parser_never_shortens_the_numbers() {
+    for text in ["", " ", "v", "vv1", "-1", "nightly", "Orbit 1.2", "1.2.x", "1.2.3rc1", "1.2.3.4.5-rc.1"] {
+        assert!(Version::parse_lossy(text).is_err(), "{text:?}");
+    }
+}
+
+#[test]
 fn missing_version_components_compare_as_zero() {
     let check = |text: &str, numbers: &[u32], expected| {
         assert_eq!(text.parse::<Version>().unwrap().is_at_least(numbers), expected, "{text} {numbers:?}");

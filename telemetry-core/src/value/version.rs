@@ -42,6 +42,40 @@ impl Version {
     /// The words that a suffix can contain: release stages, distributions, kernels and architectures.
     pub const WORDS: &'static [&'static str] = WORDS;
 
+    /// Parses a version as programs print it, and drops whatever a `Version` can't contain.
+    ///
+    /// It uses the text's first word, in lower case and without a leading `v`. It then drops parts from the end of the
+    /// suffix until the rest is valid, so an unknown pre-release is treated as its release. A valid version is unchanged.
+    ///
+    /// ```
+    /// # use telemetry_core::value::Version;
+    /// assert_eq!(Version::parse_lossy("v1.0.0-RC1")?.to_string(), "1.0.0-rc1");
+    /// assert_eq!(Version::parse_lossy("2.0.0-next.1")?.to_string(), "2.0.0");
+    /// assert_eq!(Version::parse_lossy("1.2.3 (abc123 2026-01-01)")?.to_string(), "1.2.3");
+    /// # Ok::<(), telemetry_core::value::ParseVersionError>(())
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the part before the suffix isn't a valid version, as in `nightly` or `1.2.x`. That part is
+    /// never shortened, because the result would be a different release.
+    pub fn parse_lossy(text: &str) -> Result<Self, ParseVersionError> {
+        let first_word = text.split_whitespace().next().unwrap_or_default().to_ascii_lowercase();
+        let mut candidate = first_word.strip_prefix('v').unwrap_or(&first_word);
+        let suffix_start = candidate.find(['-', '+', '~']).unwrap_or(candidate.len());
+
+        loop {
+            if let Ok(version) = candidate.parse() {
+                return Ok(version);
+            }
+
+            match candidate.rfind(['-', '+', '~', '.']) {
+                Some(separator) if separator >= suffix_start => candidate = &candidate[..separator],
+                _ => return Err(ParseVersionError),
+            }
+        }
+    }
+
     /// Returns `true` if this version is equal to or newer than `numbers`. Missing components are treated as zero, and
     /// a pre-release is treated as equal to its release.
     ///

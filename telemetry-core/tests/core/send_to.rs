@@ -45,6 +45,11 @@ fn version_is_a_top_level_field() {
 }
 
 #[test]
+fn version_is_normalized() {
+    check_report(bare().version("v1.0.0-RC1-ee"), "{\n  \"version\": \"1.0.0-rc1\"\n}", "");
+}
+
+#[test]
 fn invalid_version_is_omitted() {
     let report = bare().provider(alpha()).version("built by Ann").preview().unwrap().into_report();
 

@@ -23,6 +23,9 @@ pub struct Setup {
 
 impl Setup {
     /// Creates a setup for a product and the version to report, such as `env!("CARGO_PKG_VERSION")`.
+    ///
+    /// The version is read with [`Version::parse_lossy`](telemetry_core::Version::parse_lossy), so an unknown pre-release,
+    /// such as `2.0.0-next.1`, is reported as its release.
     pub fn new(product: Product, version: &str) -> Self {
         Self { product, version: version.to_owned(), data_dir: None, endpoint: None }
     }
