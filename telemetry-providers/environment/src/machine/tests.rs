@@ -208,6 +208,23 @@ fn cores_of_uses_the_limits_of_the_target_process() {
     }
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+fn cores_of_ignores_empty_cpu_hot_add_slots() {
+    for (affinity, expected) in [("0-127", 2), ("1", 1)] {
+        let root = tree(&[
+            ("proc/77/stat", "77 (server) S 1 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 500 23\n"),
+            ("proc/77/status", &format!("Cpus_allowed_list:\t{affinity}\n")),
+            ("proc/77/cgroup", "0::/server\n"),
+            ("sys/fs/cgroup/server/cpu.max", "max 100000\n"),
+            ("sys/devices/system/cpu/online", "0-1\n"),
+        ]);
+        let started = crate::process::linux::boot_time().unwrap() + std::time::Duration::from_secs(5);
+
+        assert_eq!(Machine::new(root.path(), NO_VARIABLES).cores_of(77, started), Ok(expected), "{affinity}");
+    }
+}
+
 /// Returns `true` if a process with this `mountinfo` is detected as sharing our root file system.
 #[cfg(target_os = "linux")]
 fn shares_system(mounts: &str) -> bool {
