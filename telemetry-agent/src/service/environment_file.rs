@@ -58,7 +58,7 @@ pub(super) fn ignored_opt_out(path: &Path, real: &Variables) -> Option<Problem> 
 pub(super) fn ignored_options(path: &Path) -> Vec<String> {
     let is_ignored = |line: &str| {
         let name = line.split('=').next().unwrap_or_default();
-        !is_comment(line) && name.contains(PREFIX) && !is_opt_out(name) && !systemd::is_name(name.trim())
+        !is_comment(line) && name.contains(PREFIX) && !is_opt_out(name) && !systemd::is_name(name.trim_ascii())
     };
     let warning = |number| {
         format!("systemd ignores line {number} of {}. Fix: use the form NAME=value, without `export`", path.display())
@@ -239,6 +239,23 @@ mod tests {
         check(b"DO_NOT_TRACK=0\nA='Acme\nB=1\nDO_NOT_TRACK=1", "DO_NOT_TRACK=0", Some(4));
         check(b"DO_NOT_TRACK=0\n# C:\\\nDO_NOT_TRACK=1", "DO_NOT_TRACK=0", Some(3));
         check(b"A=Beh\xf6rde\nDO_NOT_TRACK=1", "DO_NOT_TRACK=0", Some(2));
+    }
+
+    #[test]
+    fn detects_an_opt_out_with_a_no_break_space_after_an_earlier_false() {
+        check("DO_NOT_TRACK=0\n\u{a0}DO_NOT_TRACK=1".as_bytes(), "DO_NOT_TRACK=0", Some(2));
+        check("DO_NOT_TRACK=0\nDO_NOT_TRACK\u{a0}=1".as_bytes(), "DO_NOT_TRACK=0", Some(2));
+    }
+
+    #[test]
+    fn warns_about_an_option_with_a_no_break_space() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, " TELEMETRY_AGENT_COMPANY=Acme\n\u{a0}TELEMETRY_AGENT_WITHOUT=gossip\n").unwrap();
+
+        let warnings = ignored_options(file.path());
+
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].starts_with("systemd ignores line 2 "), "{warnings:?}");
     }
 
     #[test]
