@@ -59,11 +59,11 @@ spec:
             requests:
               cpu: 50m
               memory: 32Mi
-            # Memory use peaks during the daily count. This is enough for a million reports a day. A namespace with a CPU quota
-            # rejects pods without a CPU limit.
+            # The memory limit is sized for the dashboard of a simulated million installations, see docs/reference/benchmarks.md.
+            # A namespace with a CPU quota rejects pods without a CPU limit.
             limits:
               cpu: 2
-              memory: 256Mi
+              memory: 768Mi
           securityContext:
             runAsUser: 65532
             runAsGroup: 65532
@@ -78,7 +78,12 @@ spec:
             - name: secret
               mountPath: /run/secrets/telemetry-receiver
               readOnly: true
+            # The image's TMPDIR, which `export` and `import` write to.
+            - name: temporary-files
+              mountPath: /var/lib/telemetry-receiver
       volumes:
+        - name: temporary-files
+          emptyDir: {}
         - name: secret
           secret:
             secretName: telemetry-receiver

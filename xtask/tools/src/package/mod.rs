@@ -171,6 +171,7 @@ fn check_image(program: &str) -> Result<()> {
     let root = buildah(&shell, &["mount", &container])?.read()?;
     cmd!(shell, "cp --archive {root} {copy}").quiet().run()?;
     buildah(&shell, &["rm", &container])?.read()?;
+    shell.copy_file(format!("packaging/{program}.Containerfile"), machine.path("/root/Containerfile"))?;
 
     fs::copy(ca.file(), machine.path("/root/authority.pem"))?;
     let certificate = ca.certificate(Flaw::None)?;
