@@ -9,6 +9,7 @@ use xshell::{Cmd, Shell, cmd};
 
 use super::build::{BuildDirectories, Linkage, source_date_epoch, target_triple};
 use super::licences;
+use super::machine::{OLDEST_RELEASE, sysroot};
 use crate::checking::{ensure_installed, require_programs};
 use crate::terminal::line;
 use crate::workspace;
@@ -64,7 +65,7 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
     let triple = target_triple();
     shell.change_dir(&directories.source);
     shell.remove_path(file)?;
-    write_licences(program, &directories.source.join("packaging/generated").join(program))?;
+    write_licences(program, Linkage::Dynamic, &directories.source.join("packaging/generated").join(program))?;
 
     let pack = cmd!(
         shell,
@@ -74,8 +75,11 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
     Ok(pack.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().ignore_stdout().run()?)
 }
 
-fn write_licences(program: &str, directory: &Path) -> Result<()> {
-    let text = licences::collect(program, &target_triple())?;
+fn write_licences(program: &str, linkage: Linkage, directory: &Path) -> Result<()> {
+    let text = match linkage {
+        Linkage::Dynamic => licences::collect(program, &target_triple())?,
+        Linkage::Static => licences::collect_with_glibc(program, &target_triple(), &sysroot(OLDEST_RELEASE)?)?,
+    };
     Ok(workspace::shell()?.write_file(directory.join(licences::FILE_NAME), text)?)
 }
 
@@ -167,7 +171,7 @@ fn write_image_files(program: &str, root: &Path) -> Result<()> {
         cmd!(shell, "cp --recursive {catalogues} {share}").quiet().run()?;
     }
 
-    write_licences(program, &root.join("usr/share/doc").join(program))?;
+    write_licences(program, Linkage::Static, &root.join("usr/share/doc").join(program))?;
     shell.copy_file(built, root.join("usr/bin").join(program))?;
     shell.copy_file(Path::new("/").join(CERTIFICATES), root.join(CERTIFICATES))?;
     // Without this file, some resolvers ignore /etc/hosts.

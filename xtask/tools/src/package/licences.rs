@@ -1,6 +1,7 @@
 //! Collects the licence texts of a program and of the crates that it links, which every download must include.
 //!
-//! The texts come from the crates' own sources, so the result depends only on `Cargo.lock` and needs no web service.
+//! The texts come from the crates' own sources, and glibc's from the Debian system that it is linked from, so no web
+//! service is needed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -23,8 +24,26 @@ const LICENCE_PREFIXES: [&str; 4] = ["COPYING", "LICENCE", "LICENSE", "UNLICENSE
 /// The same for attributions, which accompany a licence but don't replace it.
 const NOTICE_PREFIXES: [&str; 2] = ["COPYRIGHT", "NOTICE"];
 
-/// Returns the file's contents for a program that is built for `target`.
+/// glibc's copyright notices on a Debian system, and the licence that they only refer to.
+const GLIBC_FILES: [&str; 2] = ["usr/share/doc/libc6/copyright", "usr/share/common-licenses/LGPL-2.1"];
+
+/// Returns the file's contents for a program that is built for `target`, and linked with glibc dynamically.
 pub(super) fn collect(program: &str, target: &str) -> Result<String> {
+    Ok(crate_texts(program, target)?.render(program))
+}
+
+/// Returns the file's contents for a program that is linked statically with the glibc in `sysroot`.
+pub(super) fn collect_with_glibc(program: &str, target: &str, sysroot: &Path) -> Result<String> {
+    let shell = workspace::shell()?;
+
+    let mut texts = crate_texts(program, target)?;
+    for file in GLIBC_FILES {
+        texts.add("The GNU C Library (LGPL-2.1-or-later)", &shell.read_file(sysroot.join(file))?);
+    }
+    Ok(texts.render(program))
+}
+
+fn crate_texts(program: &str, target: &str) -> Result<Texts> {
     let mut texts = Texts::default();
     texts.add(program, APACHE);
     texts.add(program, MIT);
@@ -44,7 +63,7 @@ pub(super) fn collect(program: &str, target: &str) -> Result<String> {
             }
         }
     }
-    Ok(texts.render(program))
+    Ok(texts)
 }
 
 /// Each distinct text, with the components that ship it. Most crates share a text with many others.
@@ -62,7 +81,7 @@ impl Texts {
         entries.sort();
 
         let rule = "=".repeat(80);
-        let mut file = format!("These are the licences of {program} and of the crates that it links.\n");
+        let mut file = format!("These are the licences of {program} and of the libraries that it links.\n");
         for (components, text) in entries {
             let components = Vec::from_iter(components).join("\n");
             file += &format!("\n{rule}\n{components}\n{rule}\n\n{text}\n");
@@ -150,6 +169,22 @@ mod tests {
         for expression in ["", "MIT", "(MIT OR Apache-2.0 OR ISC) AND Zlib", "Apache-2.0 WITH LLVM-exception"] {
             assert!(texts_of(&["NOTICE", "vendor/LICENSE"], expression).is_err(), "{expression}");
         }
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn static_program_includes_the_glibc_licence() {
+        let sysroot = tempfile::tempdir().unwrap();
+        let shell = workspace::shell().unwrap();
+        shell.write_file(sysroot.path().join("usr/share/doc/libc6/copyright"), "glibc's notices").unwrap();
+        shell.write_file(sysroot.path().join("usr/share/common-licenses/LGPL-2.1"), "glibc's licence").unwrap();
+
+        let target = crate::package::build::target_triple();
+        let text = collect_with_glibc("telemetry-agent", &target, sysroot.path()).unwrap();
+
+        assert!(text.contains("\nglibc's notices\n"));
+        assert!(text.contains("\nglibc's licence\n"));
+        assert!(text.contains("\nreqwest v"));
     }
 
     #[test]
