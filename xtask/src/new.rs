@@ -141,6 +141,7 @@ fn write_built_in_sink(new: &NewCrate) -> Result<()> {
     write_member(new, &package, &package, "# Libraries")?;
 
     line(format_args!("Created {package}. To test it: cargo test --package {package}"));
+    line("To include it in the agent, follow \"Add a sink\" in CONTRIBUTING.md.");
     Ok(())
 }
 
@@ -159,8 +160,24 @@ fn write_member(new: &NewCrate, package: &str, directory: &str, group: &str) -> 
     }
     let manifest = fill(include_str!("../templates/member.toml"), new, &package).replace("DEPENDENCIES", &dependencies);
     fs::write(package.directory.join("Cargo.toml"), manifest)?;
+    link_licences(&package.directory)?;
 
     insert_line("Cargo.toml", group, &format!("    \"{directory}\","))
+}
+
+/// Links the workspace's licences into a crate, because Cargo publishes only the files in the crate's directory.
+fn link_licences(directory: &Path) -> Result<()> {
+    let workspace = relative_path(&root()?, directory);
+
+    for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
+        let original = Path::new(&workspace).join(licence);
+        #[cfg(unix)]
+        std::os::unix::fs::symlink(original, directory.join(licence))?;
+        // Windows requires a privilege for creating symlinks.
+        #[cfg(not(unix))]
+        fs::copy(directory.join(original), directory.join(licence))?;
+    }
+    Ok(())
 }
 
 struct Package {

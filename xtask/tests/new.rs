@@ -1,4 +1,4 @@
-//! `cargo xtask new`, for crates outside this workspace.
+//! Tests `cargo xtask new` in scratch directories, so that this workspace stays unchanged.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::path::{Path, PathBuf};
@@ -63,6 +63,26 @@ fn generated_remote_sink_is_renamed_and_depends_on_tokio() {
     assert!(read(&directory, "src/lib.rs").contains("impl RemoteSink for AcmeNats {"));
     assert!(read(&directory, "tests/alone.rs").contains("use acme_nats::{AcmeNats, AcmeNatsAddress};"));
     assert!(read(&directory, "Cargo.toml").contains("\ntokio = "));
+}
+
+#[test]
+fn built_in_crate_links_to_both_licences() {
+    let workspace = scratch("workspace");
+    fs::create_dir_all(workspace.join("xtask/workspace-hack")).unwrap();
+    fs::write(workspace.join("Cargo.toml"), "# Libraries\n").unwrap();
+    fs::write(workspace.join("LICENSE-APACHE"), "Apache").unwrap();
+    fs::write(workspace.join("LICENSE-MIT"), "MIT").unwrap();
+
+    let mut xtask = Command::new(env!("CARGO_BIN_EXE_xtask"));
+    let output = xtask.args(["new", "sink", "journal"]).env("CARGO_MANIFEST_DIR", &workspace).output().unwrap();
+
+    let sink = workspace.join("telemetry-journal-sink");
+    assert!(output.status.success(), "{output:?}");
+    assert_eq!(read(&sink, "LICENSE-APACHE"), "Apache");
+    assert_eq!(read(&sink, "LICENSE-MIT"), "MIT");
+    if cfg!(unix) {
+        assert_eq!(fs::read_link(sink.join("LICENSE-MIT")).unwrap(), Path::new("../LICENSE-MIT"));
+    }
 }
 
 #[test]
