@@ -1,7 +1,8 @@
-//! Measures the cost of clean release builds, and updates the manual's tables with the results.
+//! Measures the cost of release builds, and updates the manual's tables with the results.
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::path::Path;
 
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
@@ -25,7 +26,12 @@ pub(super) struct BuildCost {
 impl BuildCost {
     /// Measures a clean build of `program` with only `features`. `shell` must be in the program's workspace.
     pub(super) fn measure(shell: &Shell, program: &str, features: &str) -> Result<Self> {
-        let scratch = tempfile::tempdir_in(workspace::target()?)?;
+        let target = tempfile::tempdir_in(workspace::target()?)?;
+        Self::measure_in(target.path(), shell, program, features)
+    }
+
+    /// Measures a build in the directory `target`. Its time excludes the crates that earlier builds have left there.
+    pub(super) fn measure_in(target: &Path, shell: &Shell, program: &str, features: &str) -> Result<Self> {
         let options = ["--package", program, "--no-default-features", "--features", features];
 
         // This also downloads the crates, which must not count as build time.
@@ -34,29 +40,40 @@ impl BuildCost {
 
         let before = process::cpu_time_of_children()?;
         let build = cmd!(shell, "cargo build --quiet --release {options...}");
-        build.env("CARGO_TARGET_DIR", scratch.path()).quiet().run()?;
+        build.env("CARGO_TARGET_DIR", target).quiet().run()?;
         let cpu_time = process::cpu_time_of_children()? - before;
 
-        let bytes = fs::metadata(scratch.path().join("release").join(program))?.len();
+        let bytes = fs::metadata(target.join("release").join(program))?.len();
         let cost = Self { crates, bytes, cpu_seconds: cpu_time.as_secs() };
         let name = if features.is_empty() { "none" } else { features };
-        line(cost.row(name).trim_end());
+        line(format_args!("{name}: {crates} crates, {bytes} bytes, {} s", cost.cpu_seconds));
         Ok(cost)
     }
 
-    pub(super) fn row(&self, name: &str) -> String {
-        format!("| {name} | {} | {:.2} MB | {} s |\n", self.crates, self.bytes as f64 / 1e6, self.cpu_seconds)
+    /// Formats the table cells for the crates and the binary size.
+    pub(super) fn size_cells(&self) -> String {
+        format!("{} | {:.2} MB", self.crates, self.bytes as f64 / 1e6)
     }
 
-    /// Formats a table row that shows the increase over `baseline`.
-    pub(super) fn delta_row(&self, name: &str, baseline: &Self) -> String {
+    /// Formats the same cells as an increase over `baseline`.
+    pub(super) fn delta_size_cells(&self, baseline: &Self) -> String {
         let crates = self.crates - baseline.crates;
         let kilobytes = (self.bytes as f64 - baseline.bytes as f64) / 1e3;
+        format!("+{crates} | {kilobytes:+.0} kB")
+    }
+
+    /// Formats a table row that also includes the build time.
+    pub(super) fn row(&self, name: &str) -> String {
+        format!("| {name} | {} | {} s |\n", self.size_cells(), self.cpu_seconds)
+    }
+
+    /// Formats the same row as an increase over `baseline`.
+    pub(super) fn delta_row(&self, name: &str, baseline: &Self) -> String {
         let seconds = self.cpu_seconds.saturating_sub(baseline.cpu_seconds);
         let noise = baseline.cpu_seconds * NOISE_PERCENT / 100;
 
         let time = if seconds < noise { format!("< {noise} s") } else { format!("+{seconds} s") };
-        format!("| {name} | +{crates} | {kilobytes:+.0} kB | {time} |\n")
+        format!("| {name} | {} | {time} |\n", self.delta_size_cells(baseline))
     }
 }
 

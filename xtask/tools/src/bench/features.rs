@@ -1,6 +1,4 @@
-//! Measures the crates, binary size and build time that each Cargo feature adds to the agent, and updates the manual.
-
-use std::thread::available_parallelism;
+//! Measures the crates and binary size that each Cargo feature adds to the agent, and updates the manual.
 
 use anyhow::Result;
 
@@ -12,23 +10,24 @@ const AGENT: &str = "telemetry-agent";
 
 pub(super) fn measure() -> Result<()> {
     let features = libraries::features_of(AGENT)?;
-    line(format_args!("{} builds from nothing: this takes up to an hour on two cores.", features.len() + 2));
+    line(format_args!("Building the agent {} times in release mode.", features.len() + 2));
 
+    // The table shows no build times, so the builds can share their compiled dependencies.
+    let target = tempfile::tempdir_in(workspace::target()?)?;
     let shell = workspace::shell()?;
-    let none = BuildCost::measure(&shell, AGENT, "")?;
-    let all = BuildCost::measure(&shell, AGENT, &features.join(","))?;
+    let build = |features: &str| BuildCost::measure_in(target.path(), &shell, AGENT, features);
 
-    let mut table = "| Feature | Crates | Binary size | Build time |\n|---|---:|---:|---:|\n".to_owned();
-    table += &none.row("none");
+    let none = build("")?;
+    let all = build(&features.join(","))?;
+
+    let mut table = "| Feature | Crates | Binary size |\n|---|---:|---:|\n".to_owned();
+    table += &format!("| none | {} |\n", none.size_cells());
     for feature in features {
-        table += &BuildCost::measure(&shell, AGENT, &feature)?.delta_row(&format!("`{feature}`"), &none);
+        table += &format!("| `{feature}` | {} |\n", build(&feature)?.delta_size_cells(&none));
     }
-    table += &all.row("all");
-    table += &format!(
-        "\n`none` and `all` are clean release builds of the agent on Linux with {} cores. The other rows show what each feature \
-         adds to `none`.\nBuild time is CPU time. A crate shared by two features is included in both rows.\n",
-        available_parallelism()?
-    );
+    table += &format!("| all | {} |\n", all.size_cells());
+    table += "\n`none` and `all` are release builds of the agent on Linux. The other rows show what each feature adds to \
+              `none`.\nA crate shared by two features is included in both rows.\n";
 
     replace_table("features", &table)
 }
