@@ -13,6 +13,41 @@ use telemetry_testkit::{Answer, Authority, Collector, Flaw, Rerun};
 use usage_telemetry::http::{HttpEndpoint, HttpProxy, ParseEndpointError};
 use usage_telemetry::{Builder, EnvVars, Product, Reading, Setup};
 
+/// The embedding guide's program, with the `main` functions of its first two steps.
+#[expect(dead_code, reason = "it would write to the working directory, so it only has to compile")]
+#[expect(clippy::print_stdout, reason = "the manual shows a program")]
+mod embedding {
+    use std::path::Path;
+    use usage_telemetry::{Builder, Product, Setup};
+
+    const ENDPOINT: &str = "http://127.0.0.1:8480/v1/reports";
+
+    fn telemetry(data_dir: &Path, endpoint: Option<&str>) -> Builder {
+        let product = Product::new("Orbit", "Example Ltd", "https://orbit.example/telemetry");
+        let setup = Setup::new(product, env!("CARGO_PKG_VERSION"));
+        setup.data_dir(data_dir).endpoint(endpoint.unwrap_or_default()).builder()
+    }
+
+    fn main() -> Result<(), Box<dyn std::error::Error>> {
+        let preview = telemetry(Path::new("data"), Some(ENDPOINT)).preview()?;
+        println!("{}", preview.report().text());
+        Ok(())
+    }
+
+    mod started {
+        use super::{ENDPOINT, Path, telemetry};
+
+        fn main() {
+            let running = telemetry(Path::new("data"), Some(ENDPOINT)).start();
+
+            // Your server runs here. This one waits for Enter.
+            let _ = std::io::stdin().read_line(&mut String::new());
+
+            let _ = running.stop(std::time::Duration::from_secs(2));
+        }
+    }
+}
+
 /// The machine's GPUs.
 #[derive(Section)]
 #[section(reason = "Shows how many servers could use a GPU")]
@@ -137,6 +172,14 @@ fn report() -> serde_json::Value {
 #[test]
 fn provider_reads_a_setting() {
     assert_eq!(report()["acmeGpu"]["deviceCount"], 3);
+}
+
+#[test]
+fn provider_function_can_be_tested_with_a_preview() {
+    let read = || Ok(AcmeGpu { device_count: 2 });
+
+    let report = Telemetry::builder(PRODUCT).values(read).preview().unwrap().into_report();
+    assert!(report.text().contains("deviceCount"));
 }
 
 #[test]
