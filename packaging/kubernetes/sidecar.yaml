@@ -8,7 +8,7 @@ spec:
     spec:
       # An init container with `restartPolicy: Always` is a sidecar: it starts before the node and stops after it. A missing image or
       # an invalid option takes the node out of service, because a pod isn't ready while its sidecar is down. Try the settings before
-      # the rollout, as docs/agent/install.md describes.
+      # the rollout, as docs/agent/kubernetes.md describes.
       initContainers:
         - name: telemetry-agent
           image: telemetry-agent:0.1.3
