@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
@@ -11,7 +12,7 @@ use tempfile::TempDir;
 
 use super::connection::Connection;
 use super::{Budgets, build, median, milliseconds, process, show};
-use crate::terminal::headline;
+use crate::terminal::{headline, line};
 use crate::workspace::{self, Receiver};
 
 /// The size of the seed fleet, whose installations are duplicated up to a million.
@@ -19,14 +20,21 @@ const SEED_INSTALLATIONS: u32 = 370;
 const SEED_DAYS: u32 = 90;
 
 /// The number of times that each page is loaded.
-const ROUNDS: usize = 11;
+const ROUNDS: usize = 5;
 
 /// The limit in `packaging/kubernetes/receiver/receiver.yaml`, in MiB.
-const MEMORY_LIMIT: f64 = 256.0;
+const MEMORY_LIMIT: f64 = 768.0;
 
-const PAGES: [&str; 16] = [
-    "/",
-    "/?period=1y",
+/// The overview as its first visitor gets it. `vs=start` changes only its links, but bypasses the cache.
+const FIRST_OVERVIEW: &str = "/?vs=start";
+
+/// The overview from the cache, which waiting for the highlights has filled.
+const REPEATED_OVERVIEW: &str = "/";
+
+const PAGES: [&str; 17] = [
+    FIRST_OVERVIEW,
+    REPEATED_OVERVIEW,
+    "/?period=1y&vs=start",
     "/?period=all&version=25.1",
     "/?environment.isKubernetes=true&vs=start",
     "/?environment.isKubernetes=true",
@@ -44,8 +52,9 @@ const PAGES: [&str; 16] = [
 ];
 
 /// The pages that are timed again with a fleet that has counters.
-const PAGES_WITH_COUNTERS: [&str; 6] = [
-    "/",
+const PAGES_WITH_COUNTERS: [&str; 7] = [
+    FIRST_OVERVIEW,
+    REPEATED_OVERVIEW,
     "/?environment.isKubernetes=true",
     "/?_largest=true",
     "/fields/usage.reads",
@@ -57,6 +66,7 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     let program = build("telemetry-receiver", &["--bins", "--example", "million"])?;
     let fleet = Fleet::until_yesterday(SEED_INSTALLATIONS, SEED_DAYS);
 
+    line("Each receiver needs about 10 GB of disk space.");
     headline("Dashboard with a million installations per day for 90 days");
     measure_installations(&program, other_receiver, &fleet, &PAGES, budgets)?;
 
@@ -82,16 +92,21 @@ fn measure_installations(
 
     for page in pages {
         let time = median_time(&current.receiver, page)?;
-        show(page, time, "ms");
+        let label = match *page {
+            FIRST_OVERVIEW => "first overview",
+            REPEATED_OVERVIEW => "repeated overview",
+            _ => page,
+        };
+        show(label, time, "ms");
         if let Some(other) = &other {
             let other_time = median_time(&other.receiver, page)?;
             show("  the other receiver", other_time, &format!("ms   {:.1} times as long", other_time / time));
         }
     }
 
-    budgets.check("memory afterwards", current.memory()?, "MiB", MEMORY_LIMIT, "");
-    if let Some(other) = &other {
-        show("  the other receiver", other.memory()?, "MiB");
+    budgets.check("peak memory", current.peak_memory()?, "MiB", MEMORY_LIMIT, "");
+    if let Some(other) = other {
+        show("  the other receiver", other.peak_memory()?, "MiB");
     }
     Ok(())
 }
@@ -99,6 +114,7 @@ fn measure_installations(
 /// A running receiver with a million installations.
 struct LargeReceiver {
     receiver: Receiver,
+    memory_sampler: JoinHandle<f64>,
     _directory: TempDir,
 }
 
@@ -113,7 +129,10 @@ impl LargeReceiver {
         Receiver::start(program, directory.path(), &[])?.import(fleet, &[])?;
         workspace::succeed(Command::new(copier).arg(directory.path().join("telemetry.sqlite")))?;
 
-        Ok(Self { receiver: Receiver::start(program, directory.path(), &[])?, _directory: directory })
+        let receiver = Receiver::start(program, directory.path(), &[])?;
+        let process = receiver.process.directory();
+        let memory_sampler = thread::spawn(move || process::sample_anonymous_memory(&process));
+        Ok(Self { receiver, memory_sampler, _directory: directory })
     }
 
     /// Waits for the background task, which would otherwise slow down the first pages, and returns how long that took.
@@ -125,9 +144,10 @@ impl LargeReceiver {
         started.elapsed()
     }
 
-    /// Returns the memory usage in MiB, excluding SQLite's memory-mapped pages, which the kernel can reclaim.
-    fn memory(&self) -> Result<f64> {
-        process::mebibytes(&self.receiver.process.directory(), "RssAnon")
+    /// Stops the receiver, and returns its highest memory usage since startup, in MiB.
+    fn peak_memory(self) -> Result<f64> {
+        drop(self.receiver);
+        self.memory_sampler.join().ok().context("can't sample the receiver's memory")
     }
 }
 

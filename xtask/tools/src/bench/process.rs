@@ -1,13 +1,15 @@
 //! Reads process statistics from Linux's `/proc`. See proc(5).
 
-use std::fs;
 use std::path::Path;
 use std::time::Duration;
+use std::{fs, thread};
 
 use anyhow::{Context, Result};
 
 /// The unit of CPU time in `/proc/PID/stat`.
 const TICK: Duration = Duration::from_millis(10);
+
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The index of `utime` among the fields after the program's name. `stime` follows it.
 const UTIME_INDEX: usize = 11;
@@ -33,6 +35,18 @@ pub(super) fn mebibytes(directory: &Path, name: &str) -> Result<f64> {
 /// Returns the peak resident set size in MiB.
 pub(super) fn peak_memory(directory: &Path) -> Result<f64> {
     mebibytes(directory, "VmHWM")
+}
+
+/// Samples `RssAnon` until the process exits, and returns its peak in MiB.
+///
+/// The kernel's own [peak](peak_memory) includes SQLite's memory-mapped pages, although it can reclaim them.
+pub(super) fn sample_anonymous_memory(directory: &Path) -> f64 {
+    let mut peak = 0.0;
+    while let Ok(current) = mebibytes(directory, "RssAnon") {
+        peak = current.max(peak);
+        thread::sleep(SAMPLE_INTERVAL);
+    }
+    peak
 }
 
 /// Returns the number of voluntary context switches across all threads.
