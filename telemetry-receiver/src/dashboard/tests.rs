@@ -147,6 +147,22 @@ async fn second_excel_download_waits_without_a_permit() {
     }
 }
 
+#[tokio::test]
+async fn filtered_overviews_wait_for_each_other_but_a_cached_one_does_not() {
+    let (store, visitor, task) = dashboard(Shape::Counter).await;
+    rollup::run(&store, day(-400)).await.unwrap();
+    let shared = Arc::clone(&task.shared);
+    run(task).await;
+    visitor.get("/").await;
+
+    let _being_computed = shared.overview.lock().await;
+    let mut filtered = pin!(async { tokio::join!(visitor.get("/?version=1.0"), visitor.get("/?sales=1")) });
+    let _ = time::timeout(Duration::ZERO, &mut filtered).await;
+    assert_eq!(shared.permits.available_permits(), MAX_CONCURRENT_REQUESTS);
+
+    time::timeout(Duration::from_secs(120), visitor.get("/")).await.expect("the cached overview waits");
+}
+
 /// Polls a request on a new runtime for up to `limit`, and returns whether that started a blocking thread.
 async fn starts_a_thread(visitor: &Arc<Visitor>, url: &'static str, limit: Duration) -> bool {
     let is_started = Arc::new(AtomicBool::new(false));

@@ -405,3 +405,19 @@ fn thousands_separator_is_never_parsed_as_a_decimal_point() {
     stored.sort_unstable();
     assert_eq!(stored, [0, 15, 15, 1500]);
 }
+
+#[test]
+fn erase_reports_on_each_of_several_installations() {
+    let receiver = TestReceiver::start();
+    receiver.import(&[], (1..=3).map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
+    let [first, unknown, last] = [1, 9, 3].map(uuid);
+
+    let output =
+        receiver.succeed(&["erase", "--installation", &first, "--installation", &unknown, "--installation", &last]);
+
+    let lines: Vec<_> = output.lines().collect();
+    assert_eq!(lines[0], format!("{first}: Erased 1 report"));
+    assert!(lines[1].starts_with(&format!("{unknown}: Nothing to erase")), "{output}");
+    assert_eq!(lines[2], format!("{last}: Erased 1 report"));
+    receiver.verify(1);
+}

@@ -31,6 +31,7 @@ mod missing_data;
 mod node_logs;
 mod other_products;
 mod overview;
+mod overview_cache;
 mod patch_versions;
 mod public_dashboard;
 mod random_queries;

@@ -4,6 +4,7 @@ use croaring::Bitmap;
 
 use super::support::{TestStore, day};
 use crate::store::sets::{ALL, Sets};
+use crate::store::tables::sets::batches;
 
 /// The set {1, 2} in the portable Roaring bitmap format, which all releases read and write.
 const ONE_AND_TWO: &str = "3A30000001000000000001001000000001000200";
@@ -40,4 +41,11 @@ async fn loading_a_corrupt_set_returns_an_error() {
         let error = store.snapshot().await.unwrap().sets(day(1), &[]).await.unwrap_err();
         assert!(error.to_string().contains("a stored installation set is damaged"), "{damaged}: {error}");
     }
+}
+
+#[test]
+fn batches_hold_eight_mebibytes_or_one_larger_field() {
+    let sizes = [("a", 5), ("b", 3), ("c", 1), ("d", 20), ("e", 1)].map(|(field, size)| (field, size << 20));
+
+    assert_eq!(batches(sizes), [vec!["a", "b"], vec!["c"], vec!["d"], vec!["e"]]);
 }

@@ -16,11 +16,11 @@ use crate::store::tests::visitor::Visitor;
 use crate::values::day::Day;
 
 /// Pages that read deltas or stored counter sums, either directly or through a filter. The overview comes last,
-/// because it shows the tables that the field pages have cached.
+/// because it shows the tables that the field pages have cached. `vs=start` bypasses the overview's own cache.
 const PAGES_WITH_DELTAS: [&str; 16] = [
     "/?os=a", "/?_left=os:a", "/?_left=ssl:true", "/?_left=size:1..", "/?_left=size:3..4", "/?_back=25.0",
     "/fields/version", "/fields/os?_mixed=false", "/fields/os?size=3..", "/fields/ssl?_new=true", "/fields/size",
-    "/fields/_oldest", "/fields/calls", "/fields/calls?os=a", "/fields/orders~increase", "/",
+    "/fields/_oldest", "/fields/calls", "/fields/calls?os=a", "/fields/orders~increase", "/?vs=start",
 ];
 
 /// An optional `(field, value)` filter.
