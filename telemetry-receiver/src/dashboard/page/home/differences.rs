@@ -1,5 +1,6 @@
 //! The overview's first card: "Largest changes" or, with a filter, "Compared with all installations".
 
+use crate::catalogue::field::Field;
 use crate::catalogue::filter::{RELEASE, field_of_sets};
 use crate::dashboard::audience::MIN_SAMPLE_SIZE;
 use crate::dashboard::format::long_day;
@@ -12,7 +13,7 @@ use crate::dashboard::query::segment::comparison::Baseline;
 /// Builds the "Largest changes" or "Compared with all installations" card, unless the baseline is too small.
 pub(super) fn card(context: &Context<'_>, in_fields: Vec<(Difference, Row)>, overview: &Overview) -> Option<Card> {
     let comparison = context.comparison;
-    if comparison.other()?.size() < MIN_SAMPLE_SIZE {
+    if !has_large_baseline(context) {
         return None;
     }
 
@@ -35,8 +36,20 @@ pub(super) fn card(context: &Context<'_>, in_fields: Vec<(Difference, Row)>, ove
     Some(card)
 }
 
+/// Returns a field's candidates for the card.
+pub(super) fn in_field(context: &Context<'_>, field: &Field) -> Vec<(Difference, Row)> {
+    if !has_large_baseline(context) {
+        return Vec::new();
+    }
+    with_rows(context, differences::in_field(context.query, context.comparison, field))
+}
+
+fn has_large_baseline(context: &Context<'_>) -> bool {
+    context.comparison.other().is_some_and(|baseline| baseline.size() >= MIN_SAMPLE_SIZE)
+}
+
 /// Builds a row for each difference. This can't wait until they are chosen, because links are checked against the sets.
-pub(super) fn with_rows(context: &Context<'_>, differences: Vec<Difference>) -> Vec<(Difference, Row)> {
+fn with_rows(context: &Context<'_>, differences: Vec<Difference>) -> Vec<(Difference, Row)> {
     let rows: Vec<_> = differences.iter().map(|difference| difference_row(context, difference)).collect();
     differences.into_iter().zip(rows).collect()
 }
