@@ -412,8 +412,8 @@ fn erase_reports_on_each_of_several_installations() {
     receiver.import(&[], (1..=3).map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
     let [first, unknown, last] = [1, 9, 3].map(uuid);
 
-    let output =
-        receiver.succeed(&["erase", "--installation", &first, "--installation", &unknown, "--installation", &last]);
+    let options = [&first, &unknown, &first, &last].map(|identifier| ["--installation", identifier]);
+    let output = receiver.succeed(&[&["erase"], options.as_flattened()].concat());
 
     let lines: Vec<_> = output.lines().collect();
     assert_eq!(lines[0], format!("{first}: Erased 1 report"));
