@@ -131,7 +131,7 @@ impl LargeReceiver {
 
         let receiver = Receiver::start(program, directory.path(), &[])?;
         let process = receiver.process.directory();
-        let memory_sampler = thread::spawn(move || process::sample_anonymous_memory(&process));
+        let memory_sampler = thread::Builder::new().spawn(move || process::sample_anonymous_memory(&process))?;
         Ok(Self { receiver, memory_sampler, _directory: directory })
     }
 
