@@ -23,6 +23,9 @@ fn expire(receiver: &TestReceiver, days: RangeInclusive<u64>) {
     for table in ["telemetry_report", "telemetry_day", "telemetry_set"] {
         receiver.query(format!("DELETE FROM {table} WHERE {}", day_condition(&days)).leak());
     }
+
+    // A new revision invalidates the cached overview.
+    receiver.query("UPDATE setting SET value = value + 1 WHERE name = 'sets revision'");
 }
 
 /// Returns a SQL condition that matches `days`, given as days ago.
