@@ -166,3 +166,12 @@ fn largest_changes_say_that_they_count_installations() {
 
     assert_contains(&receiver.page("/").rows("Largest changes")[0], "Users (1 or more) | 10 25% | 40 100%");
 }
+
+#[test]
+fn date_in_a_heading_can_break_only_before_its_year() {
+    let receiver = shops(&[], |_, _| Some(("1.0.0", Some(10))));
+
+    receiver.set_clock("2028-01-02T12:00:00Z");
+
+    assert_contains(&receiver.get("/").body, "Median on\u{a0}7\u{a0}Dec 2026");
+}
