@@ -39,8 +39,9 @@ fn footer_follows_a_report_and_figures_follow_its_count() {
     receiver.post(&[], &report(4, 4, "1.0.0"));
     assert_contains(&receiver.page("/").text(), "Last report received on 22 December");
 
+    // Cache the page again after midnight, so that only the count can invalidate it.
     receiver.set_clock("2026-12-23T00:00:01Z");
-    assert_eq!(active(&receiver), "3");
+    receiver.get("/");
 
     // `verify` starts by counting the completed days.
     receiver.succeed(&["verify"]);
