@@ -1,6 +1,8 @@
 # Tests the root of the agent's image, in ./image. `cargo xtask package` runs this as root.
 # Only a DNS server knows the name in NODE. authority.pem signed the certificate of ENDPOINT.
 grep '^rustls v' image/usr/share/doc/telemetry-agent/LICENSES.txt
+grep '^The GNU C Library (' image/usr/share/doc/telemetry-agent/LICENSES.txt
+grep 'Mozilla Public License' image/usr/share/doc/ca-certificates/copyright
 
 mkdir image/proc
 mount --bind /proc image/proc

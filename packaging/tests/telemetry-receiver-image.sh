@@ -1,6 +1,8 @@
 # Tests the root of the receiver's image, in ./image. `cargo xtask package` runs this as root.
 # ./Containerfile is the file that the image was built from.
 grep '^rustls v' image/usr/share/doc/telemetry-receiver/LICENSES.txt
+grep '^The GNU C Library (' image/usr/share/doc/telemetry-receiver/LICENSES.txt
+grep 'Mozilla Public License' image/usr/share/doc/ca-certificates/copyright
 
 mkdir image/proc
 mount --bind /proc image/proc

@@ -23,8 +23,8 @@ const CARGO_CYCLONEDX_VERSION: &str = "0.5.10";
 /// The name of the test that generates each program's man pages and shell completions.
 const MAN_PAGE_TEST: &str = "writes_manual_pages";
 
-/// The trusted certificates, from Debian's package `ca-certificates`.
-const CERTIFICATES: &str = "etc/ssl/certs/ca-certificates.crt";
+/// The trusted certificates and their licence, from Debian's package `ca-certificates`.
+const CERTIFICATE_FILES: [&str; 2] = ["etc/ssl/certs/ca-certificates.crt", "usr/share/doc/ca-certificates/copyright"];
 
 /// The checksum file, in `sha256sum` format.
 const CHECKSUM_FILE: &str = "SHA256SUMS";
@@ -159,7 +159,7 @@ pub(super) fn buildah<'a>(shell: &'a Shell, arguments: &[&str]) -> Result<Cmd<'a
 fn write_image_files(program: &str, root: &Path) -> Result<()> {
     let shell = workspace::shell()?;
     let built = BuildDirectories::new()?.program(program, Linkage::Static)?;
-    for directory in ["usr/bin", "etc/ssl/certs"] {
+    for directory in ["usr/bin", "usr/share/doc/ca-certificates", "etc/ssl/certs"] {
         shell.create_dir(root.join(directory))?;
     }
     shell.create_dir(root.join("var/lib").join(program))?;
@@ -173,7 +173,9 @@ fn write_image_files(program: &str, root: &Path) -> Result<()> {
 
     write_licences(program, Linkage::Static, &root.join("usr/share/doc").join(program))?;
     shell.copy_file(built, root.join("usr/bin").join(program))?;
-    shell.copy_file(Path::new("/").join(CERTIFICATES), root.join(CERTIFICATES))?;
+    for file in CERTIFICATE_FILES {
+        shell.copy_file(Path::new("/").join(file), root.join(file))?;
+    }
     // Without this file, some resolvers ignore /etc/hosts.
     Ok(shell.write_file(root.join("etc/nsswitch.conf"), "hosts: files dns\n")?)
 }
