@@ -5,4 +5,5 @@ patches:
   - path: sidecar.yaml
     target:
       kind: StatefulSet
+      # If no StatefulSet has this name, kustomize adds nothing and still succeeds.
       name: kurrentdb

@@ -80,7 +80,7 @@ spec:
             #   mountPath: /run/secrets/telemetry-node-ca
             #   readOnly: true
       volumes:
-        # After rescheduling, the agent starts a new schedule. Use a persistent volume to continue the old one.
+        # Each new pod loses the schedule and the report history. See "Keep the state" in docs/agent/kubernetes.md.
         - name: telemetry-state
           emptyDir:
             sizeLimit: 16Mi

@@ -6,3 +6,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - receiver.yaml
+# Push the image to your registry, and set its name here:
+# images:
+#   - name: telemetry-receiver
+#     newName: registry.example.com/telemetry-receiver

@@ -39,6 +39,10 @@ spec:
                 secretKeyRef:
                   name: telemetry-receiver
                   key: database
+            # Custom fields are dropped unless the receiver has your catalogue. Uncomment the four blocks marked as follows.
+            # For custom fields:
+            # - name: TELEMETRY_RECEIVER_CATALOGUE
+            #   value: /etc/telemetry-catalogue/telemetry.catalogue.json
           ports:
             - name: reports
               containerPort: 8480
@@ -81,6 +85,10 @@ spec:
             # The image's TMPDIR, which `export` and `import` write to.
             - name: temporary-files
               mountPath: /var/lib/telemetry-receiver
+            # For custom fields:
+            # - name: catalogue
+            #   mountPath: /etc/telemetry-catalogue
+            #   readOnly: true
       volumes:
         - name: temporary-files
           emptyDir: {}
@@ -92,6 +100,20 @@ spec:
                 path: telemetry.key
               - key: dashboard-password
                 path: dashboard-password
+        # For custom fields:
+        # - name: catalogue
+        #   configMap:
+        #     name: telemetry-catalogue
+
+# For custom fields: replace the JSON with your catalogue.
+# ---
+# apiVersion: v1
+# kind: ConfigMap
+# metadata:
+#   name: telemetry-catalogue
+# data:
+#   telemetry.catalogue.json: |
+#     [{"path": "shop.enabled", "type": "flag"}]
 ---
 # For senders. Terminate TLS at an ingress or load balancer in front of it.
 apiVersion: v1
