@@ -148,7 +148,7 @@ async fn second_excel_download_waits_without_a_permit() {
 }
 
 #[tokio::test]
-async fn filtered_overviews_wait_for_each_other_but_a_cached_one_does_not() {
+async fn overviews_wait_for_the_lock_without_a_permit_unless_they_are_cached() {
     let (store, visitor, task) = dashboard(Shape::Counter).await;
     rollup::run(&store, day(-400)).await.unwrap();
     let shared = Arc::clone(&task.shared);
@@ -161,6 +161,28 @@ async fn filtered_overviews_wait_for_each_other_but_a_cached_one_does_not() {
     assert_eq!(shared.permits.available_permits(), MAX_CONCURRENT_REQUESTS);
 
     time::timeout(Duration::from_secs(120), visitor.get("/")).await.expect("the cached overview waits");
+}
+
+#[tokio::test]
+async fn only_filtered_overviews_of_small_fleets_release_the_lock_early() {
+    let (store, _, HighlightTask { shared, .. }) = dashboard(Shape::Counter).await;
+    rollup::run(&store, day(-400)).await.unwrap();
+
+    for (active, version, expected) in [(100_000, "1.0", true), (100_001, "1.0", false), (12, "", false)] {
+        store.execute(&format!("UPDATE telemetry_count SET active = {active} WHERE field = '.all'")).await;
+        let lock = Arc::clone(&shared.overview).lock_owned().await;
+        let page = Arc::clone(&shared).render_home(vec![("version".to_owned(), version.to_owned())], lock);
+
+        let is_released_early = tokio::select! {
+            biased;
+            page = Box::pin(page) => {
+                assert!(page.is_ok());
+                false
+            }
+            _ = shared.overview.lock() => true,
+        };
+        assert_eq!(is_released_early, expected, "{active} installations, version={version}");
+    }
 }
 
 /// Polls a request on a new runtime for up to `limit`, and returns whether that started a blocking thread.
