@@ -18,7 +18,7 @@ jobs:
             tools: packages
             options: --packages-only
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+    timeout-minutes: 240
     permissions:
       contents: read
     steps:

@@ -115,19 +115,24 @@ impl Tally {
     }
 
     /// Runs `test` and `compile` concurrently, because tests mostly wait. `compile` gets a lower CPU priority.
-    pub(crate) fn run_concurrently(&mut self, test: impl FnOnce(&mut Self), compile: impl FnOnce(&mut Self) + Send) {
+    pub(crate) fn run_concurrently<T>(
+        &mut self,
+        test: impl FnOnce(&mut Self) -> T,
+        compile: impl FnOnce(&mut Self) + Send,
+    ) -> T {
         let mut compiled = Self::default();
-        thread::scope(|scope| {
+        let result = thread::scope(|scope| {
             scope.spawn(|| {
                 system::lower_priority();
                 compile(&mut compiled);
             });
-            test(self);
+            test(self)
         });
 
         self.passed += compiled.passed;
         self.failed.append(&mut compiled.failed);
         self.skipped.append(&mut compiled.skipped);
+        result
     }
 
     /// Ends the run here if a check failed.

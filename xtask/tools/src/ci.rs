@@ -29,7 +29,10 @@ pub(crate) fn quick(tally: &mut Tally) -> Result<()> {
 pub(crate) fn all(tally: &mut Tally) -> Result<()> {
     check_style(tally)?;
     build_tests(tally)?;
+    run_tests_and_checks(tally)
+}
 
+fn run_tests_and_checks(tally: &mut Tally) -> Result<()> {
     let targets = workspace::test_targets()?;
     let environment = AwkwardEnvironment::create()?;
     let test_and_check = |tally: &mut Tally| {
@@ -59,21 +62,59 @@ pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
 
 /// Runs `all`, plus the checks for packaging, unusual host builds, the manual and licences.
 pub(crate) fn with_packages(tally: &mut Tally) -> Result<()> {
-    all(tally)?;
-    package::check(tally, &PROGRAMS)?;
+    check_and_build_programs(tally)?;
+    package::check(tally, &PROGRAMS)
+}
 
-    let packages = "Package all crates for a registry, and compile the packages";
-    tally.step(packages, Some("2 min"), libraries::check_published);
+/// Runs the checks of `with_packages`, plus the slowest ones.
+pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
+    check_and_build_programs(tally)?;
+    complete_release(tally, run_slowest_checks)
+}
 
-    integration::run_slow_hosts(tally);
-    check_manual(tally)?;
-    tally.step("Check licences and sources of all dependencies", None, check_dependencies);
+/// Only builds and tests the release artifacts for this machine's architecture.
+pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
+    package::build_programs(tally, &PROGRAMS);
+    tally.stop_if_failed()?;
+    complete_release(tally, |_| ())
+}
+
+/// Runs the checks that need no packages, and builds the release binaries meanwhile.
+///
+/// On its own, that build would leave cores idle, because link-time optimization uses only one.
+fn check_and_build_programs(tally: &mut Tally) -> Result<()> {
+    check_style(tally)?;
+    build_tests(tally)?;
+
+    let checks = |tally: &mut Tally| {
+        run_tests_and_checks(tally)?;
+
+        let packages = "Package all crates for a registry, and compile the packages";
+        tally.step(packages, Some("2 min"), libraries::check_published);
+
+        integration::run_slow_hosts(tally);
+        check_manual(tally)?;
+        tally.step("Check licences and sources of all dependencies", None, check_dependencies);
+        Ok(())
+    };
+    tally.run_concurrently(checks, |tally| package::build_programs(tally, &PROGRAMS))
+}
+
+/// Writes and tests the release artifacts, and runs `other_checks`. Meanwhile, it rebuilds the binaries for comparison.
+fn complete_release(tally: &mut Tally, other_checks: fn(&mut Tally)) -> Result<()> {
+    let checks = |tally: &mut Tally| -> Result<()> {
+        package::check(tally, &PROGRAMS)?;
+        other_checks(tally);
+        package::write_sboms(tally);
+        Ok(())
+    };
+    tally.run_concurrently(checks, package::rebuild_programs)?;
+
+    package::compare_builds(tally);
     Ok(())
 }
 
-/// Runs `with_packages`, plus the slowest checks.
-pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
-    with_packages(tally)?;
+fn run_slowest_checks(tally: &mut Tally) {
     tally.tests(
         "Kill programs while they write",
         Some("5 min"),
@@ -81,15 +122,6 @@ pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
         &[("TELEMETRY_TEST_KILLS", "500")],
     );
     tally.step("Compile each pair of features", Some("5 min"), libraries::check_feature_pairs);
-    package::complete_release(tally);
-    Ok(())
-}
-
-/// Only builds and tests the release artifacts for this machine's architecture.
-pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
-    package::check(tally, &PROGRAMS)?;
-    package::complete_release(tally);
-    Ok(())
 }
 
 fn build_tests(tally: &mut Tally) -> Result<()> {
@@ -189,6 +221,13 @@ const SHELL_PRELUDE: &str = r#"
 cargo() { [ "$*" = "test --workspace" ] || [ "$*" = "xtask package" ] || command cargo "$@"; }
 "#;
 
+/// Makes the manual's release builds quick. They only show that the commands work.
+const UNOPTIMIZED_RELEASE: [(&str, &str); 3] = [
+    ("CARGO_PROFILE_RELEASE_LTO", "off"),
+    ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
+    ("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16"),
+];
+
 /// Runs the manual's Cargo commands, and compares their output with what the manual shows.
 fn check_manual(tally: &mut Tally) -> Result<()> {
     begin("Run the manual's commands in this repository", Some("10 min"));
@@ -211,6 +250,7 @@ fn run_block(block: &CodeBlock) -> Result<()> {
     let mut shell = Command::new("bash");
     shell.args(["-euc", &format!("exec 2>&1\n{SHELL_PRELUDE}{commands}")]).current_dir(&root);
     shell.env("CARGO_TARGET_DIR", root.join("target")).env("CARGO_INSTALL_ROOT", scratch.path());
+    shell.envs(UNOPTIMIZED_RELEASE);
 
     let output = shell.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);

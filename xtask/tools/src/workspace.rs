@@ -21,18 +21,15 @@ pub(crate) fn shell() -> Result<Shell> {
     Ok(shell)
 }
 
-/// Runs one of a program's unit tests to regenerate files.
-pub(crate) fn run_test(program: &str, test: &str) -> Result<()> {
+/// Runs a unit test to regenerate files. `packages` are the Cargo options that select its crate.
+pub(crate) fn run_test(packages: &[&str], test: &str) -> Result<()> {
     let shell = shell()?;
-
-    // Selecting `workspace-hack` keeps third-party features unchanged, so Cargo doesn't recompile those crates.
-    let packages = ["--package", program, "--package", "workspace-hack"];
     let tests = cmd!(shell, "cargo test --locked --quiet {packages...} --lib --bins {test}").env("UPDATE_EXPECT", "1");
     let output = tests.env("CARGO_TARGET_DIR", target()?).quiet().ignore_status().output()?;
 
     let printed = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "{printed}{}", String::from_utf8_lossy(&output.stderr));
-    ensure!(passed_tests(&printed) > 0, "{program} has no test {test}");
+    ensure!(passed_tests(&printed) > 0, "there is no test {test}");
     Ok(())
 }
 

@@ -1,4 +1,7 @@
 //! Reproducible release builds, which don't depend on the build directory.
+//!
+//! Both linkages share one target directory. Only the program's own crate gets the `crt-static` flag, so its
+//! dependencies are compiled once.
 
 use std::env;
 use std::env::consts::ARCH;
@@ -29,47 +32,70 @@ impl BuildDirectories {
         Ok(Self { source: workspace::root()?, target: workspace::target()?.join("package/build") })
     }
 
-    /// Builds a program and returns its path.
-    pub(super) fn program(&self, name: &str, linkage: Linkage) -> Result<PathBuf> {
+    /// Returns the directories of the second build, which shows whether the first one is reproducible.
+    pub(super) fn for_rebuild() -> Result<Self> {
+        let again = workspace::target()?.join("package/again");
+        Ok(Self { source: again.join("the source of another machine"), target: again.join("build") })
+    }
+
+    /// Builds a program with both linkages. Each call links it again, which takes minutes.
+    pub(super) fn build(&self, name: &str) -> Result<()> {
+        let shell = Shell::new()?;
+        let output = self.cargo_output(name);
+        let static_copy = self.binary_path(name, Linkage::Static);
+
+        // A failed build must not leave an outdated or wrongly linked binary to be packaged.
+        shell.remove_path(&output)?;
+        shell.remove_path(&static_copy)?;
+
+        self.run_cargo(name, Linkage::Static)?;
+        shell.copy_file(&output, static_copy)?;
+        shell.remove_path(&output)?;
+
+        // The dynamic binary comes last, because cargo-deb reads it from Cargo's output directory.
+        self.run_cargo(name, Linkage::Dynamic)
+    }
+
+    /// Returns the path at which [`Self::build`] leaves a binary.
+    pub(super) fn binary_path(&self, name: &str, linkage: Linkage) -> PathBuf {
+        match linkage {
+            Linkage::Dynamic => self.cargo_output(name),
+            Linkage::Static => self.target.join(format!("{name}-static")),
+        }
+    }
+
+    fn cargo_output(&self, name: &str) -> PathBuf {
+        self.target.join(target_triple()).join("release").join(name)
+    }
+
+    fn run_cargo(&self, name: &str, linkage: Linkage) -> Result<()> {
         let shell = Shell::new()?;
         let triple = target_triple();
-        let target = self.target(linkage);
         let sysroot = sysroot(OLDEST_RELEASE)?;
         shell.change_dir(&self.source);
 
-        // With `--target`, the flags don't apply to build scripts and macros, which can't be linked statically.
-        let build = cmd!(shell, "cargo build --quiet --locked --release --package {name} --target {triple}");
-        let c_flags_variable = format!("CFLAGS_{}", triple.replace('-', "_"));
-        let build =
-            build.env("CARGO_TARGET_DIR", &target).env(c_flags_variable, format!("--sysroot={}", sysroot.display()));
-        let build = build.env("CARGO_ENCODED_RUSTFLAGS", self.flags(&target, linkage, &sysroot)?);
-        build.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().run()?;
+        let linkage_flag = match linkage {
+            Linkage::Dynamic => "-Ctarget-feature=-crt-static",
+            Linkage::Static => "-Ctarget-feature=+crt-static",
+        };
 
-        Ok(self.binary_path(name, linkage))
-    }
-
-    pub(super) fn binary_path(&self, name: &str, linkage: Linkage) -> PathBuf {
-        self.target(linkage).join(target_triple()).join("release").join(name)
-    }
-
-    pub(super) fn target(&self, linkage: Linkage) -> PathBuf {
-        self.target.join(match linkage {
-            Linkage::Dynamic => "dynamic",
-            Linkage::Static => "static",
-        })
+        // With `--target`, the flags don't apply to build scripts and macros, which need this machine's C library.
+        let build = cmd!(shell, "cargo rustc --quiet --locked --release --package {name} --bin {name}")
+            .args(["--target", &triple, "--", linkage_flag])
+            .env("CARGO_TARGET_DIR", &self.target)
+            .env(format!("CFLAGS_{}", triple.replace('-', "_")), format!("--sysroot={}", sysroot.display()))
+            .env("CARGO_ENCODED_RUSTFLAGS", self.flags(&sysroot)?)
+            .env("SOURCE_DATE_EPOCH", source_date_epoch()?);
+        Ok(build.quiet().run()?)
     }
 
     /// Returns the rustc flags that remap local paths and link against the C library in `sysroot`.
-    fn flags(&self, target: &Path, linkage: Linkage, sysroot: &Path) -> Result<String> {
-        let folders = [(self.source.as_path(), "/source"), (&cargo_home()?, "/cargo"), (target, "/target")];
+    fn flags(&self, sysroot: &Path) -> Result<String> {
+        let folders = [(&self.source, "/source"), (&cargo_home()?, "/cargo"), (&self.target, "/target")];
         let remapped = folders.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
 
-        let linkage: &[&str] = match linkage {
-            Linkage::Dynamic => &["-Ctarget-feature=-crt-static"],
-            // An image may have no /dev/urandom, so the program asks the kernel for random numbers.
-            Linkage::Static => &["-Ctarget-feature=+crt-static", "--cfg=getrandom_backend=\"linux_getrandom\""],
-        };
-        let linkage: Vec<_> = linkage.iter().copied().map(str::to_owned).collect();
+        // An image may have no /dev/urandom, so the program asks the kernel for random numbers.
+        let random_source = ["--cfg=getrandom_backend=\"linux_getrandom\"".to_owned()];
 
         let sysroot = sysroot.display();
         let c_library = [
@@ -80,7 +106,7 @@ impl BuildDirectories {
             "-Clink-arg=-Wl,--allow-shlib-undefined".to_owned(),
         ];
 
-        Ok([remapped.as_slice(), &linkage, &c_library].concat().join("\x1f"))
+        Ok([remapped.as_slice(), &random_source, &c_library].concat().join("\x1f"))
     }
 }
 

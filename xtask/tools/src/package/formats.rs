@@ -50,12 +50,11 @@ pub(crate) fn downloads() -> Result<PathBuf> {
     Ok(workspace::target()?.join("package/downloads"))
 }
 
-/// Builds the program and its Debian package.
+/// Generates the man pages of a built program, and writes its Debian package.
 pub(super) fn build_debian(program: &str) -> Result<()> {
-    let directories = BuildDirectories::new()?;
-    directories.program(program, Linkage::Dynamic)?;
-    workspace::run_test(program, MAN_PAGE_TEST)?;
-    pack_debian(program, &directories, &debian_path(program)?)
+    // Selecting all crates reuses the build of the tests.
+    workspace::run_test(&workspace::ALL, MAN_PAGE_TEST)?;
+    pack_debian(program, &BuildDirectories::new()?, &debian_path(program)?)
 }
 
 /// Writes the Debian package of a built program. cargo-deb reads the table `package.metadata.deb` of the program's manifest.
@@ -71,7 +70,7 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
         shell,
         "{cargo_deb} deb --quiet --no-build --no-strip --package {program} --target {triple} --output {file}"
     );
-    let pack = pack.env("CARGO_TARGET_DIR", directories.target(Linkage::Dynamic));
+    let pack = pack.env("CARGO_TARGET_DIR", &directories.target);
     Ok(pack.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().ignore_stdout().run()?)
 }
 
@@ -158,7 +157,7 @@ pub(super) fn buildah<'a>(shell: &'a Shell, arguments: &[&str]) -> Result<Cmd<'a
 
 fn write_image_files(program: &str, root: &Path) -> Result<()> {
     let shell = workspace::shell()?;
-    let built = BuildDirectories::new()?.program(program, Linkage::Static)?;
+    let built = BuildDirectories::new()?.binary_path(program, Linkage::Static);
     for directory in ["usr/bin", "usr/share/doc/ca-certificates", "etc/ssl/certs"] {
         shell.create_dir(root.join(directory))?;
     }

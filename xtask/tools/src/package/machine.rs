@@ -110,6 +110,7 @@ pub(super) fn sysroot(release: &str) -> Result<PathBuf> {
     if !sysroot.exists() {
         require_programs(&["mmdebstrap"])?;
         line(format_args!("         Creating a minimal Debian {release} system (usually 1 min)"));
+        shell.create_dir(&directory)?;
         shell.remove_path(&unfinished)?;
         let options = ["--quiet", "--variant=essential", "--include=systemd-sysv,dbus,ca-certificates,libc6-dev"];
         cmd!(shell, "mmdebstrap {options...} {release} {unfinished}").quiet().run()?;

@@ -24,7 +24,24 @@ use crate::workspace;
 
 type Check = fn(&str) -> Result<()>;
 
-/// Builds and tests the packages of these programs.
+/// Builds the release binaries of these programs.
+pub(crate) fn build_programs(tally: &mut Tally, programs: &[impl AsRef<str>]) {
+    for program in programs {
+        let program = program.as_ref();
+        tally.step(&format!("Build {program} for release"), Some("10 min"), || BuildDirectories::new()?.build(program));
+    }
+}
+
+/// Builds the release binaries again, from a copy of the source in another directory.
+pub(crate) fn rebuild_programs(tally: &mut Tally) {
+    tally.step("Rebuild the programs in a different directory", Some("20 min"), || {
+        let directories = BuildDirectories::for_rebuild()?;
+        workspace::copy_source(&directories.source)?;
+        PROGRAMS.into_iter().try_for_each(|program| directories.build(program))
+    });
+}
+
+/// Packages the binaries from [`build_programs`], and tests the packages.
 pub(crate) fn check(tally: &mut Tally, programs: &[impl AsRef<str>]) -> Result<()> {
     let shell = workspace::shell()?;
     let downloads = downloads()?;
@@ -37,37 +54,37 @@ pub(crate) fn check(tally: &mut Tally, programs: &[impl AsRef<str>]) -> Result<(
     Ok(())
 }
 
-/// Writes each program's SBOM, and checks that its build is reproducible.
-pub(crate) fn complete_release(tally: &mut Tally) {
+/// Writes each program's SBOM next to the packages from [`check`].
+pub(crate) fn write_sboms(tally: &mut Tally) {
     for program in PROGRAMS {
         tally.step(&format!("List the components of {program}"), None, || formats::write_sbom(program));
-        let name = format!("Rebuild {program} in a different directory");
-        tally.step(&name, Some("5 min"), || check_reproducible(program));
     }
 }
 
-/// Builds a copy in another directory and compares the results.
-fn check_reproducible(name: &str) -> Result<()> {
-    let again = workspace::target()?.join("package/again");
-    let directories =
-        BuildDirectories { source: again.join("the source of another machine"), target: again.join("build") };
-    workspace::copy_source(&directories.source)?;
+/// Checks that [`rebuild_programs`] led to identical binaries and Debian packages.
+pub(crate) fn compare_builds(tally: &mut Tally) {
+    for program in PROGRAMS {
+        tally.step(&format!("Compare both builds of {program}"), None, || check_reproducible(program));
+    }
+}
 
+fn check_reproducible(name: &str) -> Result<()> {
     let first = BuildDirectories::new()?;
+    let second = BuildDirectories::for_rebuild()?;
     for linkage in [Linkage::Dynamic, Linkage::Static] {
-        let program = first.program(name, linkage)?;
+        let program = first.binary_path(name, linkage);
         check_no_local_paths(&program)?;
-        compare(&program, &directories.program(name, linkage)?)?;
+        compare(&program, &second.binary_path(name, linkage))?;
     }
 
     // Generating the man pages in the copy would leave test libraries with its paths in the shared target directory.
     // Cargo doesn't notice that, so later tests would read and write the copy's files.
     let shell = workspace::shell()?;
-    let packaging = directories.source.join("packaging");
+    let packaging = second.source.join("packaging");
     cmd!(shell, "cp --recursive packaging/generated {packaging}").quiet().run()?;
 
-    let rebuilt = again.join("again.deb");
-    formats::pack_debian(name, &directories, &rebuilt)?;
+    let rebuilt = second.target.join("again.deb");
+    formats::pack_debian(name, &second, &rebuilt)?;
     compare(&formats::debian_path(name)?, &rebuilt)
 }
 
