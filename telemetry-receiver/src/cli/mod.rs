@@ -1,5 +1,6 @@
 //! Parses the command line. Options fall back to environment variables, then to the installed service's settings.
 
+pub(crate) mod files;
 mod installed;
 mod mistakes;
 pub(crate) mod options;
