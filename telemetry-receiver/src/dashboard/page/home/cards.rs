@@ -1,0 +1,103 @@
+//! The overview's cards, which follow its headline.
+
+use super::field_rows::FieldRows;
+use super::reported::Reported;
+use super::{counters, differences, sections};
+use crate::catalogue::field::Field;
+use crate::dashboard::error::PageError;
+use crate::dashboard::page::bands::Bands;
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::field::by_version::highlights;
+use crate::dashboard::page::{Card, Highlight, Name, cohorts, releases};
+use crate::dashboard::query::breakdown::{self, Shape};
+use crate::dashboard::query::overview::Overview;
+use crate::dashboard::query::totals::by_version::{ByVersionCache, Tables};
+use crate::dashboard::query::totals::sparklines::Sparklines;
+use crate::values::version::compare_versions;
+
+/// How many highlights "Largest changes" repeats from the rows further down.
+const MAX_HIGHLIGHTS: usize = 3;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Cards {
+    pub(crate) differences: Option<Card>,
+    pub(crate) cohorts: Option<Card>,
+    pub(crate) releases: Option<Card>,
+    pub(crate) counters: Option<Card>,
+    /// A card for each report section, arranged in columns of about equal height.
+    pub(crate) stacks: Vec<Vec<Card>>,
+    /// Whether some highlights may be missing, because their tables have yet to be computed.
+    pub(crate) lacks_highlights: bool,
+    /// Whether computing some tables failed. They will be retried.
+    pub(super) has_failed_highlights: bool,
+}
+
+impl Cards {
+    /// Builds the cards, with the highlights that have been computed so far.
+    ///
+    /// `compared` are the fields that "Largest changes" can list. `rows` must contain all of them except the counters.
+    pub(super) async fn read<'f>(
+        context: &Context<'_>,
+        compared: &[&'f Field],
+        mut rows: FieldRows<'f>,
+        overview: &Overview,
+        mut bands: Bands,
+        cache: &ByVersionCache,
+    ) -> Result<Self, PageError> {
+        let query = context.query;
+        let counter_fields: Vec<_> = compared.iter().copied().filter(|field| field.is_counter()).collect();
+        rows.add(context, &counter_fields);
+        let differences = differences::card(context, rows.take_differences(compared), overview);
+
+        bands.split(context).await?;
+        let releases = releases::card(context, &bands, &overview.trend);
+
+        // The numbers of nodes and reports are compared, but have no rows of their own.
+        let mut fields = breakdown::fields_on_cards(query.catalogue);
+        fields.retain(|field| !rows.lacks_its_total(field));
+        let counters = reported_counters(context, &fields);
+        let sparklines = Sparklines::read(query, &fields).await?;
+        let entries = rows.take_entries(&fields);
+
+        let with_highlights: Vec<_> = fields.iter().copied().filter(|field| rows.can_have_highlight(field)).collect();
+        let by_version = cache.cached(query, &with_highlights).await?;
+        let shown = counters.iter().map(|counter| counter.field).chain(entries.iter().map(|entry| entry.field));
+        let highlights = shown.flat_map(|field| highlights(context, field, &by_version)).collect();
+
+        Ok(Self {
+            differences: lead_with(highlights, differences, &by_version),
+            cohorts: cohorts::by_date(context, overview),
+            releases,
+            counters: counters::card(context, &counters, &sparklines, &by_version),
+            stacks: sections::stacks(sections::cards(context, entries, &by_version)),
+            lacks_highlights: !by_version.missing.is_empty(),
+            has_failed_highlights: by_version.has_failures,
+        })
+    }
+}
+
+/// Returns the fields that get a row in "Counters".
+fn reported_counters<'a>(context: &Context<'a>, fields: &[&'a Field]) -> Vec<Reported<'a>> {
+    let reported = fields.iter().filter(|field| field.is_counter()).filter_map(|field| Reported::new(context, field));
+    reported.filter(|field| field.shape == Shape::Counter).collect()
+}
+
+/// Puts the newest highlights at the top of "Largest changes", and says so there if some may be missing.
+fn lead_with(mut highlights: Vec<Highlight>, differences: Option<Card>, by_version: &Tables) -> Option<Card> {
+    let is_pending = !by_version.missing.is_empty();
+    if highlights.is_empty() && !is_pending {
+        return differences;
+    }
+
+    // Sorted by size alone, three old highlights could displace that of the current version.
+    highlights
+        .sort_by(|one, other| compare_versions(&other.version, &one.version).then(other.factor.total_cmp(&one.factor)));
+    highlights.truncate(MAX_HIGHLIGHTS);
+
+    // Highlights need no baseline, so they can exist without the rest of the card.
+    let card = differences.unwrap_or_else(|| Card { title: Name::new("Largest changes"), ..Card::default() });
+
+    // This also removes "No significant differences", which a highlight would contradict.
+    let pending = "Still comparing versions, so highlights may be missing. Reload in a moment.";
+    Some(Card { highlights, message: is_pending.then(|| pending.into()), ..card })
+}
