@@ -9,7 +9,7 @@ use crate::dashboard::page::bands::Bands;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::field::by_version::highlights;
 use crate::dashboard::page::{Card, Highlight, Name, cohorts, releases};
-use crate::dashboard::query::breakdown::{self, Shape};
+use crate::dashboard::query::breakdown::{Shape, card_fields};
 use crate::dashboard::query::overview::Overview;
 use crate::dashboard::query::totals::by_version::{ByVersionCache, Tables};
 use crate::dashboard::query::totals::sparklines::Sparklines;
@@ -53,7 +53,7 @@ impl Cards {
         let releases = releases::card(context, &bands, &overview.trend);
 
         // The numbers of nodes and reports are compared, but have no rows of their own.
-        let mut fields = breakdown::fields_on_cards(query.catalogue);
+        let mut fields = card_fields::all(query.catalogue);
         fields.retain(|field| !rows.lacks_its_total(field));
         let counters = reported_counters(context, &fields);
         let sparklines = Sparklines::read(query, &fields).await?;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::card_fields;
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::filter::{Condition, RELEASE, Values};
 use crate::catalogue::guess::names::words;
@@ -51,7 +52,7 @@ pub(crate) fn options(field: &Field) -> Vec<&str> {
 
 /// Loads the features without any use in the last 30 days.
 pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageError> {
-    let mut fields = super::fields_on_cards(query.catalogue);
+    let mut fields = card_fields::all(query.catalogue);
     fields.retain(|field| is_chosen_by_users(field));
     let mut paths: Vec<_> = fields.iter().map(|field| field.path.clone()).collect();
     paths.push(RELEASE.to_owned());
