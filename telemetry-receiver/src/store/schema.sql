@@ -71,7 +71,7 @@ CREATE TABLE telemetry_count (
     installations BIGINT,
     -- Those among them for which it was the first report.
     first_time BIGINT,
-    -- The installations that are active on the day. See `rollup/active_installations.rs`.
+    -- The installations that are active on the day. See `rollup/pass.rs`.
     active BIGINT,
     nodes BIGINT,
     -- The sum of the nodes' numbers. In `.all`, the number of reports.

@@ -15,12 +15,12 @@ const FORBIDDEN: [(&str, &str); 14] = [
     ("store/tables", "maintenance|rollup|health"),
     ("store/sets", "maintenance|rollup|health|tables|database"),
     ("store/database", "maintenance|rollup|health|tables|sets"),
-    ("dashboard/query/trend.rs", "overview|daily|patch_versions"),
-    ("dashboard/query/breakdown", "overview|daily|patch_versions"),
-    ("dashboard/query/totals", "overview|daily|patch_versions|trend|breakdown"),
-    ("dashboard/query/lifecycle", "overview|daily|patch_versions|trend|breakdown"),
-    ("dashboard/query/segment", "overview|daily|patch_versions|trend|breakdown|totals|lifecycle"),
-    ("dashboard/query/known_days.rs", "overview|daily|patch_versions|trend|breakdown|totals|lifecycle|segment"),
+    ("dashboard/query/trend.rs", "overview_history|daily|patch_versions"),
+    ("dashboard/query/breakdown", "overview_history|daily|patch_versions"),
+    ("dashboard/query/totals", "overview_history|daily|patch_versions|trend|breakdown"),
+    ("dashboard/query/lifecycle", "overview_history|daily|patch_versions|trend|breakdown"),
+    ("dashboard/query/segment", "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle"),
+    ("dashboard/query/known_days.rs", "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle|segment"),
 ];
 
 #[test]

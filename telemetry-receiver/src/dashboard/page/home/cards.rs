@@ -10,7 +10,7 @@ use crate::dashboard::page::context::Context;
 use crate::dashboard::page::field::by_version::highlights;
 use crate::dashboard::page::{Card, Highlight, Name, cohorts, releases};
 use crate::dashboard::query::breakdown::{Shape, card_fields};
-use crate::dashboard::query::overview::Overview;
+use crate::dashboard::query::overview_history::OverviewHistory;
 use crate::dashboard::query::totals::by_version::{ByVersionCache, Tables};
 use crate::dashboard::query::totals::sparklines::Sparklines;
 use crate::values::version::compare_versions;
@@ -40,17 +40,17 @@ impl Cards {
         context: &Context<'_>,
         compared: &[&'f Field],
         mut rows: FieldRows<'f>,
-        overview: &Overview,
+        history: &OverviewHistory,
         mut bands: Bands,
         cache: &ByVersionCache,
     ) -> Result<Self, PageError> {
         let query = context.query;
         let counter_fields: Vec<_> = compared.iter().copied().filter(|field| field.is_counter()).collect();
         rows.add(context, &counter_fields);
-        let differences = differences::card(context, rows.take_differences(compared), overview);
+        let differences = differences::card(context, rows.take_differences(compared), history);
 
         bands.split(context).await?;
-        let releases = releases::card(context, &bands, &overview.trend);
+        let releases = releases::card(context, &bands, &history.trend);
 
         // The numbers of nodes and reports are compared, but have no rows of their own.
         let mut fields = card_fields::all(query.catalogue);
@@ -66,7 +66,7 @@ impl Cards {
 
         Ok(Self {
             differences: lead_with(highlights, differences, &by_version),
-            cohorts: cohorts::by_date(context, overview),
+            cohorts: cohorts::by_date(context, history),
             releases,
             counters: counters::card(context, &counters, &sparklines, &by_version),
             stacks: sections::stacks(sections::cards(context, entries, &by_version)),

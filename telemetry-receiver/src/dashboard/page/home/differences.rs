@@ -7,17 +7,21 @@ use crate::dashboard::format::long_day;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Card, Name, ONE_OR_MORE, Row, Table, TableKind};
 use crate::dashboard::query::breakdown::differences::{self, Difference};
-use crate::dashboard::query::overview::Overview;
+use crate::dashboard::query::overview_history::OverviewHistory;
 use crate::dashboard::query::segment::comparison::Baseline;
 
 /// Builds the "Largest changes" or "Compared with all installations" card, unless the baseline is too small.
-pub(super) fn card(context: &Context<'_>, in_fields: Vec<(Difference, Row)>, overview: &Overview) -> Option<Card> {
+pub(super) fn card(
+    context: &Context<'_>,
+    in_fields: Vec<(Difference, Row)>,
+    history: &OverviewHistory,
+) -> Option<Card> {
     let comparison = context.comparison;
     if !has_large_baseline(context) {
         return None;
     }
 
-    let mut candidates = with_rows(context, differences::general(context.query, comparison, overview.newcomers));
+    let mut candidates = with_rows(context, differences::general(context.query, comparison, history.newcomers));
     candidates.extend(in_fields);
     let rows = differences::largest(context.query, candidates);
     let title = match comparison.baseline {

@@ -12,7 +12,7 @@ use super::trend::TrendDay;
 use crate::catalogue::filter::RELEASE;
 use crate::values::day::Day;
 
-pub(crate) struct Overview {
+pub(crate) struct OverviewHistory {
     /// The charts' data points.
     pub(crate) trend: Vec<TrendDay>,
     /// `None` if there is no start day to compare with, or if any day since then is unknown.
@@ -25,7 +25,7 @@ pub(crate) struct Overview {
     pub(crate) newcomers: Option<Newcomers>,
 }
 
-impl Overview {
+impl OverviewHistory {
     /// Loads the history. `releases` contains a filter for each band of the release chart.
     pub(crate) async fn read(query: &Query<'_>, comparison: &Comparison, releases: &[RowFilter]) -> sqlx::Result<Self> {
         let churn = match query.past() {

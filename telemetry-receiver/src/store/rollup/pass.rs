@@ -1,4 +1,4 @@
-//! Decides which installations are active on each day, and with which values.
+//! The rollup's *pass* over all days, which decides which installations are active on each day, and with which values.
 //!
 //! # Definitions
 //!
