@@ -3,6 +3,8 @@
 use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
+use crate::values::day::Day;
+
 pub(crate) fn print(line: &str) -> io::Result<()> {
     finish(writeln!(io::stdout(), "{line}"))
 }
@@ -28,10 +30,21 @@ pub(crate) fn quantity(count: impl Display, noun: &str) -> String {
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
 
+/// Returns a callback that shows a rollup's progress. Drop it before printing anything else, to end its line.
+pub(crate) fn counting_progress() -> impl FnMut(Day, usize) {
+    let mut progress = Progress::default();
+    move |day, days_left| {
+        // A single day finishes too quickly to need a progress message.
+        if days_left > 1 || progress.is_shown {
+            progress.show(&format!("Counting {day} (days remaining: {days_left})"));
+        }
+    }
+}
+
 /// A progress line that updates in place. It is shown only if standard error is a terminal.
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
-    pub(crate) is_shown: bool,
+    is_shown: bool,
 }
 
 impl Progress {

@@ -32,11 +32,11 @@ async fn verify_finds_and_corrects_wrong_counts_and_sets() {
     ] {
         assert_eq!(store.execute(&format!("{damage} AND day = {}", day(3).0)).await, 1, "{damage}");
 
-        let differences = verify::run(&store, day(6)).await.unwrap().differences;
+        let differences = verify::run(&store, day(6), &mut |_, _| {}).await.unwrap().differences;
         assert!(!differences.is_empty(), "{damage}");
         assert!(differences.iter().all(|name| name.starts_with("2027-01-03")), "{damage}: {differences:?}");
 
-        assert_eq!(verify::run(&store, day(6)).await.unwrap().differences, [""; 0], "{damage}");
+        assert_eq!(verify::run(&store, day(6), &mut |_, _| {}).await.unwrap().differences, [""; 0], "{damage}");
     }
 }
 
@@ -46,7 +46,7 @@ async fn verify_tolerates_concurrent_reports_on_the_first_day() {
     store.add(daily(1..=5, [1])).await;
     insert_reports_during_rollup(&store, 1).await;
 
-    let verified = verify::run(&store, day(1)).await.unwrap();
+    let verified = verify::run(&store, day(1), &mut |_, _| {}).await.unwrap();
 
     assert_eq!(verified.differences, [""; 0]);
     assert_eq!(store.totals(1).await, Some(DayCounts { reported: 6, first_time: 0, active: 6 }));
@@ -58,5 +58,5 @@ async fn verify_tolerates_late_reports_for_yesterday() {
     store.add(daily(1..=5, 1..=3)).await;
     insert_reports_during_rollup(&store, 3).await;
 
-    assert_eq!(verify::run(&store, day(4)).await.unwrap().differences, [""; 0]);
+    assert_eq!(verify::run(&store, day(4), &mut |_, _| {}).await.unwrap().differences, [""; 0]);
 }

@@ -13,7 +13,7 @@ use super::reports::move_reports_since;
 use crate::store::database::lock::LockedStore;
 use crate::store::database::{Location, Store};
 use crate::store::maintenance::backfill::{self, stored_reports};
-use crate::store::maintenance::erase::reports_of;
+use crate::store::maintenance::search::reports_of;
 use crate::store::maintenance::{self, retention, verify};
 use crate::store::rollup;
 use crate::store::sets::ALL;
@@ -124,7 +124,7 @@ async fn reports_received_during_an_upgrade_are_kept_and_deduplicated() {
     super::finish(&store).await.unwrap();
     assert!(!store.has_old_reports().await.unwrap());
 
-    let verified = verify::run(&store, TODAY).await.unwrap();
+    let verified = verify::run(&store, TODAY, &mut |_, _| {}).await.unwrap();
     assert_eq!(verified.reports, 383 + 1);
     assert_eq!(verified.days, 20 + 1);
     assert_eq!(verified.differences, [""; 0]);
