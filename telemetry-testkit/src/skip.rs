@@ -30,6 +30,7 @@ pub enum Requirement {
     Postgres,
     Promtool,
     Root,
+    Script,
     Strace,
     Xz,
 }
@@ -54,6 +55,7 @@ impl Requirement {
             Self::Postgres => ("ls /usr/lib/postgresql/*/bin/initdb", "install Debian's package `postgresql`"),
             Self::Promtool => ("command -v promtool", "install `promtool` from Debian's package `prometheus`"),
             Self::Root => ("test $(id -u) = 0", "run as root"),
+            Self::Script => ("test -x /usr/bin/script", "install Debian's package `bsdutils`"),
             Self::Strace => ("/usr/bin/strace -o /dev/null true", "install Debian's package `strace`"),
             // The `tar` of macOS and Windows has the decompressor built in.
             Self::Xz => ("command -v xz || tar --version | grep liblzma", "install Debian's package `xz-utils`"),

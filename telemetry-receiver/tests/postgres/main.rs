@@ -13,6 +13,8 @@ mod damaged_sets;
 #[path = "../receiver/dashboard.rs"]
 mod dashboard;
 mod database;
+#[path = "../receiver/guides.rs"]
+mod guides;
 #[path = "../receiver/highlights.rs"]
 mod highlights;
 #[path = "../receiver/import_and_erase.rs"]

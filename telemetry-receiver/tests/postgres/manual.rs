@@ -33,17 +33,50 @@ const REPORT: &str = r#"{"version":"3.2.1","backup":{"target":"s3","made":4}}"#;
 const NODE_LOG: &str = include_str!("../../../telemetry-testkit/recorded/23.10/single-loaded/own-telemetry.log.jsonl");
 
 /// Code block languages to skip. The `usage-telemetry` tests check Rust and its output against compiled examples.
-const SKIPPED_LANGUAGES: [&str; 7] = ["nginx", "output", "powershell", "rust", "sql", "text", "toml"];
+const SKIPPED_LANGUAGES: [&str; 8] = ["nginx", "output", "powershell", "rust", "sql", "text", "toml", "yaml"];
 
 #[test]
 fn documented_commands_succeed() {
     if Rerun::is_child() {
         return run_all();
     }
-    skip_unless!(Postgres, Namespaces);
     if !Path::new(PROGRAM).with_file_name("telemetry-agent").exists() {
         return skip("build `telemetry-agent`");
     }
+    rerun_in_namespace();
+}
+
+#[test]
+fn custom_field_survives_the_documented_move_to_postgresql() {
+    if !Rerun::is_child() {
+        return rerun_in_namespace();
+    }
+    let ca = Authority::new().unwrap();
+    let server = Postgres::encrypted("5432", &ca.certificate(Flaw::None).unwrap());
+    let page = Page::read("docs/receiver/postgresql.md").unwrap();
+    let block = |command| page.code_blocks().into_iter().find(|block| block.text.contains(command)).unwrap();
+    let post = |orders| format!(r#"curl --json '{{"version":"1.0.0","shop":{{"orders":{orders}}}}}' 127.0.0.1:8480"#);
+
+    // The old receiver finds its catalogue without an option.
+    fs::create_dir(DIRECTORY).unwrap();
+    let catalogue = r#"[{ "path": "shop.orders", "type": "count" }]"#;
+    fs::write(Path::new(DIRECTORY).join("telemetry.catalogue.json"), catalogue).unwrap();
+    let mut old_receiver = block("telemetry-receiver serve");
+    old_receiver.text = format!("telemetry-receiver serve; {}", post(1));
+    run(&old_receiver, &server, &ca).unwrap();
+
+    // The guide says to reuse the key.
+    let mut new_receiver = block("telemetry-receiver serve");
+    new_receiver.text = new_receiver.text.replace("telemetry-receiver key telemetry.key", "") + &post(2);
+    run(&new_receiver, &server, &ca).unwrap();
+    run(&block("telemetry-receiver copy"), &server, &ca).unwrap();
+
+    let orders = server.sql("telemetry", "SELECT fields ->> 'shop.orders' FROM usage ORDER BY 1");
+    assert_eq!(orders.lines().collect::<Vec<_>>(), ["1", "2"]);
+}
+
+fn rerun_in_namespace() {
+    skip_unless!(Postgres, Namespaces);
     let hosts = tempfile::NamedTempFile::new().unwrap();
     fs::write(&hosts, "127.0.0.1 localhost db.example.com\n").unwrap();
     // `setsid` detaches the terminal, so that programs read passwords from stdin.

@@ -62,6 +62,11 @@ fi
 # Create a backup for blocks that modify one.
 [[ $code != *"--database backup.sqlite"* ]] || telemetry-receiver backup backup.sqlite >&2
 
+# Create a catalogue for blocks that expect the reader to have one.
+if [[ $code = *CATALOGUE=telemetry.catalogue.json* && ! -e telemetry.catalogue.json ]]; then
+    echo '[{ "path": "shop.enabled", "type": "flag" }]' > telemetry.catalogue.json
+fi
+
 case $language in
     sh) eval "$code" 2>&1 ;;
     python) python3 -c "$code" ;;

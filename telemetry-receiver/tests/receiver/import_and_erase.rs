@@ -130,6 +130,7 @@ fn erase_says_why_it_finds_nothing() {
     receiver.import(&TABLE, [row(1, &single(1, "26.1.0"))]);
     for (options, expected) in [
         (&["--installation", &uuid(2)][..], "marks as \"installation\""),
+        (&["--installation", &uuid(2)], "each node's identifier"),
         (&["--day", &date(2)], &*format!("from {}", date(1))),
         // Filters can be pasted from a dashboard URL.
         (&["--day", &date(1), "--where", "?environment.os=Rocky+Linux"], "match the other options"),
@@ -420,4 +421,22 @@ fn erase_reports_on_each_of_several_installations() {
     assert!(lines[1].starts_with(&format!("{unknown}: Nothing to erase")), "{output}");
     assert_eq!(lines[2], format!("{last}: Erased 1 report"));
     receiver.verify(1);
+}
+
+#[test]
+fn erase_handles_two_installations_that_share_a_node() {
+    let receiver = TestReceiver::start();
+    let unidentified = |node| json!({ "version": "26.1.0", "cluster": { "nodeId": uuid(node) } });
+    let on_node_7 = [report(1, 7, "26.1.0"), report(2, 7, "26.1.0"), report(3, 7, "26.1.0"), unidentified(7)];
+    receiver.import(&TABLE, (1..).zip(&on_node_7).map(|(days_ago, report)| row(days_ago, report)));
+    receiver.import(&TABLE, [row(1, &unidentified(8))]);
+    let [first, second] = [1, 2].map(uuid);
+
+    let output = receiver.succeed(&["erase", "--installation", &first, "--installation", &second]);
+
+    // The report without an identifier could be from either, so both count it.
+    assert_eq!(output, format!("{first}: Erased 2 reports\n{second}: Erased 2 reports\n"));
+    assert_eq!(receiver.export(&["--installation", &uuid(3)]).len(), 1);
+    assert_eq!(receiver.export(&["--installation", &uuid(8)]).len(), 1);
+    receiver.verify(2);
 }

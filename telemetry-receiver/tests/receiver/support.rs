@@ -238,6 +238,15 @@ impl TestReceiver {
         succeed(&mut self.command(arguments))
     }
 
+    /// Runs a subcommand that must succeed, and returns its standard error.
+    #[track_caller]
+    pub(crate) fn notes(&self, arguments: &[&str]) -> String {
+        let output = self.run(arguments);
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert!(output.status.success(), "{arguments:?}: {stderr}");
+        stderr
+    }
+
     /// Runs a subcommand that must fail, and returns its error message.
     #[track_caller]
     pub(crate) fn fail(&self, arguments: &[&str]) -> String {
