@@ -84,6 +84,7 @@ fn write_outside(new: &NewCrate, directory: &Path) -> Result<()> {
     let manifest = fill(include_str!("../templates/outside.toml"), new, &package);
     let manifest = manifest.replace("WORKSPACE", &workspace).replace("DEPENDENCIES", &dependencies);
     fs::write(directory.join("Cargo.toml"), manifest)?;
+    fs::write(directory.join(".gitignore"), "/target\n")?;
 
     line(format_args!("Created {}. To test it: cd {} && cargo test", directory.display(), quoted(directory)));
     Ok(())

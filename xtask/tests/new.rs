@@ -32,6 +32,15 @@ fn existing_empty_directory_is_accepted() {
 }
 
 #[test]
+fn standalone_crate_keeps_its_build_output_out_of_git() {
+    let directory = scratch("gitignore");
+
+    new(&["section", "acme-disks"], &directory).unwrap();
+
+    assert_eq!(read(&directory, ".gitignore"), "/target\n");
+}
+
+#[test]
 fn existing_files_are_not_overwritten() {
     let directory = scratch("occupied");
     fs::create_dir_all(&directory).unwrap();
