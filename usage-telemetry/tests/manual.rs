@@ -28,6 +28,9 @@ const SOURCES: &[&str] = &[
     "../examples/relay/tests/alone.rs",
 ];
 
+/// The source files that define the traits shown in the README.
+const TRAIT_SOURCES: &[&str] = &["../telemetry-core/src/provider.rs", "../telemetry-core/src/sink.rs"];
+
 /// How imports are used.
 #[derive(Section)]
 #[section(reason = "Shows whether to improve imports first")]
@@ -38,14 +41,26 @@ struct Imports {
 
 #[test]
 fn every_rust_snippet_in_the_manual_comes_from_compiled_code() {
-    let read = |name| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(name)).unwrap();
-    let compiled = without_indentation(&SOURCES.iter().map(read).collect::<String>());
+    let compiled = without_indentation(&read_sources(SOURCES));
+    let traits = readme_traits();
 
     let blocks = Page::manual().unwrap().into_iter().flat_map(|page| page.code_blocks());
     let blocks: Vec<_> = blocks.filter(|block| block.language == "rust").map(|block| block.text).collect();
     assert!(blocks.len() >= 4, "{blocks:?}");
-    for block in blocks {
+
+    // The README abridges the traits, so they have their own test.
+    for block in blocks.into_iter().filter(|block| *block != traits) {
         assert!(compiled.contains(&without_indentation(&block)), "no compiled file has this code:\n{block}");
+    }
+}
+
+#[test]
+fn readme_signatures_match_the_traits() {
+    let readme = readme_traits();
+    let source = read_sources(TRAIT_SOURCES);
+
+    for name in ["Provider", "Sink", "RemoteSink"] {
+        assert_eq!(required_items(&readme, name), required_items(&source, name), "README.md misquotes `{name}`");
     }
 }
 
@@ -75,6 +90,31 @@ fn orbit(data_dir: &Path) -> Builder {
 
     // The other optional sections are omitted anyway, because nothing supplies their values.
     if cfg!(feature = "uptime") { telemetry.without("uptime") } else { telemetry }
+}
+
+fn read_sources(files: &[&str]) -> String {
+    files.iter().map(|file| fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(file)).unwrap()).collect()
+}
+
+fn readme_traits() -> String {
+    let blocks = Page::read("README.md").unwrap().code_blocks();
+    blocks.into_iter().find(|block| block.text.starts_with("pub trait ")).unwrap().text
+}
+
+/// Returns a trait's first line, its associated types and its methods without a default, all without comments.
+fn required_items<'a>(code: &'a str, name: &str) -> Vec<&'a str> {
+    let header = format!("pub trait {name}:");
+    let mut lines = code.lines().skip_while(|line| !line.starts_with(&header)).take_while(|line| *line != "}");
+
+    let mut items = vec![lines.next().unwrap()];
+    for line in lines {
+        let item = line.split("//").next().unwrap().trim();
+        let is_required_method = item.contains("fn ") && !item.ends_with('{');
+        if item.starts_with("type ") || is_required_method {
+            items.push(item);
+        }
+    }
+    items
 }
 
 fn outputs(page: &str) -> Vec<CodeBlock> {
