@@ -64,6 +64,7 @@ pub(super) fn chosen_sections() -> Result<()> {
 
 pub(super) fn third_party_section() -> Result<()> {
     headline("third-party-section: an agent with another team's sections");
+    Package::sharing_dependencies("examples/provider")?.cargo(&["test"])?;
     Package::sharing_dependencies("examples/node-provider")?.cargo(&["test"])?;
     let agent = Package::sharing_dependencies("examples/own-agent")?.build("acme-agent")?;
     line("Built examples/own-agent with examples/node-provider, examples/provider and examples/channel.");
