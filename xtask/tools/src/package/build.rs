@@ -38,7 +38,7 @@ impl BuildDirectories {
         Ok(Self { source: again.join("the source of another machine"), target: again.join("build") })
     }
 
-    /// Builds a program with both linkages. Each call links it again, which takes minutes.
+    /// Builds a program with both linkages.
     pub(super) fn build(&self, name: &str) -> Result<()> {
         let shell = Shell::new()?;
         let output = self.cargo_output(name);
