@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use telemetry_testkit::{DashboardPage, wait_until};
 use zip::ZipArchive;
 
-use crate::dashboard::{shop_line, shop_lines, with_fleet, with_lines};
+use crate::dashboard::{assert_contains, shop_line, shop_lines, with_fleet, with_lines};
 use crate::recount::{Recount, Snapshot};
 use crate::support::{TestReceiver, exported, fleet, report};
 
@@ -222,4 +222,31 @@ fn small_cohorts_are_tinted_only_on_a_private_dashboard() {
 
     assert_eq!(darkest_cells(&[]), ["10 of 10"]);
     assert_eq!(darkest_cells(&["--public"]), [""; 0]);
+}
+
+#[test]
+fn retention_covers_the_new_installations_of_the_period() {
+    // Three become active on the day on which the 4 weeks start, and leave. Two follow a day later, and stay.
+    let shop = |_, _| ("1.0.0", json!({ "mode": "plain" }));
+    let lines = [shop_lines(1..=1, 1..=45, shop), shop_lines(2..=4, 29..=30, shop), shop_lines(5..=6, 1..=29, shop)];
+    let receiver = with_lines(&json!([{ "path": "shop.mode", "type": "label" }]), &[], lines.concat());
+
+    for (field, row) in [("shop.mode", "plain"), ("version", "1.0")] {
+        let four_weeks = receiver.page(&format!("/fields/{field}?period=30d"));
+        assert_eq!(four_weeks.row("Retention", row), "2 | 2 of 2");
+        assert_contains(&four_weeks.text(), "on their first active day, since 23 November");
+
+        assert_eq!(receiver.page(&format!("/fields/{field}?period=all")).row("Retention", row), "5 | 2 of 5");
+    }
+}
+
+#[test]
+fn retention_groups_by_the_value_on_the_first_active_day() {
+    let shop = |_, days_ago| ("1.0.0", json!({ "mode": if days_ago == 16 { "setup" } else { "ready" } }));
+    let lines = [shop_lines(1..=1, 1..=25, shop), shop_lines(2..=3, 1..=16, shop)];
+    let receiver = with_lines(&json!([{ "path": "shop.mode", "type": "label" }]), &[], lines.concat());
+
+    let page = receiver.page("/fields/shop.mode");
+    assert_eq!(page.rows("Retention"), ["ready | 2 | 2 of 2"]);
+    assert_contains(&page.text(), "New installations by value on their first active day");
 }

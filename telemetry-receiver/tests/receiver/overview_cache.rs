@@ -60,6 +60,19 @@ fn figures_follow_an_import_and_an_erasure() {
 }
 
 #[test]
+fn figures_follow_a_change_after_a_restore_has_rewound_the_revision() {
+    let receiver = with_cached_overview();
+    let restore_revision = "UPDATE setting SET value = '1000' WHERE name = 'sets revision' RETURNING value";
+
+    // Both erasures write equally often, so a counter would arrive at the same revision twice.
+    for (erased, remaining) in [(1, "2"), (2, "1")] {
+        assert_eq!(receiver.query(restore_revision), ["1000"]);
+        receiver.succeed(&["erase", "--installation", &uuid(erased), "--catalogue", "catalogue"]);
+        assert_eq!(active(&receiver), remaining);
+    }
+}
+
+#[test]
 fn titles_follow_a_catalogue_reload() {
     let receiver = with_cached_overview();
 

@@ -235,3 +235,18 @@ fn unknown_release_is_not_pinned_by_its_colour() {
 
     assert_eq!(receiver.page("/").texts("details .releases tbody th"), ["1.3", "1.2", "Unknown"]);
 }
+
+#[test]
+fn range_of_one_version_is_captioned_differently_from_the_exact_version() {
+    let versions = ["0.4.9.11", "0.4.9+debian", "0.4.9-rc.1"];
+    let lines = shop_lines(1..=3, 1..=2, |number, _| (versions[number as usize - 1], json!({})));
+    let receiver = with_lines(&json!([]), &[], lines);
+
+    for (version, caption, installations) in
+        [("0.4.9", "0.4.9", "0"), ("0.4.9..0.4.9", "0.4.9 with any suffix", "2"), ("0.4..0.4", "0.4", "3")]
+    {
+        let page = receiver.page(&format!("/?version={version}"));
+        assert_eq!(page.texts(".chip"), [format!("Release: {caption} ✕")]);
+        assert_eq!(page.texts(".first strong"), [installations]);
+    }
+}

@@ -177,3 +177,16 @@ fn public_pages_omit_totals_and_outliers() {
         }
     }
 }
+
+#[test]
+fn largest_changes_omit_shares_that_round_to_the_same_percentage() {
+    // One flag falls from 84% to 76%, and the other to 50%.
+    let lines = shop_lines(1..=600, [15, 8, 1], |number, days_ago| {
+        let (reachable, listed) = if days_ago > 1 { (504, 504) } else { (456, 300) };
+        ("1.0.0", json!({ "reachable": number <= reachable, "listed": number <= listed }))
+    });
+    let fields = json!([{ "path": "shop.reachable", "type": "flag" }, { "path": "shop.listed", "type": "flag" }]);
+
+    let page = with_lines(&fields, &["--public"], lines).page("/");
+    assert_eq!(page.rows("Largest changes"), ["Shop › Listed | 500 80% | 300 50%"]);
+}
