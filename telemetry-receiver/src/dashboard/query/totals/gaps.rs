@@ -2,7 +2,8 @@
 //!
 //! Each installation's first report after an outage covers all of it, which draws a false peak. Unless the outage ends at
 //! midnight, these reports arrive on two days, so both days show the daily average across the gap. Weekly reporters have
-//! no such peak, nor has a fleet that is idle at weekends, and averaging would give them a dip.
+//! no such peak, nor has a fleet that is idle at weekends, and averaging would give them a dip. If every report follows a gap,
+//! as when a whole fleet reports on Mondays, there is no usual day to dip below, so all are averaged.
 //!
 //! ```text
 //!                 stored                       drawn
