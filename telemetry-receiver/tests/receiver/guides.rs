@@ -6,7 +6,7 @@ use serde_json::json;
 use telemetry_testkit::{Page, succeed};
 
 use crate::database;
-use crate::support::{TestReceiver, exported, fleet, report, time, uuid};
+use crate::support::{TestReceiver, exported, fail, fleet, report, time, uuid};
 
 #[test]
 fn documented_query_counts_the_same_active_installations_as_the_dashboard() {
@@ -64,6 +64,16 @@ fn hash_reads_lists_saved_on_windows() {
 }
 
 #[test]
+fn hash_rejects_invalid_utf8_after_a_byte_order_mark() {
+    let receiver = TestReceiver::start();
+    fs::write(receiver.path("list"), b"\xef\xbb\xbfcaf\xe9\n").unwrap();
+
+    let message = fail(receiver.command(&["hash", "-"]).stdin(File::open(receiver.path("list")).unwrap()));
+
+    assert!(message.contains("UTF-8"), "{message}");
+}
+
+#[test]
 fn import_refuses_the_receivers_own_export() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
@@ -75,10 +85,11 @@ fn import_refuses_the_receivers_own_export() {
     }
     receiver.verify(1);
 
-    // Another collector's table is accepted, even with the same columns.
-    let row = json!({ "day": time(1), "installation": "5a".repeat(16), "fields": report(2, 2, "26.1.0") });
-    receiver.import(&["--time", "day", "--report", "fields"], [row]);
-    receiver.verify(2);
+    // Another collector's table is accepted, even if it has the same columns and some rows lack an identifier.
+    let rows = [json!({ "version": "26.1.0" }), report(2, 2, "26.1.0")]
+        .map(|report| json!({ "day": time(1), "installation": "5a".repeat(16), "fields": report }));
+    receiver.import(&["--time", "day", "--report", "fields"], rows);
+    receiver.verify(3);
 }
 
 #[test]
