@@ -51,7 +51,7 @@ fn consent_requires_readable_node_options() {
     }
 
     let hanging = loaded().hanging(OPTIONS).start().unwrap();
-    assert_eq!(consent(within(IMPATIENT, as_admin(&hanging))), UNKNOWN_FOR_NOW);
+    assert_eq!(consent(within(SHORT, as_admin(&hanging))), UNKNOWN_FOR_NOW);
 }
 
 #[test]

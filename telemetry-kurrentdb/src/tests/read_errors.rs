@@ -223,6 +223,6 @@ fn read_error_describes_a_failed_info_request() {
         read_error(PATIENT, Answer::json("[")).unwrap(),
         "/info returned an unexpected response, so this doesn't appear to be a node"
     );
-    assert_eq!(read_error(IMPATIENT, Answer::never()).unwrap(), "no response within 4 s");
+    assert_eq!(read_error(SHORT, Answer::never()).unwrap(), "no response within 4 s");
     assert_eq!(read_error(PATIENT, Answer::json("{}")), None);
 }

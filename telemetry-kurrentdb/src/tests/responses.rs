@@ -177,8 +177,8 @@ fn endless_responses_hit_the_size_limit_or_time_out() {
     check(&endless(PATIENT, vec![Step::Send(b" ".repeat(64 * 1024))]), &expected);
 
     let timed_out = [("version", "absent: /info timed out")];
-    check(&endless(IMPATIENT, vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))]), &timed_out);
-    check(&report(within(IMPATIENT, at(&Listener::start().unwrap().url()))), &timed_out);
+    check(&endless(SHORT, vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))]), &timed_out);
+    check(&report(within(SHORT, at(&Listener::start().unwrap().url()))), &timed_out);
 }
 
 #[test]
