@@ -28,13 +28,13 @@ type Check = fn(&str) -> Result<()>;
 pub(crate) fn build_programs(tally: &mut Tally, programs: &[impl AsRef<str>]) {
     for program in programs {
         let program = program.as_ref();
-        tally.step(&format!("Build {program} for release"), Some("10 min"), || BuildDirectories::new()?.build(program));
+        tally.step(&format!("Build {program} for release"), Some("15 min"), || BuildDirectories::new()?.build(program));
     }
 }
 
 /// Builds the release binaries again, from a copy of the source in another directory.
 pub(crate) fn rebuild_programs(tally: &mut Tally) {
-    tally.step("Rebuild the programs in a different directory", Some("20 min"), || {
+    tally.step("Rebuild the programs in a different directory", Some("25 min"), || {
         let directories = BuildDirectories::for_rebuild()?;
         workspace::copy_source(&directories.source)?;
         PROGRAMS.into_iter().try_for_each(|program| directories.build(program))
