@@ -5,12 +5,13 @@
 
 use crate::catalogue::field::{increase_of, total_of_increase};
 use crate::store::database::statement::Value;
+use crate::store::sets::is_special;
 
 const INCREASE: &str = ".increase.";
 
 pub(super) fn to_column(field: &str) -> Value<'_> {
     match total_of_increase(field) {
-        Some(total) if !field.starts_with('.') => Value::Text(format!("{INCREASE}{total}").into()),
+        Some(total) if !is_special(field) => Value::Text(format!("{INCREASE}{total}").into()),
         _ => field.into(),
     }
 }

@@ -3,7 +3,7 @@
 use super::Segment;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
-use crate::store::sets::Sets;
+use crate::store::sets::{Sets, is_special};
 use crate::values::day::{Day, WEEK};
 
 pub(crate) struct Comparison {
@@ -106,8 +106,7 @@ async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]
     let week_before = start - WEEK;
     if query.days.get(week_before).is_some() && query.timeline.has_reports(week_before) {
         let stored = query.snapshot.lock().await.fields_on(week_before).await?;
-        // Special and derived sets begin with a dot.
-        comparable.retain(|field| field.starts_with('.') || stored.contains(*field));
+        comparable.retain(|field| is_special(field) || stored.contains(*field));
     }
     Ok(comparable)
 }

@@ -11,7 +11,7 @@ use crate::policy::ACTIVE_DAYS;
 use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
 use crate::store::database::statement::read_by_name;
-use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets};
+use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets, is_special};
 use crate::store::tables::day_states::{Calendar, DayState, RolledUp, week_before, with_week_after};
 use crate::store::tables::sets::StoredSet;
 use crate::values::day::Day;
@@ -170,7 +170,7 @@ async fn old_sets(transaction: &mut Transaction, day: Day) -> sqlx::Result<Sets>
                 "." => RELEASE,
                 ".." => FIRST,
                 // Skip the obsolete sets for value pairs.
-                field if field.starts_with('.') => continue,
+                field if is_special(field) => continue,
                 field => field,
             };
             sets.add(field, &old.value, old.installations.0);
