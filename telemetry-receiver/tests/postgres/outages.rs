@@ -171,7 +171,7 @@ fn a_connection_error_gives_the_cause_for_each_server() {
     assert!(message.contains("too many connections for role"), "{message}");
 
     let closed = ReservedPort::new().unwrap();
-    let port = closed.url().rsplit(':').next().unwrap().to_owned();
+    let port = closed.number();
     let both = url.replace("host=", &format!("port={port},5432&host=127.0.0.1,"));
     let message = receiver.fail(&["verify", "--database", &both]);
     assert!(message.contains(&format!("127.0.0.1:{port}: Connection refused")), "{message}");

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 use std::thread;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::geteuid;
 use telemetry_testkit::{Postgres, Running, skip_unless, wait_until};
 
 use crate::support::{TestReceiver, report};
@@ -35,10 +35,8 @@ impl Pooler {
         fs::write(&file, options).unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o644)).unwrap();
 
-        let as_nobody: &[_] = match rustix::process::geteuid().is_root() {
-            true => &["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"],
-            false => &[],
-        };
+        let as_nobody: &[_] =
+            if geteuid().is_root() { &["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] } else { &[] };
         let mut command = Command::new("env");
         let child =
             command.args(as_nobody).args([PGBOUNCER, "--quiet"]).arg(file).stderr(Stdio::null()).spawn().unwrap();
@@ -62,7 +60,7 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
     fs::write(&script, "SELECT 1 WHERE 1 = :client_id;\n").unwrap();
     let mut pgbench = server.command("pgbench", &["--no-vacuum", "--protocol=extended", "--client=4", "--time=600"]);
     pgbench.arg("--host").arg(pooler.directory.path()).arg("--file").arg(&script).arg("postgres");
-    let mut pgbench = pgbench.stdout(Stdio::null()).spawn().unwrap();
+    let mut pgbench = Running(pgbench.stdout(Stdio::null()).spawn().unwrap());
 
     // On a busy machine, a report can time out waiting for a pooled connection, so each sender retries.
     let send = |sender: usize| {
@@ -78,9 +76,8 @@ fn pgbouncer_transaction_pooling_loses_no_reports() {
         }
     });
 
-    assert!(pgbench.try_wait().unwrap().is_none(), "the other program has ended");
-    kill_process(Pid::from_child(&pgbench), Signal::KILL).unwrap();
-    pgbench.wait().unwrap();
+    assert!(pgbench.0.try_wait().unwrap().is_none(), "the other program has ended");
+    drop(pgbench);
 
     let log = receivers.each_ref().map(TestReceiver::log).concat();
     let is_other_failure = |line: &&str| line.contains("Can't store reports") && !line.contains("timed out");

@@ -30,7 +30,7 @@ fn server_certificate_is_verified() {
     let ca = Authority::new().unwrap();
     let other = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
-    let port = reserved.url().rsplit(':').next().unwrap().to_owned();
+    let port = reserved.number().to_string();
     let server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
     let receiver = TestReceiver::start();
 
@@ -68,7 +68,7 @@ fn only_verify_full_rejects_a_hostname_mismatch() {
     skip_unless!(Postgres);
     let ca = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
-    let port = reserved.url().rsplit(':').next().unwrap().to_owned();
+    let port = reserved.number().to_string();
     let _server = Postgres::encrypted(&port, &ca.certificate(Flaw::WrongName).unwrap());
     let receiver = TestReceiver::start();
 
@@ -85,7 +85,7 @@ fn renewed_ca_is_used_without_a_restart() {
     let old = Authority::new().unwrap();
     let new = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
-    let port = reserved.url().rsplit(':').next().unwrap().to_owned();
+    let port = reserved.number().to_string();
     let server = Postgres::encrypted(&port, &old.certificate(Flaw::None).unwrap());
     let url =
         format!("postgres://test@127.0.0.1:{port}/postgres?sslmode=verify-full&sslrootcert={}", old.file().display());
@@ -104,7 +104,7 @@ fn certificate_errors_explain_the_cause() {
     skip_unless!(Postgres, OpenSsl);
     let ca = Authority::new().unwrap();
     let reserved = ReservedPort::new().unwrap();
-    let port = reserved.url().rsplit(':').next().unwrap().to_owned();
+    let port = reserved.number().to_string();
     let server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
     let receiver = TestReceiver::start();
 

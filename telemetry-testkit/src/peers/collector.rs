@@ -312,7 +312,8 @@ impl ReservedPort {
         format!("http://{}", self.address)
     }
 
-    pub(crate) fn number(&self) -> u16 {
+    /// Returns the port number.
+    pub fn number(&self) -> u16 {
         self.address.port()
     }
 }
