@@ -64,6 +64,18 @@ fn hash_reads_lists_saved_on_windows() {
 }
 
 #[test]
+fn hash_prints_a_line_for_each_line_whatever_ends_it() {
+    let receiver = TestReceiver::start();
+    let expected = receiver.succeed(&["hash", "first", "second"]).replacen('\n', "\n\n", 1);
+
+    for list in ["first\n\nsecond\n", "first\r\n\r\nsecond\r\n", "first\r\rsecond\r", "first\n\rsecond"] {
+        fs::write(receiver.path("list"), list).unwrap();
+        let input = File::open(receiver.path("list")).unwrap();
+        assert_eq!(succeed(receiver.command(&["hash", "-"]).stdin(input)), expected, "{list:?}");
+    }
+}
+
+#[test]
 fn hash_rejects_invalid_utf8_after_a_byte_order_mark() {
     let receiver = TestReceiver::start();
     fs::write(receiver.path("list"), b"\xef\xbb\xbfcaf\xe9\n").unwrap();
