@@ -8,6 +8,8 @@ mod commits;
 #[path = "../receiver/concurrency.rs"]
 mod concurrency;
 mod copy;
+#[path = "../receiver/copy_retention.rs"]
+mod copy_retention;
 #[path = "../receiver/damaged_sets.rs"]
 mod damaged_sets;
 #[path = "../receiver/dashboard.rs"]

@@ -13,6 +13,7 @@ mod cli_errors;
 mod clocks;
 mod compatibility;
 mod concurrency;
+mod copy_retention;
 mod counters;
 mod damaged_sets;
 mod dashboard;
