@@ -214,6 +214,18 @@ async fn requests_get_a_blocking_thread_only_with_a_permit() {
 }
 
 #[tokio::test]
+async fn badge_and_metrics_do_not_read_earlier_days() {
+    let (store, visitor, _) = dashboard(Shape::Counter).await;
+    rollup::run(&store, day(-380)).await.unwrap();
+
+    // Reading one of these rows would fail.
+    store.execute(&format!("UPDATE telemetry_count SET active = 'damaged' WHERE day < {}", day(-401).0)).await;
+
+    assert_eq!(latest_count(&store).await.unwrap().installations, 12);
+    assert!(visitor.get("/badge.svg").await.contains(">installations<"));
+}
+
+#[tokio::test]
 async fn static_files_need_no_permit() {
     let (_store, visitor, HighlightTask { shared, .. }) = dashboard(Shape::Counter).await;
     let _permits = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32).await.unwrap();

@@ -25,6 +25,8 @@ mod import_and_erase;
 mod ingest;
 #[path = "../receiver/kills.rs"]
 mod kills;
+#[path = "../receiver/latest_count.rs"]
+mod latest_count;
 mod manual;
 mod migrations;
 mod multiple_receivers;

@@ -28,6 +28,7 @@ mod highlights;
 mod import_and_erase;
 mod ingest;
 mod kills;
+mod latest_count;
 mod lifetime_totals;
 mod maintenance;
 mod missing_data;
