@@ -170,8 +170,8 @@ async fn only_filtered_overviews_of_small_fleets_release_the_lock_early() {
 
     for (active, version, expected) in [(100_000, "1.0", true), (100_001, "1.0", false), (12, "", false)] {
         store.execute(&format!("UPDATE telemetry_count SET active = {active} WHERE field = '.all'")).await;
-        let lock = Arc::clone(&shared.overview).lock_owned().await;
-        let page = Arc::clone(&shared).render_home(vec![("version".to_owned(), version.to_owned())], lock);
+        let turn = shared.overview_turn().await;
+        let page = Arc::clone(&shared).render_home(vec![("version".to_owned(), version.to_owned())], turn);
 
         let is_released_early = tokio::select! {
             biased;
@@ -183,6 +183,39 @@ async fn only_filtered_overviews_of_small_fleets_release_the_lock_early() {
         };
         assert_eq!(is_released_early, expected, "{active} installations, version={version}");
     }
+}
+
+/// Polls an overview until it passes its turn on, and returns that turn. The overview then stays in progress.
+async fn next_turn(shared: &Shared, overview: impl Future + Unpin) -> OverviewTurn {
+    tokio::select! {
+        biased;
+        _ = overview => unreachable!("the overview kept its turn"),
+        turn = shared.overview_turn() => turn,
+    }
+}
+
+#[tokio::test]
+async fn two_filtered_overviews_run_side_by_side_and_leave_a_permit_for_other_pages() {
+    let (store, visitor, HighlightTask { shared, .. }) = dashboard(Shape::Counter).await;
+    rollup::run(&store, day(-400)).await.unwrap();
+    let filtered = |turn| Box::pin(Arc::clone(&shared).render_home(vec![("version".into(), "1.0".into())], turn));
+
+    let mut first = filtered(shared.overview_turn().await);
+    let second = filtered(next_turn(&shared, &mut first).await);
+    assert_eq!(shared.permits.available_permits(), 1);
+    visitor.get("/badge.svg").await;
+
+    // The second overview finishes while the first is in progress, and no third one starts in the meantime.
+    tokio::select! {
+        biased;
+        page = second => assert!(page.is_ok()),
+        _ = shared.overview_turn() => unreachable!("a third overview started"),
+    }
+
+    // Once the first has finished, there is room beside the third.
+    let mut third = filtered(shared.overview_turn().await);
+    assert!(first.await.is_ok());
+    next_turn(&shared, &mut third).await;
 }
 
 /// Polls a request on a new runtime for up to `limit`, and returns whether that started a blocking thread.

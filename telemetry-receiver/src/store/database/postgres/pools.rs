@@ -13,12 +13,13 @@ use tokio::time;
 
 use super::Servers;
 use super::search::{self, CONNECT_TIMEOUT, FoundServer, Status, is_writable};
+use crate::store::database::READ_CONNECTIONS;
 use crate::store::database::driver::Access;
 use crate::store::database::error::Problem;
 use crate::store::database::statement::with_timeout;
 
-/// The size of the read pool, and of the write pool. The total is documented in the manual.
-const POOL_SIZE: u32 = 4;
+/// The size of the write pool. The total of all pools is documented in the manual.
+const WRITE_CONNECTIONS: u32 = 4;
 
 /// How long to wait for connections to close. Timing out loses no data.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -46,8 +47,8 @@ pub(crate) fn pools(servers: &Servers) -> Pools {
         pool_options(&state, access).max_connections(connections).connect_lazy_with(options.clone())
     };
     Pools {
-        reading: pool(Access::Read, POOL_SIZE),
-        writing: pool(Access::Write, POOL_SIZE),
+        reading: pool(Access::Read, READ_CONNECTIONS),
+        writing: pool(Access::Write, WRITE_CONNECTIONS),
         locking: pool(Access::Write, 1),
         servers: servers.clone(),
         state,
