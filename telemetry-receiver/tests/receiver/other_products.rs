@@ -125,6 +125,33 @@ fn version_field_is_detected_despite_source_builds() {
 }
 
 #[test]
+fn catalogue_says_when_it_merges_versions() {
+    let reports = |versions: &[&str]| {
+        let reports = (1..=20).zip(versions.iter().cycle());
+        json_lines(reports.map(|(server, version)| json!({ "id": uuid(server), "version": version })))
+    };
+    let merged = reports(&["1.4.0-acme.1", "1.4.0-acme.2", "1.5.0", "1.5.0-acme.1", "1.6.0-acme.1"]);
+    let distinct = reports(&["1.4.0-rc.1", "1.4.0-build.16", "1.4.0", "v1.4.0", "1.5.0-acme.1"]);
+    let files = [
+        ("merged", merged.as_str()),
+        ("distinct", distinct.as_str()),
+        ("version", r#"[{ "path": "version", "type": "version" }]"#),
+        ("label", r#"[{ "path": "version", "type": "label" }]"#),
+    ];
+
+    let expected = "4 values of version will be stored as 2 versions, because unknown suffixes are dropped: \
+        \"1.4.0-acme.1\" and \"1.4.0-acme.2\" both become 1.4.0.";
+    for arguments in [&["merged"][..], &["merged", "--catalogue", "version"]] {
+        let notes = propose_from(&files, arguments).notes;
+        assert!(notes.contains(expected), "{arguments:?}: {notes}");
+    }
+    for arguments in [&["distinct"][..], &["merged", "--catalogue", "label"]] {
+        let notes = propose_from(&files, arguments).notes;
+        assert!(!notes.contains("suffix"), "{arguments:?}: {notes}");
+    }
+}
+
+#[test]
 fn constant_key_is_not_chosen_as_the_installation_identifier() {
     let report = |number: u32| json!({ "write_key": uuid(7), "workers": number % 4 });
 
