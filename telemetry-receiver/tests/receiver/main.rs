@@ -47,6 +47,7 @@ mod storage;
 mod support;
 mod unknown_fields;
 mod upgrades;
+mod version_suffixes;
 mod versions;
 mod warnings;
 
