@@ -45,7 +45,7 @@ pub(crate) struct StoredSum {
 
 impl StoredSum {
     /// Sums the values of `senders`, a subset of `reported`. Returns `None` if it omits an installation in `amount`.
-    pub(crate) fn of(&self, path: &str, scale: Scale, senders: &Bitmap, reported: &Bitmap) -> Option<f64> {
+    pub(crate) fn sum_for(&self, path: &str, scale: Scale, senders: &Bitmap, reported: &Bitmap) -> Option<f64> {
         let has_whole_amount = (reported - senders).is_subset(&self.others);
         has_whole_amount.then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
     }

@@ -77,7 +77,9 @@ impl<'a> CounterDay<'a> {
         let Some(scale) = self.counter.kind.scale() else { return Ok(0.0) };
         let senders = self.without_overflows(senders);
 
-        if let Some(sum) = self.stored_sum.as_ref().and_then(|stored| stored.of(path, scale, &senders, self.reported)) {
+        if let Some(sum) =
+            self.stored_sum.as_ref().and_then(|stored| stored.sum_for(path, scale, &senders, self.reported))
+        {
             return Ok(sum);
         }
 
