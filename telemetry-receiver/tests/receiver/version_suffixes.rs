@@ -30,6 +30,11 @@ fn overview_explains_a_filter_by_a_version_with_an_unknown_suffix() {
 }
 
 #[test]
+fn field_page_explains_it_too() {
+    assert_contains(&receiver().page("/fields/environment.os?version=1.4.0-acme.3").text(), EXPLANATION);
+}
+
+#[test]
 fn overview_does_not_blame_a_version_that_can_be_matched() {
     let receiver = receiver();
 
