@@ -27,6 +27,8 @@ mod ingest;
 mod kills;
 #[path = "../receiver/latest_count.rs"]
 mod latest_count;
+#[path = "../receiver/long_view.rs"]
+mod long_view;
 mod manual;
 mod migrations;
 mod multiple_receivers;

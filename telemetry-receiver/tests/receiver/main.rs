@@ -30,6 +30,7 @@ mod ingest;
 mod kills;
 mod latest_count;
 mod lifetime_totals;
+mod long_view;
 mod maintenance;
 mod missing_data;
 mod node_logs;

@@ -48,27 +48,25 @@ fn installation_history_starts_after_a_gap_of_expired_days() {
 
     let page = receiver.page("/");
     assert_eq!(page.number("Active on 9 November"), "20");
-    assert_contains(
-        &page.text(),
-        "some reports since 9 November are no longer stored. Choose a shorter period to see them.",
-    );
+    assert_contains(&page.text(), "Reports before 22 November are no longer stored.");
+    assert_contains(&page.text(), "Choose a shorter period to see new and gone installations.");
     assert_eq!(receiver.page("/?period=30d").number("Gone"), "0");
 }
 
 #[test]
-fn counter_is_not_compared_with_a_partial_week() {
+fn partly_expired_baseline_week_is_estimated_as_a_whole() {
     let receiver = shops(1..=22, |_, day| json!({ "sales": if matches!(day % 7, 1 | 2) { 1 } else { 8 } }));
     assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120 | 0%");
 
     expire(&receiver, 17..=22);
-    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120 | –");
+    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 120 | ≈ 0%");
 }
 
 #[test]
 fn new_counter_is_averaged_only_over_days_since_it_appeared() {
     let receiver = shops(1..=15, |_, day| if day <= 2 { json!({ "sales": 7 }) } else { json!({}) });
 
-    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 140 | –");
+    assert_eq!(receiver.page("/").row("Counters", "Sales"), "20 100% | 140");
 }
 
 /// Earlier releases didn't store `_oldest` or `_nodes`, and closed days are never recounted.

@@ -167,7 +167,7 @@ fn public_pages_omit_totals_and_outliers() {
 
     // The 90th percentile of 45 installations would describe four of them.
     let page = receiver.page("/");
-    assert_eq!(page.row("Shop", "Users"), "3 | 3 | –");
+    assert_eq!(page.row("Shop", "Users"), "3 | 3");
     assert_eq!(page.row("Counters", "Sales"), "50 100%");
 
     for url in ["/", "/fields/shop.users", "/fields/shop.sales", "/fields/_reports"] {

@@ -2,18 +2,16 @@
 
 use maud::{Markup, Render, html};
 
+use super::band_label::BandLabel;
 use super::colour_class;
-use crate::dashboard::format::{ALL_DIGITS, Unit, byte_unit, long_day, short_day};
-use crate::dashboard::page::{Chart, ChartKind, Point, Series, Sparkline};
+use crate::dashboard::format::{ALL_DIGITS, Dates, Unit, byte_unit};
+use crate::dashboard::page::{Chart, ChartKind, Series, Sparkline};
 
 /// The height of the SVG `viewBox`. Horizontally, one unit is one day.
 const HEIGHT: f64 = 200.0;
 
 /// The maximum number of date labels on the x-axis, not counting the first.
 const MAX_DATE_LABELS: usize = 4;
-
-/// A band's label needs about 1/20 of the chart's height and 2/20 of its width.
-const LABEL_SHARE: usize = 20;
 
 const NO_REPORTS: &str = "No reports received";
 
@@ -37,7 +35,7 @@ impl Render for Chart {
         let mut labels = Vec::new();
         let mut keys = Vec::new();
         for (series, edge) in self.series.iter().zip(&edges) {
-            let label = if self.kind == ChartKind::Bands { band_label(series, edge, top) } else { None };
+            let label = if self.kind == ChartKind::Bands { BandLabel::place(series, edge, top, &labels) } else { None };
             match label {
                 Some(label) => labels.push(label),
                 None if self.kind == ChartKind::Bands || self.series.len() > 1 => keys.push(series),
@@ -128,11 +126,12 @@ fn round_up(highest: f64) -> f64 {
 fn x_axis(chart: &Chart) -> Markup {
     let width = chart.days.len() - 1;
     let has_label = |index| (0..=MAX_DATE_LABELS).any(|step| index == width * step / MAX_DATE_LABELS);
+    let dates = Dates::since(chart.days[0]);
 
     html! {
         div.x aria-hidden="true" {
             @for (index, day) in chart.days.iter().enumerate() {
-                @if has_label(index) { span { (short_day(*day)) } } @else { i {} }
+                @if has_label(index) { span { (dates.short(*day)) } } @else { i {} }
             }
         }
     }
@@ -186,30 +185,9 @@ fn runs(heights: &Heights, top: f64) -> impl Iterator<Item = (usize, String)> {
     days.split(|(_, height)| height.is_none()).filter_map(run).collect::<Vec<_>>().into_iter()
 }
 
-/// Draws a band's name where the band is thickest, or returns `None` if the name doesn't fit.
-fn band_label(series: &Series, edge: &Heights, top: f64) -> Option<Markup> {
-    let width = edge.len() - 1;
-    let reach = (width / LABEL_SHARE).max(1);
-    let upper = |index: usize| edge[index].unwrap_or_default();
-    let lower = |index: usize| upper(index) - series.points[index].map_or(0.0, Point::height);
-
-    let places = (reach..=width - reach).map(|centre| {
-        let around = centre - reach..=centre + reach;
-        let floor = around.clone().map(lower).fold(0.0, f64::max);
-        let room = around.map(upper).fold(top, f64::min) - floor;
-        (centre, floor, room)
-    });
-    let best = places.max_by(|(.., one), (.., other)| one.total_cmp(other));
-    let (centre, floor, room) = best.filter(|(.., room)| *room > top / (LABEL_SHARE - 1) as f64)?;
-
-    let x = 100.0 * centre as f64 / width as f64;
-    let y = 100.0 - 100.0 * (floor + room / 2.0) / top;
-    Some(html! { text x=(format!("{x:.1}%")) y=(format!("{y:.1}%")) { (series.name) } })
-}
-
 /// Draws an invisible column that shows a day's values on hover or on a tap. Touch screens don't show a `title`.
 fn tooltip(chart: &Chart, index: usize) -> Markup {
-    let mut lines = vec![short_day(chart.days[index])];
+    let mut lines = vec![Dates::since(chart.days[0]).short(chart.days[index])];
     if chart.days_without_reports.contains(&index) {
         lines.push(NO_REPORTS.to_owned());
     }
@@ -227,9 +205,10 @@ fn tooltip(chart: &Chart, index: usize) -> Markup {
 
 /// Returns the screen reader text: the first and last value of each series, with their dates.
 fn description(chart: &Chart) -> String {
+    let dates = Dates::since(chart.days[0]);
     let describe = |series: &Series| {
         let known = series.points.iter().zip(&chart.days).filter_map(|(point, day)| Some(((*point)?, *day)));
-        let mut texts = known.map(|(point, day)| format!("{} on {}", point.text(&chart.unit), long_day(day)));
+        let mut texts = known.map(|(point, day)| format!("{} on {}", point.text(&chart.unit), dates.long(day)));
 
         let first = texts.next()?;
         let last = texts.next_back().map(|last| format!(", and {last}")).unwrap_or_default();

@@ -26,6 +26,8 @@ pub(crate) struct Cards {
     pub(crate) counters: Option<Card>,
     /// A card for each report section, arranged in columns of about equal height.
     pub(crate) stacks: Vec<Vec<Card>>,
+    /// Whether any figure of an expired day is estimated.
+    pub(super) has_estimates: bool,
     /// Whether some highlights may be missing, because their tables have yet to be computed.
     pub(crate) lacks_highlights: bool,
     /// Whether computing some tables failed. They will be retried.
@@ -49,14 +51,14 @@ impl Cards {
         rows.add(context, &counter_fields);
         let differences = differences::card(context, rows.take_differences(compared), history);
 
-        bands.split(context).await?;
+        bands.split(context, &history.trend).await?;
         let releases = releases::card(context, &bands, &history.trend);
 
         // The numbers of nodes and reports are compared, but have no rows of their own.
         let mut fields = card_fields::all(query.catalogue);
         fields.retain(|field| !rows.lacks_its_total(field));
         let counters = reported_counters(context, &fields);
-        let sparklines = Sparklines::read(query, &fields).await?;
+        let sparklines = Sparklines::read(query, context.counters, &fields).await?;
         let entries = rows.take_entries(&fields);
 
         let with_highlights: Vec<_> = fields.iter().copied().filter(|field| rows.can_have_highlight(field)).collect();
@@ -70,6 +72,7 @@ impl Cards {
             releases,
             counters: counters::card(context, &counters, &sparklines, &by_version),
             stacks: sections::stacks(sections::cards(context, entries, &by_version)),
+            has_estimates: counters::has_estimates(context, &counters, &sparklines),
             lacks_highlights: !by_version.missing.is_empty(),
             has_failed_highlights: by_version.has_failures,
         })

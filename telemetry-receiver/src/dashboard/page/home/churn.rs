@@ -2,7 +2,7 @@
 
 use crate::catalogue::filter::{Condition, GONE, NEWCOMERS};
 use crate::dashboard::audience::DisplayCount;
-use crate::dashboard::format::{long_day, short_day, signed};
+use crate::dashboard::format::{short_day, signed};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Figure, Text};
 use crate::dashboard::query::lifecycle::churn::Churn;
@@ -49,16 +49,12 @@ pub(super) fn figures(context: &Context<'_>, start: Day, churn: &Churn) -> Vec<F
     figures
 }
 
-/// Returns the sentence shown instead of the figures when they are unknown.
-pub(super) fn why_missing(context: &Context<'_>, start: Day) -> String {
-    let reason = format!(
-        "New and gone installations can't be counted, because some reports since {} are no longer stored.",
-        long_day(start)
-    );
+/// Returns the sentence shown instead of the figures when they are unknown. The page's expiry note gives the reason.
+pub(super) fn footnote_if_unknown(context: &Context<'_>) -> &'static str {
     if context.query.can_follow_shorter_period() {
-        format!("{reason} Choose a shorter period to see them.")
+        "Choose a shorter period to see new and gone installations."
     } else {
-        reason
+        "New and gone installations are unknown for this period."
     }
 }
 

@@ -21,6 +21,7 @@ const CATCH_UP_DAYS: usize = 2;
 
 /// Corrects an increase's daily totals, which are `None` where unknown. Returns `true` if any peak was averaged.
 pub(crate) fn correct(timeline: &Timeline, totals: &mut [(Day, Option<f64>)]) -> bool {
+    let is_weekly = matches!(totals, [(first, _), (second, _), ..] if *second - *first > 1);
     let runs = totals
         .chunk_by_mut(|(day, total), (next, next_total)| *next == *day + 1 && total.is_some() && next_total.is_some());
 
@@ -35,7 +36,9 @@ pub(crate) fn correct(timeline: &Timeline, totals: &mut [(Day, Option<f64>)]) ->
             run[0] = (first_day, None);
             continue;
         };
-        if gap_days == 0 {
+
+        // A weekly chart lacks the days around a gap, so it averages only a day that stands for its whole week.
+        if gap_days == 0 || (is_weekly && gap_days < WEEK - 1) {
             usual = run.last().and_then(|(_, total)| *total);
             continue;
         }
