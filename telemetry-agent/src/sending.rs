@@ -40,6 +40,11 @@ impl SendSettings {
         self.disabled_reason().is_none()
     }
 
+    /// Whether the operator wants reports to be sent, even if a mistaken setting prevents it.
+    pub(crate) fn is_wanted(&self) -> bool {
+        !self.is_opted_out && !self.destinations.is_empty()
+    }
+
     /// Returns the setting that prevents sending, as a phrase that completes "the agent was started …".
     pub(crate) fn disabled_reason(&self) -> Option<(Effect, &'static str)> {
         if self.is_opted_out {

@@ -85,6 +85,33 @@ tests:
         alertname: TelemetryReportsDoNotArrive
         exp_alerts: *does_not_arrive
       - { eval_time: 96h, alertname: TelemetryReportsDoNotArrive }
+  - name: a remote node is gone for ten days, during which the agent restarts
+    interval: 1h
+    input_series:
+      - series: telemetry_failures_in_row{instance="a", job="node"}
+        values: 0x23 1x23 2x215 0x30
+      - series: telemetry_sending{instance="a", job="node", reason="granted"}
+        values: 1x23 _x240 1x30
+      - series: telemetry_sending{instance="a", job="node", reason="empty"}
+        values: _x24 0x75 _x2 0x161
+      - series: telemetry_sending{instance="a", job="node", reason="nothing_due_yet"}
+        values: _x100 0x1
+    alert_rule_test:
+      - { eval_time: 47h, alertname: TelemetryReportsDoNotArrive }
+      - { eval_time: 50h, alertname: TelemetryReportsDoNotArrive, exp_alerts: *does_not_arrive }
+      - { eval_time: 101h, alertname: TelemetryReportsDoNotArrive, exp_alerts: *does_not_arrive }
+      - { eval_time: 263h, alertname: TelemetryReportsDoNotArrive, exp_alerts: *does_not_arrive }
+      - { eval_time: 264h, alertname: TelemetryReportsDoNotArrive }
+  - name: a remote node is gone, but the agent is opted out or has no endpoint
+    interval: 1h
+    input_series:
+      - series: telemetry_failures_in_row{instance="a", job="node"}
+        values: 0x100
+      - series: telemetry_sending{instance="a", job="node", reason="empty"}
+        values: 0x100
+    alert_rule_test:
+      - { eval_time: 90h, alertname: TelemetryReportsDoNotArrive }
+      - { eval_time: 90h, alertname: TelemetryConsentIsUnknown }
   - name: one of two agents on a machine has unknown consent
     interval: 1h
     input_series:

@@ -11,7 +11,7 @@ use crate::output;
 /// Renders all metrics. Every series has a `node_address` label, because `node_exporter` would otherwise drop the
 /// duplicate series of two agents on one machine.
 pub(super) fn render(progress: &Progress) -> String {
-    let Progress { status, last, node_address } = progress;
+    let Progress { status, last, node_address, .. } = progress;
     let last = last.as_ref();
     let node = format!("node_address=\"{}\"", escape_label_value(node_address));
     let version = env!("CARGO_PKG_VERSION");

@@ -23,6 +23,8 @@ pub(crate) struct Progress {
     pub(super) last: Option<Outcome>,
     /// The node's address, which distinguishes agents on the same machine.
     pub(super) node_address: String,
+    /// Whether the node was opted out at the last consent check.
+    pub(super) is_node_opted_out: bool,
 }
 
 impl Progress {
@@ -53,7 +55,7 @@ impl Progress {
             settings: Some(sending.clone()),
             ..StatusFile::default()
         };
-        Self { status, last: None, node_address: node.address() }
+        Self { status, last: None, node_address: node.address(), is_node_opted_out: false }
     }
 
     /// Stores the notice's lines about the opt-out and the receiver. They are used only for display by `status`.
@@ -84,11 +86,16 @@ impl Progress {
             self.set_next_due(Some(due));
         }
 
+        let is_broken = self.has_failed(outcome);
+        let fix = match outcome.status() {
+            DeliveryStatus::NotSent(NotSent::Empty) if is_broken => Some(format!("run `{} check`", output::program())),
+            _ => fix(outcome).map(str::to_owned),
+        };
         let report = Verbatim::new(Report {
             cause: outcome.status().not_sent().map(|cause| cause.name().to_owned()),
-            fix: fix(outcome).map(str::to_owned),
+            fix,
             idempotency_key: outcome.idempotency_key().map(|key| key.to_string()),
-            is_broken: has_failed(outcome),
+            is_broken,
             is_postponed: outcome.is_postponed(),
             outcome: Some(outcome.to_string()),
             result: Some(result),
@@ -119,6 +126,19 @@ impl Progress {
         self.last = Some(outcome.clone());
     }
 
+    /// Returns `true` if the operator needs to act.
+    fn has_failed(&self, outcome: &Outcome) -> bool {
+        match outcome.status() {
+            DeliveryStatus::NotSent(NotSent::ConsentUnknown(_) | NotSent::Gone) => true,
+            // An unreadable node on another machine leaves nothing to report. The engine drops an empty report before
+            // it looks at consent and the endpoint, so the outcome doesn't say whether anybody is missing it.
+            DeliveryStatus::NotSent(NotSent::Empty) => {
+                !self.is_node_opted_out && self.status.settings.as_ref().is_some_and(SendSettings::is_wanted)
+            }
+            _ => outcome.is_broken(),
+        }
+    }
+
     pub(super) fn next_due(&self) -> Option<SystemTime> {
         output::parse_time(self.status.next_due.as_ref()?)
     }
@@ -133,12 +153,6 @@ fn last_success(status: &StatusFile) -> Option<&str> {
     let last_sent = status.last_report.as_ref().filter(|report| report.result == Some(ReportResult::Sent));
     let time = status.last_success.as_deref().or_else(|| last_sent?.time.as_deref())?;
     output::parse_time(time).is_some().then_some(time)
-}
-
-/// Returns `true` if the operator needs to act. This includes unknown consent, and sending having stopped on HTTP 410.
-fn has_failed(outcome: &Outcome) -> bool {
-    let is_unsent = matches!(outcome.status(), DeliveryStatus::NotSent(NotSent::ConsentUnknown(_) | NotSent::Gone));
-    outcome.is_broken() || is_unsent
 }
 
 fn is_gone(outcome: &Outcome) -> bool {

@@ -55,7 +55,10 @@ impl StatusFiles {
     /// Records the result of the node's consent check. It is written to disk with the next notice or outcome.
     #[cfg(feature = "kurrentdb")]
     pub(crate) fn record_node_problem(&self, problem: Option<&NodeProblem>) {
-        let status = &mut self.progress().status;
+        let mut progress = self.progress();
+        progress.is_node_opted_out = problem.is_some_and(|problem| !problem.is_doubt());
+
+        let status = &mut progress.status;
         status.is_password_wrong = Some(problem.is_some_and(NodeProblem::is_wrong_password));
         status.is_refused_by_node = Some(problem.is_some_and(|problem| !problem.is_temporary()));
     }
@@ -109,7 +112,8 @@ mod tests {
     fn next_report_metric_is_corrected_after_suspend() {
         let folder = tempfile::tempdir().unwrap();
         let metrics = folder.path().join("metrics");
-        let progress = Progress { status: Default::default(), last: None, node_address: String::new() };
+        let progress =
+            Progress { status: Default::default(), last: None, node_address: String::new(), is_node_opted_out: false };
         let files = StatusFiles {
             progress: Mutex::new(progress),
             status: None,

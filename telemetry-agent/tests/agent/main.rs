@@ -1,6 +1,7 @@
 //! End-to-end tests of the agent binary. Filter them with `cargo test --test agent NAME`.
 #![allow(clippy::panic, clippy::unwrap_used, reason = "tests")]
 
+mod empty_reports;
 mod endpoint;
 mod node;
 mod released;
