@@ -24,14 +24,14 @@ pub(crate) struct InspectedNode {
 impl InspectedNode {
     /// Returns the problem if none of the node's endpoints could be read.
     pub(crate) fn unreadable(&self) -> Option<Problem> {
-        Some(unreadable(self.node.as_ref()?)?.problem)
+        Some(node_problem(self.node.as_ref()?)?.problem)
     }
 
     /// Summarizes the last report. This drains `messages`, so a second call returns none of them.
     pub(crate) fn summary(&self, options: &NodeOptions) -> Option<NodeSummary> {
         let node = self.node.as_ref()?;
         let findings = node.findings();
-        let unreadable = unreadable(node);
+        let unreadable = node_problem(node);
         let messages: Vec<_> = self.messages.try_iter().collect();
 
         let causes: HashSet<_> = findings.iter().filter_map(|finding| cause_of_missing(finding.found)).collect();
@@ -154,7 +154,8 @@ fn reason(found: Found) -> Option<String> {
     }
 }
 
-fn unreadable(node: &Node) -> Option<NodeProblem> {
+/// Returns the problem of a node that has no readable endpoint.
+fn node_problem(node: &Node) -> Option<NodeProblem> {
     if node.findings().iter().any(|finding| finding.found == Found::Read) {
         return None;
     }
@@ -175,6 +176,6 @@ mod tests {
         let node = Node::at(NodeAddress::parse("http://127.0.0.1:2113").unwrap());
 
         let reason = "can't query the node at http://127.0.0.1:2113 (no response within 4 s)";
-        assert_eq!(unreadable(&node).unwrap().problem.reason, reason);
+        assert_eq!(node_problem(&node).unwrap().problem.reason, reason);
     }
 }
