@@ -4,7 +4,7 @@ use std::env;
 use std::panic::resume_unwind;
 use std::path::PathBuf;
 use std::process::Output;
-use std::thread;
+use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
@@ -120,19 +120,21 @@ impl Tally {
         test: impl FnOnce(&mut Self) -> T,
         compile: impl FnOnce(&mut Self) + Send,
     ) -> T {
-        let mut compiled = Self::default();
-        let result = thread::scope(|scope| {
-            scope.spawn(|| {
-                system::lower_priority();
-                compile(&mut compiled);
-            });
-            test(self)
-        });
+        thread::scope(|scope| {
+            let compiling = Background::start(scope, compile);
+            let result = test(self);
+            self.wait_for(compiling);
+            result
+        })
+    }
 
-        self.passed += compiled.passed;
-        self.failed.append(&mut compiled.failed);
-        self.skipped.append(&mut compiled.skipped);
-        result
+    /// Waits for background checks to finish, and adds their results.
+    pub(crate) fn wait_for(&mut self, background: Background<'_>) {
+        let mut other = background.0.join().unwrap_or_else(|panic| resume_unwind(panic));
+
+        self.passed += other.passed;
+        self.failed.append(&mut other.failed);
+        self.skipped.append(&mut other.skipped);
     }
 
     /// Ends the run here if a check failed.
@@ -154,6 +156,22 @@ impl Tally {
     pub(crate) fn finish_without_skips(mut self) -> Result<()> {
         self.failed.append(&mut self.skipped);
         self.finish()
+    }
+}
+
+/// Checks that run on their own thread, with a lower CPU priority.
+#[must_use = "pass it to `Tally::wait_for`, or its failures are lost"]
+pub(crate) struct Background<'scope>(ScopedJoinHandle<'scope, Tally>);
+
+impl<'scope> Background<'scope> {
+    pub(crate) fn start(scope: &'scope Scope<'scope, '_>, checks: impl FnOnce(&mut Tally) + Send + 'scope) -> Self {
+        Self(scope.spawn(|| {
+            system::lower_priority();
+
+            let mut tally = Tally::default();
+            checks(&mut tally);
+            tally
+        }))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::process::Command;
+use std::thread;
 
 use anyhow::{Result, ensure};
 use telemetry_testkit::{CodeBlock, Node, Page, Place};
@@ -9,7 +10,7 @@ use xshell::cmd;
 use xtask::{Half, PROGRAMS};
 
 use crate::awkward::AwkwardEnvironment;
-use crate::checking::{Skipped, Tally, begin, ensure_installed, require_programs};
+use crate::checking::{Background, Skipped, Tally, begin, ensure_installed, require_programs};
 use crate::workspace::{self, ALL};
 use crate::{cross, integration, libraries, package, public_api};
 
@@ -61,56 +62,73 @@ pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
 }
 
 /// Runs `all`, plus the checks for packaging, unusual host builds, the manual and licences.
+///
+/// The release binaries are built meanwhile. On its own, that build would leave cores idle, because link-time
+/// optimization uses only one.
 pub(crate) fn with_packages(tally: &mut Tally) -> Result<()> {
-    check_and_build_programs(tally)?;
+    check_style(tally)?;
+    build_tests(tally)?;
+
+    let checks = |tally: &mut Tally| {
+        run_tests_and_checks(tally)?;
+        run_slow_checks(tally)
+    };
+    tally.run_concurrently(checks, |tally| package::build_programs(tally, &PROGRAMS))?;
+
     package::check(tally, &PROGRAMS)
 }
 
-/// Runs the checks of `with_packages`, plus the slowest ones.
+/// Runs the checks of `with_packages`, plus the slowest ones, and compares two builds of the release binaries.
 pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
-    check_and_build_programs(tally)?;
-    complete_release(tally, run_slowest_checks)
+    check_style(tally)?;
+    build_tests(tally)?;
+
+    thread::scope(|scope| -> Result<()> {
+        let build = Background::start(scope, |tally| package::build_programs(tally, &PROGRAMS));
+        run_tests_and_checks(tally)?;
+
+        // Each build mostly uses one core, so the two overlap. Starting the second one only now spares the tests its
+        // load, and lets the first one finish earlier, because the package checks wait for that.
+        let rebuild = Background::start(scope, package::rebuild_programs);
+        run_slow_checks(tally)?;
+
+        tally.wait_for(build);
+        package::check(tally, &PROGRAMS)?;
+        run_slowest_checks(tally);
+        package::write_sboms(tally);
+
+        tally.wait_for(rebuild);
+        Ok(())
+    })?;
+
+    package::compare_builds(tally);
+    Ok(())
 }
 
 /// Only builds and tests the release artifacts for this machine's architecture.
 pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
     package::build_programs(tally, &PROGRAMS);
     tally.stop_if_failed()?;
-    complete_release(tally, |_| ())
-}
 
-/// Runs the checks that need no packages, and builds the release binaries meanwhile.
-///
-/// On its own, that build would leave cores idle, because link-time optimization uses only one.
-fn check_and_build_programs(tally: &mut Tally) -> Result<()> {
-    check_style(tally)?;
-    build_tests(tally)?;
-
-    let checks = |tally: &mut Tally| {
-        run_tests_and_checks(tally)?;
-
-        let packages = "Package all crates for a registry, and compile the packages";
-        tally.step(packages, Some("2 min"), libraries::check_published);
-
-        integration::run_slow_hosts(tally);
-        check_manual(tally)?;
-        tally.step("Check licences and sources of all dependencies", None, check_dependencies);
-        Ok(())
-    };
-    tally.run_concurrently(checks, |tally| package::build_programs(tally, &PROGRAMS))
-}
-
-/// Writes and tests the release artifacts, and runs `other_checks`. Meanwhile, it rebuilds the binaries for comparison.
-fn complete_release(tally: &mut Tally, other_checks: fn(&mut Tally)) -> Result<()> {
     let checks = |tally: &mut Tally| -> Result<()> {
         package::check(tally, &PROGRAMS)?;
-        other_checks(tally);
         package::write_sboms(tally);
         Ok(())
     };
     tally.run_concurrently(checks, package::rebuild_programs)?;
 
     package::compare_builds(tally);
+    Ok(())
+}
+
+/// Runs the checks that are too slow for every change, but need no release binaries.
+fn run_slow_checks(tally: &mut Tally) -> Result<()> {
+    let packages = "Package all crates for a registry, and compile the packages";
+    tally.step(packages, Some("2 min"), libraries::check_published);
+
+    integration::run_slow_hosts(tally);
+    check_manual(tally)?;
+    tally.step("Check licences and sources of all dependencies", None, check_dependencies);
     Ok(())
 }
 

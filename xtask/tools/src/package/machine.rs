@@ -4,6 +4,7 @@ use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::{Mutex, PoisonError};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
@@ -103,6 +104,10 @@ impl Drop for Machine {
 
 /// Returns the root file system for a Debian release, creating it on first use.
 pub(super) fn sysroot(release: &str) -> Result<PathBuf> {
+    // Both builds and the package checks can call this at once, and they would share the unfinished directory.
+    static CREATING: Mutex<()> = Mutex::new(());
+    let _guard = CREATING.lock().unwrap_or_else(PoisonError::into_inner);
+
     let shell = workspace::shell()?;
     let directory = workspace::target()?.join("package");
     let sysroot = directory.join(release);
