@@ -1,6 +1,7 @@
 //! Users can preview every field, and opt-outs are respected. Each test covers both the full and the light crate.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ mod first_preview {
 
     #[test]
     fn preview_has_the_same_fields_as_the_first_report() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let collector = Collector::start().unwrap();
             let parent = tempfile::tempdir().unwrap();
             let data_dir = parent.path().join("orbit/data");
@@ -40,36 +41,36 @@ mod first_preview {
             assert_eq!(preview["installation"]["id"], NIL);
             assert_ne!(first_report["installation"]["id"], NIL);
             assert!(preview["environment"]["totalDiskSpace"].is_u64(), "{preview}");
-        }
+        });
     }
 
     #[test]
     fn report_once_never_sends_the_nil_uuid() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let collector = Collector::start().unwrap();
             let data_dir = tempfile::tempdir().unwrap();
             let (telemetry, reports) = observed(server(Some(data_dir.path()), &collector.url()));
 
             assert!(telemetry.report_once(pending()).is_delivered());
             assert_eq!(reports.try_recv().unwrap().get("installation"), None);
-        }
+        });
     }
 
     #[test]
     fn preview_has_no_identifier_if_the_report_has_none() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let data_dir = tempfile::tempdir().unwrap();
 
             assert_eq!(previewed(server(None, "")).get("installation"), None);
             assert_eq!(previewed(server(Some(data_dir.path()), "").opt_out()).get("installation"), None);
-        }
+        });
     }
 
     /// The server may be able to read the file, and would then send the identifier in it.
     #[test]
     #[cfg(unix)]
     fn preview_omits_the_identifier_if_the_state_is_unreadable() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             // A symlink loop is unreadable even for root.
             let parent = tempfile::tempdir().unwrap();
             let data_dir = parent.path().join("data");
@@ -80,39 +81,39 @@ mod first_preview {
             assert!(!report.text().contains("installation"), "{}", report.text());
             let absences = report.absences().to_string();
             assert!(absences.contains("installation (can't read telemetry.json)"), "{absences}");
-        }
+        });
     }
 
     #[test]
     fn disk_space_is_omitted_for_a_missing_custom_directory() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let parent = tempfile::tempdir().unwrap();
             let mistyped = usage_telemetry::environment::DataDirectory(parent.path().join("dtaa"));
 
             let preview = previewed(server(Some(&parent.path().join("data")), "").setting(mistyped));
             assert_eq!(preview["environment"].get("totalDiskSpace"), None);
-        }
+        });
     }
 
     #[test]
     #[cfg(unix)]
     fn disk_space_is_omitted_for_a_symlink_to_an_unmounted_volume() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let parent = tempfile::tempdir().unwrap();
             let link = parent.path().join("volume");
             std::os::unix::fs::symlink("/no/such/volume", &link).unwrap();
 
             let preview = previewed(server(Some(&link.join("data")), ""));
             assert_eq!(preview["environment"].get("totalDiskSpace"), None);
-        }
+        });
     }
 
     #[test]
     fn disk_space_of_a_missing_relative_path_uses_the_working_directory() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let preview = previewed(server(Some(Path::new("missing-data")), ""));
             assert!(preview["environment"]["totalDiskSpace"].is_u64(), "{preview}");
-        }
+        });
     }
 
     fn previewed(telemetry: Builder) -> Value {
@@ -191,20 +192,20 @@ mod lookalike_variables {
 
     #[test]
     fn set_consent_does_not_override_a_lookalike_variable() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let collector = Collector::start().unwrap();
             let telemetry = server(None, &collector.url()).env_vars([("ORBIT_TELEMETRY", "false")].into());
             let telemetry = telemetry.initial_consent(Consent::opted_out("on the page")).start();
 
             telemetry.set_consent(Consent::Granted);
             assert_eq!(telemetry.report_now().wait(TIMEOUT).unwrap().status().name(), "consent_unknown");
-        }
+        });
     }
 
     /// Checks the status of a server's first report, and its warnings.
     #[track_caller]
     fn check(configure: impl Fn(Builder) -> Builder, expected_status: &str, expected_warnings: &[&str]) {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let collector = Collector::start().unwrap();
             let data_dir = tempfile::tempdir().unwrap();
             let (sender, warnings) = channel();
@@ -216,7 +217,7 @@ mod lookalike_variables {
 
             assert_eq!(report(configure(telemetry)).status().name(), expected_status);
             assert_eq!(warnings.try_iter().collect::<Vec<_>>(), expected_warnings);
-        }
+        });
     }
 }
 
@@ -238,18 +239,18 @@ mod do_not_track {
 
     #[test]
     fn opted_out_reports_are_still_logged_by_default() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let (sender, events) = channel();
             let telemetry = opted_out(server(None, "")).observe(move |event| sender.send(event.to_string()).unwrap());
             report(telemetry);
 
             assert!(events.try_iter().any(|event| event.contains(r#""version": "4.2.0""#)));
-        }
+        });
     }
 
     #[test]
     fn disable_if_opted_out_writes_no_logs_or_files() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let data_dir = tempfile::tempdir().unwrap();
             let (sender, events) = channel();
             let telemetry = opted_out(server(Some(data_dir.path()), ""));
@@ -257,12 +258,12 @@ mod do_not_track {
 
             assert_eq!(events.try_iter().count(), 0);
             assert_eq!(data_dir.path().read_dir().unwrap().count(), 0);
-        }
+        });
     }
 
     #[test]
     fn disable_if_opted_out_preserves_existing_state() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let collector = Collector::start().unwrap();
             let data_dir = tempfile::tempdir().unwrap();
             let telemetry = || server(Some(data_dir.path()), &collector.url());
@@ -273,7 +274,7 @@ mod do_not_track {
 
             report(disable_if_opted_out(opted_out(telemetry())));
             assert_eq!(state(), earlier_state);
-        }
+        });
     }
 }
 
@@ -286,7 +287,7 @@ mod state_directory {
 
     #[test]
     fn state_dir_creates_no_subdirectories() {
-        for server in PACKAGES {
+        for_each_package(|server| {
             let collector = Collector::start().unwrap();
             let data_dir = tempfile::tempdir().unwrap();
             assert!(report(without_subdirectory(server(None, &collector.url()), data_dir.path())).is_delivered());
@@ -295,12 +296,23 @@ mod state_directory {
                 data_dir.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
             names.sort();
             assert_eq!(names, ["telemetry.json", "telemetry.lock"]);
-        }
+        });
     }
 }
 
-/// A server that is built with `usage-telemetry`, and one that is built with `usage-telemetry-light`.
-const PACKAGES: [fn(Option<&Path>, &str) -> Builder; 2] = [full_server, light_server];
+/// Configures a server from its data directory and its endpoint.
+type Server = fn(Option<&Path>, &str) -> Builder;
+
+/// Runs `test` with a server from each package. If it panics, a second message names the package.
+#[track_caller]
+fn for_each_package(test: impl Fn(Server)) {
+    let packages: [(&str, Server); 2] = [("usage-telemetry", full_server), ("usage-telemetry-light", light_server)];
+
+    for (name, server) in packages {
+        let result = catch_unwind(AssertUnwindSafe(|| test(server)));
+        assert!(result.is_ok(), "the test failed with {name}");
+    }
+}
 
 fn full_server(data_dir: Option<&Path>, endpoint: &str) -> Builder {
     let mut setup = Setup::new(orbit(), "4.2.0").endpoint(endpoint);
