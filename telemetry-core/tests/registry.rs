@@ -4,7 +4,16 @@
 
 mod common;
 
-use common::*;
+use telemetry_core::testing::{LocalTranscript, RemoteTranscript, Transcript};
+use telemetry_core::{
+    Builder, CollectError, Context, Provider, Reading, Section, Supplied, register_provider, register_sink,
+    register_values,
+};
+
+use crate::common::written::{Step, notice, steps};
+use crate::common::{
+    ALPHA, Alpha, Beta, Gamma, bare, can_exceed_coop_budget, check_report, config_errors, loopback, one_report,
+};
 
 telemetry_core::link!(telemetry_core);
 telemetry_core::link!(serde_json, tokio,);
@@ -96,7 +105,7 @@ fn sink_that_is_both_registered_and_added_is_deduplicated() {
         let transcript = Transcript::to(loopback());
         let written = one_report(discover(bare().setting(transcript.clone())), &transcript);
 
-        assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome]);
+        assert_eq!(steps(&written), [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome]);
         let version = env!("CARGO_PKG_VERSION");
         let parts = [
             format!(

@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use super::Engine;
 use super::consent::Consent;
 use super::state::directory::LockOptions;
+use crate::{Providers, Setting};
 
 /// How often the state is saved, which bounds the counts that a crash can lose.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
@@ -21,6 +22,13 @@ const LAST_SAVE_TIMEOUT: Duration = Duration::from_millis(700);
 /// Enough retries to give an exiting process one second to release the lock.
 const LOCK_RETRIES: usize = 10;
 const LOCK_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// Replaces [`LAST_SAVE_TIMEOUT`] in tests. As a setting, it needs no option in the builder.
+pub(crate) struct LastSaveTimeout(pub(crate) Duration);
+
+impl Setting for LastSaveTimeout {
+    type Reader = Providers;
+}
 
 impl Engine {
     /// Acquires the state, retrying briefly if another process holds the lock.
@@ -83,7 +91,8 @@ impl Engine {
             self.apply_withdrawal();
             self.state.save(self.next_due.spread_waited(), &self.threads).await
         };
-        for snapshot in timeout(LAST_SAVE_TIMEOUT, saving).await.unwrap_or_default() {
+        let limit = self.settings.get::<LastSaveTimeout>().map_or(LAST_SAVE_TIMEOUT, |setting| setting.0);
+        for snapshot in timeout(limit, saving).await.unwrap_or_default() {
             snapshot.unload();
         }
 

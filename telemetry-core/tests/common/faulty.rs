@@ -1,11 +1,18 @@
 //! A test sink with fault injection.
 
 use std::future::pending;
+use std::marker::PhantomData;
 use std::panic::panic_any;
+use std::thread;
+
+use telemetry_core::event::LogEvent;
+use telemetry_core::{
+    Channel, DeliverError, Delivery, Destination, Local, LocalSink, OpenError, Receipt, Remote, RemoteSink, Setting,
+    Sink, SinkContext, Sinks,
+};
 
 use super::gate::Gate;
 use super::panic_on_drop::PanicOnDrop;
-use super::*;
 
 /// The sink call into which a fault is injected.
 #[derive(Clone, Copy, PartialEq)]

@@ -4,7 +4,9 @@ use std::pin::pin;
 use std::sync::{Arc, Condvar, Mutex};
 use std::task::{Context as Task, Wake, Waker};
 
-use super::*;
+use telemetry_core::{Provider, Telemetry};
+
+use super::{Alpha, TIMEOUT, provider_fn};
 
 /// A one-shot latch that threads can wait on. Clones share the same state.
 #[derive(Clone, Default)]

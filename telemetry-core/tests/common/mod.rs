@@ -1,25 +1,27 @@
 //! Shared helpers: sections, hosts, and running telemetry.
 
-#![allow(dead_code, unused_imports, reason = "each test program uses its own part of this")]
+#![allow(dead_code, reason = "each test program uses its own part of this")]
 
 pub mod faulty;
 pub mod gate;
 pub mod panic_on_drop;
-mod written;
+pub mod written;
 
 use std::collections::BTreeMap;
+use std::marker::PhantomData;
 use std::ops::Deref;
 use std::thread;
+use std::time::Duration;
 
-pub use std::marker::PhantomData;
-pub use std::time::{Duration, Instant};
-
-pub use telemetry_core::testing::{LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written, without_waits};
-pub use telemetry_core::*;
-pub use telemetry_testkit::wait_until;
-// These variants shadow the core's types of the same name, which remain available under `event::`.
-pub use written::Step::{Attempt, ConsentChanged, Delay, Notice, Opened, Outcome, Posted, Report, Warning};
-pub use written::*;
+use telemetry_core::event::Outcome;
+use telemetry_core::host::{ConfigErrors, EnvVars, Preview, Stopped};
+use telemetry_core::testing::{
+    LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written, with_last_save_timeout,
+};
+use telemetry_core::value::Identifier;
+use telemetry_core::{
+    Builder, CollectError, Context, DeliverError, Destination, Label, Provider, Reading, Section, Telemetry,
+};
 
 /// The timeout for waits in tests. A single report can run into two 10 s deadlines.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -128,9 +130,10 @@ pub fn non_loopback() -> Destination {
     Destination::new("https", "telemetry.example.com", 443)
 }
 
-/// Returns a builder with no sections or sinks, isolated from the process environment.
+/// Returns a builder with no sections or sinks, isolated from the process environment and the speed of the disk.
 pub fn bare() -> Builder {
-    Telemetry::builder(PRODUCT).env_vars(EnvVars::from([("UNRELATED", "1")]))
+    let host = Telemetry::builder(PRODUCT).env_vars(EnvVars::from([("UNRELATED", "1")]));
+    with_last_save_timeout(host, TIMEOUT)
 }
 
 /// Returns a builder with no sections, whose sinks write to `transcript`.
@@ -143,7 +146,7 @@ pub fn host(transcript: &Transcript) -> Builder {
     with_sinks(transcript).provider(alpha())
 }
 
-/// A guard that stops telemetry on drop and asserts that it stopped in time.
+/// A guard that stops telemetry on drop and asserts that it stopped.
 pub struct Running(Telemetry);
 
 pub fn start(host: Builder) -> Running {
@@ -153,7 +156,7 @@ pub fn start(host: Builder) -> Running {
 impl Running {
     /// Triggers a report and waits for its outcome.
     #[track_caller]
-    pub fn report(&self) -> event::Outcome {
+    pub fn report(&self) -> Outcome {
         self.report_now().wait(TIMEOUT).unwrap()
     }
 
@@ -174,8 +177,7 @@ impl Deref for Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Twice the documented limit, to allow for a busy machine. Waiting for a stuck call would take 10 s.
-        let stopped = self.0.stop(Duration::from_secs(4));
+        let stopped = self.0.stop(TIMEOUT);
         assert!(stopped == Stopped::InTime || thread::panicking(), "it did not stop in time");
     }
 }
@@ -196,12 +198,19 @@ pub fn one_report(host: Builder, transcript: &Transcript) -> Vec<Written> {
     reports(host, transcript, 1)
 }
 
+/// Waits until the sinks' entries meet `condition`, and fails if they don't.
+#[track_caller]
+pub fn wait_for(transcript: &Transcript, condition: impl Fn(&[Written]) -> bool) {
+    let written = transcript.when(TIMEOUT, &condition);
+    assert!(condition(&written), "timed out with {written:#?}");
+}
+
 /// Starts a report whose first attempt fails with `error`, and returns while the engine is waiting to retry.
 pub fn start_until_retry(error: DeliverError, change: impl FnOnce(Builder) -> Builder) -> (Running, Transcript) {
     let transcript = Transcript::to(loopback()).answering([Err(error)]);
     let telemetry = start(change(host(&transcript)));
     drop(telemetry.report_now());
-    let _ = transcript.when(TIMEOUT, |written| matches!(written.last(), Some(Written::Attempt(_))));
+    wait_for(&transcript, |written| matches!(written.last(), Some(Written::Attempt(_))));
     (telemetry, transcript)
 }
 

@@ -1,6 +1,11 @@
 //! Values that panic when they are dropped.
 
-use super::*;
+use std::marker::PhantomData;
+use std::thread;
+
+use telemetry_core::{Builder, CollectError, Consent, Providers, Reader, Setting, Sinks};
+
+use super::{Alpha, Beta, provider_fn};
 
 /// Panics when it is dropped, except during another panic.
 pub struct PanicOnDrop;

@@ -1,6 +1,6 @@
 //! Helpers that extract the notice, outcomes and warnings from a sink transcript.
 
-use super::*;
+use telemetry_core::testing::Written;
 
 /// The lines of the notice, which is always the first entry.
 #[track_caller]

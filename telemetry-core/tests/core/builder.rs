@@ -3,7 +3,11 @@
 use std::io;
 use std::sync::{Arc, Mutex};
 
-use crate::common::*;
+use telemetry_core::event::{DeliveryStatus, NotSent};
+use telemetry_core::testing::{RemoteTranscript, Transcript};
+use telemetry_core::{Providers, Setting};
+
+use crate::common::{ALPHA, Alpha, alpha, bare, check_report, host, loopback, one_report, provider_fn, start};
 
 #[test]
 fn log_to_callback_acts_as_a_local_sink() {

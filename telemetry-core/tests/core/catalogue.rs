@@ -6,8 +6,11 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
+use telemetry_core::catalogue::{Catalogue, ParseCatalogueError, PublishedCatalogue};
+use telemetry_core::value::Identifier;
+use telemetry_core::{CollectError, Label, Reading, Section};
 
-use crate::common::*;
+use crate::common::{bare, provider_fn};
 
 /// Graphics processors.
 #[derive(Section)]

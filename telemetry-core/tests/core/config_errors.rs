@@ -1,10 +1,24 @@
 //! Configuration errors: `check` returns them, and `start` logs one warning for each.
 
+use std::marker::PhantomData;
 use std::sync::Mutex;
+use std::time::Duration;
 
 use telemetry_core::__private::Values;
+use telemetry_core::catalogue::{Declaration, Field, Origin, Placement, Shape};
+use telemetry_core::event::{DeliveryStatus, NotSent};
+use telemetry_core::testing::{LocalTranscript, RemoteTranscript, Transcript};
+use telemetry_core::value::Disclosable;
+use telemetry_core::{
+    Builder, CollectError, Consent, Context, Destination, Provider, Providers, Reader, Schedule, Section, Setting,
+    Sinks, Supplied,
+};
 
-use crate::common::*;
+use crate::common::written::{Step, logged, notice, outcomes, steps, warnings};
+use crate::common::{
+    ALPHA, Alpha, Beta, Gamma, HOUR, alpha, bare, check_report, config_errors, host, loopback, non_loopback,
+    provider_fn, reports, start, with_sinks,
+};
 
 /// Runs two reports on a host that `change` misconfigures, and returns their outcomes. Asserts that `Builder::check`
 /// returns `errors` and that each is logged once as a warning.
@@ -36,7 +50,7 @@ fn program_without_sections_gets_one_warning() {
     }
 
     let written = transcript.written();
-    assert_eq!(steps(&written), [Notice, Warning]);
+    assert_eq!(steps(&written), [Step::Notice, Step::Warning]);
     assert_eq!(warnings(&written), [error]);
     assert!(notice(&written)[7].starts_with("Telemetry sinks: "), "{written:#?}");
 }
@@ -116,7 +130,21 @@ fn unused_setting_warns_once() {
     let transcript = Transcript::to(loopback());
     let written = reports(host(&transcript).setting(Unread::<Providers>(PhantomData)), &transcript, 2);
 
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]);
+    assert_eq!(
+        steps(&written),
+        [
+            Step::Notice,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome,
+            Step::Warning,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome
+        ]
+    );
 
     let line = "Ignoring the telemetry setting \
                 core::config_errors::Unread<telemetry_core::context::settings::Providers>: no provider or sink in \
@@ -133,7 +161,20 @@ fn unused_setting_warns_once() {
     let host = host(&transcript).setting(Unread::<Sinks>(PhantomData)).consent(consent);
     assert_eq!(
         steps(&reports(host, &transcript, 3)),
-        [Notice, Report, Outcome, Report, Opened, Posted, Outcome, Warning, Report, Opened, Posted, Outcome]
+        [
+            Step::Notice,
+            Step::Report,
+            Step::Outcome,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome,
+            Step::Warning,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome
+        ]
     );
 }
 

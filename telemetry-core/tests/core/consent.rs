@@ -3,9 +3,14 @@
 use std::future::{pending, ready};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::common::faulty::{Fault, FaultKind, Faulty};
+use telemetry_core::host::{Doubt, EnvVars, OptOut};
+use telemetry_core::testing::{Transcript, Written, without_waits};
+use telemetry_core::{Builder, Consent, Context, Remote};
+
+use crate::common::faulty::{Fault, FaultKind, Faulty, block};
 use crate::common::gate::blocking_provider;
-use crate::common::*;
+use crate::common::written::{Step, notice, outcomes, steps, steps_without, warnings};
+use crate::common::{ALPHA, TIMEOUT, busy, host, loopback, one_report, reports, start, start_until_retry, with_sinks};
 
 const OPTED_OUT: &str = "opted out";
 const UNKNOWN: &str = "consent unknown";
@@ -17,7 +22,7 @@ fn check(change: impl FnOnce(Builder) -> Builder, status: &str, why: &str) -> Ve
     let transcript = Transcript::to(loopback());
     let written = one_report(change(host(&transcript)), &transcript);
 
-    assert_eq!(steps_without(Warning, &written), [Notice, Report, Outcome]);
+    assert_eq!(steps_without(Step::Warning, &written), [Step::Notice, Step::Report, Step::Outcome]);
     let heading = format!("Telemetry not sent; {status}:");
     assert!(written.contains(&Written::Report { heading, text: ALPHA.to_owned() }), "{written:#?}");
     let separator = if status == "opted out" { " " } else { ", " };
@@ -52,7 +57,10 @@ fn invalid_opt_out_variable_warns_once_without_logging_its_value() {
     let written = reports(host(&transcript).env_vars(variables()), &transcript, 2);
     let line = "Telemetry will not be sent: ACME_TELEMETRY_OPTOUT is neither true nor false. Fix: set it to true or \
                 false";
-    assert_eq!(steps(&written), [Notice, Warning, Report, Outcome, Report, Outcome]);
+    assert_eq!(
+        steps(&written),
+        [Step::Notice, Step::Warning, Step::Report, Step::Outcome, Step::Report, Step::Outcome]
+    );
     assert_eq!(warnings(&written), [line]);
     assert!(!format!("{written:?}").contains("hunter2"));
 }
@@ -87,7 +95,7 @@ fn consent_is_unknown_if_a_source_times_out() {
     let blocking_calls = AtomicUsize::new(0);
     let is_first = |asked: &AtomicUsize| asked.fetch_add(1, Ordering::SeqCst) == 0;
     let waits = async move |_: &Context| if is_first(&waiting_calls) { Consent::Granted } else { pending().await };
-    let blocks = move |_: &Context| if is_first(&blocking_calls) { ready(Consent::Granted) } else { faulty::block() };
+    let blocks = move |_: &Context| if is_first(&blocking_calls) { ready(Consent::Granted) } else { block() };
     let notice = check(|host| host.consent(waits).consent(blocks), UNKNOWN, UNANSWERED);
 
     assert!(!notice.iter().any(|line| line.contains(UNANSWERED)), "{notice:#?}");
@@ -124,7 +132,19 @@ fn consent_is_rechecked_before_each_attempt() {
     let written = one_report(without_waits(host(&transcript)).consent(consent), &transcript);
     let outcome = "Telemetry report not delivered to http://localhost:8080 (2 attempts): HTTP 503; opted out since the \
                    server is opted out";
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Posted, Attempt, Outcome]);
+    assert_eq!(
+        steps(&written),
+        [
+            Step::Notice,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Attempt,
+            Step::Posted,
+            Step::Attempt,
+            Step::Outcome
+        ]
+    );
     assert_eq!(outcomes(&written), [outcome]);
 }
 
@@ -173,7 +193,19 @@ fn set_consent_is_reversible_but_opt_out_is_permanent() {
     assert_eq!(telemetry.status().consent(), Consent::OptedOut(OptOut::AtRunTime));
     assert_eq!(
         steps(&transcript.written()),
-        [Notice, Report, Outcome, ConsentChanged, Report, Opened, Posted, Outcome, ConsentChanged, Report, Outcome]
+        [
+            Step::Notice,
+            Step::Report,
+            Step::Outcome,
+            Step::ConsentChanged,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome,
+            Step::ConsentChanged,
+            Step::Report,
+            Step::Outcome
+        ]
     );
 }
 
@@ -197,8 +229,11 @@ fn consent_withdrawal_is_logged_immediately_or_with_the_interrupted_report() {
     assert!(outcomes(&written)[0].ends_with("; opted out on the settings page"), "{written:#?}");
 
     telemetry.set_consent(Consent::Granted);
-    let written = transcript.when(TIMEOUT, |written| steps(written).contains(&ConsentChanged));
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome, ConsentChanged]);
+    let written = transcript.when(TIMEOUT, |written| steps(written).contains(&Step::ConsentChanged));
+    assert_eq!(
+        steps(&written),
+        [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Attempt, Step::Outcome, Step::ConsentChanged]
+    );
 }
 
 #[test]
@@ -208,7 +243,7 @@ fn redundant_consent_change_is_not_logged() {
     telemetry.set_consent(Consent::opted_out("on the settings page"));
     telemetry.report();
 
-    assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome]);
+    assert_eq!(steps(&transcript.written()), [Step::Notice, Step::Report, Step::Outcome]);
 }
 
 #[test]
@@ -224,5 +259,5 @@ fn opting_out_during_collection_prevents_sending() {
     let outcome = report.wait(TIMEOUT).unwrap().to_string();
 
     assert_eq!(outcome, "Telemetry report not sent: opted out at run time");
-    assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome]);
+    assert_eq!(steps(&transcript.written()), [Step::Notice, Step::Report, Step::Outcome]);
 }

@@ -2,11 +2,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use telemetry_core::testing::collect;
+use telemetry_core::{CollectError, Context};
+use telemetry_testkit::wait_until;
 
 use crate::common::gate::Gate;
-use crate::common::*;
+use crate::common::{Alpha, Beta, TIMEOUT, bare, provider_fn, start};
 
 const SHORT: Duration = Duration::from_millis(50);
 const TIMED_OUT: CollectError = CollectError::Unavailable("it does not answer");

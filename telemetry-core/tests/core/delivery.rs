@@ -1,7 +1,15 @@
 //! A report goes to all local sinks first, and then unchanged to remote ones.
 
+use telemetry_core::event::{DeliveryStatus, NotSent, Outcome};
+use telemetry_core::testing::{RemoteTranscript, Transcript, Written};
+use telemetry_core::{Builder, CollectError, Consent, Local, Remote, Telemetry};
+
 use crate::common::faulty::{Call, DELIVERIES, Fault, FaultKind, Faulty};
-use crate::common::*;
+use crate::common::written::{Step, outcomes, posted, steps, warnings};
+use crate::common::{
+    ALPHA, Alpha, Running, TIMEOUT, alpha, bare, busy, host, loopback, one_report, provider_fn, reports, start,
+    start_until_retry, with_sinks,
+};
 
 const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 const NO_LOG: &str =
@@ -14,7 +22,7 @@ fn report_is_logged_and_then_sent_unchanged() {
     assert_eq!(transcript.written(), [], "a preview writes and opens nothing");
 
     let written = one_report(host(&transcript), &transcript);
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome]);
+    assert_eq!(steps(&written), [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome]);
 
     let heading = "Sending telemetry data to http://localhost:8080:".to_owned();
     assert_eq!(written[1], Written::Report { heading, text: ALPHA.to_owned() });
@@ -29,7 +37,7 @@ fn empty_report_is_neither_logged_nor_sent() {
     let written = one_report(with_sinks(&transcript).provider(fails), &transcript);
 
     let line = "Telemetry report not sent: no section could be collected; omitted: alpha (it is broken)";
-    assert_eq!(steps(&written), [Notice, Outcome]);
+    assert_eq!(steps(&written), [Step::Notice, Step::Outcome]);
     assert_eq!(outcomes(&written), [line]);
 }
 
@@ -41,7 +49,7 @@ fn remote_sinks_are_not_opened_without_a_local_sink() {
 
     assert_eq!(outcomes[0].to_string(), NO_LOG);
     assert_eq!(transcript.written(), []);
-    assert!(outcomes.iter().all(event::Outcome::is_broken));
+    assert!(outcomes.iter().all(Outcome::is_broken));
     assert_eq!(outcomes.map(|outcome| outcome.is_worth_a_warning()), [true, false]);
 }
 
@@ -61,7 +69,7 @@ fn check_local(kind: FaultKind, at: &'static [Call], why: &str, expected_steps: 
     assert_eq!(steps(&written), expected_steps);
 
     let unsent = format!("Telemetry report not sent: the report must be logged first, but logging failed{detail}");
-    assert_eq!(outcomes(&written), [if expected_steps.contains(&Posted) { SENT } else { &unsent }; 2]);
+    assert_eq!(outcomes(&written), [if expected_steps.contains(&Step::Posted) { SENT } else { &unsent }; 2]);
 
     let warning = format!("Telemetry reports can't be sent while the sink Faulty (core) is failing: {why}");
     assert!(warnings(&written).iter().all(|line| *line == warning), "{written:#?}");
@@ -69,7 +77,17 @@ fn check_local(kind: FaultKind, at: &'static [Call], why: &str, expected_steps: 
 
 #[test]
 fn reports_are_sent_if_a_local_sink_skips_an_event() {
-    let both_sent = [Notice, Report, Opened, Posted, Outcome, Report, Opened, Posted, Outcome];
+    let both_sent = [
+        Step::Notice,
+        Step::Report,
+        Step::Opened,
+        Step::Posted,
+        Step::Outcome,
+        Step::Report,
+        Step::Opened,
+        Step::Posted,
+        Step::Outcome,
+    ];
 
     check_local(FaultKind::Refuse, DELIVERIES, "refused", &both_sent);
     check_local(FaultKind::Refuse, &[Call::Notice], "refused", &both_sent);
@@ -79,8 +97,8 @@ fn reports_are_sent_if_a_local_sink_skips_an_event() {
 
 #[test]
 fn failing_local_sink_prevents_sending() {
-    let warned_after_notice = [Notice, Warning, Report, Outcome, Report, Outcome];
-    let warned_after_report = [Notice, Report, Warning, Outcome, Report, Outcome];
+    let warned_after_notice = [Step::Notice, Step::Warning, Step::Report, Step::Outcome, Step::Report, Step::Outcome];
+    let warned_after_report = [Step::Notice, Step::Report, Step::Warning, Step::Outcome, Step::Report, Step::Outcome];
 
     check_local(FaultKind::Fail, &[Call::Open], "no certificates", &warned_after_notice);
     check_local(FaultKind::Fail, &[Call::Report], "no space left", &warned_after_report);
@@ -91,11 +109,11 @@ fn failing_local_sink_prevents_sending() {
 
 #[test]
 fn local_sink_failure_after_sending_warns_at_most_once() {
-    let sent = [Report, Opened, Posted, Outcome];
+    let sent = [Step::Report, Step::Opened, Step::Posted, Step::Outcome];
     for (kind, at, expected_steps) in [
-        (FaultKind::Fail, &[Call::Outcome], [&[Notice][..], &sent, &[Warning], &sent, &sent].concat()),
+        (FaultKind::Fail, &[Call::Outcome], [&[Step::Notice][..], &sent, &[Step::Warning], &sent, &sent].concat()),
         // A panic in a sink's destructor is swallowed without a warning.
-        (FaultKind::Panic, &[Call::Drop], [&[Notice][..], &sent, &sent, &sent].concat()),
+        (FaultKind::Panic, &[Call::Drop], [&[Step::Notice][..], &sent, &sent, &sent].concat()),
     ] {
         let transcript = Transcript::to(loopback());
         let host = host(&transcript).setting(Fault::new(kind, at)).sink::<Faulty<Local>>();
@@ -146,7 +164,10 @@ fn check_interrupted(change: fn(Builder) -> Builder, end: fn(&Telemetry), outcom
     let written = transcript.after_outcomes(1, TIMEOUT);
 
     // Compare only six steps: if `end` grants consent again, that change may be logged after the outcome.
-    assert_eq!(steps(&written)[..6], [Notice, Report, Opened, Posted, Attempt, Outcome]);
+    assert_eq!(
+        steps(&written)[..6],
+        [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Attempt, Step::Outcome]
+    );
     assert_eq!(outcomes(&written), [outcome]);
     let attempt = "Telemetry delivery attempt 1 to http://localhost:8080 failed, retrying in 200.0 s: HTTP 503";
     assert!(written.contains(&Written::Attempt(attempt.to_owned())), "{written:#?}");
@@ -169,7 +190,7 @@ fn interrupted_retry_wait_reports_the_last_error() {
 }
 
 /// Opts out while a remote sink hangs mid-delivery, and returns the outcome.
-fn opted_out_during(kind: FaultKind, transcript: &Transcript) -> (Running, event::Outcome) {
+fn opted_out_during(kind: FaultKind, transcript: &Transcript) -> (Running, Outcome) {
     let fault = Fault::new(kind, DELIVERIES);
     let telemetry = start(host(transcript).setting(fault.clone()).sink::<Faulty<Remote>>());
     let report = telemetry.report_now();
@@ -198,5 +219,5 @@ fn panic_while_cancelling_is_harmless() {
     let (telemetry, _) = opted_out_during(FaultKind::WaitAndPanic, &transcript);
     telemetry.report();
 
-    assert_eq!(steps(&transcript.written()), [Notice, Report, Outcome, Report, Outcome]);
+    assert_eq!(steps(&transcript.written()), [Step::Notice, Step::Report, Step::Outcome, Step::Report, Step::Outcome]);
 }

@@ -1,6 +1,9 @@
 //! Doc comments become the descriptions that operators read.
 
-use crate::common::*;
+use telemetry_core::Section;
+use telemetry_core::catalogue::Shape;
+
+use crate::common::bare;
 
 /// Returns the description of a field with this doc comment.
 macro_rules! description {

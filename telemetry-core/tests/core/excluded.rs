@@ -1,9 +1,17 @@
 //! Excluded and held-back sections and fields are not collected, previewed or sent.
 
 use std::thread;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
-use crate::common::*;
+use telemetry_core::host::Doubt;
+use telemetry_core::testing::{Transcript, Written};
+use telemetry_core::{Builder, Consent, Reading};
+
+use crate::common::written::{Step, logged, notice, outcomes, steps, warnings};
+use crate::common::{
+    ALPHA, Beta, HOUR, all_sections, alpha, bare, beta, check_report, config_errors, host, loopback, one_report,
+    provider_fn, start, with_sinks,
+};
 
 const EXCLUDED: &str = "excluded by the operator";
 const HELD_BACK: &str = "newly added, held back for another 23 h";
@@ -144,7 +152,7 @@ fn unknown_excluded_path_prevents_sending() {
         assert_eq!(host().preview().unwrap().consent(), Consent::Unknown(Doubt::UnknownPath));
 
         let written = one_report(host(), &transcript);
-        assert_eq!(steps(&written), [Notice, Warning, Report, Outcome]);
+        assert_eq!(steps(&written), [Step::Notice, Step::Warning, Step::Report, Step::Outcome]);
         assert_eq!(warnings(&written), [error.as_str()]);
 
         let unsent = "Telemetry report not sent: consent unknown, since an excluded section or field doesn't exist";

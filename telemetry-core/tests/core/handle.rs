@@ -4,10 +4,19 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::task::{Context as Task, Poll, Wake, Waker};
 use std::thread;
+use std::time::{Duration, Instant};
+
+use telemetry_core::event::{DeliveryStatus, NotSent};
+use telemetry_core::host::{PreviewError, Stopped};
+use telemetry_core::testing::Transcript;
+use telemetry_core::{CollectError, Consent, Local, Telemetry};
 
 use crate::common::faulty::{DELIVERIES, Fault, FaultKind, Faulty};
 use crate::common::gate::{Gate, blocking_provider, stall_shutdown};
-use crate::common::*;
+use crate::common::written::{Step, logged, steps, steps_without};
+use crate::common::{
+    ALPHA, Alpha, HOUR, TIMEOUT, host, loopback, non_loopback, one_report, provider_fn, start, with_sinks,
+};
 
 #[test]
 fn status_includes_the_last_outcome_and_next_due_time() {
@@ -113,9 +122,22 @@ fn two_instances_are_independent() {
     assert!(sending.report().is_delivered());
 
     // Ignore `ConsentChanged`: the opt-out races with the notice, and is logged only if the notice wins.
-    let [sending, opted_out] = transcripts.map(|transcript| steps_without(ConsentChanged, &transcript.written()));
-    assert_eq!(sending, [Notice, Report, Opened, Posted, Outcome, Report, Opened, Posted, Outcome]);
-    assert_eq!(opted_out, [Notice, Report, Outcome]);
+    let [sending, opted_out] = transcripts.map(|transcript| steps_without(Step::ConsentChanged, &transcript.written()));
+    assert_eq!(
+        sending,
+        [
+            Step::Notice,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome
+        ]
+    );
+    assert_eq!(opted_out, [Step::Notice, Step::Report, Step::Outcome]);
 }
 
 #[test]
@@ -220,7 +242,10 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
 fn telemetry_works_with_any_runtime_and_a_small_stack() {
     let report = || {
         let transcript = Transcript::to(loopback());
-        assert_eq!(steps(&one_report(host(&transcript), &transcript)), [Notice, Report, Opened, Posted, Outcome]);
+        assert_eq!(
+            steps(&one_report(host(&transcript), &transcript)),
+            [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome]
+        );
         assert_eq!(host(&transcript).preview().unwrap().report().text(), ALPHA);
     };
     thread::Builder::new().stack_size(64 * 1024).spawn(report).unwrap().join().unwrap();

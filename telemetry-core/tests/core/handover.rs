@@ -3,12 +3,19 @@
 use std::fs;
 use std::future::pending;
 use std::path::Path;
-use std::time::SystemTime;
+use std::time::{Instant, SystemTime};
 
 use serde_json::{Value, json};
+use telemetry_core::testing::Transcript;
+use telemetry_core::value::Identifier;
+use telemetry_core::{Builder, Consent, Counter, Section};
 
 use crate::common::gate::Gate;
-use crate::common::*;
+use crate::common::written::{posted, warnings};
+use crate::common::{
+    ALPHA, HOUR, Running, TIMEOUT, bare, beta, check_report, host, loopback, non_loopback, one_report, provider_fn,
+    start,
+};
 
 /// Declares a counter section. Counters are statics, so each test needs its own.
 macro_rules! counter {
@@ -297,8 +304,10 @@ fn state_directory_creation_is_retried() {
 #[cfg(unix)]
 mod directory_lock {
     use std::fs::File;
+    use std::time::Duration;
 
     use rustix::fs::{FlockOperation, flock};
+    use telemetry_core::Schedule;
 
     use super::*;
 

@@ -3,10 +3,21 @@
 use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::time::Duration;
+
+use telemetry_core::event::{LogEvent, Outcome};
+use telemetry_core::host::Stopped;
+use telemetry_core::testing::{Transcript, without_waits};
+use telemetry_core::{Builder, CollectError, Consent, Context, Local, Remote, Schedule, Supplied, Telemetry};
+use telemetry_testkit::wait_until;
 
 use crate::common::faulty::{Call, DELIVERIES, Fault, FaultKind, Faulty, block};
 use crate::common::gate::{Gate, blocking_provider};
-use crate::common::*;
+use crate::common::written::{Step, logged, outcomes, steps, warnings};
+use crate::common::{
+    ALPHA, Alpha, Beta, Gamma, HOUR, TIMEOUT, bare, check_report, host, loopback, provider_fn, reports, start,
+    with_sinks,
+};
 
 const SENT: &str = "Telemetry report sent to http://localhost:8080: taken";
 
@@ -69,12 +80,19 @@ fn blocked_local_sink_prevents_sending_but_a_notice_timeout_only_warns() {
     }
 }
 
-/// Triggers a report, and stops telemetry once a plugin has opened the gate to signal that it is blocked. Dropping
-/// [`Running`] asserts that shutdown finishes in time.
+#[track_caller]
+fn assert_stops_promptly(telemetry: &Telemetry) {
+    // Twice the documented limit, to allow for a busy machine. Waiting for a stuck call would take 10 s.
+    assert_eq!(telemetry.stop(Duration::from_secs(4)), Stopped::InTime);
+}
+
+/// Triggers a report, and stops telemetry once a plugin has opened the gate to signal that it is blocked.
+#[track_caller]
 fn stop_during(host: Builder, entered: &Gate) {
     let telemetry = start(host);
     drop(telemetry.report_now());
     entered.wait();
+    assert_stops_promptly(&telemetry);
 }
 
 #[test]
@@ -103,7 +121,7 @@ fn stop_does_not_wait_for_a_provider() {
 
     stop_during(with_sinks(&transcript).provider(provider), &started);
 
-    assert_eq!(steps(&transcript.written()), [Notice], "there was no report");
+    assert_eq!(steps(&transcript.written()), [Step::Notice], "there was no report");
 
     release.open();
 }
@@ -138,7 +156,7 @@ fn stop_does_not_wait_for_the_server_uptime_callback() {
     }));
 
     entered.wait();
-    drop(telemetry);
+    assert_stops_promptly(&telemetry);
 }
 
 #[test]
@@ -148,7 +166,7 @@ fn stop_does_not_wait_for_a_sink_to_log_a_delay() {
     let telemetry = start(waits_for_server.setting(fault.clone()).sink::<Faulty<Local>>());
 
     fault.entered.wait();
-    drop(telemetry);
+    assert_stops_promptly(&telemetry);
 }
 
 #[test]
@@ -186,7 +204,7 @@ fn timed_out_provider_is_not_called_again_until_it_returns() {
     let host = host(&transcript).provider(blocks).provider(Supplied::<Gamma>::default()).supply::<Gamma>(waits_once);
     let telemetry = start(host);
 
-    let absent = |outcome: event::Outcome| outcome.to_string().split_once("omitted: ").unwrap().1.to_owned();
+    let absent = |outcome: Outcome| outcome.to_string().split_once("omitted: ").unwrap().1.to_owned();
     assert_eq!(absent(telemetry.report()), "beta (timed out after 5 s), gamma (timed out after 10 s)");
     assert_eq!(telemetry.status().stuck_providers(), 1);
     assert_eq!(absent(telemetry.report()), "beta (still blocked in an earlier call), gamma (it is busy)");

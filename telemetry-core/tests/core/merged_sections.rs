@@ -1,8 +1,11 @@
 //! Several providers add fields to one section.
 
 use serde_json::Value;
+use telemetry_core::testing::Transcript;
+use telemetry_core::{CollectError, Counter, Provider, Section};
 
-use crate::common::*;
+use crate::common::written::{posted, warnings};
+use crate::common::{Gamma, bare, check_report, loopback, one_report, provider_fn, start, with_sinks};
 
 /// What another crate adds.
 #[derive(Section)]

@@ -2,8 +2,13 @@
 
 use std::sync::{Arc, Mutex, mpsc};
 
+use telemetry_core::event::LogEvent;
+use telemetry_core::testing::{Transcript, Written, without_waits};
+use telemetry_testkit::wait_until;
+
 use crate::common::gate::Gate;
-use crate::common::*;
+use crate::common::written::{Step, steps, warnings};
+use crate::common::{busy, host, loopback, one_report, reports, start};
 
 /// A shared, ordered log of `(observer number, event)` pairs.
 #[derive(Clone, Default)]
@@ -43,12 +48,12 @@ fn observers_get_each_event_in_order_after_the_local_sinks() {
 
     one_report(without_waits(host(&transcript)).observe(observed.observer(1)).observe(second), &transcript);
 
-    assert_eq!(observed.all(), for_both_observers(&[Notice, Report, Attempt, Outcome]));
+    assert_eq!(observed.all(), for_both_observers(&[Step::Notice, Step::Report, Step::Attempt, Step::Outcome]));
     let expected_logs = [
-        vec![Notice],
-        vec![Notice, Report],
-        vec![Notice, Report, Opened, Posted, Attempt],
-        vec![Notice, Report, Opened, Posted, Attempt, Posted, Outcome],
+        vec![Step::Notice],
+        vec![Step::Notice, Step::Report],
+        vec![Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Attempt],
+        vec![Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Attempt, Step::Posted, Step::Outcome],
     ];
     assert_eq!(logs_seen_by_second.try_iter().collect::<Vec<_>>(), expected_logs);
 }
@@ -66,7 +71,7 @@ fn observers_know_whether_the_notice_was_logged() {
     let written = one_report(host(&transcript).observe(observe), &transcript);
 
     // The log that rejected the notice gets it again before the report.
-    assert_eq!(steps(&written), [Notice, Notice, Report, Opened, Posted, Outcome]);
+    assert_eq!(steps(&written), [Step::Notice, Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome]);
     assert_eq!(is_taken.try_iter().collect::<Vec<_>>(), [false, true]);
 }
 
@@ -82,9 +87,26 @@ fn panicking_observer_gets_the_next_event() {
 
     let written = reports(host(&transcript).observe(panics_at_reports).observe(observed.observer(2)), &transcript, 2);
 
-    assert_eq!(steps(&written), [Notice, Report, Warning, Opened, Posted, Outcome, Report, Opened, Posted, Outcome]);
+    assert_eq!(
+        steps(&written),
+        [
+            Step::Notice,
+            Step::Report,
+            Step::Warning,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome
+        ]
+    );
     assert_eq!(warnings(&written), ["Telemetry observer 1 failed: it panicked"]);
-    assert_eq!(observed.all(), for_both_observers(&[Notice, Report, Warning, Outcome, Report, Outcome]));
+    assert_eq!(
+        observed.all(),
+        for_both_observers(&[Step::Notice, Step::Report, Step::Warning, Step::Outcome, Step::Report, Step::Outcome])
+    );
 }
 
 /// Takes 10 s, because it waits for the observer's deadline.
@@ -105,13 +127,16 @@ fn blocked_observer_is_skipped_until_it_returns() {
 
     telemetry.report();
     telemetry.report();
-    assert_eq!(observed.seen_by(1), [Notice, Report]);
-    assert_eq!(observed.seen_by(2), [Notice, Report, Warning, Outcome, Report, Outcome]);
+    assert_eq!(observed.seen_by(1), [Step::Notice, Step::Report]);
+    assert_eq!(
+        observed.seen_by(2),
+        [Step::Notice, Step::Report, Step::Warning, Step::Outcome, Step::Report, Step::Outcome]
+    );
 
     release.open();
     wait_until(|| {
         telemetry.report();
-        observed.all().ends_with(&for_both_observers(&[Outcome]))
+        observed.all().ends_with(&for_both_observers(&[Step::Outcome]))
     });
     assert_eq!(warnings(&transcript.written()), ["Telemetry observer 1 failed: no response within 10 s"]);
 }

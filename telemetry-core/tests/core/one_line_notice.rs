@@ -3,7 +3,15 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
 
-use crate::common::*;
+use telemetry_core::host::EnvVars;
+use telemetry_core::testing::{PRODUCT, Transcript, Written};
+use telemetry_core::{
+    Builder, Consent, DeliverError, Delivery, Local, LocalSink, OpenError, Product, Receipt, Schedule, Sink,
+    SinkContext,
+};
+
+use crate::common::written::{Step, steps, warnings};
+use crate::common::{HOUR, TIMEOUT, host, loopback, non_loopback, one_report, reports, start};
 
 const HOW_TO_OPT_OUT: &str = "To opt out, pass --no-telemetry or set ACME_TELEMETRY_OPTOUT=true.";
 
@@ -167,7 +175,20 @@ fn notice_is_corrected_before_the_first_report_after_opting_in() {
     let written = transcript.written();
     let opted_out = "Acme Server will not send usage reports: you have opted out on the settings page.";
     assert_eq!(notices(&written), [opted_out, SENDS]);
-    assert_eq!(steps(&written), [Notice, Report, Outcome, ConsentChanged, Notice, Report, Opened, Posted, Outcome]);
+    assert_eq!(
+        steps(&written),
+        [
+            Step::Notice,
+            Step::Report,
+            Step::Outcome,
+            Step::ConsentChanged,
+            Step::Notice,
+            Step::Report,
+            Step::Opened,
+            Step::Posted,
+            Step::Outcome
+        ]
+    );
 }
 
 #[test]

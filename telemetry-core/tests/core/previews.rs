@@ -3,9 +3,18 @@
 use std::future::{pending, ready};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};
+use std::time::Duration;
+
+use telemetry_core::event::{DeliveryStatus, LogEvent, NotSent, Outcome};
+use telemetry_core::host::PreviewError;
+use telemetry_core::testing::{Transcript, without_waits};
+use telemetry_core::{CollectError, Consent, Context, Destination, Schedule, Telemetry};
 
 use crate::common::gate::{Gate, blocking_provider};
-use crate::common::*;
+use crate::common::written::{Step, notice, outcomes, steps};
+use crate::common::{
+    ALPHA, Alpha, TIMEOUT, busy, host, loopback, non_loopback, provider_fn, start, start_until_retry, with_sinks,
+};
 
 #[test]
 fn preview_uses_the_running_providers_and_sends_nothing() {
@@ -21,12 +30,12 @@ fn preview_uses_the_running_providers_and_sends_nothing() {
     assert_eq!(preview.consent(), unknown);
     assert_eq!(preview.destinations(), [loopback()]);
     assert_eq!(preview.next_due(), telemetry.status().next_due());
-    assert_eq!(steps(&transcript.written()), [Notice]);
+    assert_eq!(steps(&transcript.written()), [Step::Notice]);
     assert_eq!(calls.load(Ordering::SeqCst), 1);
 }
 
 #[test]
-fn preview_waits_for_a_collection_but_not_for_a_delivery() {
+fn preview_waits_for_a_collection() {
     let (slow, started, release) = blocking_provider();
     let telemetry = start(with_sinks(&Transcript::to(loopback())).provider(slow));
     drop(telemetry.report_now());
@@ -38,7 +47,10 @@ fn preview_waits_for_a_collection_but_not_for_a_delivery() {
 
     release.open();
     assert_eq!(preview.wait(TIMEOUT).unwrap().unwrap().report().text(), ALPHA);
+}
 
+#[test]
+fn preview_does_not_wait_for_a_delivery() {
     let (sending, _) = start_until_retry(busy(200), |host| host);
     assert_eq!(sending.wait_for_preview().report().text(), ALPHA);
 }
@@ -109,11 +121,7 @@ fn reentrant_preview_from_a_provider_is_an_error() {
 }
 
 /// Calls `report_once` as if the previous report was `since_last` ago. Returns the steps and the outcome.
-fn once(
-    to: Destination,
-    since_last: Option<Duration>,
-    stop: impl Future<Output = ()> + Send,
-) -> (Vec<Step>, event::Outcome) {
+fn once(to: Destination, since_last: Option<Duration>, stop: impl Future<Output = ()> + Send) -> (Vec<Step>, Outcome) {
     let transcript = Transcript::to(to);
     let schedule = since_last.map_or_else(Schedule::default, |since| Schedule::default().resumed(since));
     let outcome = host(&transcript).schedule(schedule).report_once(stop);
@@ -131,7 +139,7 @@ fn report_once_sends_immediately_unless_rate_limited() {
         [(loopback(), None), (loopback(), minutes(0)), (non_loopback(), None), (non_loopback(), minutes(61))]
     {
         let (steps, outcome) = once(to, since_last, pending());
-        assert_eq!(steps, [Notice, Report, Opened, Posted, Outcome]);
+        assert_eq!(steps, [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome]);
         assert!(outcome.is_delivered(), "{outcome}");
         assert_eq!(outcome.next_due(), None);
     }
@@ -147,11 +155,11 @@ fn report_once_sends_immediately_unless_rate_limited() {
 fn report_once_can_be_cancelled() {
     let (steps_until_stop, outcome) = once(loopback(), None, ready(()));
     assert_eq!(*outcome.status(), DeliveryStatus::NotSent(NotSent::Stopped));
-    assert!(!steps_until_stop.contains(&Posted), "{steps_until_stop:?}");
+    assert!(!steps_until_stop.contains(&Step::Posted), "{steps_until_stop:?}");
 
     let transcript = Transcript::to(loopback()).answering([Err(busy(60))]);
     let attempted = async {
-        while !steps(&transcript.written()).ends_with(&[Attempt]) {
+        while !steps(&transcript.written()).ends_with(&[Step::Attempt]) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
@@ -159,6 +167,6 @@ fn report_once_can_be_cancelled() {
     assert!(outcome.ends_with(": HTTP 503; telemetry was stopped"), "{outcome}");
 
     let written = transcript.written();
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Attempt, Outcome]);
+    assert_eq!(steps(&written), [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Attempt, Step::Outcome]);
     assert_eq!(outcomes(&written), [outcome.as_str()]);
 }

@@ -4,10 +4,18 @@ use std::panic::panic_any;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, mpsc};
+use std::time::Duration;
+
+use telemetry_core::testing::{LocalTranscript, Transcript};
+use telemetry_core::{CollectError, Context, Provider, Reading, Section};
 
 use crate::common::gate::Gate;
 use crate::common::panic_on_drop::{PanicOnDrop, panicking_on_drop};
-use crate::common::*;
+use crate::common::written::{logged, outcomes};
+use crate::common::{
+    ALPHA, Alpha, Beta, Gamma, TIMEOUT, TopLevel, alpha, bare, check_report, host, one_report, provider_fn, reports,
+    start, with_sinks,
+};
 
 const DOWN: CollectError = CollectError::Unavailable("it is down");
 
@@ -99,7 +107,7 @@ fn provider_returns_fresh_values_after_a_panic() {
 #[test]
 #[should_panic(expected = "words of the provider")]
 fn testing_collect_propagates_provider_panics() {
-    let _ = testing::collect(&provider_fn::<Alpha, _>(async |_| panic!("words of the provider")));
+    let _ = telemetry_core::testing::collect(&provider_fn::<Alpha, _>(async |_| panic!("words of the provider")));
 }
 
 #[test]

@@ -1,10 +1,13 @@
 //! Retries, receipts, and warnings about receivers.
 
 use sha2::{Digest, Sha256};
-use telemetry_core::testing::retry_wait;
+use telemetry_core::testing::{Transcript, Written, retry_wait, without_waits};
+use telemetry_core::value::Identifier;
+use telemetry_core::{DeliverError, Receipt, Remote, Supplied};
 
 use crate::common::faulty::{DELIVERIES, Fault, FaultKind, Faulty};
-use crate::common::*;
+use crate::common::written::{Step, logged, outcomes, posted, steps};
+use crate::common::{ALPHA, Beta, HOUR, TIMEOUT, beta, busy, host, loopback, one_report, reports, start};
 
 type DeliverResult = Result<Receipt, DeliverError>;
 
@@ -20,8 +23,18 @@ fn check<const N: usize>(responses: [DeliverError; N], expected_steps: &[Step], 
 
 #[test]
 fn only_transient_errors_are_retried_for_up_to_three_attempts() {
-    let three_attempts = [Notice, Report, Opened, Posted, Attempt, Posted, Attempt, Posted, Outcome];
-    let one_attempt = [Notice, Report, Opened, Posted, Outcome];
+    let three_attempts = [
+        Step::Notice,
+        Step::Report,
+        Step::Opened,
+        Step::Posted,
+        Step::Attempt,
+        Step::Posted,
+        Step::Attempt,
+        Step::Posted,
+        Step::Outcome,
+    ];
+    let one_attempt = [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome];
 
     let not_delivered = |why| format!("Telemetry report not delivered to http://localhost:8080: {why}");
     let third = "Telemetry report sent to http://localhost:8080: taken (3 attempts)";
@@ -127,7 +140,10 @@ fn http_410_stops_further_deliveries() {
     let transcript = Transcript::to(loopback()).answering([Err(DeliverError::Gone("HTTP 410".into()))]);
     let written = reports(host(&transcript), &transcript, 2);
 
-    assert_eq!(steps(&written), [Notice, Report, Opened, Posted, Outcome, Report, Outcome]);
+    assert_eq!(
+        steps(&written),
+        [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome, Step::Report, Step::Outcome]
+    );
     assert_eq!(logged(&written), [ALPHA; 2]);
 
     let heading = "Telemetry not sent; the receiver no longer accepts reports:".to_owned();

@@ -1,11 +1,17 @@
 //! A report contains what its sections declare, in order, and within the size limits.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::marker::PhantomData;
 
 use serde_json::{Value, json};
 use telemetry_core::__private::Values;
+use telemetry_core::catalogue::{Declaration, Field, Origin, Placement, Shape};
+use telemetry_core::event::Absence;
+use telemetry_core::testing::PRODUCT;
+use telemetry_core::value::{Disclosable, DisclosableMap, Identifier, Pair, Tag};
+use telemetry_core::{Label, Reading, Section};
 
-use crate::common::*;
+use crate::common::{ALPHA, Members, TestLabel, TopLevel, alpha, bare, beta, check_report, provider_fn};
 
 /// A hand-written section, which declares a field of the type `D`.
 struct ByHand<D>(fn() -> Values, PhantomData<fn() -> D>);

@@ -3,8 +3,16 @@
 use std::error::Error;
 use std::io;
 use std::sync::{Arc, Mutex, mpsc};
+use std::time::Duration;
 
-use crate::common::*;
+use telemetry_core::event::{AbsenceCause, Line};
+use telemetry_core::host::{ConfigError, EnvVars};
+use telemetry_core::testing::without_waits;
+use telemetry_core::value::Identifier;
+use telemetry_core::{Builder, DeliverError, Destination, Schedule};
+use telemetry_testkit::wait_until;
+
+use crate::common::{ALPHA, TIMEOUT, alpha, bare, check_report, loopback, non_loopback, start};
 
 type BoxError = Box<dyn Error + Send + Sync>;
 

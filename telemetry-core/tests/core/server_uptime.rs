@@ -3,9 +3,14 @@
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
-use crate::common::*;
+use telemetry_core::event::LogEvent;
+use telemetry_core::testing::{Transcript, Written};
+use telemetry_core::{Context, Schedule};
+
+use crate::common::written::{Step, steps};
+use crate::common::{HOUR, TIMEOUT, host, loopback, one_report, start};
 
 /// Returns an uptime source that yields zero on the first call, and `None` after that.
 fn starting() -> impl AsyncFn(&Context) -> Option<Duration> + Send + Sync + 'static {
@@ -32,7 +37,7 @@ fn scheduled_report_is_postponed_if_the_server_just_started() {
     let Written::Delay(delay) = &written[1] else { panic!("{written:#?}") };
     assert!(delay.starts_with("Telemetry report postponed until 20"));
     assert!(delay.ends_with("Z: the server started only 0 s ago"));
-    assert_eq!(steps(&written), [Notice, Delay, Report, Opened, Posted, Outcome]);
+    assert_eq!(steps(&written), [Step::Notice, Step::Delay, Step::Report, Step::Opened, Step::Posted, Step::Outcome]);
     assert!(saved_states.recv().unwrap().contains("\"lastReport\": null"), "a restart would skip a day");
 
     let due = telemetry.report().next_due().unwrap().duration_since(SystemTime::now()).unwrap();
@@ -44,6 +49,6 @@ fn report_now_ignores_server_uptime() {
     let transcript = Transcript::to(loopback());
     assert_eq!(
         steps(&one_report(host(&transcript).server_uptime(starting()), &transcript)),
-        [Notice, Report, Opened, Posted, Outcome]
+        [Step::Notice, Step::Report, Step::Opened, Step::Posted, Step::Outcome]
     );
 }

@@ -4,12 +4,18 @@ use std::fs::{self, File};
 use std::iter;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{OnceLock, mpsc};
+use std::time::Duration;
 
-use telemetry_testkit::Rerun;
+use telemetry_core::testing::{PRODUCT, Transcript};
+use telemetry_core::{Builder, CollectError, Telemetry};
+use telemetry_testkit::{Rerun, wait_until};
 
 use crate::common::gate::{Gate, blocking_provider};
 use crate::common::panic_on_drop::panicking_on_drop;
-use crate::common::*;
+use crate::common::written::logged;
+use crate::common::{
+    ALPHA, Alpha, Beta, TIMEOUT, alpha, bare, check_report, host, loopback, one_report, provider_fn, start, with_sinks,
+};
 
 /// Returns `true` in the child. In the parent, reruns the current test after the shell command `setup`.
 #[track_caller]

@@ -1,9 +1,16 @@
 //! Third-party functions that aren't `async` can't yield, so they are exempt from `tokio`'s cooperative budget.
 
 use std::collections::BTreeSet;
+use std::marker::PhantomData;
 use std::sync::{Arc, Mutex, mpsc};
 
-use crate::common::*;
+use telemetry_core::event::Line;
+use telemetry_core::{
+    Channel, DeliverError, Delivery, Destination, Local, LocalSink, OpenError, Receipt, Remote, RemoteSink, Setting,
+    Sink, SinkContext, Sinks,
+};
+
+use crate::common::{ALPHA, Alpha, alpha, bare, can_exceed_coop_budget, check_report, loopback, start};
 
 #[test]
 fn values_function_is_exempt_from_the_tokio_coop_budget() {
