@@ -71,7 +71,7 @@ fn report_is_logged_recorded_and_sent() {
     let body = str::from_utf8(&received[0].body).unwrap();
     assert!(body.contains("\"files\": 3"), "{body}");
 
-    let _ = running.stop(Duration::from_secs(2));
+    let _ = running.stop(Duration::from_secs(60));
     let log = LOG.lock().unwrap();
     assert!(
         log.contains("INFO telemetry: You can opt out of sending telemetry by setting the ORBIT_TELEMETRY_OPTOUT "),

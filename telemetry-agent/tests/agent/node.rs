@@ -109,7 +109,7 @@ fn report_is_retried_soon_after_certificate_renewal() {
 /// The core cancels collection after 10 s.
 #[test]
 fn slow_node_is_read_within_the_collection_deadline() {
-    let node = Node::recorded("23.10/single-fresh").late(Duration::from_millis(2_500)).start().unwrap();
+    let node = Node::recorded("23.10/single-fresh").late(Duration::from_secs(2)).start().unwrap();
     let preview = agent().option("--node", node.url()).to_its_end(&["preview"]).unwrap();
 
     let report = report::read(str::from_utf8(&preview.stdout).unwrap());

@@ -38,6 +38,7 @@ use tokio::time::timeout;
 
 use crate::client::Client;
 use crate::cloud_event::CloudEvent;
+use crate::endpoint::CONNECT_TIMEOUT;
 use crate::http_client::HttpClient;
 use crate::response::Attempt;
 use crate::{Explanation, HttpEndpoint, HttpSink};
@@ -46,7 +47,8 @@ const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
 
 /// The timeout for steps that should finish. It is below the operating system's own 30 s connect timeout.
 const LONG_TIMEOUT: Duration = Duration::from_secs(20);
-/// The timeout for steps that are expected to hang. It is short, because the test has to wait for it.
+/// The timeout for steps that are expected to hang. It is short, because the test has to wait for it. If an earlier
+/// step must finish first, such as the TCP connection, a busy machine needs [`CONNECT_TIMEOUT`] instead.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
 
 #[derive(Clone, Copy)]
@@ -58,8 +60,11 @@ struct Deadlines {
 }
 
 const LONG_DEADLINES: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: LONG_TIMEOUT };
+const DEFAULT_CONNECTION: Deadlines = Deadlines { connection: CONNECT_TIMEOUT, attempt: LONG_TIMEOUT };
 const SHORT_CONNECTION: Deadlines = Deadlines { connection: SHORT_TIMEOUT, attempt: LONG_TIMEOUT };
 const SHORT_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: SHORT_TIMEOUT };
+/// Cancels the attempt, but leaves it time to connect first.
+const CONNECTED_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: CONNECT_TIMEOUT };
 
 const NOT_HTTP: &str = "the response is not valid HTTP/1.1, or its headers are too large";
 

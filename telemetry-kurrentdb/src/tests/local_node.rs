@@ -73,8 +73,13 @@ fn start_time(process: u32) -> SystemTime {
     // The start is field 22, in clock ticks since boot. The name in parentheses is field 2.
     let ticks: u64 = stat.rsplit(')').next().unwrap().split_whitespace().nth(19).unwrap().parse().unwrap();
 
-    let since_boot = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap();
-    SystemTime::now() - since_boot + Duration::from_millis(ticks * 1000 / clock_ticks_per_second())
+    let estimate_boot = |_| {
+        let since_boot = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap();
+        SystemTime::now() - since_boot
+    };
+    // Being preempted between the two clock reads makes an estimate too late, so use the earliest of three.
+    let boot = (0..3).map(estimate_boot).min().unwrap();
+    boot + Duration::from_millis(ticks * 1000 / clock_ticks_per_second())
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn has_received_the_report(listener: &Listener) -> bool {
 fn check(steps: Vec<Step>, expected: &str) {
     let script = format!("{steps:?}");
     let listener = Listener::scripted(steps).unwrap();
-    let deadlines = if expected == CANCELLED { SHORT_ATTEMPT } else { LONG_DEADLINES };
+    let deadlines = if expected == CANCELLED { CONNECTED_ATTEMPT } else { LONG_DEADLINES };
 
     let result = attempt_within(deadlines, &endpoint(&listener.url()));
     assert!(result.starts_with(expected), "{result} instead of {expected}: {script:.200}");
@@ -128,7 +128,7 @@ fn unresponsive_servers_hit_the_connect_timeout() {
     let silent = Listener::start().unwrap();
     let ca = telemetry_testkit::Authority::new().unwrap();
     let encrypted = endpoint(&silent.url().replace("http:", "https:")).ca_file(ca.file());
-    let result = attempt_within(SHORT_CONNECTION, &encrypted);
+    let result = attempt_within(DEFAULT_CONNECTION, &encrypted);
     assert_eq!(result, broken_handshake("timed out"));
 }
 

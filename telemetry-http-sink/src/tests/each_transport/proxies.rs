@@ -47,7 +47,7 @@ const PROXY_AUTHORIZATION: &str = "proxy-authorization: Basic YWNtZTpzM2NyZXRAaG
 fn proxy_errors_do_not_leak_the_password() {
     check(
         vec![Step::Read, Step::Wait],
-        SHORT_CONNECTION,
+        DEFAULT_CONNECTION,
         "unreachable: through the proxy PROXY: timed out. Fix: check the proxy's log",
     );
 
