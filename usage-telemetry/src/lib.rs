@@ -159,8 +159,8 @@ pub use telemetry_core::*;
 #[doc(inline)]
 pub use telemetry_core::{
     Builder, CollectError, Consent, Context, Counter, CounterBy, Product, Provider, Reading, Schedule, Sink, Telemetry,
-    catalogue, event, host, link, ranges, register_counters, register_provider, register_sink, register_values,
-    testing, value,
+    catalogue, event, host, link, ranges, register_counters, register_option, register_provider, register_sink,
+    register_values, testing, value,
 };
 
 // `{self}` imports a trait without the core's derive macro of the same name.
