@@ -125,7 +125,10 @@ fn reexec_as_running_service(
     }
 
     let mut variables = process.variables;
-    variables.extend(options(run, &process.arguments));
+    match options(run, &process.arguments) {
+        Some(options) => variables.extend(options),
+        None => output::warn(&[unit.explain_ignored_arguments(&process.arguments[0])]),
+    }
 
     // The running agent may predate an opt-out. Keep the shell's opt-out, and make `send` obey a newly configured one.
     if let Some(OptOut { name, value }) = own_opt_out {
@@ -145,6 +148,11 @@ fn reexec_as_stopped_service(command: &str, unit: &Unit, configured: &Variables)
         return io::Error::other(problem.to_string());
     }
 
+    // systemd prints the arguments without quotes, so only those of a running process can be parsed.
+    if let [program, _command, _option, ..] = unit.command_line().split(' ').collect::<Vec<_>>()[..] {
+        output::warn(&[unit.explain_ignored_arguments(program)]);
+    }
+
     // `check` reports the obstacle in its own output.
     if command != "check"
         && let Some(obstacle) = unit.obstacle(configured)
@@ -155,16 +163,16 @@ fn reexec_as_stopped_service(command: &str, unit: &Unit, configured: &Variables)
     reexec(configured, "")
 }
 
-/// Converts the service's command-line options to the equivalent environment variables.
-fn options(run: &clap::Command, arguments: &[String]) -> Vec<(String, String)> {
-    let Some(words) = arguments.get(1..) else { return Vec::new() };
-    let Ok(matches) = run.clone().try_get_matches_from(words) else { return Vec::new() };
+/// Converts the service's options to environment variables, or returns `None` if this program can't parse them.
+fn options(run: &clap::Command, arguments: &[String]) -> Option<Vec<(String, String)>> {
+    let [_program, _command, _option, ..] = arguments else { return Some(Vec::new()) };
+    let matches = run.clone().try_get_matches_from(&arguments[1..]).ok()?;
 
     let variable = |option: &clap::Arg| {
         let values: Vec<_> = matches.get_raw(option.get_id().as_str())?.filter_map(|value| value.to_str()).collect();
         Some((option.get_env()?.to_str()?.to_owned(), values.join(",")))
     };
-    run.get_arguments().filter(|option| is_given(&matches, option)).filter_map(variable).collect()
+    Some(run.get_arguments().filter(|option| is_given(&matches, option)).filter_map(variable).collect())
 }
 
 /// Whether the user set an option, or its variable.

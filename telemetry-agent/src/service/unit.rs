@@ -107,6 +107,18 @@ impl Unit {
         )
     }
 
+    /// Explains that this command ignores the service's arguments. They aren't quoted, because they may be secret.
+    pub(super) fn explain_ignored_arguments(&self, program: &str) -> String {
+        let fix = format!("set them as variables in {}", self.environment_file());
+        format!("can't read the options that {UNIT} passes to {program}, so this command ignores them all. Fix: {fix}")
+    }
+
+    /// Returns the configured command line, which systemd prints as `argv[]=PROGRAM ARGUMENTS ; ignore_errors=no`.
+    pub(super) fn command_line(&self) -> &str {
+        let (_, rest) = self.value("ExecStart").split_once("argv[]=").unwrap_or_default();
+        rest.split(" ; ignore_errors=").next().unwrap_or_default()
+    }
+
     /// Describes where one of the service's environment variables is set.
     pub(crate) fn source(&self, name: &str) -> Option<String> {
         // In the order of their precedence: files, then the unit, then the defaults for all services.
@@ -199,9 +211,7 @@ impl Unit {
         let mut names: Vec<_> = differing.into_iter().map(|(name, _)| name).collect();
         names.dedup();
 
-        // systemd prints the configured command line as `argv[]=PROGRAM ARGUMENTS ;`.
-        let running_command = format!("argv[]={} ;", process.arguments.join(" "));
-        if !self.value("ExecStart").contains(&running_command) || self.needs_reload() {
+        if self.command_line() != process.arguments.join(" ") || self.needs_reload() {
             names.push("the unit files".to_owned());
         }
 
