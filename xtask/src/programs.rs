@@ -8,8 +8,7 @@ use anyhow::Result;
 
 use crate::{root, target};
 
-/// Returns the Cargo command that builds these programs. It omits `--locked`, because the build after `cargo xtask new`
-/// adds the generated crate to `Cargo.lock`.
+/// Returns the Cargo command that builds these programs.
 pub fn cargo_build(programs: &[&str]) -> Result<Command> {
     let mut cargo = Command::new("cargo");
 
