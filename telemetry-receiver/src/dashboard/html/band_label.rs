@@ -15,6 +15,9 @@ const LINE_HEIGHT: f64 = 100.0 / 19.0;
 /// The average width of a character in a version, on a phone.
 const CHARACTER_WIDTH: f64 = 2.5;
 
+/// How far a label can reach beyond the chart's sides before a phone cuts it off.
+const MAX_OVERHANG: f64 = 3.0;
+
 pub(super) struct BandLabel<'a> {
     /// A range of releases takes two lines, so that it is no wider than a single release.
     lines: Vec<&'a str>,
@@ -42,8 +45,9 @@ impl<'a> BandLabel<'a> {
                 x: 100.0 * centre as f64 / width as f64,
                 y: 100.0 - 100.0 * (floor + room / 2.0) / top,
             };
-            let fits = 100.0 * room / top > label.height() && !placed.iter().any(|other| label.overlaps(other));
-            fits.then_some((room, label))
+            let fits = 100.0 * room / top > label.height() && label.overhang() <= MAX_OVERHANG;
+            let is_free = !placed.iter().any(|other| label.overlaps(other));
+            (fits && is_free).then_some((room, label))
         });
         candidates.max_by(|(one, _), (other, _)| one.total_cmp(other)).map(|(_, label)| label)
     }
@@ -51,6 +55,10 @@ impl<'a> BandLabel<'a> {
     fn overlaps(&self, other: &Self) -> bool {
         (self.x - other.x).abs() < f64::midpoint(self.width(), other.width())
             && (self.y - other.y).abs() < f64::midpoint(self.height(), other.height())
+    }
+
+    fn overhang(&self) -> f64 {
+        self.width() / 2.0 - self.x.min(100.0 - self.x)
     }
 
     fn width(&self) -> f64 {
@@ -102,5 +110,16 @@ mod tests {
 
         assert!(both_fit(["3.1", "3.2"]));
         assert!(!both_fit(["0.4.9.5", "0.4.9.6"]));
+    }
+
+    #[test]
+    fn long_label_is_left_to_the_legend_if_a_phone_would_cut_it_off() {
+        let fits_at_the_edge = |name| {
+            let (series, edge) = band(name, 90);
+            BandLabel::place(&series, &edge, 10.0, &[]).is_some()
+        };
+
+        assert!(fits_at_the_edge("3.2"));
+        assert!(!fits_at_the_edge("0.4.9.11"));
     }
 }
