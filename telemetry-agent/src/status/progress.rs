@@ -35,7 +35,7 @@ impl Progress {
         previous: &StatusFile,
         started: SystemTime,
     ) -> Self {
-        let status = StatusFile {
+        let mut status = StatusFile {
             absent: previous.absent.clone(),
             failures_in_row: previous.failures_in_row,
             gone: Some(Vec::new()),
@@ -55,6 +55,10 @@ impl Progress {
             settings: Some(sending.clone()),
             ..StatusFile::default()
         };
+
+        if !sending.is_wanted() {
+            excuse_empty_report(&mut status);
+        }
         Self { status, last: None, node_address: node.address(), is_node_opted_out: false }
     }
 
@@ -153,6 +157,16 @@ fn last_success(status: &StatusFile) -> Option<&str> {
     let last_sent = status.last_report.as_ref().filter(|report| report.result == Some(ReportResult::Sent));
     let time = status.last_success.as_deref().or_else(|| last_sent?.time.as_deref())?;
     output::parse_time(time).is_some().then_some(time)
+}
+
+/// Stops treating an empty last report as a failure, because the operator has since opted out or removed the endpoint.
+fn excuse_empty_report(status: &mut StatusFile) {
+    let Some(report) = &mut status.last_report else { return };
+
+    if report.is_broken && report.cause.as_deref() == Some(NotSent::Empty.name()) {
+        *report = Verbatim::new(Report { is_broken: false, fix: None, ..Report::clone(report) });
+        status.failures_in_row = 0;
+    }
 }
 
 fn is_gone(outcome: &Outcome) -> bool {

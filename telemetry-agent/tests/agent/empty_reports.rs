@@ -55,6 +55,22 @@ fn empty_report_is_not_a_failure_if_the_agent_is_opted_out() {
 }
 
 #[test]
+fn opting_out_ends_the_failure_before_the_next_report() {
+    let port = ReservedPort::new().unwrap();
+    let receiver = Collector::start().unwrap();
+    let state = tempfile::tempdir().unwrap();
+    let failing = remote_agent(&port.url(), &state).option("--endpoint", receiver.url()).start().unwrap();
+    failing.wait_until("two empty reports", |_| status_after_two_empty_reports(&state)).unwrap();
+    drop(failing);
+
+    let opted_out = agent().option("--node", port.url()).option("--same-machine", "no").variable("DO_NOT_TRACK", "1");
+    let opted_out = opted_out.option("--state-dir", state.path().display()).start().unwrap();
+    let has_not_reported = |status: &Status| status.file["reports"]["notSent"] == 0;
+
+    assert_healthy(&opted_out.wait_until("its status", |_| status(&state).filter(has_not_reported)).unwrap());
+}
+
+#[test]
 fn empty_report_is_not_a_failure_if_the_node_is_opted_out() {
     let node = leader().option("TelemetryOptout", "true").start().unwrap();
     let receiver = Collector::start().unwrap();
