@@ -161,7 +161,7 @@ fn one_note_explains_expiry_and_mentions_only_estimates_that_are_shown() {
     assert!(!receiver.page("/?period=all").text().contains("no longer stored"));
     expire(&mut receiver);
 
-    let estimated = "Earlier totals are estimates (≈), and figures that need those reports are left out.";
+    let estimated = "Earlier totals are estimates, and figures that need those reports are left out.";
     for (url, consequence) in [
         ("/?period=all", estimated),
         // The second request comes from the cache.
@@ -186,6 +186,9 @@ fn columns_that_are_unknown_throughout_are_dropped() {
 
     assert_eq!(receiver.page("/?period=all").texts(".numbers thead th")[..2], ["Median", "90th percentile"]);
     assert_eq!(receiver.page(SALES).texts(".values thead th"), ["21 Dec"]);
+
+    // Without this column, all installations would seem to match the filter.
+    assert_eq!(receiver.page("/fields/shop.users?version=9").texts(".values thead th"), ["All", "Selected"]);
 }
 
 #[test]

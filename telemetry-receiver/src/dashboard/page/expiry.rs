@@ -6,7 +6,7 @@ use crate::dashboard::query::Query;
 /// Returns the note, or `None` if the deleted reports don't affect the page.
 pub(super) fn note(query: &Query<'_>, has_estimates: bool) -> Option<String> {
     let consequence = if has_estimates {
-        "Earlier totals are estimates (≈), and figures that need those reports are left out."
+        "Earlier totals are estimates, and figures that need those reports are left out."
     } else if !query.period_has_expired_days() {
         return None;
     } else if query.url.is_filtered() {
