@@ -149,8 +149,9 @@ fn reexec_as_stopped_service(command: &str, unit: &Unit, configured: &Variables)
     }
 
     // systemd prints the arguments without quotes, so only those of a running process can be parsed.
-    if let [program, _command, _option, ..] = unit.command_line().split(' ').collect::<Vec<_>>()[..] {
-        output::warn(&[unit.explain_ignored_arguments(program)]);
+    let words: Vec<_> = unit.command_line().split(' ').map(str::to_owned).collect();
+    if has_options(&words) {
+        output::warn(&[unit.explain_ignored_arguments(&words[0])]);
     }
 
     // `check` reports the obstacle in its own output.
@@ -165,7 +166,9 @@ fn reexec_as_stopped_service(command: &str, unit: &Unit, configured: &Variables)
 
 /// Converts the service's options to environment variables, or returns `None` if this program can't parse them.
 fn options(run: &clap::Command, arguments: &[String]) -> Option<Vec<(String, String)>> {
-    let [_program, _command, _option, ..] = arguments else { return Some(Vec::new()) };
+    if !has_options(arguments) {
+        return Some(Vec::new());
+    }
     let matches = run.clone().try_get_matches_from(&arguments[1..]).ok()?;
 
     let variable = |option: &clap::Arg| {
@@ -173,6 +176,11 @@ fn options(run: &clap::Command, arguments: &[String]) -> Option<Vec<(String, Str
         Some((option.get_env()?.to_str()?.to_owned(), values.join(",")))
     };
     Some(run.get_arguments().filter(|option| is_given(&matches, option)).filter_map(variable).collect())
+}
+
+/// Whether a command line passes options to `run`. Any before that belong to a wrapper, such as `nice`.
+fn has_options(arguments: &[String]) -> bool {
+    arguments.iter().skip_while(|word| *word != "run").any(|word| word.starts_with("--"))
 }
 
 /// Whether the user set an option, or its variable.

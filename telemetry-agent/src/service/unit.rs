@@ -109,7 +109,7 @@ impl Unit {
 
     /// Explains that this command ignores the service's arguments. They aren't quoted, because they may be secret.
     pub(super) fn explain_ignored_arguments(&self, program: &str) -> String {
-        let fix = format!("set them as variables in {}", self.environment_file());
+        let fix = format!("move them from ExecStart= to variables in {}", self.environment_file());
         format!("can't read the options that {UNIT} passes to {program}, so this command ignores them all. Fix: {fix}")
     }
 
