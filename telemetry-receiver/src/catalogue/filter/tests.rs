@@ -143,6 +143,27 @@ fn misaligned_range_error_suggests_nearest_buckets() {
 }
 
 #[test]
+fn prefix_or_wildcard_of_a_limit_makes_no_difference() {
+    for (given, plain) in [
+        ("v1.4.0..", "1.4.0.."),
+        ("oss-v23.10.0..V24.2.0", "23.10.0..24.2.0"),
+        ("v1.5.0-rc.1..", "1.5.0-rc.1.."),
+        ("v1.5..2.x", "1.5..2"),
+        ("1.4.x..1.5.2", "1.4..1.5.2"),
+    ] {
+        for field in [VERSION, OLDEST] {
+            assert_eq!(read(&[(field, given)]), read(&[(field, plain)]), "{field}={given}");
+        }
+    }
+}
+
+#[test]
+fn prerelease_without_a_patch_number_is_not_widened_to_its_series() {
+    let versions = ["2026.11.3", "2026.12b3", "2026.12b4", "2026.12b5", "2026.12"];
+    assert_eq!(matching("version", "..2026.12b4", &versions), ["2026.11.3", "2026.12b3", "2026.12b4"]);
+}
+
+#[test]
 fn range_with_patch_number_compares_full_versions() {
     let versions = ["3.9.0", "3.10.0", "3.10.1", "4.0.7", "4.1.0"];
     assert_eq!(matching("version", "3.10.1..4.0", &versions), ["3.10.1", "4.0.7"]);
