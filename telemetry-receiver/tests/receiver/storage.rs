@@ -177,7 +177,13 @@ fn erase_includes_reports_from_the_same_cluster_that_lack_the_identifier() {
     assert!(other.starts_with("Imported 1 report"), "{other}");
 }
 
-/// The demo fleet must report every field of the sections that it has, except `disableTls`, which its releases lack.
+/// The demo fleet's sections. They are listed, so that adding a section doesn't require simulating it.
+const FLEET_SECTIONS: [&str; 9] = [
+    "version", "uptime", "cluster", "configuration", "database", "environment", "gossip", "persistentSubscriptions",
+    "projections",
+];
+
+/// The demo fleet must report every field of its sections, except `disableTls`, which its releases lack.
 #[test]
 fn simulated_fleet_reports_every_field() {
     let receiver = TestReceiver::start();
@@ -185,13 +191,12 @@ fn simulated_fleet_reports_every_field() {
 
     receiver.succeed(&["import", "export"]);
 
-    let export = std::fs::read_to_string(receiver.path("export")).unwrap();
     let catalogue: Vec<Value> = serde_json::from_str(&telemetry_core::Catalogue::of_linked().json()).unwrap();
     let missing: Vec<_> = catalogue
         .iter()
         .filter(|field| field["type"] != "identifier" && field["path"] != "configuration.disableTls")
         .map(|field| field["path"].as_str().unwrap())
-        .filter(|path| export.contains(path.split('.').next().unwrap()))
+        .filter(|path| FLEET_SECTIONS.contains(&path.split('.').next().unwrap()))
         .filter(|path| receiver.table(&format!("fields/{path}")).is_empty())
         .collect();
     assert_eq!(missing, [""; 0], "add new fields to telemetry-testkit/src/fleet.rs");
