@@ -64,6 +64,7 @@ CREATE TABLE telemetry_set (
 -- How many installations reported a value on a day, and how many are active with it. Kept for ever. NULL is unknown.
 CREATE TABLE telemetry_count (
     day BIGINT NOT NULL,
+    -- As in `telemetry_set`. With `.total.` before it, see `rollup/field_totals.rs`.
     field TEXT NOT NULL,
     value TEXT NOT NULL,
     release TEXT NOT NULL,
