@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use telemetry_testkit::{skip_unless, wait_until};
 
+use crate::database;
 use crate::support::{TestReceiver, exported, fleet, report, time, uuid};
 
 const SQLITE: [&str; 4] = ["--database", "telemetry.sqlite", "--key-file", "telemetry.key"];
@@ -165,4 +166,24 @@ fn copy_names_the_catalogue_that_it_leaves_behind() {
     fs::write(old.path("telemetry.catalogue.json"), CATALOGUE).unwrap();
 
     assert!(notes().contains("pass telemetry.catalogue.json to each new receiver with --catalogue"));
+}
+
+#[test]
+fn advice_for_moving_back_to_sqlite_works() {
+    skip_unless!(Postgres);
+    let old = TestReceiver::start();
+    import(&old, &[], 1, &[1]);
+    let source = database::location(old.directory.path());
+    let [file, key_file] = ["back.sqlite", "telemetry.key"].map(|name| old.path(name).display().to_string());
+    let copy = ["copy", "--from", &source, "--to", &file, "--key-file", &key_file];
+
+    let error = old.fail(&copy);
+    assert!(
+        error.contains("Fix: correct --to, or start a receiver on that file with the source's --key-file"),
+        "{error}"
+    );
+
+    let new = TestReceiver::with(&["--database", &file, "--key-file", &key_file]);
+    old.succeed(&copy);
+    assert_eq!(new.days(), old.days());
 }
