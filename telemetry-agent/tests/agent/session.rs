@@ -17,7 +17,8 @@ use telemetry_testkit::{ReservedPort, stopped_clock};
 use tempfile::TempDir;
 
 /// Shell helpers. `launch LOG COMMAND…` starts a background command with an empty log, and `await TEXT FILE` waits
-/// until the file contains the text. Background jobs are killed on exit.
+/// until the file contains the text. `all_sections AGENT` lists the value for `--without` that leaves a report empty.
+/// Background jobs are killed on exit.
 const PRELUDE: &str = r#"
 exec 2>&1
 set -o pipefail
@@ -25,6 +26,7 @@ umask 022
 trap 'kill -KILL $(jobs -p) 2> /dev/null' EXIT
 launch() { : > "$1"; "${@:2}" 2> "$1" & }
 await() { until grep -q "$1" $2; do sleep 0.05; done 2> /dev/null; }
+all_sections() { "$1" fields --format json | grep -oP '"path": "\K\w+' | uniq | paste -sd,; }
 "#;
 
 /// The marker printed before each command's exit code.
