@@ -26,6 +26,7 @@ const SOURCES: &[&str] = &[
     "../examples/node-provider/src/lib.rs",
     "../examples/relay/src/lib.rs",
     "../examples/relay/tests/alone.rs",
+    "../examples/relay/tests/settings.rs",
 ];
 
 /// The source files that define the traits shown in the README.
