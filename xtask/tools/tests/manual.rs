@@ -59,6 +59,28 @@ fn architecture_page_symbols_exist_in_linked_files() {
     }
 }
 
+/// Inline code is never run, so the table may only repeat lines from its guides' code blocks.
+#[test]
+fn readme_first_steps_appear_in_their_guides() {
+    let readme = Page::read("README.md").unwrap();
+    let (_, table) = readme.text.split_once("| To | Start with |\n|---|---|\n").unwrap();
+    let rows: Vec<_> = table.lines().take_while(|line| line.starts_with('|')).collect();
+    assert_eq!(rows.len(), 4);
+
+    for row in rows {
+        // The guide has a placeholder for the new crate's directory.
+        let row = Page { path: readme.path.clone(), text: row.replace("../acme-gpu", "DIR") };
+        let guide = Page::read(&row.links()[0]).unwrap();
+        let code: String = guide.code_blocks().into_iter().map(|block| block.text).collect();
+
+        let steps = row.inline_code();
+        assert!(!steps.is_empty(), "README.md has no first step for {}", guide.path);
+        for step in steps {
+            assert!(code.lines().any(|line| line == step), "no code block in {} has `{step}`", guide.path);
+        }
+    }
+}
+
 #[test]
 fn json_code_blocks_are_valid() {
     for page in Page::all().unwrap() {
