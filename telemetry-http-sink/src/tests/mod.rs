@@ -84,6 +84,7 @@ fn endpoint_with(transport: HttpClient, url: &str) -> HttpEndpoint {
 #[cfg(feature = "reqwest")]
 fn client_builder() -> reqwest::ClientBuilder {
     // `reqwest` requires the host to install a crypto provider.
+    #[allow(deprecated, reason = "tests need no post-quantum key exchange, which `ring` lacks")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     reqwest::Client::builder().no_proxy().tls_certs_only([])
 }

@@ -31,6 +31,7 @@ pub(super) fn read_acceptor(certificate_file: &Path, key_file: &Path) -> Result<
         return Err(format!("no valid private key found in {key_file}. Fix: {fix}").into());
     };
 
+    #[allow(deprecated, reason = "`ring` has no post-quantum key exchange, which SECURITY.md states as a limit")]
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .and_then(|config| config.with_no_client_auth().with_single_cert(chain, key));

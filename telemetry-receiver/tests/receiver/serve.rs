@@ -223,6 +223,7 @@ fn both_listeners_serve_tls_and_reload_a_renewed_certificate() {
 fn serves_tls(address: &str, certificate: &CertificateDer<'static>) -> bool {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).unwrap();
+    #[allow(deprecated, reason = "tests need no post-quantum key exchange, which `ring` lacks")]
     let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
     let config = Arc::new(config.with_root_certificates(roots).with_no_client_auth());

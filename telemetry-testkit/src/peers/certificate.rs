@@ -160,6 +160,7 @@ pub struct Certificate {
     pem: String,
 }
 
+#[allow(deprecated, reason = "tests need no post-quantum key exchange, which `ring` lacks")]
 impl Certificate {
     /// Makes the server require a client certificate issued by `ca`.
     pub fn requiring_client_certificates(mut self, ca: &Authority) -> Result<Self> {
