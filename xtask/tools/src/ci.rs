@@ -171,7 +171,6 @@ fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>, environment: &Awkwar
 
 /// Checks the code without building programs.
 fn check_code(tally: &mut Tally) {
-    tally.step("Lint without optional features", Some("1 min"), || lint(&["--workspace"]));
     tally.step("Compile each feature on its own", Some("2 min"), libraries::check_each_feature);
     tally.step("Build the documentation, and compare the public API", Some("2 min"), public_api::check);
     cross::lint_all(tally);
@@ -208,7 +207,7 @@ fn require_linux() -> Result<()> {
 /// Checks formatting and lints. Any failure ends the run, so that later steps don't repeat compiler errors.
 fn check_style(tally: &mut Tally) -> Result<()> {
     tally.step("Check formatting", None, check_formatting);
-    tally.step("Lint", Some("2 min"), || lint(&ALL));
+    tally.step("Lint", Some("2 min"), lint);
     tally.stop_if_failed()
 }
 
@@ -226,9 +225,9 @@ fn check_formatting() -> Result<()> {
     Ok(())
 }
 
-fn lint(packages: &[&str]) -> Result<()> {
+fn lint() -> Result<()> {
     let shell = workspace::shell()?;
-    Ok(cmd!(shell, "cargo clippy --locked --quiet {packages...} --all-targets -- --deny warnings").quiet().run()?)
+    Ok(cmd!(shell, "cargo clippy --locked --quiet {ALL...} --all-targets -- --deny warnings").quiet().run()?)
 }
 
 /// The node URL that the manual's commands use.

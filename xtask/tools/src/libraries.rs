@@ -43,7 +43,7 @@ pub(crate) fn features_of(name: &str) -> Result<Vec<String>> {
 
 /// Returns each package that has features, along with the features that its code uses in a `cfg`.
 ///
-/// The remaining features only add dependencies, which are checked separately.
+/// The remaining features only select tests, or add dependencies, which are checked separately.
 fn packages_with_features() -> Result<Vec<(String, Vec<String>)>> {
     let mut packages = Vec::new();
 
@@ -55,14 +55,25 @@ fn packages_with_features() -> Result<Vec<(String, Vec<String>)>> {
 
         let name = package["name"].as_str().context("a package has no name")?;
         let manifest = package["manifest_path"].as_str().context("a package has no manifest")?;
-        let sources = list_files_recursively(&Path::new(manifest).with_file_name("src"))?;
-        let sources = sources.iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs"));
-        let code = sources.map(fs::read_to_string).collect::<Result<String, _>>()?;
+        let code = code_without_tests(&Path::new(manifest).with_file_name("src"))?;
 
         features.retain(|feature| code.contains(&format!("feature = \"{feature}\"")));
         packages.push((name.to_owned(), features));
     }
     Ok(packages)
+}
+
+/// Concatenates the Rust files in a directory, except those in `tests` folders.
+fn code_without_tests(directory: &Path) -> Result<String> {
+    let mut code = String::new();
+
+    for file in list_files_recursively(directory)? {
+        let is_test = file.strip_prefix(directory)?.iter().any(|name| name == "tests");
+        if !is_test && file.extension().is_some_and(|extension| extension == "rs") {
+            code += &fs::read_to_string(file)?;
+        }
+    }
+    Ok(code)
 }
 
 fn features(package: &Value) -> Vec<String> {
@@ -189,6 +200,14 @@ mod tests {
             assert_eq!(package["repository"], env!("CARGO_PKG_REPOSITORY"), "{}", package["name"]);
             assert!(!readme.contains("git.example.com"), "the README of {} has a placeholder", package["name"]);
         }
+    }
+
+    #[test]
+    fn feature_that_only_selects_tests_is_not_compiled_on_its_own() {
+        let packages = std::collections::BTreeMap::from_iter(packages_with_features().unwrap());
+
+        assert_eq!(packages["telemetry-receiver"], [""; 0]);
+        assert!(packages["telemetry-core"].contains(&"engine".to_owned()));
     }
 
     #[test]

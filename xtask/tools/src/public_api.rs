@@ -63,8 +63,9 @@ fn new_items() -> Result<Vec<String>> {
     let listed = &read(RELEASED)? | &read(ADDED)?;
 
     // rustdoc runs twice, because only it knows which implementations disappear with a hidden type or trait.
-    let documented = items_of_workspace("--deny warnings")?;
-    let mut all = &items_of_workspace("--document-hidden-items")? | &documented;
+    // The programs have no API, so they are only part of the first run, which checks their links.
+    let documented = items_of_workspace(&[], "--deny warnings")?;
+    let mut all = &items_of_workspace(&["--lib"], "--document-hidden-items")? | &documented;
     all.extend(documented.iter().filter_map(|item| method_at_crate_root(item)));
 
     compare(&Api { documented, all }, &listed)
@@ -128,9 +129,9 @@ fn read(list: &str) -> Result<Items> {
 }
 
 /// The Cargo features of all libraries, and the items that rustdoc finds with these flags.
-fn items_of_workspace(rustdoc_flags: &str) -> Result<Items> {
+fn items_of_workspace(cargo_options: &[&str], rustdoc_flags: &str) -> Result<Items> {
     let shell = workspace::shell()?;
-    cmd!(shell, "cargo doc --locked --quiet {ALL...} --no-deps")
+    cmd!(shell, "cargo doc --locked --quiet {ALL...} {cargo_options...} --no-deps")
         .env("RUSTDOC", workspace::root()?.join("xtask/public-api/rustdoc"))
         .env("RUSTDOCFLAGS", format!("-Z unstable-options --output-format json {rustdoc_flags}"))
         .run()?;
