@@ -1,23 +1,13 @@
-# Publishes a release when you push its tag. `cargo xtask release` builds and tests the files for each processor on a runner of that
-# kind. If all of them pass, the last job attests the files and uploads them.
+# Publishes a release when you push its tag. `build` builds the files for each processor twice on a runner of that kind, compares
+# them and tests them, while `check` runs all other checks. If both pass, `publish` attests the files of `build` and uploads them.
 name: release
 on:
   push:
     tags: ["v*"]
 permissions: {}
 jobs:
-  build:
-    strategy:
-      matrix:
-        include:
-          - processor: x86_64
-            runner: ubuntu-24.04
-          # This runner has no browser, so the checks that don't depend on the processor run on the other one only.
-          - processor: aarch64
-            runner: ubuntu-24.04-arm
-            tools: packages
-            options: --packages-only
-    runs-on: ${{ matrix.runner }}
+  check:
+    runs-on: ubuntu-24.04
     timeout-minutes: 240
     permissions:
       contents: read
@@ -27,11 +17,33 @@ jobs:
           persist-credentials: false
       # The runner's rustup installs the pinned toolchain without these components.
       - run: rustup toolchain install --no-self-update && rustup component add clippy rustfmt
-      - run: sudo .ci/tools ${{ matrix.tools }}
+      - run: sudo .ci/tools
+      # Some tests need root.
+      - run: >-
+          sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME env "PATH=$PATH"
+          cargo xtask release --dry-run "${GITHUB_REF_NAME#v}"
+  build:
+    strategy:
+      matrix:
+        include:
+          - processor: x86_64
+            runner: ubuntu-24.04
+          - processor: aarch64
+            runner: ubuntu-24.04-arm
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 240
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install --no-self-update
+      - run: sudo .ci/tools packages
       # Tests of the packages need root.
       - run: >-
           sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME env "PATH=$PATH"
-          cargo xtask release --dry-run ${{ matrix.options }} "${GITHUB_REF_NAME#v}"
+          cargo xtask release --dry-run --packages-only "${GITHUB_REF_NAME#v}"
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: ${{ matrix.processor }}
@@ -44,7 +56,7 @@ jobs:
           path: target/package/release-notes.md
           if-no-files-found: error
   publish:
-    needs: build
+    needs: [check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -121,7 +121,10 @@ impl Tally {
         compile: impl FnOnce(&mut Self) + Send,
     ) -> T {
         thread::scope(|scope| {
-            let compiling = Background::start(scope, compile);
+            let compiling = Background::start(scope, |tally| {
+                system::lower_priority();
+                compile(tally);
+            });
             let result = test(self);
             self.wait_for(compiling);
             result
@@ -159,15 +162,13 @@ impl Tally {
     }
 }
 
-/// Checks that run on their own thread, with a lower CPU priority.
+/// Checks that run on their own thread.
 #[must_use = "pass it to `Tally::wait_for`, or its failures are lost"]
 pub(crate) struct Background<'scope>(ScopedJoinHandle<'scope, Tally>);
 
 impl<'scope> Background<'scope> {
     pub(crate) fn start(scope: &'scope Scope<'scope, '_>, checks: impl FnOnce(&mut Tally) + Send + 'scope) -> Self {
         Self(scope.spawn(|| {
-            system::lower_priority();
-
             let mut tally = Tally::default();
             checks(&mut tally);
             tally

@@ -28,21 +28,9 @@ pub(crate) fn quick(tally: &mut Tally) -> Result<()> {
 
 /// Runs the tests and checks that every change must pass.
 pub(crate) fn all(tally: &mut Tally) -> Result<()> {
-    check_style(tally)?;
+    check_style_and_api(tally)?;
     build_tests(tally)?;
-    run_tests_and_checks(tally)
-}
-
-fn run_tests_and_checks(tally: &mut Tally) -> Result<()> {
-    let targets = workspace::test_targets()?;
-    let environment = AwkwardEnvironment::create()?;
-    let test_and_check = |tally: &mut Tally| {
-        run_tests(tally, &targets, &environment);
-        check_code(tally);
-    };
-    // These two jobs take about equally long.
-    tally.run_concurrently(test_and_check, integration::run_hosts);
-    Ok(())
+    run_tests_and_hosts(tally, check_features_and_platforms)
 }
 
 /// Runs one half of the checks in `all`.
@@ -54,82 +42,83 @@ pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
             integration::run_hosts(tally);
         }
         Half::Checks => {
-            check_style(tally)?;
-            check_code(tally);
+            check_style_and_api(tally)?;
+            check_features_and_platforms(tally);
         }
     }
     Ok(())
 }
 
 /// Runs `all`, plus the checks for packaging, unusual host builds, the manual and licences.
-///
-/// The release binaries are built meanwhile. On its own, that build would leave cores idle, because link-time
-/// optimization uses only one.
 pub(crate) fn with_packages(tally: &mut Tally) -> Result<()> {
-    check_style(tally)?;
-    build_tests(tally)?;
-
-    let checks = |tally: &mut Tally| {
-        run_tests_and_checks(tally)?;
-        run_slow_checks(tally)
-    };
-    tally.run_concurrently(checks, |tally| package::build_programs(tally, &PROGRAMS))?;
-
-    package::check(tally, &PROGRAMS)
+    build_and_check_packages(tally, |_| {})
 }
 
-/// Runs the checks of `with_packages`, plus the slowest ones, and compares two builds of the release binaries.
+/// Runs the checks of `with_packages`, plus the slowest ones.
 pub(crate) fn for_release(tally: &mut Tally) -> Result<()> {
-    check_style(tally)?;
+    build_and_check_packages(tally, run_slowest_checks)?;
+    package::finish_release(tally);
+    Ok(())
+}
+
+/// Only builds and tests the release artifacts for this machine's architecture, and compares them with a second build.
+pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
+    let build_and_check = |tally: &mut Tally| {
+        package::build_programs(tally, &PROGRAMS);
+        tally.stop_if_failed()?;
+        package::check(tally, &PROGRAMS)
+    };
+    tally.run_concurrently(build_and_check, package::rebuild_programs)?;
+
+    package::finish_release(tally);
+    package::compare_builds(tally);
+    Ok(())
+}
+
+/// Builds and tests the packages, and runs all other checks meanwhile.
+///
+/// The release build is the longest step, and link-time optimization uses only one core. So it keeps the normal CPU
+/// priority, and the slow checks fill the remaining cores. They can't start before the tests have ended, because the
+/// manual's commands replace the programs in `target/debug`. Nor can the package checks, whose man pages the tests rewrite.
+fn build_and_check_packages(tally: &mut Tally, after_tests: fn(&mut Tally)) -> Result<()> {
+    let manual = Page::manual()?;
+    check_style_and_api(tally)?;
     build_tests(tally)?;
 
-    thread::scope(|scope| -> Result<()> {
+    thread::scope(|scope| {
         let build = Background::start(scope, |tally| package::build_programs(tally, &PROGRAMS));
-        run_tests_and_checks(tally)?;
+        run_tests_and_hosts(tally, after_tests)?;
 
-        // Each build mostly uses one core, so the two overlap. Starting the second one only now spares the tests its
-        // load, and lets the first one finish earlier, because the package checks wait for that.
-        let rebuild = Background::start(scope, package::rebuild_programs);
-        run_slow_checks(tally)?;
-
-        tally.wait_for(build);
-        package::check(tally, &PROGRAMS)?;
-        run_slowest_checks(tally);
-        package::write_sboms(tally);
-
-        tally.wait_for(rebuild);
-        Ok(())
-    })?;
-
-    package::compare_builds(tally);
-    Ok(())
+        let check_packages = |tally: &mut Tally| {
+            tally.step("Check licences and sources of all dependencies", None, check_dependencies);
+            tally.wait_for(build);
+            package::check(tally, &PROGRAMS)
+        };
+        tally.run_concurrently(check_packages, |tally| run_slow_checks(tally, &manual))
+    })
 }
 
-/// Only builds and tests the release artifacts for this machine's architecture.
-pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
-    package::build_programs(tally, &PROGRAMS);
-    tally.stop_if_failed()?;
-
-    let checks = |tally: &mut Tally| -> Result<()> {
-        package::check(tally, &PROGRAMS)?;
-        package::write_sboms(tally);
-        Ok(())
+/// Runs the tests and then `after_tests`, while the programs that embed telemetry are built and run.
+fn run_tests_and_hosts(tally: &mut Tally, after_tests: fn(&mut Tally)) -> Result<()> {
+    let targets = workspace::test_targets()?;
+    let environment = AwkwardEnvironment::create()?;
+    let test = |tally: &mut Tally| {
+        run_tests(tally, &targets, &environment);
+        after_tests(tally);
     };
-    tally.run_concurrently(checks, package::rebuild_programs)?;
-
-    package::compare_builds(tally);
+    tally.run_concurrently(test, integration::run_hosts);
     Ok(())
 }
 
-/// Runs the checks that are too slow for every change, but need no release binaries.
-fn run_slow_checks(tally: &mut Tally) -> Result<()> {
+/// Runs the checks that need no release binaries. Those that can use every core come last.
+fn run_slow_checks(tally: &mut Tally, manual: &[Page]) {
+    check_features_and_platforms(tally);
+
     let packages = "Package all crates for a registry, and compile the packages";
     tally.step(packages, Some("2 min"), libraries::check_published);
 
+    check_manual(tally, manual);
     integration::run_slow_hosts(tally);
-    check_manual(tally)?;
-    tally.step("Check licences and sources of all dependencies", None, check_dependencies);
-    Ok(())
 }
 
 fn run_slowest_checks(tally: &mut Tally) {
@@ -169,10 +158,8 @@ fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>, environment: &Awkwar
     open_pages(tally);
 }
 
-/// Checks the code without building programs.
-fn check_code(tally: &mut Tally) {
+fn check_features_and_platforms(tally: &mut Tally) {
     tally.step("Compile each feature on its own", Some("2 min"), libraries::check_each_feature);
-    tally.step("Build the documentation, and compare the public API", Some("2 min"), public_api::check);
     cross::lint_all(tally);
 }
 
@@ -211,6 +198,13 @@ fn check_style(tally: &mut Tally) -> Result<()> {
     tally.stop_if_failed()
 }
 
+/// Runs the checks that are quick and often fail, so that a long run can end early.
+fn check_style_and_api(tally: &mut Tally) -> Result<()> {
+    check_style(tally)?;
+    tally.step("Build the documentation, and compare the public API", Some("2 min"), public_api::check);
+    tally.stop_if_failed()
+}
+
 fn check_formatting() -> Result<()> {
     let shell = workspace::shell()?;
     cmd!(shell, "cargo fmt --all --check").quiet().run()?;
@@ -246,15 +240,14 @@ const UNOPTIMIZED_RELEASE: [(&str, &str); 3] = [
 ];
 
 /// Runs the manual's Cargo commands, and compares their output with what the manual shows.
-fn check_manual(tally: &mut Tally) -> Result<()> {
+fn check_manual(tally: &mut Tally, manual: &[Page]) {
     begin("Run the manual's commands in this repository", Some("10 min"));
-    for page in Page::manual()? {
+    for page in manual {
         for block in page.code_blocks().iter().filter(|block| block.place() == Place::Repository) {
             let command = block.text.split(['#', '\n']).next().unwrap_or_default();
             tally.check(&format!("{}: {}", page.path, command.trim_end()), || run_block(block));
         }
     }
-    Ok(())
 }
 
 fn run_block(block: &CodeBlock) -> Result<()> {

@@ -24,6 +24,8 @@ use crate::workspace;
 
 type Check = fn(&str) -> Result<()>;
 
+const LINKAGES: [Linkage; 2] = [Linkage::Dynamic, Linkage::Static];
+
 /// Builds the release binaries of these programs.
 pub(crate) fn build_programs(tally: &mut Tally, programs: &[impl AsRef<str>]) {
     for program in programs {
@@ -54,9 +56,13 @@ pub(crate) fn check(tally: &mut Tally, programs: &[impl AsRef<str>]) -> Result<(
     Ok(())
 }
 
-/// Writes each program's SBOM next to the packages from [`check`].
-pub(crate) fn write_sboms(tally: &mut Tally) {
+/// Checks that each program is free of this machine's paths, and writes its SBOM next to the packages from [`check`].
+pub(crate) fn finish_release(tally: &mut Tally) {
     for program in PROGRAMS {
+        tally.step(&format!("Search {program} for local paths"), None, || {
+            let built = BuildDirectories::new()?;
+            LINKAGES.into_iter().try_for_each(|linkage| check_no_local_paths(&built.binary_path(program, linkage)))
+        });
         tally.step(&format!("List the components of {program}"), None, || formats::write_sbom(program));
     }
 }
@@ -71,10 +77,8 @@ pub(crate) fn compare_builds(tally: &mut Tally) {
 fn check_reproducible(name: &str) -> Result<()> {
     let first = BuildDirectories::new()?;
     let second = BuildDirectories::for_rebuild()?;
-    for linkage in [Linkage::Dynamic, Linkage::Static] {
-        let program = first.binary_path(name, linkage);
-        check_no_local_paths(&program)?;
-        compare(&program, &second.binary_path(name, linkage))?;
+    for linkage in LINKAGES {
+        compare(&first.binary_path(name, linkage), &second.binary_path(name, linkage))?;
     }
 
     // Generating the man pages in the copy would leave test libraries with its paths in the shared target directory.
