@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     /// The connect timeout per address. Windows retries a refused connection for two seconds before it fails.
-    const TIMEOUT_PER_ADDRESS: Duration = Duration::from_secs(5);
+    const TIMEOUT_PER_ADDRESS: Duration = Duration::from_secs(if cfg!(windows) { 5 } else { 1 });
 
     /// Returns the first URL that accepts a connection, or the first URL's error.
     fn try_connect(urls: &[String]) -> Result<String, io::ErrorKind> {

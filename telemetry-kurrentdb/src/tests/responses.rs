@@ -162,23 +162,37 @@ fn long_lists_are_counted_up_to_8_mib() {
     check(&report_of(node), &[("persistentSubscriptions", too_large), ("projections.totalCount", "6")]);
 }
 
-#[test]
-fn endless_responses_hit_the_size_limit_or_time_out() {
-    let endless = |timeouts, steps| {
-        let head = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n{".to_vec();
-        let listener = Listener::scripted(vec![Step::Read, Step::Send(head), Step::Repeat(ENDLESS, steps)]).unwrap();
-        report(within(timeouts, at(&listener.url())))
-    };
+/// Collects a report from a server whose response bodies repeat these steps forever.
+fn endless_report(timeouts: Timeouts, steps: Vec<Step>) -> Report {
+    let head = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n{".to_vec();
+    let listener = Listener::scripted(vec![Step::Read, Step::Send(head), Step::Repeat(ENDLESS, steps)]).unwrap();
+    report(within(timeouts, at(&listener.url())))
+}
 
+#[test]
+fn endless_responses_hit_the_size_limit() {
     let expected = [
         ("version", "absent: /info returned more than 1 MiB"),
         ("uptime", "absent: /stats?group=false returned more than 1 MiB"),
     ];
-    check(&endless(PATIENT, vec![Step::Send(b" ".repeat(64 * 1024))]), &expected);
+    check(&endless_report(PATIENT, vec![Step::Send(b" ".repeat(64 * 1024))]), &expected);
+}
 
-    let timed_out = [("version", "absent: /info timed out")];
-    check(&endless(SHORT, vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))]), &timed_out);
-    check(&report(within(SHORT, at(&Listener::start().unwrap().url()))), &timed_out);
+/// Ends the report once its first request has timed out, instead of waiting for the other requests to do the same.
+const ONE_TIMEOUT: Timeouts = Timeouts { total: SHORT.response, ..SHORT };
+
+#[test]
+fn dripping_response_times_out() {
+    let drip = vec![Step::Send(b" ".to_vec()), Step::Pause(Duration::from_millis(5))];
+
+    check(&endless_report(ONE_TIMEOUT, drip), &[("version", "absent: /info timed out")]);
+}
+
+#[test]
+fn missing_response_times_out() {
+    let silent = Listener::start().unwrap();
+
+    check(&report(within(ONE_TIMEOUT, at(&silent.url()))), &[("version", "absent: /info timed out")]);
 }
 
 #[test]

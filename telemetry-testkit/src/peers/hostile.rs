@@ -32,7 +32,8 @@ pub fn endless() -> Vec<HostilePeer> {
     let too_large = Invalid("message head is too large");
     let header = "X-Flood: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n";
     let part = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
-    let interim = "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n";
+    // A client parses megabytes before it looks at its deadline. With short responses, a debug build takes 20 s for that.
+    let interim = format!("HTTP/1.1 103 Early Hints\r\nLink: </{}>\r\n\r\n", "a".repeat(2048));
 
     vec![
         HostilePeer::new("silence", Unanswered, vec![Step::Read, Step::Wait]),
@@ -43,7 +44,7 @@ pub fn endless() -> Vec<HostilePeer> {
         HostilePeer::new("dripping chunks", Answered, respond_then(CHUNKED, drip("1\r\na\r\n"))),
         HostilePeer::new("endless headers", too_large, respond_then("HTTP/1.1 200 OK\r\n", flood(header))),
         HostilePeer::new("an endless header", too_large, respond_then("HTTP/1.1 200 OK\r\nX-Flood: ", flood(part))),
-        HostilePeer::new("endless interim answers", Unanswered, respond_then("", flood(interim))),
+        HostilePeer::new("endless interim answers", Unanswered, respond_then("", flood(&interim))),
         HostilePeer::new("endless chunks", Answered, respond_then(CHUNKED, flood("8\r\naaaaaaaa\r\n"))),
         HostilePeer::new("endless garbage", NO_VERSION, respond_then("", flood("\u{1b}\0\u{7f}\u{2028}"))),
     ]
