@@ -18,8 +18,9 @@ fn crates(package: &str, options: &[&str]) -> BTreeMap<String, String> {
     crates.map(|(name, features)| (name.to_owned(), features.to_owned())).collect()
 }
 
+/// Lists one crate per line, without the asterisk that Cargo adds to a repeated one.
 fn tree(options: &[&str]) -> String {
-    cargo(&[&["tree", "--prefix", "none", "--no-dedupe", "--format", "{p} |{f}"], options].concat())
+    cargo(&[&["tree", "--prefix", "none", "--format", "{p} |{f}"], options].concat()).replace(" (*)", "")
 }
 
 fn cargo(arguments: &[&str]) -> String {
