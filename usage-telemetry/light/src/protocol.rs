@@ -1,8 +1,8 @@
 //! The HTTP protocol: which URLs are valid, what a request contains, and what a response means.
 //!
-//! `telemetry-http-sink` implements the same rules, and `usage-telemetry/tests/light.rs` checks that the two agree. Neither
-//! crate can use the other's code. That sink always brings `hyper` and `rustls`. And if it depended on this crate, Cargo's
-//! feature unification could register this crate's sections and sinks in a program that didn't ask for them.
+//! `telemetry-http-sink` implements the same rules, and `usage-telemetry/tests/library/light.rs` checks that they agree.
+//! Neither crate can use the other's code. That sink always brings `hyper` and `rustls`. And if it depended on this crate,
+//! Cargo's feature unification could register this crate's sections and sinks in a program that didn't ask for them.
 
 use std::time::{Duration, SystemTime};
 

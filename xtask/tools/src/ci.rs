@@ -173,7 +173,7 @@ fn check_dependencies() -> Result<()> {
 /// Tests startup without `webpki-roots`. This needs a separate build, because workspace builds always enable it.
 fn start_without_bundled_roots(tally: &mut Tally) {
     let packages = ["--package", "usage-telemetry", "--package", "workspace-hack", "--no-default-features"];
-    let run = [&packages[..], &["--test", "startup", "empty_root_directory"]].concat();
+    let run = [&packages[..], &["--test", "library", "empty_root_directory"]].concat();
     tally.tests_if(require_linux(), "Start a server without bundled root certificates", Some("1 min"), run);
 }
 

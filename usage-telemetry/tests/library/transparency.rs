@@ -1,15 +1,13 @@
 //! Users can preview every field, and opt-outs are respected. Each test covers both the full and the light crate.
-#![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::time::Duration;
 
 use telemetry_testkit::Collector;
 use usage_telemetry::{Builder, EnvVars, Outcome, Product, Setup};
 use usage_telemetry_light::{Response, Setup as LightSetup};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
+use crate::child::TIMEOUT;
 
 #[cfg(all(feature = "environment", feature = "installation"))]
 mod first_preview {

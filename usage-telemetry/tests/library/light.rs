@@ -1,5 +1,4 @@
 //! Checks that the copy of the protocol in `usage-telemetry-light` behaves like the HTTP sink.
-#![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::mem::discriminant;
 use std::sync::mpsc::channel;

@@ -1,7 +1,4 @@
 //! What an operator sees when a server starts. Each server is a child process, which logs to its standard output.
-#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests")]
-
-mod child;
 
 use std::io::{self, Write};
 
@@ -10,7 +7,7 @@ use log::{LevelFilter, Log, Metadata, Record};
 use telemetry_testkit::Rerun;
 use usage_telemetry::{Builder, Consent, Telemetry};
 
-use self::child::*;
+use crate::child::*;
 
 mod hidden_log {
     use telemetry_testkit::Collector;

@@ -1,9 +1,6 @@
 //! Servers that fork, change their directory, lock it, can't write it, or filter each log layer separately.
 //!
 //! These conditions are process-wide, so each server runs in a child process.
-#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "tests")]
-
-mod child;
 
 use std::{env, fs};
 
@@ -13,7 +10,7 @@ use tracing_subscriber::prelude::*;
 use tracing_subscriber::{Layer, Registry, fmt};
 use usage_telemetry::{Stopped, Telemetry};
 
-use self::child::*;
+use crate::child::*;
 
 mod layers {
     use super::*;

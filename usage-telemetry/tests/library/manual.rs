@@ -1,5 +1,4 @@
 //! Checks that the manual's Rust snippets come from compiled code, and that its sample reports match the real output.
-#![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +10,7 @@ use usage_telemetry::{Builder, Counter, Product, Section, Setup};
 const SOURCES: &[&str] = &[
     "src/lib.rs",
     "tests/extending.rs",
-    "tests/transparency.rs",
+    "tests/library/transparency.rs",
     "../examples/channel/src/lib.rs",
     "../examples/host/src/main.rs",
     "../examples/light-server/src/main.rs",
