@@ -227,9 +227,16 @@ fn lint() -> Result<()> {
 /// The node URL that the manual's commands use.
 const NODE_URL: &str = "http://127.0.0.1:2113";
 
-/// A shell prelude that skips the test and packaging commands, because CI runs them as separate steps.
+/// A shell prelude that skips the test and packaging commands, because CI runs them as separate steps. It installs debug
+/// builds, because the release profile always optimizes the receiver.
 const SHELL_PRELUDE: &str = r#"
-cargo() { [ "$*" = "test --workspace" ] || [ "$*" = "xtask package" ] || command cargo "$@"; }
+cargo() {
+    case "$*" in
+        "test --workspace" | "xtask package") ;;
+        install*) command cargo "$@" --debug ;;
+        *) command cargo "$@" ;;
+    esac
+}
 "#;
 
 /// Makes the manual's release builds quick. They only show that the commands work.
