@@ -32,6 +32,8 @@ mod long_view;
 mod manual;
 mod migrations;
 mod multiple_receivers;
+#[path = "../receiver/odd_values.rs"]
+mod odd_values;
 mod outages;
 mod passwords;
 mod pooling;
