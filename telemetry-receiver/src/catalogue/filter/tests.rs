@@ -192,6 +192,15 @@ fn week_parameter_creates_one_condition_per_counter() {
     assert!(read(&["users:1.."]).unwrap_err().contains("expected a counter"));
 }
 
+/// This is how a row of the dashboard links to itself.
+#[test]
+fn range_with_equal_limits_selects_one_spelling() {
+    let stored = ["24.04", "24.4"];
+
+    assert_eq!(matching("environment.osVersion", "24.04..24.04", &stored), ["24.04"]);
+    assert_eq!(matching("environment.osVersion", "24.04..24.10", &stored), ["24.04", "24.4"]);
+}
+
 #[test]
 fn lookup_finds_the_same_values_as_a_scan() {
     let values = ["", "1", "1.2", "1.2-rc.1", "1.2.0", "1.20", "10.1", "PT30S ", "oss-v1.2.0", "other", "v1.2"];
