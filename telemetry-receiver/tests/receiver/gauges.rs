@@ -86,8 +86,8 @@ fn median_stands_beside_the_earlier_one_without_a_percentage() {
         with_lines(&json!([]), &[], lines).page("/fields/uptime").figure("Median")
     };
 
-    assert_eq!(median("100.00:00:00", "1100.00:00:00"), "over a year | was 100 days on 14 Dec");
-    assert_eq!(median("1100.00:00:00", "100.00:00:00"), "100 days | was over a year on 14 Dec");
+    assert_eq!(median("100.00:00:00", "1100.00:00:00"), ">1 year | was 100 days on 14 Dec");
+    assert_eq!(median("1100.00:00:00", "100.00:00:00"), "100 days | was >1 year on 14 Dec");
 }
 
 #[test]
