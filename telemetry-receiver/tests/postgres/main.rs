@@ -15,6 +15,8 @@ mod damaged_sets;
 #[path = "../receiver/dashboard.rs"]
 mod dashboard;
 mod database;
+#[path = "../receiver/expired_days.rs"]
+mod expired_days;
 #[path = "../receiver/guides.rs"]
 mod guides;
 #[path = "../receiver/highlights.rs"]
