@@ -156,11 +156,20 @@ pub enum CatalogueAspect {
     Reason,
     /// The deprecation note, which says what to use instead.
     Deprecation,
+    /// Whether the field is a lifetime total.
+    Total,
 }
 
 impl CatalogueAspect {
-    const ALL: [Self; 6] =
-        [Self::Meaning, Self::SectionMeaning, Self::Unit, Self::Sensitivity, Self::Reason, Self::Deprecation];
+    const ALL: [Self; 7] = [
+        Self::Meaning,
+        Self::SectionMeaning,
+        Self::Unit,
+        Self::Sensitivity,
+        Self::Reason,
+        Self::Deprecation,
+        Self::Total,
+    ];
 
     fn json_key(self) -> &'static str {
         match self {
@@ -170,6 +179,7 @@ impl CatalogueAspect {
             Self::Sensitivity => "says",
             Self::Reason => "reason",
             Self::Deprecation => "deprecated",
+            Self::Total => "total",
         }
     }
 }
@@ -183,6 +193,7 @@ impl fmt::Display for CatalogueAspect {
             Self::Sensitivity => "sensitivity",
             Self::Reason => "reason",
             Self::Deprecation => "replacement",
+            Self::Total => "total",
         })
     }
 }
@@ -283,7 +294,11 @@ impl PublishedField {
 
     fn aspect_change(&self, older: &Self, aspect: CatalogueAspect) -> Option<CatalogueChange> {
         // A missing key isn't a change: the catalogue just predates that key. An explicit `null` is compared.
-        let from = older.json.get(aspect.json_key())?.as_str();
+        let from = match older.json.get(aspect.json_key()) {
+            // Only totals have this key, and a receiver can't learn of a new one from an outdated fields file.
+            None if aspect == CatalogueAspect::Total => None,
+            value => value?.as_str(),
+        };
         let to = self.json.get(aspect.json_key())?.as_str();
         if from == to {
             return None;
