@@ -234,6 +234,18 @@ async fn elapsed_spread_offset_carries_over_across_restarts() {
     assert_eq!(waited, offset, "it does not grow further");
 }
 
+/// A damaged state file can contain any number.
+#[tokio::test(start_paused = true)]
+async fn huge_saved_wait_is_limited_to_the_spread_offset() {
+    let offset = 130 * MINUTE;
+    let schedule = Schedule { spread_share: offset, ..Schedule::default() };
+    let next_due = NextDue::from_now(&schedule.with_spread_waited(Duration::from_secs(u64::MAX)));
+
+    advance(2 * HOUR).await;
+
+    assert_eq!(next_due.spread_waited(), offset);
+}
+
 #[test]
 fn invalid_schedules_are_rejected() {
     assert_eq!(Schedule::new(Duration::ZERO, Duration::ZERO), Err(ScheduleError::TooShort));
