@@ -1,8 +1,9 @@
 //! The manual's examples of settings and options, in a sink that requires a password file.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-use std::fs;
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use acme_relay::RelayAddress;
 use telemetry_core::testing::{self, PRODUCT};
@@ -10,6 +11,8 @@ use telemetry_core::{
     Builder, DeliverError, Delivery, Destination, OpenError, Receipt, Remote, RemoteSink, Setting, Sink, SinkContext,
     Sinks, Telemetry, register_option,
 };
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
 
 pub struct Database(pub u8);
 
@@ -69,9 +72,11 @@ impl RemoteSink for Relay {
         cx.setting().map(|RelayAddress { host, port }| Destination::new("tcp", host, *port))
     }
 
-    /// Returns the credentials instead of connecting, so that the tests can see them.
+    /// Only logs in, because the crate's own sink shows the rest. Receipts are logged, so this one omits the password.
     async fn deliver(&mut self, _delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
-        Ok(Receipt::new(&format!("{}@{}", self.password, self.address.host)))
+        let mut stream = TcpStream::connect(format!("{}:{}", self.address.host, self.address.port)).await?;
+        stream.write_all(format!("AUTH {}\n", self.password).as_bytes()).await?;
+        Ok(Receipt::new("accepted"))
     }
 }
 
@@ -79,10 +84,14 @@ impl RemoteSink for Relay {
 fn password_is_read_from_the_file() {
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("relay-password");
     fs::write(&file, "secret\n").unwrap();
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = RelayAddress::parse(&server.local_addr().unwrap().to_string()).unwrap();
 
-    let result = testing::deliver::<Relay>(with_address().setting(PasswordFile(file)));
+    let result = testing::deliver::<Relay>(Telemetry::builder(PRODUCT).setting(address).setting(PasswordFile(file)));
 
-    assert_eq!(result, Ok(Receipt::new("secret@localhost")));
+    assert_eq!(result, Ok(Receipt::new("accepted")));
+    let (connection, _) = server.accept().unwrap();
+    assert_eq!(io::read_to_string(connection).unwrap(), "AUTH secret\n");
 }
 
 #[test]
