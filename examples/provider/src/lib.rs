@@ -18,7 +18,8 @@ pub struct AcmeGpu {
 register_values!(AcmeGpu, read);
 
 fn read() -> Result<AcmeGpu, CollectError> {
-    let device_count = match fs::read_dir("/dev/dri") {
+    // The agent's service hides `/dev/dri`, so list the nodes in `/sys`.
+    let device_count = match fs::read_dir("/sys/class/drm") {
         Ok(files) => count_render_nodes(files)?,
         // No directory means no devices. After any other error, the count is unknown.
         Err(error) if error.kind() == ErrorKind::NotFound => 0,
@@ -39,7 +40,7 @@ fn count_render_nodes(files: fs::ReadDir) -> Result<u64, CollectError> {
 }
 
 fn driver() -> Result<Version, CollectError> {
-    Ok(fs::read_to_string("/sys/module/nvidia/version")?.trim().parse()?)
+    Ok(Version::parse_lossy(&fs::read_to_string("/sys/module/nvidia/version")?)?)
 }
 
 #[cfg(test)]
@@ -49,7 +50,7 @@ mod tests {
     #[test]
     fn each_gpu_is_counted_once() {
         let directory = tempfile::tempdir().unwrap();
-        for name in ["by-path", "card0", "card1", "renderD128", "renderD129"] {
+        for name in ["card0", "card0-HDMI-A-1", "card1", "renderD128", "renderD129", "version"] {
             fs::write(directory.path().join(name), "").unwrap();
         }
 
