@@ -12,6 +12,7 @@ const SOURCES: &[&str] = &[
     "tests/extending.rs",
     "tests/library/transparency.rs",
     "../examples/channel/src/lib.rs",
+    "../examples/command/src/lib.rs",
     "../examples/host/src/main.rs",
     "../examples/light-server/src/main.rs",
     "../examples/light-server/src/links.rs",
@@ -23,9 +24,12 @@ const SOURCES: &[&str] = &[
     "../examples/server/src/usage_reports.rs",
     "../examples/own-agent/src/main.rs",
     "../examples/node-provider/src/lib.rs",
+    "../examples/nodeless-agent/src/main.rs",
     "../examples/relay/src/lib.rs",
     "../examples/relay/tests/alone.rs",
     "../examples/relay/tests/settings.rs",
+    "../examples/service/src/lib.rs",
+    "../examples/service/tests/alone.rs",
 ];
 
 /// The source files that define the traits shown in the README.

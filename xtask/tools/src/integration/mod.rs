@@ -14,10 +14,11 @@ use xtask::Case;
 use crate::checking::{Tally, begin};
 
 /// The cases that CI runs for every change.
-const DEFAULT_CASES: [Case; 13] = [
+const DEFAULT_CASES: [Case; 14] = [
     Case::WholeAgent,
     Case::ChosenSections,
     Case::ThirdPartySection,
+    Case::CommandAndService,
     Case::GitAgent,
     Case::ReqwestAgent,
     Case::RenamedAgent,
@@ -68,6 +69,7 @@ fn run_case(case: Case) -> Result<()> {
         Case::WholeAgent => agents::whole_agent(),
         Case::ChosenSections => agents::chosen_sections(),
         Case::ThirdPartySection => agents::third_party_section(),
+        Case::CommandAndService => agents::providers_survive_a_hung_command_and_a_silent_service(),
         Case::GitAgent => git::git_agent_builds_without_warnings_and_sends_reports(),
         Case::ReqwestAgent => agents::custom_sink_can_use_its_own_reqwest_client(),
         Case::RenamedAgent => agents::renamed_agent_uses_its_name_in_notice_and_check(),
