@@ -102,7 +102,7 @@ const LIBRARIES: &str = r#"["telemetry-kurrentdb", "telemetry-providers", "usage
 
 /// Compiles the libraries with the lowest versions of their dependencies that the manifests allow.
 ///
-/// This works on a copy of the committed files without programs and tests, because those need later versions.
+/// This works on a copy of the staged files without programs and tests, because those need later versions.
 pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let copy = scratch.path();
@@ -115,13 +115,13 @@ pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()>
     shell.change_dir(copy);
 
     // A stable compiler accepts `-Z` only with `RUSTC_BOOTSTRAP`.
-    let mut check = cmd!(shell, "cargo check --workspace --all-features -Z direct-minimal-versions")
+    let mut check = cmd!(shell, "cargo check --quiet --workspace --all-features -Z direct-minimal-versions")
         .env("RUSTC_BOOTSTRAP", "1")
         .env("CARGO_TARGET_DIR", workspace::target()?.join("lowest"));
     if let Some(toolchain) = older_toolchain {
         check = check.env("RUSTUP_TOOLCHAIN", toolchain).env("RUSTFLAGS", "--cfg telemetry_without_graviola");
     }
-    Ok(check.run()?)
+    Ok(check.quiet().run()?)
 }
 
 /// Replaces the workspace members with `LIBRARIES`.
