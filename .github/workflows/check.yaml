@@ -17,13 +17,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       # The runner's rustup installs the pinned toolchain without these components.
       - run: rustup toolchain install --no-self-update && rustup component add clippy rustfmt
       # Keeps the compiled crates of other projects until `Cargo.lock` or the toolchain changes.
-      - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
+      - uses: Swatinem/rust-cache@6323deb102c322ba6fcbdcafc7e3dddab59af2b6 # v2.9.2
         with:
           key: ${{ matrix.half }}
       # Some tests need root.
@@ -34,12 +34,12 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: cargo xtask lowest-versions
-      # The compiler of Debian 13.
-      - run: rustup toolchain install 1.85.1 --profile minimal
+      - run: rustup toolchain install --no-self-update
+      # The compiler of Debian 13. `.ci/run` does the same check with the pinned compiler.
+      - run: rustup toolchain install 1.85.1 --profile minimal --no-self-update
       - run: cargo xtask lowest-versions --toolchain 1.85.1
   other-systems:
     strategy:
@@ -49,11 +49,11 @@ jobs:
     runs-on: ${{ matrix.system }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: rustup toolchain install --no-self-update && rustup component add clippy rustfmt
-      - uses: Swatinem/rust-cache@f13886b937689c021905a6b90929199931d60db1 # v2.8.1
+      - uses: Swatinem/rust-cache@6323deb102c322ba6fcbdcafc7e3dddab59af2b6 # v2.9.2
       - run: cargo test --locked --workspace --no-fail-fast
       # Its output is not a terminal here, so it ends by itself.
       - run: cargo xtask demo

@@ -1,10 +1,18 @@
 # Publishes a release when you push its tag. `build` builds the files for each processor twice on a runner of that kind, compares
 # them and tests them, while `check` runs all other checks. If both pass, `publish` attests the files of `build` and uploads them.
+# A manual run does everything except attest and upload them.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
+    inputs:
+      version:
+        description: The version in Cargo.toml
+        required: true
 permissions: {}
+env:
+  RELEASE: ${{ inputs.version || github.ref_name }}
 jobs:
   check:
     runs-on: ubuntu-24.04
@@ -12,7 +20,7 @@ jobs:
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       # The runner's rustup installs the pinned toolchain without these components.
@@ -21,7 +29,7 @@ jobs:
       # Some tests need root.
       - run: >-
           sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME env "PATH=$PATH"
-          cargo xtask release --dry-run "${GITHUB_REF_NAME#v}"
+          cargo xtask release --dry-run "${RELEASE#v}"
   build:
     strategy:
       matrix:
@@ -35,7 +43,7 @@ jobs:
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: rustup toolchain install --no-self-update
@@ -43,13 +51,13 @@ jobs:
       # Tests of the packages need root.
       - run: >-
           sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME env "PATH=$PATH"
-          cargo xtask release --dry-run --packages-only "${GITHUB_REF_NAME#v}"
-      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+          cargo xtask release --dry-run --packages-only "${RELEASE#v}"
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: ${{ matrix.processor }}
           path: target/package/downloads
           if-no-files-found: error
-      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         if: matrix.processor == 'x86_64'
         with:
           name: notes
@@ -65,7 +73,7 @@ jobs:
       attestations: write
     steps:
       # Each artifact gets a directory of its own.
-      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
           path: built
       - name: Put all files beside one list of their sums
@@ -75,12 +83,15 @@ jobs:
           mv built/*/telemetry-* downloads
           cd downloads
           sha256sum --check SHA256SUMS
-      - uses: actions/attest-build-provenance@e8998f949152b193b063cb0ec769d69d929409be # v2.4.0
+      # A manual run can start from a tag, too, so these steps check the event instead of the ref.
+      - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        if: github.event_name == 'push'
         with:
           subject-checksums: downloads/SHA256SUMS
       - run: >-
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME"
           --notes-file built/notes/release-notes.md downloads/*
+        if: github.event_name == 'push'
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
