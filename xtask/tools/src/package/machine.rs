@@ -37,13 +37,18 @@ impl Machine {
 
         let mut boot = Command::new("systemd-nspawn");
         boot.args(["--boot", "--register=no", "--keep-unit", "--private-network", "--volatile=overlay", "--directory"]);
-        let boot = boot.arg(sysroot(release)?).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        boot.arg(sysroot(release)?).stdin(Stdio::null());
+
+        // Nothing reads the console after the boot, so a pipe would fill up and block the container.
+        let console = tempfile::NamedTempFile::new()?;
+        boot.stdout(console.as_file().try_clone()?).stderr(console.as_file().try_clone()?);
+        let output = || fs::read(&console).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let mut machine = Self { container: boot.spawn()?, init: String::new() };
 
         let start = Instant::now();
         while !machine.has_booted() {
-            ensure!(machine.container.try_wait()?.is_none(), "systemd-nspawn can't boot a system here");
-            ensure!(start.elapsed() < BOOT_TIMEOUT, "timed out waiting for the system to boot");
+            ensure!(machine.container.try_wait()?.is_none(), "systemd-nspawn can't boot a system here:\n{}", output()?);
+            ensure!(start.elapsed() < BOOT_TIMEOUT, "timed out waiting for the system to boot:\n{}", output()?);
             sleep(Duration::from_millis(100));
         }
         Ok(machine)
