@@ -88,7 +88,7 @@ fn is_head_tagged(tag: &str) -> Result<bool> {
 fn check_repository(url: &str) -> Result<()> {
     ensure!(
         !url.contains(".example.com/"),
-        "`repository` in the root Cargo.toml is the placeholder {url}. Fix: follow \"First release\" in RELEASING.md"
+        "`repository` in the root Cargo.toml is the placeholder {url}. Fix: follow \"Tag a release\" in RELEASING.md"
     );
     Ok(())
 }
