@@ -120,11 +120,13 @@ fn version_with_a_nul_from_an_earlier_release_is_counted_as_unknown() {
     }
     // This is how 0.1.6 stored the version `26.1.0\0rc1`.
     receiver.query(r"UPDATE telemetry_report SET fields = REPLACE(fields, '-rc1', '\u0000rc1')");
+    // The rollup at startup may have counted the row before that edit. A further report makes the day dirty again.
+    assert_eq!(receiver.post(&[], &report(3, 3, "26.1.0")).status, 202);
     receiver.set_clock(&time(0));
 
-    receiver.verify(2);
+    receiver.verify(3);
 
-    assert_eq!(receiver.days(), [("2026-12-20".to_owned(), 2)]);
+    assert_eq!(receiver.days(), [("2026-12-20".to_owned(), 3)]);
     let versions: Vec<_> = receiver.table("fields/version").iter().map(|row| row["value"].clone()).collect();
     assert!(versions.iter().all(|version| version == "26.1.0") && !versions.is_empty(), "{versions:?}");
 }
