@@ -233,9 +233,10 @@ fn lint() -> Result<()> {
 /// The node URL that the manual's commands use.
 const NODE_URL: &str = "http://127.0.0.1:2113";
 
-/// A shell prelude that skips the test and packaging commands, because CI runs them as separate steps. It installs debug
-/// builds, because the release profile always optimizes the receiver.
+/// A shell prelude that skips the setup, test and packaging commands, because CI runs them as separate steps. It installs
+/// debug builds, because the release profile always optimizes the receiver.
 const SHELL_PRELUDE: &str = r#"
+.ci/tools() { :; }
 cargo() {
     case "$*" in
         "test --workspace" | "xtask package") ;;
