@@ -270,6 +270,8 @@ fn run_block(block: &CodeBlock) -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let crate_directory = scratch.path().join("crate").display().to_string();
     let commands = block.text.replace(NODE_URL, &node.url()).replace("DIR", &crate_directory);
+    // The reader's server isn't in this workspace, so the library stands in for it.
+    let commands = commands.replace("--package my-server", "--package usage-telemetry");
 
     let mut shell = Command::new("bash");
     shell.args(["-euc", &format!("exec 2>&1\n{SHELL_PRELUDE}{commands}")]).current_dir(&root);
