@@ -4,6 +4,8 @@
 
 #[path = "../receiver/bad_input.rs"]
 mod bad_input;
+#[path = "../receiver/catalogue_mistakes.rs"]
+mod catalogue_mistakes;
 mod commits;
 #[path = "../receiver/concurrency.rs"]
 mod concurrency;
