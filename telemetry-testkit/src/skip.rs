@@ -31,6 +31,7 @@ pub enum Requirement {
     Promtool,
     Root,
     Script,
+    Sqlite3,
     Strace,
     Xz,
 }
@@ -56,6 +57,7 @@ impl Requirement {
             Self::Promtool => ("command -v promtool", "install `promtool` from Debian's package `prometheus`"),
             Self::Root => ("test $(id -u) = 0", "run as root"),
             Self::Script => ("test -x /usr/bin/script", "install Debian's package `bsdutils`"),
+            Self::Sqlite3 => ("command -v sqlite3", "install Debian's package `sqlite3`"),
             Self::Strace => ("/usr/bin/strace -o /dev/null true", "install Debian's package `strace`"),
             // The `tar` of macOS and Windows has the decompressor built in.
             Self::Xz => ("command -v xz || tar --version | grep liblzma", "install Debian's package `xz-utils`"),

@@ -101,7 +101,8 @@ fn run_all() {
     ];
 
     let mut failures = Vec::new();
-    for page in Page::manual().unwrap() {
+    // `receiver/recovery.rs` runs that page, whose procedures need a damaged database.
+    for page in Page::manual().unwrap().into_iter().filter(|page| page.path != "docs/receiver/recovery.md") {
         // Each page begins in a new directory, and its blocks build on each other.
         let _ = fs::remove_dir_all(DIRECTORY);
         fs::create_dir(DIRECTORY).unwrap();

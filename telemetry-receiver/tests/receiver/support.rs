@@ -111,9 +111,9 @@ impl TestReceiver {
         Self { running, directory, database, options, reports, dashboard }
     }
 
-    /// Kills the receiver and restarts it on the same database.
+    /// Kills the receiver, unless it has exited, and restarts it on the same database.
     pub(crate) fn restart(&mut self) {
-        self.signal(Signal::KILL);
+        self.running.process.0.kill().unwrap();
         self.wait();
         let command = command(self.directory.path(), &self.database, &[]);
         let options: Vec<_> = self.options.iter().map(String::as_str).collect();

@@ -1,0 +1,152 @@
+//! A damaged SQLite file never passes for a sound one, and the messages lead to the procedure that keeps its reports.
+
+use std::fs;
+use std::ops::Range;
+use std::process::Output;
+
+use rustix::process::Signal;
+
+use crate::dashboard::assert_contains;
+use crate::support::{TestReceiver, exported, query_file, report, write_database};
+
+const PAGE_SIZE: usize = 4096;
+
+const RECOVER: &str = r#"follow "Recover a damaged database" in the manual"#;
+
+/// Creates a database with 20 reports from yesterday. The receiver is stopped, so they are all in the file itself.
+pub(crate) fn stopped_receiver() -> TestReceiver {
+    let mut receiver = TestReceiver::start();
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+    receiver.import(&[], (1..=20).map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
+    receiver
+}
+
+/// Changes the database file's bytes, as a failing disk would.
+pub(crate) fn damage(receiver: &TestReceiver, change: impl FnOnce(&mut [u8])) {
+    let mut bytes = fs::read(receiver.path("telemetry.sqlite")).unwrap();
+    change(&mut bytes);
+    fs::write(receiver.path("telemetry.sqlite"), bytes).unwrap();
+}
+
+/// Returns where the first page of a table or index is in the file.
+pub(crate) fn root_page(receiver: &TestReceiver, name: &str) -> Range<usize> {
+    let query = format!("SELECT CAST(rootpage AS TEXT) FROM sqlite_schema WHERE name = '{name}'");
+    let number: usize = receiver.query(query.leak())[0].parse().unwrap();
+    (number - 1) * PAGE_SIZE..number * PAGE_SIZE
+}
+
+/// Overwrites the first occurrence of `text` with a `replacement` of the same length.
+pub(crate) fn overwrite(bytes: &mut [u8], text: &str, replacement: &str) {
+    let start = bytes.windows(text.len()).position(|window| window == text.as_bytes()).unwrap();
+    bytes[start..start + text.len()].copy_from_slice(replacement.as_bytes());
+}
+
+/// Changes one entry in the index of the reports' keys. No query fails because of that.
+fn damage_key_index(receiver: &TestReceiver) {
+    let page = root_page(receiver, "sqlite_autoindex_telemetry_report_1");
+    let key = receiver.query("SELECT MAX(key) FROM telemetry_report").remove(0);
+    damage(receiver, |bytes| overwrite(&mut bytes[page], &key, &"~".repeat(key.len())));
+}
+
+#[test]
+fn verify_fails_on_a_wrong_index() {
+    let receiver = stopped_receiver();
+    damage_key_index(&receiver);
+
+    assert_contains(&receiver.fail(&["verify"]), &format!("the file is damaged. Fix: {RECOVER}"));
+}
+
+#[test]
+fn verify_fails_on_a_wrong_index_of_the_settings() {
+    let receiver = stopped_receiver();
+    let page = root_page(&receiver, "sqlite_autoindex_setting_1");
+    damage(&receiver, |bytes| overwrite(&mut bytes[page], "release field", "release fielx"));
+
+    assert_contains(&receiver.fail(&["verify"]), "the file is damaged");
+}
+
+#[test]
+fn backup_fails_on_a_damaged_list_of_free_pages() {
+    let receiver = stopped_receiver();
+    // The header stores the number of free pages in its bytes 36 to 39.
+    damage(&receiver, |bytes| bytes[39] += 1);
+
+    assert_eq!(receiver.run(&["backup", "backup.sqlite"]).status.code(), Some(2));
+}
+
+#[test]
+fn backup_of_a_damaged_file_is_written_but_fails() {
+    let receiver = stopped_receiver();
+    damage_key_index(&receiver);
+
+    let Output { status, stderr, .. } = receiver.run(&["backup", "backup.sqlite"]);
+
+    assert_eq!(status.code(), Some(2));
+    let expected = format!("this backup may be damaged too. Fix: keep your older backups, and {RECOVER}");
+    assert_contains(&String::from_utf8(stderr).unwrap(), &expected);
+    assert_eq!(query_file(&receiver.path("backup.sqlite"), "SELECT fields FROM telemetry_report").len(), 20);
+}
+
+#[test]
+fn restore_warns_of_a_backup_that_inherited_damage() {
+    let receiver = stopped_receiver();
+    receiver.succeed(&["backup", "sound.sqlite"]);
+    damage_key_index(&receiver);
+    receiver.run(&["backup", "damaged.sqlite"]);
+
+    assert_contains(&receiver.notes(&["restore", "damaged.sqlite"]), "The backup is damaged");
+    assert!(!receiver.notes(&["restore", "sound.sqlite"]).contains("damaged"));
+}
+
+#[test]
+fn verify_repairs_a_damaged_total_before_it_checks_the_file() {
+    let receiver = stopped_receiver();
+    let page = root_page(&receiver, "telemetry_count");
+    // This puts the last row of the table out of order.
+    damage(&receiver, |bytes| overwrite(&mut bytes[page], "version26.1.0", "&ersion26.1.0"));
+    assert_ne!(receiver.query("PRAGMA integrity_check"), ["ok"]);
+
+    assert_eq!(receiver.run(&["verify"]).status.code(), Some(1));
+
+    assert_eq!(receiver.query("PRAGMA integrity_check"), ["ok"]);
+}
+
+#[test]
+fn analysts_own_index_is_not_taken_for_damage() {
+    let receiver = stopped_receiver();
+    // The `sqlite3` program has this collation, but the receiver doesn't.
+    let add_index = "CREATE TABLE releases (version TEXT); CREATE INDEX ordered ON releases (version);
+        PRAGMA writable_schema = ON;
+        UPDATE sqlite_schema SET sql = 'CREATE INDEX ordered ON releases (version COLLATE uint)' WHERE name = 'ordered'";
+    write_database(&receiver.path("telemetry.sqlite"), add_index);
+
+    receiver.verify(20);
+}
+
+#[test]
+fn damaged_report_leads_to_the_recovery_procedure() {
+    let receiver = stopped_receiver();
+    damage(&receiver, |bytes| overwrite(bytes, r#""environment.coreCount":4"#, r#"#environment.coreCount":4"#));
+
+    assert_contains(&receiver.fail(&["verify"]), &format!("a stored report is damaged. Fix: {RECOVER}"));
+}
+
+#[test]
+fn lost_header_is_not_blamed_on_another_program_alone() {
+    let receiver = stopped_receiver();
+    damage(&receiver, |bytes| bytes[..PAGE_SIZE].fill(0));
+
+    assert_contains(&receiver.fail(&["verify"]), "or its header is damaged");
+}
+
+#[test]
+fn dashboard_logs_the_recovery_procedure() {
+    let mut receiver = stopped_receiver();
+    let page = root_page(&receiver, "telemetry_count");
+    damage(&receiver, |bytes| bytes[page].fill(0));
+    receiver.restart();
+
+    assert_eq!(receiver.get("/").status, 503);
+    assert_contains(&receiver.log(), &format!("for the dashboard: the file is damaged. Fix: {RECOVER}"));
+}

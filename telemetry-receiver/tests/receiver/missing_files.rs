@@ -1,0 +1,120 @@
+//! No report is accepted into an SQLite file that is gone, and a file without its data never passes for the database.
+
+use std::fs;
+
+use rustix::process::Signal;
+use telemetry_testkit::{http, wait_until};
+
+use crate::damaged_files::stopped_receiver;
+use crate::dashboard::assert_contains;
+use crate::support::{TestReceiver, exported, report, write_database};
+
+fn post(receiver: &TestReceiver, number: u128) -> u16 {
+    receiver.post_with_key(number, &report(number, number, "26.1.0"))
+}
+
+/// Returns the number of reports that a copy of the database file has without its WAL.
+fn reports_in_file_alone(receiver: &TestReceiver) -> usize {
+    fs::copy(receiver.path("telemetry.sqlite"), receiver.path("alone.sqlite")).unwrap();
+    receiver.export(&["--database", "alone.sqlite", "--key-file", "telemetry.key"]).len()
+}
+
+/// Posts three reports, and restarts the receiver on the next day, so that it counts them.
+fn with_counted_day() -> TestReceiver {
+    let mut receiver = TestReceiver::start();
+    assert_eq!([1, 2, 3].map(|number| post(&receiver, number)), [202; 3]);
+
+    receiver.set_clock("2026-12-23T12:00:00Z");
+    receiver.restart();
+    wait_until(|| receiver.log().contains("Counted 3 reports"));
+    receiver
+}
+
+#[test]
+fn reports_are_refused_while_the_database_or_its_wal_is_gone() {
+    for name in ["telemetry.sqlite", "telemetry.sqlite-wal"] {
+        let receiver = TestReceiver::start();
+        assert_eq!(post(&receiver, 1), 202);
+
+        fs::rename(receiver.path(name), receiver.path("moved")).unwrap();
+
+        assert_eq!(post(&receiver, 2), 503, "{name}");
+        assert_eq!(http::get(&receiver.reports, "/readyz").status, 503, "{name}");
+        assert_contains(&receiver.log(), &format!("/{name} was deleted, moved or replaced. Fix: move it back, or"));
+
+        fs::rename(receiver.path("moved"), receiver.path(name)).unwrap();
+
+        assert_eq!(post(&receiver, 2), 202, "{name}");
+        receiver.verify(2);
+    }
+}
+
+#[test]
+fn reports_are_refused_after_the_database_was_replaced_by_a_copy() {
+    let receiver = TestReceiver::start();
+    assert_eq!(post(&receiver, 1), 202);
+
+    fs::copy(receiver.path("telemetry.sqlite"), receiver.path("copy")).unwrap();
+    fs::rename(receiver.path("copy"), receiver.path("telemetry.sqlite")).unwrap();
+
+    assert_eq!(post(&receiver, 2), 503);
+}
+
+#[test]
+fn daily_count_moves_the_reports_into_the_database_file() {
+    assert_eq!(reports_in_file_alone(&with_counted_day()), 3);
+}
+
+#[test]
+fn import_beside_a_running_receiver_moves_the_reports_into_the_database_file() {
+    let receiver = TestReceiver::start();
+
+    // A checkpoint stops at what the receiver is reading, as it does just after it has started.
+    wait_until(|| {
+        receiver.import(&[], [1, 2, 3].map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
+        fs::read(receiver.path("telemetry.sqlite")).unwrap().windows(6).any(|bytes| bytes == b"Debian")
+    });
+}
+
+#[test]
+fn replaced_file_is_still_detected_by_the_wal_that_follows_a_count() {
+    let mut receiver = with_counted_day();
+    receiver.succeed(&["backup", "late.sqlite"]);
+    assert_eq!(post(&receiver, 4), 202);
+    receiver.signal(Signal::KILL);
+    receiver.wait();
+
+    fs::copy(receiver.path("late.sqlite"), receiver.path("telemetry.sqlite")).unwrap();
+
+    assert_contains(&receiver.fail(&["verify"]), "its database file was replaced");
+}
+
+#[test]
+fn restore_refuses_a_file_without_tables() {
+    let receiver = stopped_receiver();
+    // This is what a new database's file contains, until its first checkpoint.
+    write_database(&receiver.path("bare.sqlite"), "PRAGMA journal_mode = WAL");
+
+    assert_contains(&receiver.fail(&["restore", "bare.sqlite"]), "the file has no tables");
+    receiver.verify(20);
+}
+
+#[test]
+fn receiver_logs_where_it_creates_a_database() {
+    let mut receiver = TestReceiver::start();
+    let path = fs::canonicalize(receiver.path("telemetry.sqlite")).unwrap();
+    assert_contains(&receiver.log(), &format!("Created an empty database at {}\n", path.display()));
+
+    receiver.restart();
+
+    assert!(!receiver.log().contains("Created"), "{}", receiver.log());
+}
+
+#[test]
+fn backup_refuses_an_empty_file() {
+    let receiver = stopped_receiver();
+    fs::write(receiver.path("telemetry.sqlite"), "").unwrap();
+
+    assert_contains(&receiver.fail(&["backup", "backup.sqlite"]), "the file is empty");
+    assert!(!receiver.path("backup.sqlite").exists());
+}

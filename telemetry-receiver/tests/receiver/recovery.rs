@@ -1,0 +1,104 @@
+//! Runs the procedures of `docs/receiver/recovery.md`, and checks that they keep the reports.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::{env, fs};
+
+use rustix::process::Signal;
+use telemetry_testkit::{Page, skip_unless, succeed};
+
+use crate::damaged_files::{damage, overwrite, root_page, stopped_receiver};
+use crate::dashboard::with_lines;
+use crate::expired_days::{change_catalogue, expire, orders_as, shops};
+use crate::support::{PROGRAM, TestReceiver, exported, report};
+
+/// Returns the code blocks of one section of the page.
+fn steps(heading: &str) -> Vec<String> {
+    let mut page = Page::read("docs/receiver/recovery.md").unwrap();
+    page.text = page.text.split("\n## ").find(|section| section.starts_with(heading)).unwrap().to_owned();
+    page.code_blocks().into_iter().map(|block| block.text).collect()
+}
+
+/// Runs a step in the receiver's directory, which is also the home directory.
+#[track_caller]
+fn run(receiver: &TestReceiver, step: &str) {
+    let programs = Path::new(PROGRAM).parent().unwrap().display();
+    let mut shell = receiver.wrapped_command(&["/bin/sh", "-ec", step], &[]);
+    shell.env("PATH", format!("{programs}:{}", env::var("PATH").unwrap()));
+    shell.env("HOME", receiver.directory.path());
+    shell.env("pid", receiver.pid().as_raw_nonzero().to_string());
+    succeed(&mut shell);
+}
+
+fn stop(receiver: &mut TestReceiver) {
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+}
+
+fn import(receiver: &TestReceiver, numbers: RangeInclusive<u128>, version: &str) {
+    receiver.import(&[], numbers.map(|number| exported(&report(number, number, version), 1, number)));
+}
+
+#[test]
+fn recovery_keeps_the_intact_reports_since_the_backup() {
+    skip_unless!(Sqlite3);
+    let receiver = stopped_receiver();
+    receiver.succeed(&["backup", "backup.sqlite"]);
+    import(&receiver, 21..=29, "26.1.0");
+    import(&receiver, 30..=30, "26.1.77");
+
+    let index = root_page(&receiver, "sqlite_autoindex_telemetry_report_1");
+    damage(&receiver, |bytes| {
+        bytes[index].fill(0);
+        overwrite(bytes, r#""version":"26.1.77""#, r#"#version":"26.1.77""#);
+    });
+
+    for step in steps("Recover a damaged database") {
+        run(&receiver, &step);
+    }
+
+    receiver.verify(29);
+}
+
+#[test]
+fn rescue_keeps_all_reports_whichever_files_were_deleted() {
+    let all_files = ["telemetry.sqlite", "telemetry.sqlite-wal", "telemetry.sqlite-shm", "telemetry.key"];
+    let [copy, check, put_back] = steps("Rescue a deleted database").try_into().unwrap();
+
+    for deleted in [&all_files[..], &["telemetry.sqlite"], &["telemetry.sqlite-wal"]] {
+        let mut receiver = stopped_receiver();
+        receiver.restart();
+        assert_eq!(receiver.post(&[], &report(21, 21, "26.1.0")).status, 202);
+        for name in deleted {
+            fs::remove_file(receiver.path(name)).unwrap();
+        }
+        assert_eq!(receiver.post(&[], &report(22, 22, "26.1.0")).status, 503);
+
+        run(&receiver, &copy);
+        run(&receiver, &check);
+        stop(&mut receiver);
+        run(&receiver, &put_back);
+
+        receiver.verify(21);
+    }
+}
+
+#[test]
+fn undoing_a_change_of_type_restores_expired_days_and_keeps_newer_reports() {
+    let mut receiver = with_lines(&orders_as("count"), &[], shops(1..=20, |_| 20));
+    expire(&mut receiver, 10);
+    let before = receiver.table("fields/shop.orders");
+    receiver.succeed(&["backup", "backup.sqlite"]);
+
+    change_catalogue(&mut receiver, &orders_as("number"));
+    change_catalogue(&mut receiver, &orders_as("count"));
+    assert_eq!(receiver.post(&[], &report(99, 99, "26.1.0")).status, 202);
+    assert_ne!(receiver.table("fields/shop.orders"), before);
+
+    stop(&mut receiver);
+    run(&receiver, &steps("Undo a change of type")[0]);
+    receiver.restart();
+
+    assert_eq!(receiver.table("fields/shop.orders"), before);
+    assert_eq!(receiver.export(&["--since", "2026-12-22"]).len(), 1);
+}
