@@ -1,13 +1,14 @@
 //! No report is accepted into an SQLite file that is gone, and a file without its data never passes for the database.
 
 use std::fs;
+use std::path::Path;
 
 use rustix::process::Signal;
 use telemetry_testkit::{http, wait_until};
 
 use crate::damaged_files::stopped_receiver;
 use crate::dashboard::assert_contains;
-use crate::support::{TestReceiver, exported, report, write_database};
+use crate::support::{TestReceiver, exported, report, with_database, write_database};
 
 fn post(receiver: &TestReceiver, number: u128) -> u16 {
     receiver.post_with_key(number, &report(number, number, "26.1.0"))
@@ -19,13 +20,22 @@ fn reports_in_file_alone(receiver: &TestReceiver) -> usize {
     receiver.export(&["--database", "alone.sqlite", "--key-file", "telemetry.key"]).len()
 }
 
+/// Runs `work` while the database is also open here. Otherwise, SQLite would checkpoint when its last connection closes.
+fn while_open(database: &Path, work: impl FnOnce()) {
+    with_database(database, async |pool| {
+        sqlx::query("SELECT day FROM usage").fetch_all(pool).await?;
+        work();
+        Ok(())
+    });
+}
+
 /// Posts three reports, and restarts the receiver on the next day, so that it counts them.
 fn with_counted_day() -> TestReceiver {
     let mut receiver = TestReceiver::start();
     assert_eq!([1, 2, 3].map(|number| post(&receiver, number)), [202; 3]);
 
     receiver.set_clock("2026-12-23T12:00:00Z");
-    receiver.restart();
+    while_open(&receiver.path("telemetry.sqlite"), || receiver.restart());
     wait_until(|| receiver.log().contains("Counted 3 reports"));
     receiver
 }
@@ -66,13 +76,13 @@ fn daily_count_moves_the_reports_into_the_database_file() {
 }
 
 #[test]
-fn import_beside_a_running_receiver_moves_the_reports_into_the_database_file() {
-    let receiver = TestReceiver::start();
+fn import_moves_its_reports_into_a_database_file_that_stays_open() {
+    let receiver = stopped_receiver();
 
-    // A checkpoint stops at what the receiver is reading, as it does just after it has started.
-    wait_until(|| {
-        receiver.import(&[], [1, 2, 3].map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
-        fs::read(receiver.path("telemetry.sqlite")).unwrap().windows(6).any(|bytes| bytes == b"Debian")
+    while_open(&receiver.path("telemetry.sqlite"), || {
+        receiver.import(&[], [exported(&report(21, 21, "26.1.0"), 1, 21)]);
+
+        assert_eq!(reports_in_file_alone(&receiver), 21);
     });
 }
 
