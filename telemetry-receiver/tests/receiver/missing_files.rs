@@ -89,7 +89,9 @@ fn import_moves_its_reports_into_a_database_file_that_stays_open() {
 #[test]
 fn replaced_file_is_still_detected_by_the_wal_that_follows_a_count() {
     let mut receiver = with_counted_day();
-    receiver.succeed(&["backup", "late.sqlite"]);
+    // Like a backup, this copy has its own number. It has as many pages as the database, so only that number tells them apart.
+    fs::copy(receiver.path("telemetry.sqlite"), receiver.path("late.sqlite")).unwrap();
+    write_database(&receiver.path("late.sqlite"), "PRAGMA user_version = 7");
     assert_eq!(post(&receiver, 4), 202);
     receiver.signal(Signal::KILL);
     receiver.wait();
