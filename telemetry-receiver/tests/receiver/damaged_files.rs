@@ -37,16 +37,16 @@ pub(crate) fn root_page(receiver: &TestReceiver, name: &str) -> Range<usize> {
 }
 
 /// Overwrites the first occurrence of `text` with a `replacement` of the same length.
-pub(crate) fn overwrite(bytes: &mut [u8], text: &str, replacement: &str) {
+pub(crate) fn overwrite(bytes: &mut [u8], text: &str, replacement: impl AsRef<[u8]>) {
     let start = bytes.windows(text.len()).position(|window| window == text.as_bytes()).unwrap();
-    bytes[start..start + text.len()].copy_from_slice(replacement.as_bytes());
+    bytes[start..start + text.len()].copy_from_slice(replacement.as_ref());
 }
 
 /// Changes one entry in the index of the reports' keys. No query fails because of that.
 fn damage_key_index(receiver: &TestReceiver) {
     let page = root_page(receiver, "sqlite_autoindex_telemetry_report_1");
     let key = receiver.query("SELECT MAX(key) FROM telemetry_report").remove(0);
-    damage(receiver, |bytes| overwrite(&mut bytes[page], &key, &"~".repeat(key.len())));
+    damage(receiver, |bytes| overwrite(&mut bytes[page], &key, "~".repeat(key.len())));
 }
 
 #[test]
@@ -130,6 +130,14 @@ fn damaged_report_leads_to_the_recovery_procedure() {
     damage(&receiver, |bytes| overwrite(bytes, r#""environment.coreCount":4"#, r#"#environment.coreCount":4"#));
 
     assert_contains(&receiver.fail(&["verify"]), &format!("a stored report is damaged. Fix: {RECOVER}"));
+}
+
+#[test]
+fn invalid_text_leads_to_the_recovery_procedure() {
+    let receiver = stopped_receiver();
+    damage(&receiver, |bytes| overwrite(bytes, r#"os":"Debian"#, b"os\":\"Debia\xff"));
+
+    assert_contains(&receiver.fail(&["verify"]), &format!("is damaged. Fix: {RECOVER}"));
 }
 
 #[test]

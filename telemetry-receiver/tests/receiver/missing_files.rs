@@ -71,6 +71,15 @@ fn reports_are_refused_after_the_database_was_replaced_by_a_copy() {
 }
 
 #[test]
+fn backup_of_a_deleted_file_leads_to_its_rescue() {
+    let receiver = TestReceiver::start();
+    assert_eq!(post(&receiver, 1), 202);
+    fs::remove_file(receiver.path("telemetry.sqlite")).unwrap();
+
+    assert_contains(&receiver.fail(&["backup", "backup.sqlite"]), r#"follow "Rescue a deleted database""#);
+}
+
+#[test]
 fn daily_count_moves_the_reports_into_the_database_file() {
     assert_eq!(reports_in_file_alone(&with_counted_day()), 3);
 }
