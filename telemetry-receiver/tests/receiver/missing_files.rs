@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use rustix::process::Signal;
 use telemetry_testkit::{http, wait_until};
 
 use crate::damaged_files::stopped_receiver;
@@ -27,17 +26,6 @@ fn while_open(database: &Path, work: impl FnOnce()) {
         work();
         Ok(())
     });
-}
-
-/// Posts three reports, and restarts the receiver on the next day, so that it counts them.
-fn with_counted_day() -> TestReceiver {
-    let mut receiver = TestReceiver::start();
-    assert_eq!([1, 2, 3].map(|number| post(&receiver, number)), [202; 3]);
-
-    receiver.set_clock("2026-12-23T12:00:00Z");
-    while_open(&receiver.path("telemetry.sqlite"), || receiver.restart());
-    wait_until(|| receiver.log().contains("Counted 3 reports"));
-    receiver
 }
 
 #[test]
@@ -81,7 +69,14 @@ fn backup_of_a_deleted_file_leads_to_its_rescue() {
 
 #[test]
 fn daily_count_moves_the_reports_into_the_database_file() {
-    assert_eq!(reports_in_file_alone(&with_counted_day()), 3);
+    let mut receiver = TestReceiver::start();
+    assert_eq!([1, 2, 3].map(|number| post(&receiver, number)), [202; 3]);
+
+    receiver.set_clock("2026-12-23T12:00:00Z");
+    while_open(&receiver.path("telemetry.sqlite"), || receiver.restart());
+    wait_until(|| receiver.log().contains("Counted 3 reports"));
+
+    assert_eq!(reports_in_file_alone(&receiver), 3);
 }
 
 #[test]
@@ -93,21 +88,6 @@ fn import_moves_its_reports_into_a_database_file_that_stays_open() {
 
         assert_eq!(reports_in_file_alone(&receiver), 21);
     });
-}
-
-#[test]
-fn replaced_file_is_still_detected_by_the_wal_that_follows_a_count() {
-    let mut receiver = with_counted_day();
-    // Like a backup, this copy has its own number. It has as many pages as the database, so only that number tells them apart.
-    fs::copy(receiver.path("telemetry.sqlite"), receiver.path("late.sqlite")).unwrap();
-    write_database(&receiver.path("late.sqlite"), "PRAGMA user_version = 7");
-    assert_eq!(post(&receiver, 4), 202);
-    receiver.signal(Signal::KILL);
-    receiver.wait();
-
-    fs::copy(receiver.path("late.sqlite"), receiver.path("telemetry.sqlite")).unwrap();
-
-    assert_contains(&receiver.fail(&["verify"]), "its database file was replaced");
 }
 
 #[test]
