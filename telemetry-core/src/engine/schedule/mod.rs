@@ -30,18 +30,30 @@ use crate::text::HumanDuration;
 pub struct Schedule {
     first: Duration,
     pub(crate) interval: Duration,
-    /// The window over which hosts stagger their reports.
-    pub(crate) spread: Duration,
-    /// Whether the spread has been enabled or widened since the previous run's last report.
-    is_spread_new: bool,
-    /// This host's offset within the spread, so that hosts that start together don't report together.
-    spread_share: Duration,
-    /// How much of the offset has already elapsed in earlier runs.
-    spread_waited: Duration,
-    /// How long ago an earlier process logged the same notice. The first report is due that much earlier.
+    pub(crate) spread: Spread,
+    earlier: EarlierRuns,
+}
+
+/// Staggers the reports of hosts that start together.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Spread {
+    /// The window that all hosts share.
+    pub(crate) window: Duration,
+    /// This host's place in the window.
+    offset: Duration,
+}
+
+/// What earlier runs of the host have left. The default describes a first run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct EarlierRuns {
+    /// How long ago they logged the same notice.
     since_notice: Duration,
-    /// How long ago an earlier process made its last report.
-    since_last: Option<Duration>,
+    /// How long ago they made their last report.
+    since_report: Option<Duration>,
+    /// Whether that report had a narrower spread or none, so that its time doesn't include the current offset.
+    report_predates_spread: bool,
+    /// How much of the offset they have already waited.
+    offset_waited: Duration,
 }
 
 impl Schedule {
@@ -91,15 +103,15 @@ impl Schedule {
         let fraction = u32::from_be_bytes([hash[0], hash[1], hash[2], hash[3]]);
 
         let nanoseconds = within.as_nanos().saturating_mul(fraction.into()) >> 32;
-        let share = Duration::from_nanos(u64::try_from(nanoseconds).unwrap_or(u64::MAX));
-        Self { spread: within, spread_share: share.min(Self::MAX_INTERVAL), ..self }
+        let offset = Duration::from_nanos(u64::try_from(nanoseconds).unwrap_or(u64::MAX));
+        Self { spread: Spread { window: within, offset: offset.min(Self::MAX_INTERVAL) }, ..self }
     }
 
     /// Resumes the schedule of an earlier process, whose last report was `since_last` ago. The next report is due one
     /// interval after that report, but no earlier than this schedule's first report.
     #[must_use]
     pub fn resumed(self, since_last: Duration) -> Self {
-        Self { since_last: Some(since_last), ..self }
+        Self { earlier: EarlierRuns { since_report: Some(since_last), ..self.earlier }, ..self }
     }
 
     /// Brings the first report forward, because an earlier process logged the same notice `since_notice` ago.
@@ -107,25 +119,25 @@ impl Schedule {
     /// A host that restarts every ten minutes then still reports once a day. Without this, it never reports.
     #[must_use]
     pub fn noticed(self, since_notice: Duration) -> Self {
-        Self { since_notice, ..self }
+        Self { earlier: EarlierRuns { since_notice, ..self.earlier }, ..self }
     }
 
     /// Returns the time from startup to the first report, including the offset from [`Schedule::spread`].
     #[must_use]
     pub fn delay(&self) -> Duration {
-        let spread_left = self.spread_share.saturating_sub(self.spread_waited);
+        let Self { first, interval, earlier, .. } = *self;
+        let offset = self.remaining_offset();
 
-        // Wait long enough after both the notice and the last report.
-        let after_notice = self.first.saturating_add(spread_left).saturating_sub(self.since_notice);
-        let mut after_last =
-            self.since_last.map_or(Duration::ZERO, |since_last| self.interval.saturating_sub(since_last));
-        if self.is_spread_new {
-            after_last += spread_left;
+        // The report is due `first` after the notice, but no sooner than `interval` after the last report.
+        let after_notice = first.saturating_add(offset).saturating_sub(earlier.since_notice);
+        let mut after_report = earlier.since_report.map_or(Duration::ZERO, |since| interval.saturating_sub(since));
+        if earlier.report_predates_spread {
+            after_report += offset;
         }
-        let delay = after_notice.max(after_last);
+        let delay = after_notice.max(after_report);
 
         // Apply the offset even to an overdue report, or a fleet that restarts together would report together.
-        if delay.is_zero() { spread_left } else { delay.min(Self::MAX_INTERVAL) }
+        if delay.is_zero() { offset } else { delay.min(Self::MAX_INTERVAL) }
     }
 
     /// Returns when the next report after `elapsed` is due. Both times are measured from the start of telemetry.
@@ -147,30 +159,37 @@ impl Schedule {
 
     /// Like [`Schedule::resumed`], but keeps any value that the host has already set.
     pub(crate) fn or_resumed(self, since_last: Option<Duration>) -> Self {
-        Self { since_last: self.since_last.or(since_last), ..self }
+        let since_report = self.earlier.since_report.or(since_last);
+        Self { earlier: EarlierRuns { since_report, ..self.earlier }, ..self }
     }
 
     /// Reapplies the offset if the spread has grown since the last report. Compares whole seconds, as saved on disk.
     pub(crate) fn with_previous_spread(self, previous_spread: Option<Duration>) -> Self {
-        let is_spread_new = previous_spread.is_some_and(|earlier| earlier.as_secs() < self.spread.as_secs());
-        Self { is_spread_new, ..self }
+        let report_predates_spread =
+            previous_spread.is_some_and(|window| window.as_secs() < self.spread.window.as_secs());
+        Self { earlier: EarlierRuns { report_predates_spread, ..self.earlier }, ..self }
     }
 
     /// Credits the part of the spread offset that elapsed in earlier runs. Otherwise, a machine that never stays up for
     /// its whole offset would never report.
     pub(crate) fn with_spread_waited(self, spread_waited: Duration) -> Self {
-        Self { spread_waited, ..self }
+        Self { earlier: EarlierRuns { offset_waited: spread_waited, ..self.earlier }, ..self }
     }
 
     /// Returns when an on-demand report may go to a remote receiver, or `None` if no recent report prevents it.
     pub(crate) fn extra_report_allowed_at(&self) -> Option<Instant> {
-        let left = Self::SHORTEST_TO_REMOTE.checked_sub(self.since_last?)?;
+        let left = Self::SHORTEST_TO_REMOTE.checked_sub(self.earlier.since_report?)?;
         Some(Instant::now() + left)
     }
 
     /// Returns `true` if `destination` is on another machine and this schedule is too frequent for it.
     pub(crate) fn forbids(&self, destination: &Destination) -> bool {
         self.first.min(self.interval) < Self::SHORTEST_TO_REMOTE && !destination.is_loopback()
+    }
+
+    /// Returns the part of the offset that earlier runs haven't waited yet.
+    fn remaining_offset(&self) -> Duration {
+        self.spread.offset.saturating_sub(self.earlier.offset_waited)
     }
 }
 
@@ -186,12 +205,8 @@ impl Default for Schedule {
         Self {
             first: Duration::from_secs(3600),
             interval: Duration::from_secs(24 * 3600),
-            spread: Duration::ZERO,
-            is_spread_new: false,
-            spread_share: Duration::ZERO,
-            spread_waited: Duration::ZERO,
-            since_notice: Duration::ZERO,
-            since_last: None,
+            spread: Spread::default(),
+            earlier: EarlierRuns::default(),
         }
     }
 }

@@ -148,7 +148,7 @@ async fn a_server_is_reported_daily_but_never_in_its_first_hour() {
 #[tokio::test(start_paused = true)]
 async fn waiting_for_server_uptime_preserves_the_spread_offset() {
     let offset = 20 * MINUTE;
-    let next_due = NextDue::from_now(&Schedule { spread_share: offset, ..Schedule::default() });
+    let next_due = NextDue::from_now(&with_offset(offset));
     let server_start = Instant::now() + 50 * MINUTE;
 
     next_due.reached().await;
@@ -209,7 +209,7 @@ fn restart_resumes_the_interval_but_waits_at_least_an_hour() {
 #[test]
 fn spread_offset_is_applied_only_once() {
     let spread = Schedule::default().spread(HOUR, b"node-1");
-    let offset = spread.spread_share;
+    let offset = spread.spread.offset;
 
     assert_eq!(spread.delay(), HOUR + offset);
     assert_eq!(spread.noticed(2 * DAY).resumed(DAY).delay(), offset, "an overdue report waits for its share");
@@ -219,7 +219,7 @@ fn spread_offset_is_applied_only_once() {
 #[tokio::test(start_paused = true)]
 async fn elapsed_spread_offset_carries_over_across_restarts() {
     let offset = 130 * MINUTE;
-    let schedule = Schedule { spread_share: offset, ..Schedule::default() }.resumed(2 * DAY);
+    let schedule = with_offset(offset).resumed(2 * DAY);
 
     // Each run lasts two hours: one for the initial delay, and one towards the offset.
     let mut waited = Duration::ZERO;
@@ -238,7 +238,7 @@ async fn elapsed_spread_offset_carries_over_across_restarts() {
 #[tokio::test(start_paused = true)]
 async fn huge_saved_wait_is_limited_to_the_spread_offset() {
     let offset = 130 * MINUTE;
-    let schedule = Schedule { spread_share: offset, ..Schedule::default() };
+    let schedule = with_offset(offset);
     let next_due = NextDue::from_now(&schedule.with_spread_waited(Duration::from_secs(u64::MAX)));
 
     advance(2 * HOUR).await;
@@ -252,4 +252,9 @@ fn invalid_schedules_are_rejected() {
     assert_eq!(Schedule::new(Duration::ZERO, Duration::MAX), Err(ScheduleError::TooLong));
     assert_eq!(Schedule::new(Duration::MAX, DAY), Err(ScheduleError::TooLong));
     assert!(Schedule::new(Duration::ZERO, SECOND).is_ok());
+}
+
+/// Returns the default schedule of a host that has this offset in its spread.
+fn with_offset(offset: Duration) -> Schedule {
+    Schedule { spread: Spread { window: offset, offset }, ..Schedule::default() }
 }
