@@ -36,6 +36,13 @@ fn configured_files_are_validated() {
 }
 
 #[test]
+fn missing_process_uptime_is_not_a_failed_section() {
+    skip_unless!(Namespaces);
+    let receiver = Collector::start().unwrap();
+    Session::new().set("ENDPOINT", receiver.url()).check("without-proc");
+}
+
+#[test]
 fn agent_handles_resource_limits() {
     Session::new().check("limits");
 }

@@ -23,12 +23,14 @@ mod merged_sections;
 mod notice;
 mod observers;
 mod one_line_notice;
+mod outages;
 mod previews;
 mod providers;
 mod retries_and_receipts;
 mod sections;
 mod send_to;
 mod server_uptime;
+mod spawn_local;
 mod state;
 // These tests need `sh`, `ulimit` and `/proc`.
 #[cfg(target_os = "linux")]
