@@ -36,6 +36,12 @@ fn configured_files_are_validated() {
 }
 
 #[test]
+fn no_color_turns_off_colours_on_a_terminal() {
+    skip_unless!(Script);
+    Session::new().check("colours");
+}
+
+#[test]
 fn missing_process_uptime_is_not_a_failed_section() {
     skip_unless!(Namespaces);
     let receiver = Collector::start().unwrap();
