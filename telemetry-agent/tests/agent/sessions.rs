@@ -36,6 +36,12 @@ fn configured_files_are_validated() {
 }
 
 #[test]
+fn advised_commands_can_be_pasted() {
+    let receiver = Collector::start().unwrap();
+    Session::new().set("ENDPOINT", receiver.url()).check("advice");
+}
+
+#[test]
 fn no_color_turns_off_colours_on_a_terminal() {
     skip_unless!(Script);
     Session::new().check("colours");
