@@ -13,7 +13,10 @@
 //! levels.
 //!
 //! If writing to the log can fail, pass the same [`WriteErrors`] to the builder and to the log's writer. A report that
-//! couldn't be written is then not sent.
+//! couldn't be written is then not sent. Without that setting, the sink can't see write errors.
+//!
+//! Nor can it see what happens to a line after the logger has accepted it. If a filter on the writer or a full queue, such
+//! as that of `tracing_appender::non_blocking`, drops a report, the report is still sent. Only the report history has it then.
 //!
 //! # Events
 //!

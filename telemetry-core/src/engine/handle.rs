@@ -142,6 +142,8 @@ impl Telemetry {
 
     /// Stops telemetry and waits at most `bound` for it to save its counts and exit. If several handles call this, each
     /// waits for its own `bound`.
+    ///
+    /// Right after the start, the counts are saved only if the consent sources respond within 0.3 s.
     #[doc(alias = "shutdown")]
     #[must_use = "consider logging a warning if telemetry didn't stop in time"]
     pub fn stop(&self, bound: Duration) -> Stopped {

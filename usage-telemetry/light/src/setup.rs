@@ -34,7 +34,8 @@ impl Setup {
     ///
     /// If telemetry can't write there, no reports are sent. Never use a directory that your server serves, because anyone
     /// could download the installation's identifier. Without a data directory, a receiver counts reports instead of
-    /// installations, and reports are sent only if the log shows them.
+    /// installations, and reports are sent only if the logger accepts them. Telemetry can't see a logger that then drops a
+    /// line or fails to write it.
     ///
     /// The history is a subdirectory, `telemetry-reports`. If your server treats every subdirectory as its own, use
     /// [`Builder::state_dir`] instead, which creates only files.
