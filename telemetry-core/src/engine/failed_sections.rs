@@ -1,7 +1,8 @@
 //! Decides which sections of a sent report have failed, and warns of them.
 //!
 //! Most faults, such as a wrong password, fail a section at once. `Unavailable` doesn't, because a restart or a leader
-//! election causes it on a healthy server. Those are over by the next report, so the section fails if it is still missing then:
+//! election causes it on a healthy server. Those are over by the next report, so the section fails if it is still
+//! missing then:
 //!
 //! | Report | 1 | 2 | 3 | 4 | 5 |
 //! |---|---|---|---|---|---|
