@@ -24,7 +24,7 @@ fn steps(heading: &str) -> Vec<String> {
 fn run(receiver: &TestReceiver, step: &str) {
     let programs = Path::new(PROGRAM).parent().unwrap().display();
     let mut shell = receiver.wrapped_command(&["/bin/sh", "-ec", step], &[]);
-    shell.env("PATH", format!("{programs}:{}", env::var("PATH").unwrap()));
+    shell.env("PATH", format!("{programs}:{}", env::var_os("PATH").unwrap().display()));
     shell.env("HOME", receiver.directory.path());
     shell.env("pid", receiver.pid().as_raw_nonzero().to_string());
     succeed(&mut shell);
