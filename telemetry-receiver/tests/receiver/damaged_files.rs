@@ -116,9 +116,10 @@ fn verify_repairs_a_damaged_total_before_it_checks_the_file() {
 fn analysts_own_index_is_not_taken_for_damage() {
     let receiver = stopped_receiver();
     // The `sqlite3` program has this collation, but the receiver doesn't.
-    let add_index = "CREATE TABLE releases (version TEXT); CREATE INDEX ordered ON releases (version);
+    let add_index = "CREATE TABLE telemetry_notes (version TEXT); CREATE INDEX ordered ON telemetry_notes (version);
         PRAGMA writable_schema = ON;
-        UPDATE sqlite_schema SET sql = 'CREATE INDEX ordered ON releases (version COLLATE uint)' WHERE name = 'ordered'";
+        UPDATE sqlite_schema SET sql = 'CREATE INDEX ordered ON telemetry_notes (version COLLATE uint)'
+        WHERE name = 'ordered'";
     write_database(&receiver.path("telemetry.sqlite"), add_index);
 
     receiver.verify(20);
