@@ -6,6 +6,8 @@
 mod bad_input;
 #[path = "../receiver/catalogue_mistakes.rs"]
 mod catalogue_mistakes;
+#[path = "../receiver/clusters.rs"]
+mod clusters;
 mod commits;
 #[path = "../receiver/concurrency.rs"]
 mod concurrency;
