@@ -3,9 +3,9 @@
 use serde_json::json;
 use telemetry_testkit::{DashboardPage, wait_until};
 
-use crate::dashboard::{shop_line, shop_lines, with_lines};
+use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
 use crate::field_pages::sheets;
-use crate::support::TestReceiver;
+use crate::support::{TestReceiver, exported, report};
 
 /// Starts a receiver with 22 days of reports. `version(installation, days_ago)` returns `None` to skip one.
 fn shops(options: &[&str], installations: u128, version: impl Fn(u128, u64) -> Option<String>) -> TestReceiver {
@@ -249,4 +249,32 @@ fn range_of_one_version_is_captioned_differently_from_the_exact_version() {
         assert_eq!(page.texts(".chip"), [format!("Release: {caption} ✕")]);
         assert_eq!(page.texts(".first strong"), [installations]);
     }
+}
+
+/// Starts a receiver with 12 single nodes on 24.10.5, and one more installation whose nodes have these versions.
+fn with_one_rare_installation(versions: &[&str], options: &[&str]) -> TestReceiver {
+    let mut lines = shop_lines(1..=12, [1], |_, _| ("24.10.5", json!({})));
+    for (node, version) in (13..).zip(versions) {
+        lines.push(exported(&report(13, node, version), 1, node));
+    }
+    with_lines(&json!([]), options, lines)
+}
+
+#[test]
+fn release_of_a_clusters_oldest_node_has_a_row_unless_it_is_rare_and_public() {
+    let overview = |options| with_one_rare_installation(&["23.10.1", "24.10.5"], options).page("/");
+
+    assert_eq!(overview(&[]).counts("Releases", "23.10"), [0, 1]);
+    assert!(!overview(&["--public"]).text().contains("23.10"));
+}
+
+#[test]
+fn only_version_of_a_series_is_named_unless_it_is_rare_and_public() {
+    let page = |options| with_one_rare_installation(&["23.10.77"], options).page("/fields/version").text();
+
+    assert_contains(&page(&[]), "23.10.77");
+
+    let public = page(&["--public"]);
+    assert_contains(&public, "24.10.5");
+    assert!(!public.contains("23.10.77"), "{public}");
 }
