@@ -143,3 +143,19 @@ fn report_expiry_reclaims_disk_space() {
     receiver.restart();
     wait_until(|| pages(&receiver) < before / 2);
 }
+
+#[test]
+fn copy_to_another_products_database_names_that_product() {
+    let source = TestReceiver::with(&["--product", "Orbit"]);
+    let key = fs::read_to_string(source.path("telemetry.key")).unwrap();
+    let target = TestReceiver::with_files(&[("--key-file", &key)], &["--product", "Shelfmark"]);
+    for receiver in [&source, &target] {
+        assert_eq!(receiver.post(&[], &report(1, 1, "1.0.0")).status, 202);
+    }
+
+    let to = target.path("telemetry.sqlite");
+    let message = source.fail(&["copy", "--from", "telemetry.sqlite", "--to", to.to_str().unwrap()]);
+
+    assert!(message.contains("already contains reports from Shelfmark"), "{message}");
+    assert!(!message.contains("--database"), "{message}");
+}
