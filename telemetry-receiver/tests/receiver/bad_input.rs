@@ -156,3 +156,25 @@ fn one_worker_stops_cleanly_during_pages() {
     assert!(receiver.wait(), "{}", receiver.log());
     assert!(!receiver.log().contains("panicked"), "{}", receiver.log());
 }
+
+#[test]
+fn standard_csv_with_ambiguous_dates_gets_advice_about_its_dates() {
+    let receiver = TestReceiver::start();
+    fs::write(receiver.path("table"), "at,version\n03/04/2026,26.1.0\n").unwrap();
+
+    let output = receiver.run(&["import", "table", "--time", "at"]);
+
+    let message = String::from_utf8(output.stderr).unwrap();
+    assert!(message.ends_with("Fix: check --time, and export that column in ISO 8601 format\n"), "{message}");
+}
+
+#[test]
+fn cut_json_line_leaves_the_backslashes_in_the_last_line() {
+    let receiver = TestReceiver::with_files(&[("--catalogue", r#"[{"path": "store", "type": "label"}]"#)], &[]);
+    let intact = json!({ "at": time(1), "version": "26.1.0", "store": r"C:\new" });
+    fs::write(receiver.path("lines"), format!("{{\"at\":\n{intact}")).unwrap();
+
+    receiver.succeed(&["import", "lines", "--time", "at", "--catalogue", "catalogue"]);
+
+    assert_eq!(receiver.export(&[])[0]["fields"]["store"], r"C:\new");
+}
