@@ -96,9 +96,12 @@ fn leaders_count_overrides_a_former_leaders_except_in_the_export() {
 
 #[test]
 fn two_leaders_on_the_day_of_a_failover_are_summed_once() {
-    let receiver = with_clusters(1, |_, _| vec![node("Leader", 4), node("Leader", 4), node("Follower", 0)]);
+    let nodes = [node("Leader", 5), node("Leader", 7), node("Follower", 0)];
 
-    assert_eq!(downloaded_subscriptions(&receiver), 4);
+    for reporting in [&nodes[..], &nodes[..2]] {
+        let receiver = with_clusters(1, |_, _| reporting.to_vec());
+        assert_eq!(downloaded_subscriptions(&receiver), 7, "{reporting:?}");
+    }
 }
 
 #[test]
