@@ -122,7 +122,7 @@ fn run_all() {
 fn runs_here(block: &CodeBlock) -> bool {
     let is_other_language = SKIPPED_LANGUAGES.iter().any(|language| block.language.starts_with(language));
     // `receiver/node_logs.rs` runs this block, with a log in place of the node's.
-    let needs_node_logs = block.text.contains("/var/log/kurrentdb/*/");
+    let needs_node_logs = block.text.contains("--node-log /var/log/kurrentdb");
     block.place() == Place::Anywhere && !is_other_language && !needs_node_logs
 }
 

@@ -65,7 +65,7 @@ fn readme_first_steps_appear_in_their_guides() {
     let readme = Page::read("README.md").unwrap();
     let (_, table) = readme.text.split_once("| To | Start with |\n|---|---|\n").unwrap();
     let rows: Vec<_> = table.lines().take_while(|line| line.starts_with('|')).collect();
-    assert_eq!(rows.len(), 4);
+    assert_eq!(rows.len(), 5);
 
     for row in rows {
         // The guide has a placeholder for the new crate's directory.
