@@ -75,6 +75,27 @@ fn custom_field_survives_the_documented_move_to_postgresql() {
     assert_eq!(orders.lines().collect::<Vec<_>>(), ["1", "2"]);
 }
 
+#[test]
+fn custom_field_survives_the_documented_switch_from_another_collector() {
+    if !Rerun::is_child() {
+        return rerun_in_namespace();
+    }
+    let ca = Authority::new().unwrap();
+    let server = Postgres::encrypted("5432", &ca.certificate(Flaw::None).unwrap());
+    let mut blocks = Page::read("docs/receiver/importing.md").unwrap().code_blocks();
+    let switch = blocks.iter_mut().find(|block| block.text.contains("--answer")).unwrap();
+    switch.text += r#"curl --json '{"version":"11.4.1","workers":77}' 127.0.0.1:8480"#;
+
+    fs::create_dir(DIRECTORY).unwrap();
+    for block in blocks.iter().filter(|block| runs_here(block)) {
+        run(block, &server, &ca).unwrap();
+    }
+
+    let export = Command::new(PROGRAM).arg("export").output().unwrap();
+    let stored = String::from_utf8_lossy(&export.stdout);
+    assert!(stored.contains(r#""workers":77"#), "{stored}");
+}
+
 fn rerun_in_namespace() {
     skip_unless!(Postgres, Namespaces);
     let hosts = tempfile::NamedTempFile::new().unwrap();

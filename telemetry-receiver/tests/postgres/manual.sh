@@ -6,10 +6,9 @@ export PATH=${PROGRAMS:?}:$PATH
 
 if [[ $language = json && $code = "["* ]]; then
     # Save the catalogue for the blocks that follow.
-    printf %s "$code" > catalogue.json
+    printf %s "$code" > telemetry.catalogue.json
     exit
 fi
-[ ! -e catalogue.json ] || export TELEMETRY_RECEIVER_CATALOGUE=catalogue.json
 
 # start PROGRAM TEXT ARGUMENT…: runs PROGRAM in the background until the block ends. Prints its log once TEXT appears.
 start() {
