@@ -12,11 +12,16 @@ use crate::dashboard::with_lines;
 use crate::expired_days::{change_catalogue, expire, orders_as, shops};
 use crate::support::{PROGRAM, TestReceiver, exported, report};
 
+/// Returns the part of the page between this heading and the next.
+fn section(heading: &str) -> Page {
+    let mut page = Page::read("docs/receiver/recovery.md").unwrap();
+    page.text = page.text.split("## ").find(|section| section.starts_with(heading)).unwrap().to_owned();
+    page
+}
+
 /// Returns the code blocks of one section of the page.
 fn steps(heading: &str) -> Vec<String> {
-    let mut page = Page::read("docs/receiver/recovery.md").unwrap();
-    page.text = page.text.split("\n## ").find(|section| section.starts_with(heading)).unwrap().to_owned();
-    page.code_blocks().into_iter().map(|block| block.text).collect()
+    section(heading).code_blocks().into_iter().map(|block| block.text).collect()
 }
 
 /// Runs a step in the receiver's directory, which is also the home directory.
@@ -58,6 +63,50 @@ fn recovery_keeps_the_intact_reports_since_the_backup() {
     }
 
     receiver.verify(29);
+}
+
+#[test]
+fn repeated_restore_keeps_the_reports_that_arrived_in_between() {
+    skip_unless!(Sqlite3);
+    let heading = "Recover a damaged database";
+    let [save, extract, restore_and_copy, _verify] = steps(heading).try_into().unwrap();
+    let bring_back = section(heading).inline_code().into_iter().find(|code| code.contains(".replaced")).unwrap();
+
+    let mut receiver = stopped_receiver();
+    receiver.succeed(&["backup", "backup.sqlite"]);
+    import(&receiver, 21..=30, "26.1.0");
+    run(&receiver, &save);
+    run(&receiver, &extract);
+
+    // The operator starts the receiver too early.
+    receiver.succeed(&["restore", "backup.sqlite"]);
+    receiver.restart();
+    assert_eq!(receiver.post(&[], &report(31, 31, "26.1.0")).status, 202);
+    stop(&mut receiver);
+
+    run(&receiver, &restore_and_copy);
+    run(&receiver, &bring_back);
+
+    receiver.verify(31);
+}
+
+#[test]
+fn exit_without_the_wal_loses_only_reports_between_the_backup_and_a_crash() {
+    for (signal, min_reports) in [(Signal::TERM, 22), (Signal::KILL, 21)] {
+        let mut receiver = stopped_receiver();
+        receiver.restart();
+        assert_eq!(receiver.post(&[], &report(21, 21, "26.1.0")).status, 202);
+        receiver.succeed(&["backup", "backup.sqlite"]);
+        assert_eq!(receiver.post(&[], &report(22, 22, "26.1.0")).status, 202);
+
+        fs::remove_file(receiver.path("telemetry.sqlite-wal")).unwrap();
+        receiver.signal(signal);
+        receiver.wait();
+        run(&receiver, &steps("If the receiver exited without its write-ahead log")[0]);
+
+        let kept = receiver.export(&[]).len();
+        assert!(kept >= min_reports, "{kept} reports remain after {signal:?}");
+    }
 }
 
 #[test]
