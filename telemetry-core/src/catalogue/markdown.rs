@@ -4,7 +4,7 @@ use super::fields::{Catalogue, CatalogueField, ListedSection};
 use crate::text::{join_lines, joined};
 use crate::{Declaration, Kind};
 
-const TABLE_HEAD: &str = "| field | type | unit | says | meaning | example |\n|---|---|---|---|---|---|\n";
+const TABLE_HEAD: &str = "| field | type | unit | purpose | meaning | example |\n|---|---|---|---|---|---|\n";
 
 impl Catalogue {
     /// Returns the catalogue as a Markdown document with one table per section.
