@@ -19,7 +19,7 @@ use super::registry::RegisteredProvider;
 use crate::{Absence, AbsenceCause, CollectError, Field, Line, Outcome, Placement};
 
 pub(super) struct FailedSections {
-    /// The sections and top-level fields whose provider asks a server.
+    /// The sections and top-level fields whose provider asks a server. The host's own `version` isn't among them.
     server_paths: Vec<&'static str>,
     /// The paths that had failed or were unavailable in the last sent report. They aren't saved across restarts.
     last_problems: RefCell<Vec<String>>,
