@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use regex_lite::Regex;
 
 /// Paths in `src`, each with the modules that it must not import.
-const FORBIDDEN: [(&str, &str); 14] = [
+const FORBIDDEN: [(&str, &str); 17] = [
     ("ingest", "dashboard|maintenance|rollup"),
     ("dashboard", "ingest|maintenance"),
     ("store", "ingest|dashboard"),
@@ -15,12 +15,18 @@ const FORBIDDEN: [(&str, &str); 14] = [
     ("store/tables", "maintenance|rollup|health"),
     ("store/sets", "maintenance|rollup|health|tables|database"),
     ("store/database", "maintenance|rollup|health|tables|sets"),
+    ("dashboard/query/daily.rs", "overview_history"),
+    ("dashboard/query/patch_versions.rs", "overview_history|daily"),
     ("dashboard/query/trend.rs", "overview_history|daily|patch_versions"),
     ("dashboard/query/breakdown", "overview_history|daily|patch_versions"),
     ("dashboard/query/totals", "overview_history|daily|patch_versions|trend|breakdown"),
     ("dashboard/query/lifecycle", "overview_history|daily|patch_versions|trend|breakdown"),
     ("dashboard/query/segment", "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle"),
     ("dashboard/query/known_days.rs", "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle|segment"),
+    (
+        "dashboard/query/timeline.rs",
+        "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle|segment|known_days",
+    ),
 ];
 
 #[test]
