@@ -10,6 +10,7 @@ mod random;
 mod retention;
 mod rule_changes;
 mod sets;
+mod stored_rules;
 pub(crate) mod support;
 mod verify;
 pub(crate) mod visitor;
