@@ -198,14 +198,18 @@ fn node_state_and_problems_are_logged() {
 }
 
 #[test]
-fn notice_mentions_undetectable_opt_out_on_23_10() {
+fn notice_mentions_undetectable_opt_out_on_23_10_and_24_2() {
     let hiding = Node::recorded("23.10/optout-other-spelling").started_ago(Duration::from_secs(7200)).start().unwrap();
     let opted_out = with_optout("true").start().unwrap();
-    let newer = Node::recorded("25.0/defaults").option("TelemetryOptout", "False").start().unwrap();
+    let [last_hiding, newer] = ["24.2.0", "24.6.0"].map(|version| {
+        let info = Answer::json(format!(r#"{{"esVersion": "{version}", "state": "leader"}}"#));
+        Node::recorded("25.0/defaults").option("TelemetryOptout", "False").answering("/info", info).start().unwrap()
+    });
     let receiver = Collector::start().unwrap();
 
     Session::new()
         .set("HIDING", hiding.url())
+        .set("LAST_HIDING", last_hiding.url())
         .set("OPTED_OUT", opted_out.url())
         .set("NEWER", newer.url())
         .set("ENDPOINT", receiver.url())
