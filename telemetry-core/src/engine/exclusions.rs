@@ -41,7 +41,12 @@ impl Exclusions {
     }
 
     /// Returns the exclusions in effect at `now`, with each hold-back extended by `notice_delay`.
-    pub(crate) fn at(&self, now: SystemTime, notice_delay: Duration) -> Self {
+    pub(crate) fn at(&self, now: impl FnOnce() -> SystemTime, notice_delay: impl FnOnce() -> Duration) -> Self {
+        // The delay grows until the notice is logged, so read it first. In the other order, a pause between the two
+        // readings would be added to the delay alone, and revive a hold-back that has ended.
+        let notice_delay = notice_delay();
+        let now = now();
+
         let mut exclusions = self.0.clone();
         for exclusion in &mut exclusions {
             if let Expiry::At(until) = &mut exclusion.expiry {
@@ -151,6 +156,8 @@ fn similar_path<'a>(mistyped: &str, paths: &'a [String]) -> Option<&'a String> {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
     use super::*;
 
     const MINUTE: Duration = Duration::from_secs(60);
@@ -162,7 +169,7 @@ mod tests {
         exclusions.exclude("a.excluded".to_owned());
         exclusions.hold_back("b.new".to_owned(), start + 10 * MINUTE);
 
-        let in_force = exclusions.at(start + now * MINUTE, notice * MINUTE);
+        let in_force = exclusions.at(|| start + now * MINUTE, || notice * MINUTE);
         assert_eq!(in_force.by_operator().0.len(), 1, "the operator's exclusion never ends");
         in_force.held_back_until("b.new").is_some()
     }
@@ -179,5 +186,19 @@ mod tests {
         assert!(is_held_back(14, 5));
         assert!(!is_held_back(15, 5));
         assert!(is_held_back(4000, 4000));
+    }
+
+    #[test]
+    fn pause_between_clock_readings_does_not_revive_an_ended_hold_back() {
+        let start = SystemTime::UNIX_EPOCH;
+        let mut exclusions = Exclusions::default();
+        exclusions.hold_back("b.new".to_owned(), start);
+
+        // The notice hasn't been logged, and a minute passes after each reading.
+        let elapsed = Cell::new(Duration::ZERO);
+        let read_elapsed = || elapsed.replace(elapsed.get() + MINUTE);
+        let in_force = exclusions.at(|| start + read_elapsed(), read_elapsed);
+
+        assert_eq!(in_force.held_back_until("b.new"), None);
     }
 }
