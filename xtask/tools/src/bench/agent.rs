@@ -90,9 +90,10 @@ fn measure_idle(command: &mut Command, budgets: &mut Budgets) -> Result<()> {
     let wake_ups = process::context_switches(agent)? - switches_before;
 
     let memory = process::mebibytes(agent, "VmRSS")?;
-    let own_memory = process::mebibytes(agent, "RssAnon")?;
-    budgets.check("memory", memory, "MiB", 8.0, "collectd 2.6, glean 3.4, node_exporter 13.6");
-    show("excluding executable and library pages", own_memory, "MiB  an empty program 0.15");
+    let private_memory = process::mebibytes(agent, "RssAnon")?;
+    // The total has no budget: most of it is mapped from the binary and the system's libraries, and varies by machine.
+    show("memory", memory, "MiB  collectd 2.6, glean 3.4, node_exporter 13.6");
+    budgets.check("private memory", private_memory, "MiB", 2.0, "an empty program 0.15");
     budgets.check("peak memory during a report", process::peak_memory(agent)?, "MiB", 16.0, "");
     budgets.check("threads", process::status(agent, "Threads")?, "", 2.0, "");
     show("open files", fs::read_dir(agent.join("fd"))?.count() as f64, "");
