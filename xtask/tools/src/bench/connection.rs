@@ -36,7 +36,7 @@ impl Connection {
         let mut length = 0;
         while line != "\r\n" {
             line.clear();
-            self.0.read_line(&mut line)?;
+            ensure!(self.0.read_line(&mut line)? > 0, "the connection was closed");
             if let Some(value) = line.strip_prefix("content-length: ") {
                 length = value.trim().parse()?;
             }
