@@ -17,7 +17,9 @@ register_provider!(NodeProvider<TYPE>);
 impl FromNode for TYPE {
     async fn read(node: NodeReader<'_>) -> Result<Self, CollectError> {
         let stats: Object = node.get("/stats?group=false").await?;
-        let thread_count = stats.get("proc-threadsCount").ok_or("the node doesn't report its thread count")?;
+        // Unlike a failure, `NotThere` omits the section without a warning.
+        let missing = CollectError::NotThere("the node doesn't report its thread count");
+        let thread_count = stats.get("proc-threadsCount").ok_or(missing)?;
 
         Ok(Self { thread_count })
     }
