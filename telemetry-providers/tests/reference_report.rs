@@ -6,7 +6,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use telemetry_core::testing::PRODUCT;
-use telemetry_core::{Builder, Identifier, Reading, Section, Supplied, Telemetry};
+use telemetry_core::value::Identifier;
+use telemetry_core::{Builder, Reading, Section, Supplied, Telemetry};
 use telemetry_providers::cluster::{Cluster, NodeState};
 use telemetry_providers::configuration::{AuthenticationType, AuthorizationType, Configuration, RunProjections};
 use telemetry_providers::database::Database;

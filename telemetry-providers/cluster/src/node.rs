@@ -1,6 +1,7 @@
 //! Reads the section from a node's gossip.
 
-use telemetry_core::{CollectError, Identifier};
+use telemetry_core::CollectError;
+use telemetry_core::value::Identifier;
 use telemetry_node_reader::{FromNode, Member, Members, NodeReader};
 
 use crate::{Cluster, NodeState};

@@ -1,6 +1,7 @@
 //! Reads the section from a node. Each field comes from a different endpoint, and can fail independently.
 
-use telemetry_core::{CollectError, Identifier};
+use telemetry_core::CollectError;
+use telemetry_core::value::Identifier;
 use telemetry_node_reader::{FromNode, Members, NodeReader, Object, Options};
 
 use crate::{DEFAULT_CHUNK_SIZE, Database, active_chunk, epoch};

@@ -1,7 +1,8 @@
 //! Operating systems and Linux distributions, and their versions.
 
 use sysinfo::System;
-use telemetry_core::{CollectError, Label, Version};
+use telemetry_core::value::Version;
+use telemetry_core::{CollectError, Label};
 
 /// An operating system or a well-known Linux distribution. Each distribution is listed with its `os-release` ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Label)]

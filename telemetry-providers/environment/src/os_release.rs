@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use telemetry_core::{CollectError, Version};
+use telemetry_core::CollectError;
+use telemetry_core::value::Version;
 
 use crate::file;
 use crate::operating_system::{OperatingSystem, parse_version};

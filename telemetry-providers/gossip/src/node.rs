@@ -33,8 +33,9 @@ impl FromNode for Gossip {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use telemetry_core::Telemetry;
     use telemetry_core::testing::{PRODUCT, collect_in};
-    use telemetry_core::{Identifier, Telemetry};
+    use telemetry_core::value::Identifier;
     use telemetry_node_reader::{NodeProvider, NodeSetting};
 
     use super::*;

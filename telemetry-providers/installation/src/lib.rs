@@ -1,6 +1,7 @@
 //! The `installation` section: a random, persistent identifier for products that don't have their own.
 
-use telemetry_core::{CollectError, Context, Identifier, Provider, Section, register_provider};
+use telemetry_core::value::Identifier;
+use telemetry_core::{CollectError, Context, Provider, Section, register_provider};
 
 /// The installation that sends the report.
 #[derive(Clone, Debug, PartialEq, Eq, Section)]

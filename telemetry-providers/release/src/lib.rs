@@ -1,6 +1,7 @@
 //! The `release` section: the server's `version`, `tag` and `edition`, which appear at the top level of the report.
 
-use telemetry_core::{Label, Reading, Section, Supplied, Tag, Version, register_provider};
+use telemetry_core::value::{Tag, Version};
+use telemetry_core::{Label, Reading, Section, Supplied, register_provider};
 
 /// The server's release.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Section)]
