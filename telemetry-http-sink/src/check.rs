@@ -143,7 +143,7 @@ impl HttpEndpoint {
     }
 
     fn reach_with(&self, client: Client) -> Result<Reached, SendFailure> {
-        if self.http_client.is_host_supplied() {
+        if self.client_choice.is_host_supplied() {
             return Ok(Reached::HostClient);
         }
 
@@ -242,7 +242,7 @@ impl HttpEndpoint {
     }
 
     fn ask_with(&self, client: Client) -> Result<Probe, SendFailure> {
-        if self.http_client.is_host_supplied() {
+        if self.client_choice.is_host_supplied() {
             return Ok(Probe::NO_RESPONSE);
         }
 

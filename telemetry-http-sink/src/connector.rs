@@ -139,7 +139,7 @@ impl Connector {
 
 /// Returns the proxy variable that is set, if the sink itself connects directly to another machine.
 fn ignored_proxy_variable(endpoint: &HttpEndpoint) -> Option<&'static str> {
-    let is_direct = endpoint.proxy_in_use().is_none() && !endpoint.http_client.is_host_supplied();
+    let is_direct = endpoint.proxy_in_use().is_none() && !endpoint.client_choice.is_host_supplied();
     if !is_direct || endpoint.destination().is_loopback() {
         return None;
     }

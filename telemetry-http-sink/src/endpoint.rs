@@ -8,7 +8,7 @@ use telemetry_core::{Destination, Setting, Sinks};
 use telemetry_http_client::text;
 use url::{ParseError, Url};
 
-use crate::http_client::HttpClient;
+use crate::client_choice::ClientChoice;
 use crate::proxy::{HttpProxy, UrlError, has_credentials};
 #[cfg(feature = "reqwest")]
 use crate::reqwest_client::HostClient;
@@ -40,7 +40,7 @@ pub struct HttpEndpoint {
     pub(crate) ca_file: Option<PathBuf>,
     proxy: Option<HttpProxy>,
     pub(crate) header_file: Option<PathBuf>,
-    pub(crate) http_client: HttpClient,
+    pub(crate) client_choice: ClientChoice,
 }
 
 impl Setting for HttpEndpoint {
@@ -94,7 +94,8 @@ impl HttpEndpoint {
             return Err(ParseEndpointError::Credentials);
         }
 
-        let endpoint = Self { url, ca_file: None, proxy: None, header_file: None, http_client: HttpClient::DEFAULT };
+        let endpoint =
+            Self { url, ca_file: None, proxy: None, header_file: None, client_choice: ClientChoice::DEFAULT };
         if endpoint.is_encrypted() || endpoint.destination().is_loopback() {
             Ok(endpoint)
         } else {
@@ -117,8 +118,8 @@ impl HttpEndpoint {
         self.proxy = Some(proxy);
 
         // Use `hyper`, because `reqwest` hides the status of a failed `CONNECT`, which determines the suggested fix.
-        if self.proxy_in_use().is_some() && !self.http_client.is_host_supplied() {
-            self.http_client = HttpClient::Hyper;
+        if self.proxy_in_use().is_some() && !self.client_choice.is_host_supplied() {
+            self.client_choice = ClientChoice::Hyper;
         }
         self
     }
@@ -146,7 +147,7 @@ impl HttpEndpoint {
         // An unencrypted report must stay on this machine, regardless of the host's proxy and resolver.
         let builder =
             if self.is_encrypted() { builder } else { builder.no_proxy().resolve_to_addrs("localhost", &LOOPBACK) };
-        self.http_client = HttpClient::HostSupplied(HostClient::new(builder, CONNECT_TIMEOUT));
+        self.client_choice = ClientChoice::HostSupplied(HostClient::new(builder, CONNECT_TIMEOUT));
         self
     }
 
@@ -171,7 +172,7 @@ impl HttpEndpoint {
 
     /// Returns `true` if the sink handles TLS itself, rather than leaving it to the host's client.
     pub(crate) fn needs_own_tls(&self) -> bool {
-        self.is_encrypted() && !self.http_client.is_host_supplied()
+        self.is_encrypted() && !self.client_choice.is_host_supplied()
     }
 
     /// Checks that the host's client, if any, was built successfully and doesn't conflict with other settings.
@@ -179,7 +180,7 @@ impl HttpEndpoint {
     pub(crate) fn check_host_client(&self) -> Result<(), telemetry_http_client::Explanation> {
         use telemetry_http_client::Explanation;
 
-        let HttpClient::HostSupplied(client) = &self.http_client else { return Ok(()) };
+        let ClientChoice::HostSupplied(client) = &self.client_choice else { return Ok(()) };
         client.get().map_err(Explanation::without_fix)?;
 
         if self.ca_file.is_some() || self.proxy_in_use().is_some() {

@@ -51,13 +51,13 @@
 
 mod check;
 mod client;
+mod client_choice;
 mod cloud_event;
 mod connector;
 mod endpoint;
 mod failure;
 mod header_file;
 mod headers;
-mod http_client;
 mod proxy;
 #[cfg(feature = "reqwest")]
 mod reqwest_client;

@@ -25,7 +25,7 @@ impl ClientKind {
     /// Returns an endpoint that uses this client and trusts only `ca`.
     fn endpoint(self, url: &str, ca: &Authority) -> HttpEndpoint {
         match self {
-            Self::Hyper => endpoint_with(HttpClient::Hyper, url).ca_file(ca.file()),
+            Self::Hyper => endpoint_with(ClientChoice::Hyper, url).ca_file(ca.file()),
             #[cfg(feature = "own-reqwest")]
             Self::OwnReqwest => HttpEndpoint::parse(url).unwrap().ca_file(ca.file()),
             #[cfg(feature = "reqwest")]

@@ -12,7 +12,7 @@ mod startup;
 mod with_hyper {
     use super::*;
 
-    const TRANSPORT: HttpClient = HttpClient::Hyper;
+    const TRANSPORT: ClientChoice = ClientChoice::Hyper;
     mod each_transport;
 }
 
@@ -21,12 +21,12 @@ mod with_hyper {
 mod with_reqwest {
     use super::*;
 
-    const TRANSPORT: HttpClient = HttpClient::OwnReqwest;
+    const TRANSPORT: ClientChoice = ClientChoice::OwnReqwest;
     mod each_transport;
 
     #[test]
     fn built_in_reqwest_client_is_the_default_transport() {
-        assert!(HttpEndpoint::parse("https://telemetry.example.com").unwrap().http_client == TRANSPORT);
+        assert!(HttpEndpoint::parse("https://telemetry.example.com").unwrap().client_choice == TRANSPORT);
     }
 }
 
@@ -37,9 +37,9 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
 use crate::client::Client;
+use crate::client_choice::ClientChoice;
 use crate::cloud_event::CloudEvent;
 use crate::endpoint::CONNECT_TIMEOUT;
-use crate::http_client::HttpClient;
 use crate::response::Attempt;
 use crate::{Explanation, HttpEndpoint, HttpSink};
 
@@ -74,9 +74,9 @@ const CONNECT_FIX: &str = ". Fix: start the server, open the firewall or correct
 /// What [`attempt`] returns if the whole attempt times out, as when the core cancels it.
 const CANCELLED: &str = "cut off";
 
-fn endpoint_with(transport: HttpClient, url: &str) -> HttpEndpoint {
+fn endpoint_with(transport: ClientChoice, url: &str) -> HttpEndpoint {
     let mut endpoint = HttpEndpoint::parse(url).unwrap();
-    endpoint.http_client = transport;
+    endpoint.client_choice = transport;
     endpoint
 }
 

@@ -18,9 +18,9 @@ use hyper::body::{Body, Bytes};
 use hyper::header::HeaderMap;
 use url::Url;
 
+use crate::client_choice::ClientChoice;
 use crate::connector::Connector;
 use crate::failure::SendFailure;
-use crate::http_client::HttpClient;
 
 pub(crate) struct Request {
     pub(crate) method: Method,
@@ -35,12 +35,12 @@ pub(crate) type Response = hyper::Response<UnsyncBoxBody<Bytes, Box<dyn Error + 
 
 /// Sends a request over a new connection with the endpoint's client, and waits for the head of its response.
 pub(crate) async fn send(connector: &Connector, request: Request) -> Result<Response, SendFailure> {
-    match &connector.endpoint.http_client {
-        HttpClient::Hyper => with_hyper::send(connector, request).await.map(with_boxed_body),
+    match &connector.endpoint.client_choice {
+        ClientChoice::Hyper => with_hyper::send(connector, request).await.map(with_boxed_body),
         #[cfg(feature = "own-reqwest")]
-        HttpClient::OwnReqwest => with_own_reqwest::send(connector, request).await,
+        ClientChoice::OwnReqwest => with_own_reqwest::send(connector, request).await,
         #[cfg(feature = "reqwest")]
-        HttpClient::HostSupplied(client) => {
+        ClientChoice::HostSupplied(client) => {
             let client = client.get().map_err(|error| connector.failure(crate::failure::Step::Connect, error))?;
             with_reqwest::send(client, connector, request).await.map(with_boxed_body)
         }

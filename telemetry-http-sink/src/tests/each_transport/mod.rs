@@ -24,7 +24,7 @@ fn endpoint(url: &str) -> HttpEndpoint {
 
 /// Returns the expected message for an aborted handshake. `reqwest` can't tell TCP and TLS failures apart.
 fn broken_handshake(cause: &str) -> String {
-    let fix = if TRANSPORT == HttpClient::Hyper { ". Fix: check the server's log" } else { CONNECT_FIX };
+    let fix = if TRANSPORT == ClientChoice::Hyper { ". Fix: check the server's log" } else { CONNECT_FIX };
     format!("unreachable: {cause}{fix}")
 }
 
@@ -54,7 +54,9 @@ fn dropped_connections_are_retryable_but_invalid_http_is_not() {
     let check_peer = |peer: HostilePeer| {
         let expected = match peer.expected {
             // Only the `hyper` transport can count interim responses. With `reqwest`, the attempt times out.
-            _ if peer.name == "endless interim answers" && TRANSPORT == HttpClient::Hyper => ENDLESS_INTERIM.to_owned(),
+            _ if peer.name == "endless interim answers" && TRANSPORT == ClientChoice::Hyper => {
+                ENDLESS_INTERIM.to_owned()
+            }
             Expected::Answered => "sent: HTTP 200".to_owned(),
             Expected::Invalid(_) => format!("refused: {NOT_HTTP}"),
             Expected::Closed => "unanswered: the server closed the connection".to_owned(),
@@ -187,7 +189,7 @@ fn unreachable_ipv6_address_does_not_mask_a_refused_ipv4_connection() {
     assert!(result.starts_with("unreachable: ") && result.ends_with(CONNECT_FIX), "{result}");
 
     // `reqwest` reports the last address's error rather than the first's.
-    if TRANSPORT == HttpClient::Hyper {
+    if TRANSPORT == ClientChoice::Hyper {
         assert_eq!(result, format!("unreachable: {}{CONNECT_FIX}", system_errors::connection_refused()));
     }
 }

@@ -4,7 +4,7 @@
 use crate::reqwest_client::HostClient;
 
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) enum HttpClient {
+pub(crate) enum ClientChoice {
     /// Plain `hyper`, which needs no `reqwest` features and so can't affect the host's own clients.
     Hyper,
     /// A `reqwest` client that the sink builds, with the same addresses and TLS configuration as for `hyper`.
@@ -14,7 +14,7 @@ pub(crate) enum HttpClient {
     HostSupplied(HostClient),
 }
 
-impl HttpClient {
+impl ClientChoice {
     #[cfg(feature = "own-reqwest")]
     pub(crate) const DEFAULT: Self = Self::OwnReqwest;
     #[cfg(not(feature = "own-reqwest"))]
