@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::process::Output;
-use std::thread;
 use std::time::Duration;
 
 use expect_test::expect_file;
@@ -52,12 +51,10 @@ type Findings = BTreeMap<String, String>;
 
 #[test]
 fn reports_match_snapshots_for_each_version_state_and_user() {
-    let ca = &Authority::new().unwrap();
+    let ca = Authority::new().unwrap();
     for release in [Release::V23_10, Release::V25_0, Release::V26_2] {
-        let reports = thread::scope(|scope| {
-            let reports = STATES.map(|state| scope.spawn(move || reports(release, state, ca)));
-            reports.map(|reports| reports.join().unwrap())
-        });
+        // Run one agent at a time. Their request timeouts are real, and time spent waiting for a core counts too.
+        let reports = STATES.map(|state| reports(release, state, &ca));
         let file = format!("{}/tests/golden/node/{}.txt", env!("CARGO_MANIFEST_DIR"), release.version());
         expect_file![file].assert_eq(&page(release, &reports));
     }

@@ -21,6 +21,10 @@ const PATHS: [&str; 7] = [
     "/streams/%24epoch-information/0",
 ];
 
+/// Cases run concurrently, because many just wait for a node. But each starts two agents with a thread per section, so
+/// a higher number starves the agents of other tests on a busy machine, until their requests time out.
+const CONCURRENT_CASES: usize = 4;
+
 /// Returns responses with secrets in places that error messages might quote.
 fn responses_with_secrets() -> [Answer; 4] {
     let secret = "canary-host.example";
@@ -58,11 +62,10 @@ fn secrets_never_leak_into_logs_or_previews() {
         cases.extend(ACCESS[2..].iter().map(|fewer_rights| (reading(working_node, *fewer_rights), reported)));
     }
 
-    // Run cases concurrently, because many just wait for a node, but limit the threads to avoid starving other tests.
     let cases = Mutex::new(cases.into_iter());
     let next_case = || cases.lock().unwrap().next();
     thread::scope(|scope| {
-        for _ in 0..16 {
+        for _ in 0..CONCURRENT_CASES {
             scope.spawn(|| {
                 while let Some((agent, end)) = next_case() {
                     check(&agent, end);
