@@ -3,7 +3,8 @@
 use std::fs;
 use std::io::ErrorKind;
 
-use telemetry_core::{CollectError, Reading, Section, Version, register_values};
+use telemetry_core::value::Version;
+use telemetry_core::{CollectError, Reading, Section, register_values};
 
 /// The machine's GPUs.
 #[derive(Section)]
