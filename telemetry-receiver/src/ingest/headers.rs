@@ -11,7 +11,7 @@ use super::response::Refusal;
 use super::writer::NotStored;
 use crate::catalogue::COUNTRY;
 use crate::store::database::error::{StoreError, UNAVAILABLE};
-use crate::store::database::{PRODUCT, Store};
+use crate::store::database::{Store, settings};
 
 /// The code that proxies use for an unknown country.
 const UNKNOWN_COUNTRY: &str = "XX";
@@ -33,8 +33,8 @@ impl Product {
     pub(crate) async fn open(store: Store, configured: Option<&str>) -> Result<Self, StoreError> {
         let stored = match configured {
             _ if !store.is_ready() => None,
-            Some(name) => Some(store.setting_or_insert(PRODUCT, name).await?),
-            None => store.setting(PRODUCT).await?,
+            Some(name) => Some(store.setting_or_insert(settings::PRODUCT, name).await?),
+            None => store.setting(settings::PRODUCT).await?,
         };
 
         if let (Some(stored), Some(configured)) = (&stored, configured)
@@ -51,7 +51,7 @@ impl Product {
         let first = self.configured.as_deref().unwrap_or(&reported);
 
         // Unboxed, this large future would slow down every request, although only the first needs it.
-        let read_or_insert = || Box::pin(self.store.setting_or_insert(PRODUCT, first));
+        let read_or_insert = || Box::pin(self.store.setting_or_insert(settings::PRODUCT, first));
         let expected = self.stored.get_or_try_init(read_or_insert).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?;
         require_same(expected, &reported)
     }
@@ -62,7 +62,7 @@ impl Product {
 
         let expected = match self.stored.get().or(self.configured.as_ref()) {
             Some(name) => Some(name.clone()),
-            None => self.store.setting(PRODUCT).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?,
+            None => self.store.setting(settings::PRODUCT).await.map_err(|_| NotStored::Failed(UNAVAILABLE))?,
         };
         expected.map_or(Ok(()), |expected| require_same(&expected, &reported))
     }

@@ -2,7 +2,7 @@
 --
 -- PostgreSQL has BYTEA for BLOB, and no WITHOUT ROWID. Days count from 1970-01-01 in UTC. Hashes use the receiver's key.
 
--- Such as the fingerprint of the key, the product, how fields are counted (`tables/field_rules.rs`), and the revision of the sets.
+-- `database/settings.rs` lists the names, and describes their values.
 CREATE TABLE setting (
     name TEXT PRIMARY KEY,
     value TEXT NOT NULL

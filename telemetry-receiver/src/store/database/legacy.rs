@@ -2,11 +2,8 @@
 
 use sqlx::AssertSqlSafe;
 
-use super::Store;
 use super::driver::Transaction;
-
-/// A marker setting, created by migration 15 and deleted once the old reports and sets are converted.
-pub(crate) const UPGRADE_SETTING: &str = "update";
+use super::{Store, settings};
 
 pub(crate) struct OldTable {
     pub(crate) name: &'static str,
@@ -30,7 +27,7 @@ pub(crate) const OLD_TABLES: [OldTable; 8] = [
 impl Store {
     /// Returns whether an earlier release's reports must be moved before the next rollup.
     pub(crate) async fn has_old_reports(&self) -> sqlx::Result<bool> {
-        Ok(self.setting(UPGRADE_SETTING).await?.is_some())
+        Ok(self.setting(settings::UPGRADE).await?.is_some())
     }
 }
 
@@ -40,7 +37,7 @@ impl Transaction {
         for table in &OLD_TABLES {
             self.drop_table(table).await?;
         }
-        self.delete_setting(UPGRADE_SETTING).await
+        self.delete_setting(settings::UPGRADE).await
     }
 
     pub(in crate::store) async fn drop_table(&mut self, table: &OldTable) -> sqlx::Result<()> {

@@ -23,12 +23,9 @@ mod tests;
 use self::days::{convert_days, reopen_frozen_days};
 use self::old_tables::{drop_old_tables, schedule_old_table_drop};
 use self::reports::move_reports_since;
-use crate::store::database::legacy::UPGRADE_SETTING;
 use crate::store::database::lock::LockedStore;
+use crate::store::database::settings;
 use crate::values::day::Day;
-
-/// The setting in which earlier releases recorded the first day within `--retention`.
-const FIRST_DAY_SETTING: &str = "first day";
 
 /// Runs the remaining steps of an upgrade.
 pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
@@ -42,8 +39,8 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
         // The converted sets become visible in this transaction, so invalidate the dashboard's caches.
         transaction.bump_sets_revision().await?;
         schedule_old_table_drop(&mut transaction).await?;
-        transaction.delete_setting(UPGRADE_SETTING).await?;
-        transaction.delete_setting(FIRST_DAY_SETTING).await?;
+        transaction.delete_setting(settings::UPGRADE).await?;
+        transaction.delete_setting(settings::FIRST_DAY).await?;
         transaction.commit().await?;
     }
 
@@ -53,7 +50,7 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
 
 /// Returns the first day to move. Earlier days are skipped, because the old release had begun to delete them.
 async fn first_day_to_move(store: &LockedStore, today: Day) -> sqlx::Result<Day> {
-    let stored = store.setting(FIRST_DAY_SETTING).await?.and_then(|day| day.parse().ok());
+    let stored = store.setting(settings::FIRST_DAY).await?.and_then(|day| day.parse().ok());
 
     // Ignore a future date, which must have been recorded while the clock was wrong.
     Ok(stored.filter(|day| *day <= today).unwrap_or_default())

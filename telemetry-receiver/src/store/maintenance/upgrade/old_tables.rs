@@ -9,15 +9,13 @@ use crate::store::database::driver::Transaction;
 use crate::store::database::error::Problem;
 use crate::store::database::legacy::{OLD_TABLES, OldTable};
 use crate::store::database::lock::LockedStore;
-
-/// The setting that lists the remaining old tables, separated by spaces.
-const SETTING: &str = "old tables";
+use crate::store::database::settings;
 
 /// Drops the remaining old tables. A failure is logged and retried next time.
 ///
 /// In PostgreSQL, an analyst's view or a running `pg_dump` can block this, which must not stop the rollup.
 pub(super) async fn drop_old_tables(store: &LockedStore) -> sqlx::Result<()> {
-    let Some(stored) = store.setting(SETTING).await? else { return Ok(()) };
+    let Some(stored) = store.setting(settings::OLD_TABLES).await? else { return Ok(()) };
     let mut left: Vec<_> = stored.split(' ').collect();
 
     for table in &OLD_TABLES {
@@ -45,9 +43,9 @@ async fn drop_old_table(store: &LockedStore, table: &OldTable, others: &[&str]) 
     let mut transaction = store.begin().await?;
     transaction.drop_table(table).await?;
     if others.is_empty() {
-        transaction.delete_setting(SETTING).await?;
+        transaction.delete_setting(settings::OLD_TABLES).await?;
     } else {
-        transaction.set(SETTING, &others.join(" ")).await?;
+        transaction.set(settings::OLD_TABLES, &others.join(" ")).await?;
     }
     transaction.commit().await
 }
@@ -75,5 +73,5 @@ async fn empty_old_table(store: &LockedStore, table: &OldTable) -> sqlx::Result<
 
 /// Schedules the old tables to be dropped.
 pub(super) async fn schedule_old_table_drop(transaction: &mut Transaction) -> sqlx::Result<()> {
-    transaction.set(SETTING, &OLD_TABLES.map(|table| table.name).join(" ")).await
+    transaction.set(settings::OLD_TABLES, &OLD_TABLES.map(|table| table.name).join(" ")).await
 }
