@@ -1,0 +1,112 @@
+//! Loads and stores the field rules.
+//!
+//! A new catalogue takes effect in two steps. A receiver *stages* its rules as *pending*, without the lock, before it
+//! stores any report under them. The next rollup holds the lock and *applies* them (see `rollup/rule_changes.rs`). From
+//! then on, no day is rolled up or closed under the old rules, and none is converted twice.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::{DEFAULT_RELEASE_PATH, FORMER_COUNTER_DAYS, FieldRules};
+use crate::catalogue::Catalogue;
+use crate::files::live::Live;
+use crate::store::database::driver::Transaction;
+use crate::store::database::{Store, settings};
+use crate::values::day::Day;
+
+/// Keeps the stored rules in sync with a running receiver's catalogue.
+pub(crate) struct RuleSync {
+    catalogue: Arc<Live<Catalogue>>,
+    staged: Option<Arc<Catalogue>>,
+}
+
+impl RuleSync {
+    pub(crate) fn new(catalogue: Arc<Live<Catalogue>>) -> Self {
+        Self { catalogue, staged: None }
+    }
+
+    /// Stages the catalogue's rules if it has changed since the last call.
+    pub(crate) async fn sync(&mut self, store: &Store) -> sqlx::Result<()> {
+        let catalogue = self.catalogue.current();
+        let is_staged = self.staged.as_ref().is_some_and(|staged| Arc::ptr_eq(staged, &catalogue));
+
+        if !is_staged {
+            store.stage_catalogue(&catalogue).await?;
+            self.staged = Some(catalogue);
+        }
+        Ok(())
+    }
+}
+
+impl Store {
+    pub(crate) async fn stage_catalogue(&self, catalogue: &Catalogue) -> sqlx::Result<()> {
+        self.stage_rules(|known| known.with(catalogue)).await
+    }
+
+    /// Applies `change` to the newest rules, and stores the result as pending if it differs.
+    pub(in crate::store) async fn stage_rules(
+        &self,
+        change: impl FnOnce(&FieldRules) -> FieldRules,
+    ) -> sqlx::Result<()> {
+        let mut transaction = self.begin().await?;
+        transaction.lock_setting(settings::PENDING_RULES).await?;
+
+        let known = transaction.field_rules().await?;
+        let rules = change(&known);
+        if rules != known {
+            transaction.set_json(settings::PENDING_RULES, &rules).await?;
+            transaction.set_json(settings::LIFETIME_TOTALS, &rules.lifetime_totals).await?;
+            transaction.set_json(settings::PLAIN_FIELDS, &rules.plain_fields).await?;
+            transaction.set_json(settings::FORMER_COUNTERS, &rules.former_counters).await?;
+            transaction.commit().await?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn has_pending_rules(&self) -> sqlx::Result<bool> {
+        Ok(self.setting(settings::PENDING_RULES).await?.is_some())
+    }
+}
+
+impl Transaction {
+    /// Loads the newest rules, applied or not.
+    pub(crate) async fn field_rules(&mut self) -> sqlx::Result<FieldRules> {
+        let applied = self.applied_rules().await?;
+        let Some(FieldRules { kinds, labels, release_path, .. }) = self.json_setting(settings::PENDING_RULES).await?
+        else {
+            return Ok(applied);
+        };
+        Ok(FieldRules { kinds, labels, release_path, ..applied })
+    }
+
+    /// Loads the rules under which the stored days were rolled up.
+    pub(crate) async fn applied_rules(&mut self) -> sqlx::Result<FieldRules> {
+        let mut former_counters: BTreeMap<String, Day> =
+            self.json_setting(settings::FORMER_COUNTERS).await?.unwrap_or_default();
+        former_counters.retain(|_, since| Day::today() - *since <= FORMER_COUNTER_DAYS);
+
+        Ok(FieldRules {
+            kinds: self.json_setting(settings::FIELD_KINDS).await?.unwrap_or_default(),
+            labels: self.json_setting(settings::LISTED_LABELS).await?.unwrap_or_default(),
+            release_path: self
+                .setting(settings::RELEASE_FIELD)
+                .await?
+                .unwrap_or_else(|| DEFAULT_RELEASE_PATH.to_owned()),
+            lifetime_totals: self.lifetime_totals().await?,
+            plain_fields: self.json_setting(settings::PLAIN_FIELDS).await?.unwrap_or_default(),
+            former_counters,
+        })
+    }
+
+    /// Stores `rules` as the applied ones, and clears the pending rules. Lock those before reading them.
+    pub(in crate::store) async fn mark_rules_applied(&mut self, rules: &FieldRules) -> sqlx::Result<()> {
+        self.set_json(settings::FIELD_KINDS, &BTreeMap::from_iter(&rules.kinds)).await?;
+        self.set_json(settings::LISTED_LABELS, &rules.labels).await?;
+        self.set(settings::RELEASE_FIELD, &rules.release_path).await?;
+        self.delete_setting(settings::PENDING_RULES).await
+    }
+
+    pub(in crate::store::tables) async fn lifetime_totals(&mut self) -> sqlx::Result<BTreeSet<String>> {
+        Ok(self.json_setting(settings::LIFETIME_TOTALS).await?.unwrap_or_default())
+    }
+}
