@@ -120,7 +120,7 @@ async fn expired_reports_are_deleted_unless_the_clock_has_jumped() {
 
         run_scheduler_once(&store).await;
 
-        assert_eq!(store.calendar().await.reported.len(), days_left, "last run on {last_run}");
+        assert_eq!(store.calendar().await.with_reports.len(), days_left, "last run on {last_run}");
     }
 }
 

@@ -37,17 +37,17 @@ read_by_name!(OldSet { field, value, installations });
 /// Writes the sets that seed the rollup, one day at a time. Returns the rows for `telemetry_day`.
 pub(super) async fn convert_days(store: &LockedStore, today: Day) -> sqlx::Result<BTreeMap<Day, DayState>> {
     let calendar = store.snapshot().await?.calendar().await?;
-    let first_with_reports = calendar.reported.keys().next().copied().unwrap_or(today);
+    let first_with_reports = calendar.with_reports.keys().next().copied().unwrap_or(today);
     let mut days = BTreeMap::new();
 
     for day in days_to_convert(store, &calendar, first_with_reports, today).await? {
         let sets = old_sets(&mut store.snapshot().await?, day).await?;
         write_converted_sets(store, day, &sets).await?;
-        days.insert(day, DayState { rolled_up: Some(RolledUp::WITHOUT_REPORTS), kept: None });
+        days.insert(day, DayState { rolled_up: Some(RolledUp::WITHOUT_REPORTS), retained_since: None });
     }
 
     for day in days_to_roll_up(&calendar, today) {
-        days.entry(day).or_insert(DayState { rolled_up: None, kept: Some(day) });
+        days.entry(day).or_insert(DayState { rolled_up: None, retained_since: Some(day) });
     }
 
     let first_with_sets = days.keys().next().copied().unwrap_or(first_with_reports);
@@ -65,9 +65,9 @@ pub(super) async fn convert_days(store: &LockedStore, today: Day) -> sqlx::Resul
 /// looked expired, and kept the counts of its first hours.
 pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> {
     let calendar = store.snapshot().await?.calendar().await?;
-    let is_frozen = |day: &Day| calendar.is_closed(*day) && !calendar.days.contains_key(day);
+    let is_frozen = |day: &Day| calendar.ignores_new_reports(*day) && !calendar.with_sets.contains_key(day);
 
-    for day in calendar.reported.keys().copied().filter(is_frozen) {
+    for day in calendar.with_reports.keys().copied().filter(is_frozen) {
         // The day can't be recomputed without the previous week's sets, so keep its old counts.
         if !week_before(day).all(|earlier| calendar.is_known(earlier)) {
             continue;
@@ -76,12 +76,12 @@ pub(super) async fn reopen_frozen_days(store: &LockedStore) -> sqlx::Result<()> 
         // A wrong clock can add a few stray reports to an expired day. They must not overwrite its counts.
         let query = "SELECT COUNT(*) FROM telemetry_report WHERE day = $1";
         let stored: Vec<i64> = store.snapshot().await?.fetch_column(query, [day.into()]).await?;
-        if stored.first() < calendar.rolled_up.get(&day) {
+        if stored.first() < calendar.with_counts.get(&day) {
             continue;
         }
 
         let mut transaction = store.begin().await?;
-        transaction.write_days([(day, DayState { rolled_up: None, kept: Some(day) })].into_iter()).await?;
+        transaction.write_days([(day, DayState { rolled_up: None, retained_since: Some(day) })].into_iter()).await?;
         transaction.mark_dirty([day]).await?;
         transaction.commit().await?;
     }
@@ -100,7 +100,7 @@ async fn days_to_convert(
         WHERE sets.day = fleet.day AND sets.sets = fleet.sets AND sets.field = '' AND sets.value = '')";
     let mut days: BTreeSet<Day> = store.snapshot().await?.fetch_column(query, []).await?.into_iter().collect();
 
-    let lacks_sets = |day| calendar.rolled_up.contains_key(&day) && !days.contains(&day);
+    let lacks_sets = |day| calendar.with_counts.contains_key(&day) && !days.contains(&day);
     let first_to_count = if week_before(first_with_reports).any(lacks_sets) {
         first_with_reports + ACTIVE_DAYS
     } else {
@@ -142,13 +142,13 @@ async fn write_converted_sets(store: &LockedStore, day: Day, sets: &Sets) -> sql
 
 /// Returns the days with reports, plus the following week, during which their installations stay active.
 fn days_to_roll_up(calendar: &Calendar, today: Day) -> BTreeSet<Day> {
-    let mut days: BTreeSet<_> = calendar.reported.keys().copied().flat_map(with_week_after).collect();
+    let mut days: BTreeSet<_> = calendar.with_reports.keys().copied().flat_map(with_week_after).collect();
 
     // The rollup adds each day when it ends, but skips days with counts, so keep today if the old release counted it.
-    days.retain(|day| *day < today || calendar.rolled_up.contains_key(day));
+    days.retain(|day| *day < today || calendar.with_counts.contains_key(day));
 
     // Rolling up a day whose reports were deleted would wipe its counts.
-    days.retain(|day| calendar.reported.contains_key(day) || !calendar.is_closed(*day));
+    days.retain(|day| calendar.with_reports.contains_key(day) || !calendar.ignores_new_reports(*day));
     days
 }
 

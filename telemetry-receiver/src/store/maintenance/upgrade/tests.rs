@@ -360,7 +360,7 @@ async fn frozen_day_expires_with_its_old_counts_if_it_cannot_be_recomputed() {
 
     assert_eq!(reported(&store, frozen).await, before);
     let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
-    assert_eq!(calendar.reported.keys().next(), Some(&day("2026-12-11")));
+    assert_eq!(calendar.with_reports.keys().next(), Some(&day("2026-12-11")));
 }
 
 #[tokio::test]
@@ -368,7 +368,7 @@ async fn stray_report_does_not_reopen_an_expired_day() {
     let archive = Archive::unpack(UPGRADED);
     let store = archive.open().await;
     let calendar = store.snapshot().await.unwrap().calendar().await.unwrap();
-    let first_day = *calendar.rolled_up.keys().next().unwrap();
+    let first_day = *calendar.with_counts.keys().next().unwrap();
     let before = reported(&store, first_day).await;
 
     store.insert(&[vec![report("sent with a wrong clock", first_day)]]).await.unwrap();

@@ -41,7 +41,7 @@ pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
     let with_sets = BTreeSet::from_iter(store.snapshot().await.unwrap().days_with(ACTIVE).await.unwrap());
 
     // Skip the first day of data, when a request would roll up by the real clock. Filters also need sets for `last`.
-    let Some((&last, _)) = calendar.rolled_up.iter().rfind(|(_, reports)| **reports > 0) else { return };
+    let Some((&last, _)) = calendar.with_counts.iter().rfind(|(_, reports)| **reports > 0) else { return };
     if last == today || !calendar.is_open(last) || !with_sets.contains(&last) {
         return;
     }
@@ -115,7 +115,7 @@ impl Pages<'_> {
         let (start, gone) = on_last_day("_gone=true").await;
         if start == self.last {
             let week_ago = self.last - 7;
-            let is_old_enough = self.comparison.calendar.rolled_up.keys().any(|first| *first <= week_ago - 14);
+            let is_old_enough = self.comparison.calendar.with_counts.keys().any(|first| *first <= week_ago - 14);
             let can_follow = self.with_sets.contains(&week_ago) && self.has_all_sets(week_ago..=self.last);
             return assert!(!(is_old_enough && can_follow), "nobody is followed, not even since {week_ago}");
         }
@@ -213,7 +213,7 @@ impl Pages<'_> {
     }
 
     fn has_reports(&self, day: Day) -> bool {
-        self.comparison.calendar.rolled_up.get(&day).is_some_and(|reports| *reports > 0)
+        self.comparison.calendar.with_counts.get(&day).is_some_and(|reports| *reports > 0)
     }
 
     async fn assert_equal_without_deltas(&self) {
@@ -248,7 +248,7 @@ impl Pages<'_> {
 
     /// Returns whether every day in the range either has sets or had no installations.
     fn has_all_sets(&self, days: RangeInclusive<Day>) -> bool {
-        self.comparison.calendar.rolled_up.range(days).all(|(day, _)| self.with_sets.contains(day))
+        self.comparison.calendar.with_counts.range(days).all(|(day, _)| self.with_sets.contains(day))
     }
 
     /// Returns whether the model still has the same reports that these days were rolled up from.
