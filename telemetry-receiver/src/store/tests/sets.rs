@@ -38,7 +38,7 @@ async fn loading_a_corrupt_set_returns_an_error() {
     for damaged in ["", "FFFFFFFFFFFFFFFF", cut_off, &unsorted] {
         store.execute(&format!("UPDATE telemetry_set SET installations = x'{damaged}'")).await;
 
-        let error = store.snapshot().await.unwrap().sets(day(1), &[]).await.unwrap_err();
+        let error = store.snapshot().await.unwrap().all_sets(day(1)).await.unwrap_err();
         assert!(error.to_string().contains("a stored installation set is damaged"), "{damaged}: {error}");
     }
 }
