@@ -1,0 +1,94 @@
+//! `copy`: merges one database into another.
+
+use crate::cli::options::CopyOptions;
+use crate::commands::terminal::{note, print, quantity};
+use crate::commands::{self, existing};
+use crate::failure::BoxError;
+use crate::policy::DEFAULT_RETENTION_DAYS;
+use crate::store::database::lock::LockedStore;
+use crate::store::database::{Location, Store};
+use crate::store::maintenance::copy::{self, Copied, LongerRetention};
+use crate::store::maintenance::upgrade;
+use crate::store::rollup;
+use crate::values::day::Day;
+use crate::values::identifier::Key;
+
+/// Merges one database into another.
+pub(crate) async fn copy(options: CopyOptions) -> Result<(), BoxError> {
+    let from = existing(Location::read(&options.from)?, "correct --from")?;
+    let create = "correct --to, or start a receiver on that file with the source's --key-file to create it";
+    let to = existing(Location::read(&options.to)?, create)?;
+    let key_file = from.key_file(options.key_file.as_deref())?;
+    let key = Key::read(&key_file)?;
+    let catalogue = options.catalogue.read(&to)?;
+    let has_catalogue = options.catalogue.has_files(&to);
+
+    let copy = async |lock| {
+        let source = Store::open_to_read(&from, &key).await?;
+        let target = LockedStore::new(Store::open(&to, &key).await?, &lock);
+
+        // Either database may be mid-upgrade. Only the target is locked so far, so lock the source to upgrade it.
+        if source.has_old_reports().await? {
+            source.with_lock(|source| async move { upgrade::finish(&source).await }).await?;
+        }
+        upgrade::finish(&target).await?;
+
+        // Without a catalogue file, rely on the field rules stored in the two databases.
+        if has_catalogue {
+            rollup::apply_catalogue(&target, &catalogue).await?;
+        } else if let Some(path) = copy::label_that_becomes_a_number(&target, &source, &catalogue).await? {
+            return Err(format!(
+                "can't copy: expired days have {path} as a label, and would be counted as numbers. \
+                Fix: give the destination's receiver the current catalogue, and pass it with --catalogue"
+            )
+            .into());
+        }
+        let copied = copy::run(&target, &source, |retention| note(&retention_note(retention))).await?;
+        source.close().await;
+
+        // Pass `EPOCH` so that no day restarts its retention period: the start dates were copied from the source.
+        commands::count(&target, Day::EPOCH).await?;
+        target.close().await;
+        Ok(copied)
+    };
+    let Copied { reports, new_reports, skipped_reports, days } =
+        commands::run_exclusively(&to, &key_file, copy).await?;
+
+    let copied = quantity(new_reports, "report");
+    let reports = quantity(reports, "report");
+    let days = quantity(days, "day");
+    print(&format!("Copied {copied} (the source database contains {reports}, and totals for {days})"))?;
+
+    if skipped_reports > 0 {
+        note(&format!(
+            "Skipped {} from days that have expired in the destination, which keeps its own totals for them. \
+            Fix: keep the source database if you need these reports",
+            quantity(skipped_reports, "report")
+        ));
+    }
+
+    if !has_catalogue && let Some(file) = options.catalogue.paths(&from).iter().find(|file| file.exists()) {
+        note(&format!(
+            "The catalogue isn't copied, and receivers without it drop custom fields from new reports. \
+            Fix: pass {} to each new receiver with --catalogue",
+            file.display()
+        ));
+    }
+    Ok(())
+}
+
+fn retention_note(retention: LongerRetention) -> String {
+    match retention {
+        LongerRetention::Transferred { days } => format!(
+            "The destination now has the source's retention period, --retention {days}d, also for its own reports. \
+            To undo this, restart its receivers with --retention {DEFAULT_RETENTION_DAYS}d, \
+            which also deletes the copied reports that are older than that"
+        ),
+        LongerRetention::NotTransferred { source_days, target_days } => format!(
+            "Copied reports older than {} will expire, leaving only their daily totals: \
+            the destination's retention period is {target_days}d, but the source's is {source_days}d. \
+            Fix: restart the destination's receivers with --retention {source_days}d",
+            quantity(target_days, "day")
+        ),
+    }
+}

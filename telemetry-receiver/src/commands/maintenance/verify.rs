@@ -1,0 +1,70 @@
+//! `verify`: recounts the stored reports, and checks the database for damage.
+
+use std::process::ExitCode;
+
+use crate::cli::options::VerifyOptions;
+use crate::commands;
+use crate::commands::terminal::{counting_progress, print, quantity};
+use crate::failure::BoxError;
+use crate::store::maintenance::repair::remove_damaged_sets;
+use crate::store::maintenance::verify;
+use crate::store::rollup;
+use crate::values::day::Day;
+
+/// The maximum number of differences that `verify` prints.
+const MAX_LISTED_DIFFERENCES: usize = 20;
+
+/// Recounts all stored reports. The exit code is 1 if the totals were wrong.
+pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, BoxError> {
+    let (location, _) = commands::find(&options.database)?;
+    let catalogue = options.catalogue.read(&location)?;
+    let has_catalogue = options.catalogue.has_files(&location);
+
+    let verify = async |lock| {
+        let (store, _) = commands::open_upgraded(&options.database, &location, lock).await?;
+        let damage = remove_damaged_sets(&store).await?;
+        if let Some((first, others)) = damage.beyond_repair.split_first() {
+            return Err(beyond_repair(*first, others).into());
+        }
+
+        // Without a catalogue file, don't overwrite the stored field rules with the built-in ones.
+        if has_catalogue {
+            rollup::apply_catalogue(&store, &catalogue).await?;
+        }
+        let mut verified = verify::run(&store, Day::today(), &mut counting_progress()).await?;
+        // Check last, because the recount repairs some damage.
+        store.check_integrity().await?;
+        store.close().await;
+
+        verified
+            .differences
+            .splice(..0, damage.repairable.iter().map(|day| format!("{day} damaged installation sets")));
+        Ok(verified)
+    };
+    let verified = commands::run_exclusively(&location, &options.database.key_file()?, verify).await?;
+
+    let counted = format!("{} from {}", quantity(verified.reports, "report"), quantity(verified.days, "day"));
+    if verified.differences.is_empty() {
+        print(&format!("Recounted {counted}: totals are correct up to yesterday (today's aren't checked)"))?;
+        return Ok(ExitCode::SUCCESS);
+    }
+
+    print(&format!("Recounted {counted} and corrected {}:", quantity(verified.differences.len(), "wrong total")))?;
+    for difference in verified.differences.iter().take(MAX_LISTED_DIFFERENCES) {
+        print(difference)?;
+    }
+    Ok(ExitCode::from(1))
+}
+
+/// Returns the error message for damaged days that can't be recounted.
+fn beyond_repair(first: Day, others: &[Day]) -> String {
+    let mut problem = format!("can't repair {first}: its installation sets are damaged and its reports have expired");
+    if !others.is_empty() {
+        let others: Vec<_> = others.iter().map(Day::to_string).collect();
+        problem += &format!(" (also affected: {})", others.join(", "));
+    }
+
+    format!(
+        "{problem}. Fix: restore a backup, or discard the day with `telemetry-receiver erase --day {first} --totals`"
+    )
+}

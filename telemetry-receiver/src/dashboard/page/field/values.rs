@@ -1,0 +1,120 @@
+//! The field page's "Distribution" card.
+
+use super::details::{Details, ValueRow};
+use crate::catalogue::filter::Condition;
+use crate::dashboard::audience::Share;
+use crate::dashboard::format::long_day;
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::{Card, Cell, Column, Name, Row, Table, TableKind, Text, counters};
+use crate::dashboard::query::lifecycle::value_history::Changes;
+use crate::dashboard::query::segment::row_filter::RowFilter;
+
+/// Builds the "Distribution" card. It includes history columns if any installation stopped using a value.
+pub(super) fn values_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
+    if details.field.is_counter() {
+        return week_card(context, details);
+    }
+
+    let all_changes =
+        || details.values.iter().flat_map(|value| value.parts.iter().chain([value])).filter_map(|value| value.changes);
+    let (Some(history), Some(_)) = (&details.history, all_changes().next()) else {
+        return Card::with_table("Distribution", "", values_table(context, details, Vec::new(), |_| Vec::new()));
+    };
+    let since = long_day(history.since);
+
+    if all_changes().all(|changes| changes.stopped_using == 0) {
+        let mut table = values_table(context, details, Vec::new(), |_| Vec::new());
+        table.footnote = history_coverage_footnote(context);
+        return Card::with_table(
+            "Distribution",
+            format!("No installation has stopped using a value since {since}"),
+            table,
+        );
+    }
+
+    let mut columns = vec![Column::named("Ever used"), Column::named("Stopped using")];
+    if all_changes().any(|changes| changes.downgraded.is_some()) {
+        columns.push(Column::named("Downgraded"));
+    }
+    let mut table =
+        values_table(context, details, columns, |value| change_cells(context, &value.filter, value.changes));
+    table.kind = TableKind::History;
+    table.footnote = history_coverage_footnote(context);
+
+    let note = format!("“Ever used” means on any day since {since}. Inactive installations are excluded");
+    Card::with_table("Distribution and history", note, table)
+}
+
+/// Builds a counter's "Distribution" card, in which the selection and the baseline each cover seven days.
+fn week_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
+    let field = details.field;
+    let has_totals = context.counters.has_label_totals(field);
+    let columns = if has_totals { vec![Column::named(counters::DAILY_TOTAL)] } else { Vec::new() };
+
+    let total = |value: &ValueRow| Vec::from_iter(counters::label_total_cell(context, field, &value.filter));
+    let mut table = values_table(context, details, columns, total);
+    if has_totals {
+        table.footnote = Some(counters::LABEL_TOTALS_FOOTNOTE.to_owned());
+    }
+
+    let span = counters::span_of_users(context, field);
+    let note = match context.comparison.has_persistent_identifiers() {
+        true if field.kind.has_labels() => format!("Installations that reported the label {span}"),
+        true => format!("Installations by their highest daily value {span}"),
+        false => "Based on each date's reports".to_owned(),
+    };
+    Card::with_table("Distribution", note, table)
+}
+
+/// Builds a row for each value, with its share of the baseline and of the selection, followed by any extra columns.
+fn values_table(
+    context: &Context<'_>,
+    details: &Details<'_>,
+    extra_columns: Vec<Column>,
+    extra_cells: impl Fn(&ValueRow) -> Vec<Cell>,
+) -> Table {
+    let mut columns = context.compared_columns();
+    columns.extend(extra_columns);
+
+    let row = |value: &ValueRow| {
+        let mut cells = context.compared_cells(&value.filter, value.selected, value.baseline);
+        cells.extend(extra_cells(value));
+        cells.resize(columns.len(), Cell::Number(Text::default()));
+        let name = Name { colour: value.colour, ..Name::new(value.name.as_str()) };
+        Row { priority: value.priority, is_prerelease: value.filter.is_prerelease(), ..Row::new(name, cells) }
+    };
+    let rows = details.values.iter().map(|value| Row { parts: value.parts.iter().map(row).collect(), ..row(value) });
+    let rows = rows.collect();
+
+    let mut table = Table::new(TableKind::Values, columns, rows).without_unknown_columns();
+    table.collapse_versions();
+    table
+}
+
+/// Returns a footnote stating how many installations the history covers, or `None` if it covers nearly all.
+fn history_coverage_footnote(context: &Context<'_>) -> Option<String> {
+    let selected = &context.comparison.selected;
+    let tracked = Share { count: selected.persistent(), of: selected.size() };
+
+    tracked.is_noticeably_partial().then(|| {
+        let count = context.count(tracked.count);
+        let all = context.installations(tracked.of);
+        format!("History is available only for the {count} of {all} that have a persistent identifier.")
+    })
+}
+
+/// Builds the "Ever used", "Stopped using" and "Downgraded" cells.
+fn change_cells(context: &Context<'_>, filter: &RowFilter, changes: Option<Changes>) -> Vec<Cell> {
+    let Some(changes) = changes else { return Vec::new() };
+    let cell = |count, condition| {
+        let filter = RowFilter { conditions: vec![condition], ..filter.clone() };
+        context.share_cell(Some(Share { count, of: changes.ever_used }), Some(&filter))
+    };
+
+    let mut cells = vec![Cell::Number(context.short_count(changes.ever_used).into())];
+    cells.push(cell(changes.stopped_using, Condition::left(&filter.conditions)));
+    if let Some(downgraded) = changes.downgraded {
+        cells.push(cell(downgraded, Condition::downgraded(&filter.conditions)));
+    }
+    cells
+}
