@@ -19,22 +19,26 @@ mod damaged_sets;
 #[path = "../receiver/dashboard.rs"]
 mod dashboard;
 mod database;
+#[path = "../receiver/erase.rs"]
+mod erase;
 #[path = "../receiver/expired_days.rs"]
 mod expired_days;
+#[path = "../receiver/fixtures.rs"]
+mod fixtures;
 #[path = "../receiver/guides.rs"]
 mod guides;
 #[path = "../receiver/highlights.rs"]
 mod highlights;
-#[path = "../receiver/import_and_erase.rs"]
-mod import_and_erase;
+#[path = "../receiver/import.rs"]
+mod import;
 #[path = "../receiver/ingest.rs"]
 mod ingest;
 #[path = "../receiver/kills.rs"]
 mod kills;
 #[path = "../receiver/latest_count.rs"]
 mod latest_count;
-#[path = "../receiver/long_view.rs"]
-mod long_view;
+#[path = "../receiver/long_periods.rs"]
+mod long_periods;
 mod manual;
 mod migrations;
 mod multiple_receivers;

@@ -8,9 +8,8 @@ use std::process::Output;
 use rustix::process::Signal;
 use telemetry_testkit::{skip_unless, succeed};
 
-use crate::dashboard::assert_contains;
 use crate::kills::is_long_run;
-use crate::support::{TestReceiver, exported, query_file, report, with_database, write_database};
+use crate::support::{TestReceiver, assert_contains, exported, query_file, report, with_database, write_database};
 use crate::upgrades::{DATABASE, KEY_FILE};
 
 /// Posts reports to a new receiver and kills it, so that they exist only in the write-ahead log (WAL).

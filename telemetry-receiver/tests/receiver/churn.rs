@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{shop_line, with_lines};
+use crate::fixtures::{shop_line, with_lines};
 use crate::support::{TestReceiver, exported};
 
 /// Builds an export line for each installation in `numbers` on each of `days`, given as days ago.

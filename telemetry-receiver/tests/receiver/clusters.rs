@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::with_lines;
+use crate::fixtures::with_lines;
 use crate::support::{TestReceiver, exported, report};
 
 const SUBSCRIPTIONS: &str = "persistentSubscriptions.count";

@@ -6,8 +6,7 @@ use std::process::Output;
 
 use rustix::process::Signal;
 
-use crate::dashboard::assert_contains;
-use crate::support::{TestReceiver, exported, query_file, report, write_database};
+use crate::support::{TestReceiver, assert_contains, exported, query_file, report, write_database};
 
 const PAGE_SIZE: usize = 4096;
 

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::process::Stdio;
 
 use rustix::process::Signal;
+use serde_json::json;
 use telemetry_testkit::{skip_unless, succeed};
 
 use crate::support::{PROGRAM, TestReceiver, exported, report, uuid};
@@ -108,5 +109,24 @@ fn erase_and_verify_show_progress_only_on_a_terminal() {
 
         assert!(screen.contains("(days remaining: 2)"), "{screen}");
         assert!(screen.lines().last().unwrap().starts_with(result), "{screen}");
+    }
+}
+
+#[test]
+fn erase_accepts_urls_and_unhyphenated_uuids_as_identifiers() {
+    let fields = json!([
+        { "path": "url", "type": "identifier", "installation": true },
+        { "path": "id", "type": "identifier", "installation": true },
+    ]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+    for report in
+        [json!({ "url": "https://shop.example.com" }), json!({ "id": "81e9ca2a-8acc-41ed-b9d0-65a652b36801" })]
+    {
+        assert_eq!(receiver.post(&[], &report).status, 202);
+    }
+
+    assert!(!receiver.has_stored("shop.example.com"));
+    for text in ["https://shop.example.com", "81E9CA2A8ACC41EDB9D065A652B36801"] {
+        assert_eq!(receiver.succeed(&["erase", "--installation", text]), "Erased 1 report\n", "{text}");
     }
 }

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use telemetry_testkit::{DashboardPage, wait_until};
 use zip::ZipArchive;
 
-use crate::dashboard::{assert_contains, shop_line, shop_lines, with_fleet, with_lines};
+use crate::fixtures::{shop_line, shop_lines, with_fleet, with_lines};
 use crate::recount::{Recount, Snapshot};
-use crate::support::{TestReceiver, exported, fleet, report};
+use crate::support::{TestReceiver, assert_contains, exported, fleet, report};
 
 /// Parses an Excel file into cell values, indexed by sheet, row and column.
 pub(crate) fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {

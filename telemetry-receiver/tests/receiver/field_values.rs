@@ -2,9 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::assert_contains;
 use crate::field_pages::sheets;
-use crate::support::{TestReceiver, exported, time, uuid};
+use crate::support::{TestReceiver, assert_contains, exported, time, uuid};
 
 struct Report {
     days_ago: u64,
@@ -187,4 +186,20 @@ fn imported_days_older_than_the_retention_period_can_be_filtered() {
 
     let release_or_version = rows("installations.json?period=30d&version=1.0&version=2.0.3");
     assert_eq!(release_or_version.last().unwrap()["installations"], 3);
+}
+
+#[test]
+fn placeholder_identifiers_do_not_merge_installations() {
+    let fields = json!([{ "path": "host", "type": "identifier", "installation": true }]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+
+    for host in ["Unknown", "Unknown", "(none)", "localhost.localdomain", "unknown-7", "unknown-7"] {
+        let response = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));
+        assert_eq!(response.status, 202, "{host}: {}", response.body);
+    }
+
+    // Each of the four placeholder reports is a separate installation.
+    assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["5"]);
+
+    assert_eq!(receiver.post(&[], &json!({ "host": "unknown" })).status, 202, "a placeholder is a valid field");
 }

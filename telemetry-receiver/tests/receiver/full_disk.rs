@@ -8,8 +8,7 @@ use std::process::Command;
 use telemetry_testkit::{Rerun, skip_unless, succeed};
 
 use crate::damaged_files::stopped_receiver;
-use crate::dashboard::assert_contains;
-use crate::support::{TestReceiver, fail, query_file, report};
+use crate::support::{TestReceiver, assert_contains, fail, query_file, report};
 
 /// Runs `test` with the path of an empty disk of 4 MiB. The disk is mounted in a namespace, so nothing is left behind.
 fn with_small_disk(test: fn(&Path)) {

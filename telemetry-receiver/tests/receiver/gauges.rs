@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{assert_contains, shop_line, with_lines};
 use crate::field_pages::sheets;
-use crate::support::{TestReceiver, exported, report};
+use crate::fixtures::{shop_line, with_lines};
+use crate::support::{TestReceiver, assert_contains, exported, report};
 
 const USERS: &str = "/fields/shop.users";
 

@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
-use crate::support::{TestReceiver, time, uuid};
+use crate::fixtures::{shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, assert_contains, time, uuid};
 
 const HIGHLIGHT: &str = ".remark .high";
 

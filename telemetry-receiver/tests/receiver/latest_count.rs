@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use crate::dashboard::{assert_contains, shop_lines};
-use crate::support::{TestReceiver, exported};
+use crate::fixtures::shop_lines;
+use crate::support::{TestReceiver, assert_contains, exported};
 
 #[track_caller]
 fn check(receiver: &TestReceiver, noun: &str, count: u64) {

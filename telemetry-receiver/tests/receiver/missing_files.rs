@@ -6,8 +6,7 @@ use std::path::Path;
 use telemetry_testkit::{http, wait_until};
 
 use crate::damaged_files::stopped_receiver;
-use crate::dashboard::assert_contains;
-use crate::support::{TestReceiver, exported, report, with_database, write_database};
+use crate::support::{TestReceiver, assert_contains, exported, report, with_database, write_database};
 
 fn post(receiver: &TestReceiver, number: u128) -> u16 {
     receiver.post_with_key(number, &report(number, number, "26.1.0"))

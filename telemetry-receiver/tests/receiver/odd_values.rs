@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use telemetry_testkit::Random;
 
-use crate::dashboard::with_lines;
+use crate::fixtures::with_lines;
 use crate::support::{TestReceiver, exported, report, time};
 
 /// Characters that a database, a URL or a page could treat specially.

@@ -5,8 +5,8 @@ use std::fs;
 use serde_json::json;
 use telemetry_testkit::wait_until;
 
-use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
-use crate::support::{TestReceiver, report, uuid};
+use crate::fixtures::{shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, assert_contains, report, uuid};
 
 /// Starts a receiver that has cached the overview of three installations.
 fn with_cached_overview() -> TestReceiver {

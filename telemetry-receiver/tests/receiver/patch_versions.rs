@@ -3,9 +3,9 @@
 use serde_json::json;
 use telemetry_testkit::{DashboardPage, wait_until};
 
-use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
 use crate::field_pages::sheets;
-use crate::support::{TestReceiver, exported, report};
+use crate::fixtures::{shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, assert_contains, exported, report};
 
 /// Starts a receiver with 22 days of reports. `version(installation, days_ago)` returns `None` to skip one.
 fn shops(options: &[&str], installations: u128, version: impl Fn(u128, u64) -> Option<String>) -> TestReceiver {

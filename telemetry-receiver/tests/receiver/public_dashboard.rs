@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
-use crate::support::{TestReceiver, exported, report, uuid};
+use crate::fixtures::{shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, assert_contains, exported, report, uuid};
 
 #[test]
 fn small_counts_are_hidden_and_others_rounded() {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 use telemetry_testkit::Random;
 
-use crate::dashboard::with_lines;
+use crate::fixtures::with_lines;
 use crate::support::{TestReceiver, exported, time, uuid};
 
 /// A field and its possible values, in ascending order.

@@ -8,8 +8,8 @@ use rustix::process::Signal;
 use telemetry_testkit::{Page, skip_unless, succeed};
 
 use crate::damaged_files::{damage, overwrite, root_page, stopped_receiver};
-use crate::dashboard::with_lines;
 use crate::expired_days::{change_catalogue, expire, orders_as, shops};
+use crate::fixtures::with_lines;
 use crate::support::{PROGRAM, TestReceiver, exported, report};
 
 /// Returns the part of the page between this heading and the next.

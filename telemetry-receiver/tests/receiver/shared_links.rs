@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::dashboard::with_lines;
+use crate::fixtures::with_lines;
 use crate::support::{TestReceiver, exported, report};
 
 /// Starts a receiver with ten installations, whose reports are extended with `values(installation)`.

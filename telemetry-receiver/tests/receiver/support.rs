@@ -318,6 +318,11 @@ pub(crate) fn fail(command: &mut Command) -> String {
     message
 }
 
+#[track_caller]
+pub(crate) fn assert_contains(page: &str, expected: &str) {
+    assert!(page.contains(expected), "{expected:?} is missing in:\n{page}");
+}
+
 pub(crate) fn query_file(file: &Path, query: &'static str) -> Vec<String> {
     with_database(file, async |pool| sqlx::query_scalar(query).fetch_all(pool).await)
 }

@@ -7,8 +7,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::dashboard::assert_contains;
-use crate::support::{TestReceiver, exported, report, time};
+use crate::support::{TestReceiver, assert_contains, exported, report, time};
 
 const CATALOGUE: &str = "telemetry.catalogue.json";
 

@@ -1,4 +1,4 @@
-//! Products other than KurrentDB: generating a catalogue from their reports, and accepting those reports unchanged.
+//! The `catalogue` command, which generates a catalogue from another product's reports.
 
 use std::fs;
 use std::process::Command;
@@ -473,39 +473,4 @@ fn generated_catalogue_accepts_values_with_thousands_separators() {
         let imported = receiver.succeed(&["import", "table", "--time", "at", "--catalogue", "catalogue"]);
         assert_eq!(imported, "Imported 60 reports\n", "{values:?}");
     }
-}
-
-#[test]
-fn erase_accepts_urls_and_unhyphenated_uuids_as_identifiers() {
-    let fields = json!([
-        { "path": "url", "type": "identifier", "installation": true },
-        { "path": "id", "type": "identifier", "installation": true },
-    ]);
-    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
-    for report in
-        [json!({ "url": "https://shop.example.com" }), json!({ "id": "81e9ca2a-8acc-41ed-b9d0-65a652b36801" })]
-    {
-        assert_eq!(receiver.post(&[], &report).status, 202);
-    }
-
-    assert!(!receiver.has_stored("shop.example.com"));
-    for text in ["https://shop.example.com", "81E9CA2A8ACC41EDB9D065A652B36801"] {
-        assert_eq!(receiver.succeed(&["erase", "--installation", text]), "Erased 1 report\n", "{text}");
-    }
-}
-
-#[test]
-fn placeholder_identifiers_do_not_merge_installations() {
-    let fields = json!([{ "path": "host", "type": "identifier", "installation": true }]);
-    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
-
-    for host in ["Unknown", "Unknown", "(none)", "localhost.localdomain", "unknown-7", "unknown-7"] {
-        let response = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));
-        assert_eq!(response.status, 202, "{host}: {}", response.body);
-    }
-
-    // Each of the four placeholder reports is a separate installation.
-    assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["5"]);
-
-    assert_eq!(receiver.post(&[], &json!({ "host": "unknown" })).status, 202, "a placeholder is a valid field");
 }

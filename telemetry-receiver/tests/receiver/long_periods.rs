@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use serde_json::{Value, json};
 use telemetry_testkit::{DashboardPage, wait_until};
 
-use crate::dashboard::{assert_contains, shop_line, shop_lines, with_lines};
-use crate::support::{TestReceiver, exported, report};
+use crate::fixtures::{shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, assert_contains, exported, report};
 
 const OVERVIEW: &str = "/?period=all";
 const SALES: &str = "/fields/shop.sales?period=all";

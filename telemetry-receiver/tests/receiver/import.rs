@@ -1,4 +1,4 @@
-//! Importing reports from a vendor's previous collector, and erasing reports.
+//! Importing reports from a vendor's previous collector.
 
 use std::fs;
 use std::io::Write;
@@ -8,140 +8,8 @@ use flate2::write::GzEncoder;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::dashboard::{assert_contains, shop_line, with_lines};
-use crate::support::{TestReceiver, exported, report, time, uuid};
-
-/// Builds a row as another collector would have stored it.
-fn row(days_ago: u64, body: &Value) -> Value {
-    json!({ "received_at": time(days_ago), "body": body })
-}
-
-fn date(days_ago: u64) -> String {
-    time(days_ago)[..10].to_owned()
-}
-
-const TABLE: [&str; 4] = ["--time", "received_at", "--report", "body"];
-
-/// Builds a report from a single-node installation.
-fn single(installation: u128, version: &str) -> Value {
-    report(installation, installation, version)
-}
-
-fn daily_installations(receiver: &TestReceiver) -> Vec<u64> {
-    receiver.days().into_iter().map(|(_, count)| count).collect()
-}
-
-#[test]
-fn erase_selects_forged_reports_with_dashboard_filters() {
-    let receiver = TestReceiver::start();
-    let real = (1..=3).flat_map(|days| (1..=10).map(move |installation| row(days, &single(installation, "9.9.0"))));
-    let older = (8..=20).map(|days| row(days, &single(1, "9.9.0")));
-    let forged = (100..130).map(|installation| row(1 + (installation % 2) as u64, &single(installation, "9.9.1")));
-    let lines: Vec<_> = real.chain(older).chain(forged).collect();
-    receiver.import(&TABLE, lines.clone());
-
-    let day_range = format!("{}..{}", date(2), date(1));
-    let options = ["erase", "--day", &day_range, "--where", "version=9.9&environment.os=Debian", "--first-time"];
-    let table = [2, 1].map(|days| format!("{}: 15 reports from 15 installations; 10 not affected\n", date(days)));
-    let dry_run = receiver.succeed(&[&options[..], &["--dry-run"]].concat());
-    assert_eq!(dry_run, format!("{}Would erase 30 reports\n", table.concat()));
-    receiver.verify(73);
-
-    assert_eq!(receiver.succeed(&options), "Erased 30 reports\n");
-    receiver.verify(43);
-    assert_eq!(daily_installations(&receiver)[13..], [10; 3]);
-
-    // Reports that were erased by day can be imported again, in case they were genuine after all.
-    assert_eq!(receiver.import(&TABLE, lines), "Imported 30 reports; skipped 43 already stored\n");
-    assert_eq!(receiver.succeed(&["erase", "--day", &date(3)]), "Erased 10 reports\n");
-}
-
-#[test]
-fn erase_refuses_a_negated_value_that_would_spare_nothing() {
-    let receiver = TestReceiver::start();
-    let reports = [(2, 1, "23.10.0.0"), (2, 2, "9.9.0+build.3"), (1, 2, "9.9.0+build.3")];
-    receiver.import(&TABLE, reports.map(|(days_ago, number, version)| row(days_ago, &single(number, version))));
-    let days = format!("{}..{}", date(2), date(1));
-
-    for (filter, expected) in [
-        ("_not=version:23.10.0", "values include 23.10.0.0, 9.9.0%2Bbuild.3)"),
-        ("_not=version:23.11&_not=version:24.10", "_not=version:24.10 spares nothing"),
-        ("_not=environment.os:Ubuntu", "values include Debian)"),
-        ("_not=environment.coreCount:5..", "values include 3..4)"),
-    ] {
-        let erase = ["erase", "--day", &days, "--where", filter];
-        assert_contains(&receiver.fail(&erase), expected);
-        assert_contains(&receiver.fail(&[&erase[..], &["--dry-run"]].concat()), expected);
-    }
-
-    // One of the values on one of the days is enough.
-    let erase = ["erase", "--day", &days, "--where", "_not=version:23.10.0.0&_not=version:24.10"];
-    assert_contains(&receiver.notes(&[&erase[..], &["--dry-run"]].concat()), "_not=version:24.10 spares nothing");
-    assert_eq!(receiver.succeed(&erase), "Erased 2 reports\n");
-}
-
-#[test]
-fn erase_lists_no_stored_values_if_all_lists_are_empty() {
-    let fields = json!([{ "path": "shop.plugins", "type": "labels" }]);
-    let receiver = with_lines(&fields, &[], [shop_line(1, 1, "1.0.0", json!({ "plugins": [] }))]);
-
-    let message =
-        receiver.fail(&["erase", "--day", &date(1), "--where", "_not=shop.plugins:sso", "--catalogue", "catalogue"]);
-
-    assert_contains(&message, "no installation has that value on these days. Fix: ");
-}
-
-#[test]
-fn search_finds_reports_on_both_sides_of_a_page_boundary() {
-    let receiver = TestReceiver::start();
-    for uptime in 1..=5 {
-        let mut report = report(1, 1, "26.1.0");
-        report["uptime"] = json!(format!("{uptime}h"));
-        assert_eq!(receiver.post(&[], &report).status, 202);
-    }
-    // A page has 50,000 row numbers, starting at the first one that exists.
-    receiver.query(
-        "UPDATE telemetry_report SET number = CASE number
-            WHEN 1 THEN 11 WHEN 2 THEN 50010 WHEN 3 THEN 50011 WHEN 4 THEN 50012 WHEN 5 THEN 900000 END",
-    );
-
-    assert_eq!(receiver.export(&["--installation", &uuid(1)])[0]["reports"], 5);
-    assert_eq!(receiver.succeed(&["erase", "--installation", &uuid(1)]), "Erased 5 reports\n");
-}
-
-#[test]
-fn erase_can_filter_by_country() {
-    let receiver = TestReceiver::with(&["--country-header", "CF-IPCountry"]);
-    for (installation, country) in [(1, "DE"), (2, "FR"), (3, "FR")] {
-        assert_eq!(receiver.post(&[&format!("CF-IPCountry: {country}")], &single(installation, "9.9.0")).status, 202);
-    }
-
-    let days = format!("{}..{}", date(1), date(0));
-    let erased = receiver.succeed(&["erase", "--day", &days, "--where", "version=9.9&country=FR", "--first-time"]);
-    assert_eq!(erased, "Erased 2 reports\n");
-    receiver.verify(1);
-}
-
-/// The daily totals group rare labels under `other`, but `erase` must match the reported value.
-#[test]
-fn erase_matches_rare_labels_by_their_reported_value() {
-    let receiver = TestReceiver::start();
-    let fields = json!([{ "path": "id", "type": "identifier", "installation": true, "meaning": "Random." },
-        { "path": "target", "type": "label", "meaning": "Target." }]);
-    fs::write(receiver.path("catalogue"), fields.to_string()).unwrap();
-    let targets = (1..=150).map(|number| format!("t{number}")).chain(["other".to_owned(), "t1".to_owned()]);
-    let rows = (1..).zip(targets).map(|(number, target)| row(1, &json!({ "id": uuid(number), "target": target })));
-    let options = ["--catalogue", "catalogue"];
-    receiver.import(&[&TABLE[..], &options].concat(), rows);
-
-    let erase =
-        |filter: &str| receiver.succeed(&[&["erase", "--day", &date(1), "--where", filter], &options[..]].concat());
-    assert_eq!(
-        ["target=t150", "target=other", "target=t1"].map(erase),
-        ["Erased 1 report\n", "Erased 1 report\n", "Erased 2 reports\n"]
-    );
-    receiver.verify(148);
-}
+use crate::fixtures::{TABLE, daily_installations, date, row, single};
+use crate::support::{TestReceiver, exported, time, uuid};
 
 #[test]
 fn import_skips_erased_installations() {
@@ -155,47 +23,6 @@ fn import_skips_erased_installations() {
     assert!(imported.contains("skipped 4 from erased installations"), "{imported}");
     assert_eq!(daily_installations(&receiver), [1; 4]);
     receiver.verify(4);
-}
-
-#[test]
-fn export_and_erase_dry_run_show_the_data_stored_for_an_installation() {
-    let receiver = TestReceiver::start();
-    receiver.import(&TABLE, [(1, 1), (1, 2), (2, 1)].map(|(days, number)| row(days, &single(number, "26.1.0"))));
-
-    let exported = receiver.succeed(&["export", "--installation", &uuid(1)]);
-    let lines: Vec<Value> = exported.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-    assert_eq!(lines.iter().map(|line| line["day"].as_str().unwrap()).collect::<Vec<_>>(), [date(2), date(1)]);
-    assert!(lines[0]["received"].as_str().unwrap().starts_with(&date(2)) && lines[0]["reports"] == 1, "{exported}");
-
-    let dry_run = receiver.succeed(&["erase", "--dry-run", "--installation", &uuid(1)]);
-    assert_eq!(dry_run, format!("{exported}Would erase 2 reports\n"));
-
-    let hash = receiver.succeed(&["hash", &uuid(1)]);
-    assert_eq!(hash.trim(), lines[0]["installation"]);
-    assert_eq!(receiver.succeed(&["export", "--installation", &uuid(3)]), "");
-}
-
-#[test]
-fn erase_says_why_it_finds_nothing() {
-    let receiver = TestReceiver::start();
-
-    let erase = |options: &[&str]| receiver.succeed(&[&["erase"], options].concat());
-    assert!(erase(&["--day", &date(1)]).contains("Fix: check --database"));
-    receiver.import(&TABLE, [row(1, &single(1, "26.1.0"))]);
-    for (options, expected) in [
-        (&["--installation", &uuid(2)][..], "marks as \"installation\""),
-        (&["--installation", &uuid(2)], "each node's identifier"),
-        (&["--day", &date(2)], &*format!("from {}", date(1))),
-        // Filters can be pasted from a dashboard URL.
-        (&["--day", &date(1), "--where", "?environment.os=Rocky+Linux"], "match the other options"),
-        (&["--day", &date(1), "--where", "environment.os=Rocky%20Linux"], "match the other options"),
-    ] {
-        let message = erase(options);
-        assert!(message.starts_with("Nothing to erase: ") && message.contains(expected), "{message}");
-    }
-
-    let message = receiver.fail(&["erase", "--day", &date(1), "--where", "environment.so=Debian"]);
-    assert!(message.contains("no field \"environment.so\""), "{message}");
 }
 
 /// For example, two monthly dumps may overlap by a day.
@@ -459,38 +286,4 @@ fn thousands_separator_is_never_parsed_as_a_decimal_point() {
     let mut stored: Vec<_> = lines.iter().filter_map(|line| line["fields"]["environment.coreCount"].as_u64()).collect();
     stored.sort_unstable();
     assert_eq!(stored, [0, 15, 15, 1500]);
-}
-
-#[test]
-fn erase_reports_on_each_of_several_installations() {
-    let receiver = TestReceiver::start();
-    receiver.import(&[], (1..=3).map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
-    let [first, unknown, last] = [1, 9, 3].map(uuid);
-
-    let options = [&first, &unknown, &first, &last].map(|identifier| ["--installation", identifier]);
-    let output = receiver.succeed(&[&["erase"], options.as_flattened()].concat());
-
-    let lines: Vec<_> = output.lines().collect();
-    assert_eq!(lines[0], format!("{first}: Erased 1 report"));
-    assert!(lines[1].starts_with(&format!("{unknown}: Nothing to erase")), "{output}");
-    assert_eq!(lines[2], format!("{last}: Erased 1 report"));
-    receiver.verify(1);
-}
-
-#[test]
-fn erase_handles_two_installations_that_share_a_node() {
-    let receiver = TestReceiver::start();
-    let unidentified = |node| json!({ "version": "26.1.0", "cluster": { "nodeId": uuid(node) } });
-    let on_node_7 = [report(1, 7, "26.1.0"), report(2, 7, "26.1.0"), report(3, 7, "26.1.0"), unidentified(7)];
-    receiver.import(&TABLE, (1..).zip(&on_node_7).map(|(days_ago, report)| row(days_ago, report)));
-    receiver.import(&TABLE, [row(1, &unidentified(8))]);
-    let [first, second] = [1, 2].map(uuid);
-
-    let output = receiver.succeed(&["erase", "--installation", &first, "--installation", &second]);
-
-    // The report without an identifier could be from either, so both count it.
-    assert_eq!(output, format!("{first}: Erased 2 reports\n{second}: Erased 2 reports\n"));
-    assert_eq!(receiver.export(&["--installation", &uuid(3)]).len(), 1);
-    assert_eq!(receiver.export(&["--installation", &uuid(8)]).len(), 1);
-    receiver.verify(2);
 }
