@@ -26,14 +26,14 @@ pub(super) fn card(
     let rows = differences::largest(context.query, candidates);
     let title = match comparison.baseline {
         Baseline::Start(start, _) => format!("Largest changes since {}", long_day(start)),
-        Baseline::All | Baseline::Nothing => format!("Compared with all {}s", context.query.timeline.noun),
+        Baseline::All | Baseline::Nothing => format!("Compared with all {}s", context.query.timeline.counted.noun()),
     };
 
     let mut card = Card { title: Name::new(title), ..Card::default() };
     if !rows.is_empty() {
         card.tables.push(Table::new(TableKind::Differences, context.compared_columns(), rows));
     } else if comparison.selected.size() < MIN_SAMPLE_SIZE {
-        card.message = Some(format!("Too few {}s to compare.", context.query.timeline.noun).into());
+        card.message = Some(format!("Too few {}s to compare.", context.query.timeline.counted.noun()).into());
     } else {
         card.message = Some("No significant differences.".into());
     }
