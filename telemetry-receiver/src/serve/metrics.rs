@@ -51,7 +51,7 @@ async fn read_stored(store: &Store) -> sqlx::Result<Stored> {
     let latest = dashboard::latest_count(store).await?;
 
     let mut snapshot = store.snapshot().await?;
-    let last_report = snapshot.newest_report().await?;
+    let last_report = snapshot.last_report_time().await?;
     let last_counted_day = snapshot.last_counted_day(Day::today()).await?;
 
     Ok(Stored { last_report, last_counted_day, installations: latest.installations, first_time: latest.first_time })

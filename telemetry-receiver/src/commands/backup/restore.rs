@@ -84,7 +84,7 @@ async fn write_checked_copy(backup: &Path, new: &Path, key: &Key, owner: &Owner)
     }
 
     let opened = match copy_file(file, new).await {
-        Ok(()) => Store::open_backup(new, key).await,
+        Ok(()) => Store::open_restored_copy(new, key).await,
         Err(cause) => Err(cause),
     };
     match opened {
@@ -135,7 +135,7 @@ fn find_problem(path: &Path) -> io::Result<Option<&'static str>> {
 
     if let Some(header) = DatabaseHeader::read(&start) {
         // A short file is fine if it has a WAL, which may hold the missing pages.
-        let has_wal = with_suffix(&wal::resolve_symlink(path), JOURNALS[0]).exists();
+        let has_wal = wal::path_of(path).exists();
         if !has_wal && header.has_no_tables() {
             return Ok(Some("the file has no tables. Fix: put its -wal file next to it, or use a different backup"));
         }

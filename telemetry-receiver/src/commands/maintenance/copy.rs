@@ -47,7 +47,7 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), BoxError> {
         source.close().await;
 
         // Pass `EPOCH` so that no day restarts its retention period: the start dates were copied from the source.
-        commands::count(&target, Day::EPOCH).await?;
+        commands::roll_up(&target, Day::EPOCH).await?;
         target.close().await;
         Ok(copied)
     };

@@ -16,7 +16,7 @@ const MAX_LISTED_DIFFERENCES: usize = 20;
 
 /// Recounts all stored reports. The exit code is 1 if the totals were wrong.
 pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, BoxError> {
-    let (location, _) = commands::find(&options.database)?;
+    let (location, _) = commands::find_database(&options.database)?;
     let catalogue = options.catalogue.read(&location)?;
     let has_catalogue = options.catalogue.has_files(&location);
 

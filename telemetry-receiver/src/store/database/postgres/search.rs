@@ -135,7 +135,7 @@ fn combine(problems: &[(String, Problem)]) -> Problem {
 
     match problems.first() {
         Some((_, Problem::Outage(_))) => Problem::Outage(message),
-        Some((_, Problem::Settings(_))) => Problem::Settings(message),
+        Some((_, Problem::Configuration(_))) => Problem::Configuration(message),
         _ => Problem::Other(message),
     }
 }

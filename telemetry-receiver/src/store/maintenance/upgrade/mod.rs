@@ -37,7 +37,7 @@ pub(crate) async fn finish(store: &LockedStore) -> sqlx::Result<()> {
         let mut transaction = store.begin().await?;
         transaction.write_days(days.into_iter()).await?;
         // The converted sets become visible in this transaction, so invalidate the dashboard's caches.
-        transaction.bump_sets_revision().await?;
+        transaction.change_sets_revision().await?;
         schedule_old_table_drop(&mut transaction).await?;
         transaction.delete_setting(settings::UPGRADE).await?;
         transaction.delete_setting(settings::FIRST_DAY).await?;

@@ -123,7 +123,7 @@ impl FieldRules {
     }
 
     /// Overlays a catalogue's rules. Fields missing from it keep their rules, because their reports are still stored.
-    pub(crate) fn with(&self, catalogue: &Catalogue) -> Self {
+    pub(crate) fn with_catalogue(&self, catalogue: &Catalogue) -> Self {
         let mut rules = self.clone();
         catalogue.release().clone_into(&mut rules.release_path);
 
@@ -143,8 +143,8 @@ impl FieldRules {
     }
 
     /// Merges in another database's rules. On conflict, ours wins if a catalogue changed it from the built-in rule.
-    pub(crate) fn with_rules_of(&self, other: &Self, built_in: &Catalogue) -> Self {
-        let built_in = Self::default().with(built_in);
+    pub(crate) fn merged_with(&self, other: &Self, built_in: &Catalogue) -> Self {
+        let built_in = Self::default().with_catalogue(built_in);
         let built_in_kinds: BTreeMap<_, _> = built_in.defined_kinds().collect();
         let is_own = |(path, kind): &(&str, &StoredKind)| match built_in_kinds.get(path) {
             Some(built_in_kind) => built_in_kind != kind && !self.is_outdated(path),
@@ -172,7 +172,7 @@ impl FieldRules {
     }
 
     /// Assumes the kinds of `other` for the fields that these rules don't define.
-    pub(crate) fn or_kinds_of(mut self, other: &Self) -> Self {
+    pub(crate) fn with_fallback_kinds(mut self, other: &Self) -> Self {
         for (path, kind) in other.defined_kinds() {
             if !self.is_defined(path) {
                 self.set_kind(path, kind);

@@ -40,7 +40,7 @@ impl RuleSync {
 
 impl Store {
     pub(crate) async fn stage_catalogue(&self, catalogue: &Catalogue) -> sqlx::Result<()> {
-        self.stage_rules(|known| known.with(catalogue)).await
+        self.stage_rules(|known| known.with_catalogue(catalogue)).await
     }
 
     /// Applies `change` to the newest rules, and stores the result as pending if it differs.
