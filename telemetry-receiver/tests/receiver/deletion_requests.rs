@@ -1,4 +1,4 @@
-//! An erasure from SQLite either reaches each copy of the reports, or names it.
+//! An erasure from SQLite finds an installation's reports, and either reaches each copy of them or names it.
 
 use std::fs;
 use std::io::Read;
