@@ -104,10 +104,14 @@ impl Client {
     fn is_fatal(&self, endpoint: &Endpoint, error: &EndpointError) -> bool {
         match error {
             EndpointError::LoginNeeded | EndpointError::WrongCredentials => true,
-            // Only the initial `/info` request is fatal, not the later ones that confirm leadership.
-            EndpointError::Connect(_) => endpoint.is(&INFO) && !self.has_responded.load(Ordering::Relaxed),
+            EndpointError::Connect(_) => self.is_initial_request(endpoint),
             _ => false,
         }
+    }
+
+    /// Whether this is the `/info` request that all others wait for, and not a later one that confirms leadership.
+    fn is_initial_request(&self, endpoint: &Endpoint) -> bool {
+        endpoint.is(&INFO) && !self.has_responded.load(Ordering::Relaxed)
     }
 
     /// Requests an endpoint over HTTP/1.1 or gRPC, as appropriate.
@@ -125,6 +129,10 @@ impl Client {
     async fn get_with_retry(&self, endpoint: &Endpoint, route: &Route) -> Result<Response, EndpointError> {
         let mut result = self.send(endpoint, route, self.take_idle().await).await;
         if matches!(result, Err(EndpointError::Connect(ConnectError::BrokenOff))) {
+            // A proxy in front of a stopped node accepts connections too. Another of the name's addresses may work.
+            if self.is_initial_request(endpoint) {
+                route.unpin();
+            }
             result = self.send(endpoint, route, None).await;
         }
 
