@@ -1,9 +1,12 @@
-//! Translates the values that KurrentDB's built-in telemetry writes differently from the agent.
+//! Handles the values that KurrentDB's built-in telemetry writes differently from the agent.
+
+use std::sync::LazyLock;
 
 use serde_json::{Map, Value};
 
 use super::Catalogue;
 use super::field::{Field, Kind};
+use super::increase::EPOCH;
 use super::value;
 use crate::values::json;
 
@@ -11,6 +14,17 @@ const EXTERNAL_TCP: &str = "configuration.enableExternalTcp";
 
 /// The flag that newer servers send instead of [`EXTERNAL_TCP`].
 const TCP_PLUGIN: &str = "tcpApi.enabled";
+
+/// A field that every node sends, and that no other product is likely to have.
+const DATABASE_ID: &str = "database.firstEpochId";
+
+/// The fields of KurrentDB's plugins. They include licence states, so they are stored only if the user passes this file.
+static PLUGINS: LazyLock<Catalogue> = LazyLock::new(|| {
+    let mut plugins = Catalogue::default();
+    // A test checks that the file is valid.
+    let _ = plugins.add(include_str!("../../catalogues/kurrentdb-plugins.json"));
+    plugins
+});
 
 /// Returns the field [`EXTERNAL_TCP`] with the value of the report's [`TCP_PLUGIN`], so that one field covers all
 /// releases. Returns `None` if the catalogue ignores either field.
@@ -22,4 +36,21 @@ pub(crate) fn external_tcp<'c>(report: &Map<String, Value>, catalogue: &'c Catal
 
     let field = catalogue.field(EXTERNAL_TCP).filter(|field| field.kind == Kind::Flag)?;
     Some((field, is_enabled))
+}
+
+/// Returns `true` if `name` is a section of a node's report that has only the known fields of one of its plugins.
+///
+/// Every healthy node sends such sections, so they are left out without a warning.
+pub(crate) fn is_plugin_section(report: &Value, name: &str) -> bool {
+    let (Value::Object(report), Value::Object(section)) = (report, &report[name]) else { return false };
+
+    // Other products also use names such as `licensing` and `telemetry`.
+    let is_from_node = json::find(report, DATABASE_ID).is_some();
+    is_from_node && section.keys().all(|key| PLUGINS.matching_field(&format!("{name}.{key}")).is_some())
+}
+
+/// Returns `true` for the epoch number -1, which healthy followers send to mean "unknown".
+pub(crate) fn is_unknown_epoch(field: &Field, value: &Value) -> bool {
+    // A catalogue that wants to store the -1 gives the field another type.
+    *value == -1 && field.path == EPOCH && field.kind == Kind::Count
 }

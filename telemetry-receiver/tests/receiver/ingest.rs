@@ -384,6 +384,37 @@ fn native_kurrentdb_reports_share_one_tcp_field() {
 }
 
 #[test]
+fn only_unexpected_values_of_native_kurrentdb_reports_are_listed_as_dropped() {
+    let receiver = TestReceiver::start();
+    let dropped = |change: fn(&mut Value)| -> Vec<Value> {
+        let mut report = serde_json::from_str(&read_fixture("own-telemetry-26.1.json")).unwrap();
+        change(&mut report);
+        let response = receiver.post(&[], &report).json();
+        response["dropped"].as_array().unwrap().iter().map(|dropped| dropped["field"].clone()).collect()
+    };
+
+    assert_eq!(dropped(|_| {}), [""; 0]);
+    assert_eq!(dropped(|report| report["licensing"] = json!({ "licenseId": "a1", "isExpired": true })), [""; 0]);
+    assert_eq!(dropped(|report| report["database"]["epochNumber"] = json!(-1)), [""; 0]);
+
+    assert_eq!(dropped(|report| report["database"]["epochNumber"] = json!(-2)), ["database.epochNumber"]);
+    assert_eq!(dropped(|report| report["futurePlugin"] = json!({ "enabled": true })), ["futurePlugin"]);
+    assert_eq!(dropped(|report| report["autoScavenge"]["schedule"] = json!("daily")), ["autoScavenge"]);
+    assert_eq!(dropped(|report| report["cluster"]["tcpApi"] = json!({ "enabled": true })), ["cluster.tcpApi"]);
+
+    for fields in receiver.query("SELECT CAST(fields AS TEXT) FROM usage") {
+        assert!(!fields.contains("licensing") && !fields.contains(r#"epochNumber":-"#), "{fields}");
+    }
+}
+
+#[test]
+fn another_products_section_with_a_plugins_name_is_listed_as_dropped() {
+    let response = TestReceiver::start().post(&[], &json!({ "version": "1.0.0", "licensing": { "isTrial": true } }));
+
+    assert_eq!(response.json()["dropped"][0]["field"], "licensing");
+}
+
+#[test]
 fn secondary_index_counts_are_stored() {
     let receiver = receiver_with_kurrentdb_plugins();
     let indexes = json!({
