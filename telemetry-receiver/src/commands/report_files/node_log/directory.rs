@@ -10,12 +10,25 @@ use crate::files::is_stdio;
 
 const PASS_DIRECTORY: &str = "pass the node's log directory, such as /var/log/kurrentdb or /var/log/eventstore";
 
-/// Replaces each directory in `paths` with the log files below it.
-pub(crate) fn log_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, BoxError> {
-    let mut files = Vec::new();
+const UNPACK: &str = "decompress it, and compress logs only with gzip";
+
+/// The endings of the archives and compressed files that can't be read. Only plain gzip can.
+const ARCHIVE_ENDINGS: [&str; 9] = [".7z", ".bz2", ".lz4", ".tar", ".tar.gz", ".tgz", ".xz", ".zip", ".zst"];
+
+/// The files to import.
+#[derive(Default)]
+pub(crate) struct LogFiles {
+    pub(crate) paths: Vec<PathBuf>,
+    /// A note for each archive that was found in a directory. Those are skipped, so that one can't stop a nightly job.
+    pub(crate) notes: Vec<String>,
+}
+
+/// Replaces each directory in `paths` with the log files below it. Fails if there are only archives.
+pub(crate) fn log_files(paths: &[PathBuf]) -> Result<LogFiles, BoxError> {
+    let mut files = LogFiles::default();
     for path in paths {
         if is_stdio(path) || !is_directory(path)? {
-            files.push(path.clone());
+            files.paths.push(path.clone());
             continue;
         }
 
@@ -23,7 +36,17 @@ pub(crate) fn log_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, BoxError> {
         if found.is_empty() {
             return Err(format!("{} has no files named logYYYYMMDD.json. Fix: {PASS_DIRECTORY}", path.display()).into());
         }
-        files.extend(found);
+        for file in found {
+            if is_archive(&file) {
+                files.notes.push(format!("Skipped the archive {}. Fix: {UNPACK}", file.display()));
+            } else {
+                files.paths.push(file);
+            }
+        }
+    }
+
+    if files.paths.is_empty() {
+        return Err(files.notes.join("\n").into());
     }
     Ok(files)
 }
@@ -63,4 +86,8 @@ fn search(directory: &Path, visited: &mut BTreeSet<PathBuf>) -> Result<BTreeSet<
 /// Accepts `log.json` and `log20261218_001.json.gz`, but not `log-stats20261218.json` or `logconfig.json`.
 fn is_main_log(name: &str) -> bool {
     name.strip_prefix("log").is_some_and(|rest| rest.starts_with(['2', '_', '.']) && rest.contains(".json"))
+}
+
+fn is_archive(path: &Path) -> bool {
+    ARCHIVE_ENDINGS.iter().any(|ending| path.to_string_lossy().ends_with(ending))
 }
