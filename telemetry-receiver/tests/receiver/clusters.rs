@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::fixtures::with_lines;
-use crate::support::{TestReceiver, exported, report};
+use crate::support::{TestReceiver, exported, report, uuid};
 
 const SUBSCRIPTIONS: &str = "persistentSubscriptions.count";
 const PROJECTIONS: &str = "projections.totalRunningCount";
@@ -28,6 +28,14 @@ fn with_clusters(clusters: u128, nodes: impl Fn(u128, u64) -> Vec<Value>) -> Tes
 
 fn node(state: &str, subscriptions: u64) -> Value {
     json!({ "cluster.nodeState": state, SUBSCRIPTIONS: subscriptions })
+}
+
+/// Adds the gossip of a three-node cluster to a node's values.
+fn one_of_three(mut values: Value) -> Value {
+    for (member, state) in (1..).zip(["Leader", "Follower", "Follower"]) {
+        values[format!("gossip.{}", uuid(member))] = state.into();
+    }
+    values
 }
 
 fn projections_running(count: u64) -> Value {
@@ -102,6 +110,27 @@ fn two_leaders_on_the_day_of_a_failover_are_summed_once() {
         let receiver = with_clusters(1, |_, _| reporting.to_vec());
         assert_eq!(downloaded_subscriptions(&receiver), 7, "{reporting:?}");
     }
+}
+
+#[test]
+fn leaders_count_is_used_if_a_restarted_follower_makes_its_report_surplus() {
+    // A former leader repeats its last count.
+    for followers_count in [0, 40] {
+        let nodes = [node("Leader", 7), node("Follower", followers_count), node("Follower", 0), node("Follower", 0)];
+        let receiver = with_clusters(1, |_, _| nodes.clone().map(one_of_three).into());
+
+        assert_eq!(receiver.page("/").number("Nodes"), "3");
+        assert_eq!(downloaded_subscriptions(&receiver), 7, "{followers_count}");
+        assert_eq!(selected(&receiver, &format!("{SUBSCRIPTIONS}=5..8")), "1", "{followers_count}");
+    }
+}
+
+#[test]
+fn later_leaders_count_overrides_a_surplus_leaders() {
+    let nodes = [node("Leader", 7), node("Follower", 0), node("Leader", 2), node("Follower", 0)];
+    let receiver = with_clusters(1, |_, _| nodes.clone().map(one_of_three).into());
+
+    assert_eq!(downloaded_subscriptions(&receiver), 2);
 }
 
 #[test]
