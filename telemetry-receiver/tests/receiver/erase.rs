@@ -33,6 +33,26 @@ fn erase_selects_forged_reports_with_dashboard_filters() {
 }
 
 #[test]
+fn erase_refuses_times_that_select_part_of_a_day() {
+    let receiver = TestReceiver::start();
+    receiver.import(&TABLE, [row(2, &single(1, "26.1.0")), row(1, &single(1, "26.1.0"))]);
+
+    for part in [
+        "2026-12-20T23:00..2026-12-21T01:00",
+        "2026-12-20 23:50:00",
+        "2026-12-20T00:00..2026-12-21T00:00",
+        "2026-12-20T00:00..2026-12-20T00:00",
+        "2026-12-20T00:00+02:00..2026-12-21T23:59+02:00",
+    ] {
+        let message = receiver.fail(&["erase", "--day", part]);
+        assert_contains(&message, "expected whole UTC days");
+    }
+
+    let whole_days = "2026-12-20T00:00..2026-12-21T23:59:59";
+    assert_eq!(receiver.succeed(&["erase", "--day", whole_days]), "Erased 2 reports\n");
+}
+
+#[test]
 fn erase_refuses_a_negated_value_that_would_spare_nothing() {
     let receiver = TestReceiver::start();
     let reports = [(2, 1, "23.10.0.0"), (2, 2, "9.9.0+build.3"), (1, 2, "9.9.0+build.3")];
