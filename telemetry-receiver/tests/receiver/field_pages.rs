@@ -60,6 +60,28 @@ fn field_page_and_excel_download_match_an_independent_recount() {
 }
 
 #[test]
+fn excel_chart_has_few_dates_and_shows_years_if_the_page_does() {
+    let weekly = shop_lines(1..=3, (1..=750).step_by(7), |_, _| ("1.0.0", json!({})));
+    let receiver = with_lines(&json!([]), &[], weekly);
+
+    for (period, date_format, days_between_dates, last_day) in [
+        ("30d", "d mmm", 4..=7, "21 Dec"),
+        ("1y", "d mmm yyyy", 52..=91, "21 Dec 2026"),
+        ("all", "d mmm yyyy", 107..=187, "21 Dec 2026"),
+    ] {
+        let file = receiver.get(&format!("/api/v1/fields/environment.os.xlsx?period={period}")).bytes;
+        let mut archive = ZipArchive::new(Cursor::new(&file)).unwrap();
+        let mut part = |name| io::read_to_string(archive.by_name(name).unwrap()).unwrap();
+        let chart = part("xl/charts/chart1.xml");
+        let value_after = |start| chart.split_once(start).unwrap().1.split('"').next().unwrap();
+
+        assert_contains(&chart, &format!(r#"<c:numFmt formatCode="{date_format}""#));
+        assert!(days_between_dates.contains(&value_after(r#"<c:majorUnit val=""#).parse::<u32>().unwrap()), "{period}");
+        assert_contains(&part("xl/sharedStrings.xml"), &format!("<t>{last_day}</t>"));
+    }
+}
+
+#[test]
 fn filter_without_matches_produces_an_empty_workbook() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
