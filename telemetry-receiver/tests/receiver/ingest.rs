@@ -384,6 +384,17 @@ fn native_kurrentdb_reports_share_one_tcp_field() {
 }
 
 #[test]
+fn tcp_field_page_names_the_versions_that_do_not_report_it() {
+    let receiver = TestReceiver::start();
+    receiver.post(&[], &read_fixture("own-telemetry-26.1.json"));
+
+    let page = receiver.page("/fields/configuration.enableExternalTcp").text();
+
+    assert!(page.contains("Version 24.2 doesn't report it"), "{page}");
+    assert!(!page.contains("Up to 24.0"), "{page}");
+}
+
+#[test]
 fn only_unexpected_values_of_native_kurrentdb_reports_are_listed_as_dropped() {
     let receiver = TestReceiver::start();
     let dropped = |change: fn(&mut Value)| -> Vec<Value> {
