@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::thread;
 use std::time::Duration;
 
+use hyper::header::CONTENT_TYPE;
 use hyper::header::HeaderValue;
 use telemetry_core::{Line, OpenError};
 use telemetry_http_client::{Explanation, UNKNOWN_AUTHORITY};
@@ -111,6 +112,8 @@ pub struct Diagnosis {
     ///
     /// If the answer is [`ReceiverAnswer::Unknown`], the status may come from a proxy in front of the endpoint.
     pub status: Option<u16>,
+    /// Whether that response is an HTML page, which many web sites send for every path and method.
+    pub is_html: bool,
 }
 
 impl HttpEndpoint {
@@ -124,9 +127,9 @@ impl HttpEndpoint {
         let explain = |failure: SendFailure| failure.explanation_through(self.proxy_in_use());
 
         let reached = self.reach_with(Client::new(self)?).map_err(explain)?;
-        let Probe { answer, status } = self.ask_with(self.client_for(product)?).map_err(explain)?;
+        let Probe { answer, status, is_html } = self.ask_with(self.client_for(product)?).map_err(explain)?;
         let header_names = self.header_names().map_err(Explanation::without_fix)?;
-        Ok(Diagnosis { reached, answer, header_names, status })
+        Ok(Diagnosis { reached, answer, header_names, status, is_html })
     }
 
     /// Loads the CA and header files, connects and verifies the certificate, as the sink does for a report. No request is sent,
@@ -257,10 +260,17 @@ impl HttpEndpoint {
 struct Probe {
     answer: ReceiverAnswer,
     status: Option<u16>,
+    is_html: bool,
 }
 
 impl Probe {
-    const NO_RESPONSE: Self = Self { answer: ReceiverAnswer::Unknown, status: None };
+    const NO_RESPONSE: Self = Self { answer: ReceiverAnswer::Unknown, status: None, is_html: false };
+
+    fn new(response: &Response) -> Self {
+        let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+        let is_html = content_type.is_some_and(|value| value.to_ascii_lowercase().starts_with("text/html"));
+        Self { answer: receiver_answer(response), status: Some(response.status().as_u16()), is_html }
+    }
 }
 
 impl Client {
@@ -285,7 +295,7 @@ impl Client {
 
     async fn ask_at(&self, url: Url) -> Result<Probe, SendFailure> {
         let probe = match timeout(RESPONSE_TIMEOUT, self.get(url)).await {
-            Ok(Ok(response)) => Probe { answer: receiver_answer(&response), status: Some(response.status().as_u16()) },
+            Ok(Ok(response)) => Probe::new(&response),
             Ok(Err(failure)) if failure.step != Step::Request => return Err(failure),
             // The server is reachable, and may accept reports even though it didn't respond to the `GET`.
             Ok(Err(_)) | Err(_) => Probe::NO_RESPONSE,

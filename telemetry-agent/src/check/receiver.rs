@@ -102,6 +102,11 @@ fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result
             "{result}. Delivery is unconfirmed: a GET request returned HTTP {status}, possibly from a proxy. To test \
              delivery, run `telemetry-agent send`"
         ),
+        // `send` would prove nothing, because such a site accepts the report too.
+        Some(200..300) if diagnosis.answer == ReceiverAnswer::Unknown && diagnosis.is_html => format!(
+            "{result}. Delivery is unconfirmed: a GET request returned an HTML page, possibly from a web site that \
+             discards reports. Check the path in --endpoint, and that reports arrive at your collector"
+        ),
         _ => result.to_owned(),
     };
     Ok((result, diagnosis.header_names))

@@ -4,21 +4,25 @@ use telemetry_testkit::{Answer, Collector};
 
 use crate::agent;
 
-/// Runs `check` against an endpoint that responds with `status`, and returns its output.
+/// Runs `check` against an endpoint that sends this response, and returns its output.
 #[track_caller]
-fn check(status: u16) -> String {
+fn check(response: Answer) -> String {
     let endpoint = Collector::start().unwrap();
-    endpoint.answering_with(vec![Answer::status(status)]);
+    endpoint.answering_with(vec![response]);
 
     let output = agent().option("--endpoint", endpoint.url()).to_its_end(&["check", "--no-node"]).unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
 
+fn html_page(status: u16) -> Answer {
+    Answer::status(status).with_header("content-type", "text/html; charset=utf-8").with_body("<!doctype html>")
+}
+
 #[test]
 fn check_shows_the_status_of_a_refusing_proxy() {
     for status in [302, 401, 403, 502] {
-        let output = check(status);
+        let output = check(Answer::status(status));
         assert!(output.contains(&format!("Delivery is unconfirmed: a GET request returned HTTP {status}")), "{output}");
     }
 }
@@ -26,7 +30,23 @@ fn check_shows_the_status_of_a_refusing_proxy() {
 #[test]
 fn check_accepts_an_endpoint_that_only_handles_post() {
     for status in [200, 404, 405, 501] {
-        let output = check(status);
+        let output = check(Answer::status(status));
+        assert!(output.contains("is accepting unencrypted connections\n"), "{output}");
+    }
+}
+
+#[test]
+fn check_doubts_a_web_page_without_advising_send() {
+    let output = check(html_page(200));
+
+    assert!(output.contains("Delivery is unconfirmed: a GET request returned an HTML page"), "{output}");
+    assert!(!output.contains("telemetry-agent send"), "{output}");
+}
+
+#[test]
+fn check_accepts_the_html_error_page_of_an_endpoint_that_only_handles_post() {
+    for status in [404, 405] {
+        let output = check(html_page(status));
         assert!(output.contains("is accepting unencrypted connections\n"), "{output}");
     }
 }
