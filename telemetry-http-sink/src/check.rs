@@ -6,8 +6,7 @@ use std::pin::Pin;
 use std::thread;
 use std::time::Duration;
 
-use hyper::header::CONTENT_TYPE;
-use hyper::header::HeaderValue;
+use hyper::header::{CONTENT_TYPE, HeaderValue};
 use telemetry_core::{Line, OpenError};
 use telemetry_http_client::{Explanation, UNKNOWN_AUTHORITY};
 use tokio::io::AsyncWrite;
