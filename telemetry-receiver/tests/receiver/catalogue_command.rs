@@ -307,6 +307,15 @@ fn extending_a_catalogue_preserves_its_entries_and_formatting() {
 }
 
 #[test]
+fn catalogues_identifier_is_named_if_the_new_samples_lack_it() {
+    let old = json!([{ "path": "id", "type": "identifier", "installation": true }]).to_string();
+
+    let proposal = propose_from(&[("old", &old), ("reports", r#"{"users":3}"#)], &["reports", "--catalogue", "old"]);
+
+    assert!(proposal.notes.contains("Installation identifier: id (missing from these samples)"), "{}", proposal.notes);
+}
+
+#[test]
 fn samples_are_read_from_a_json_array_or_an_export() {
     let time = "2026-12-20T00:00:00Z";
     let exported =
