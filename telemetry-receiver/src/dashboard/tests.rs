@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::{SemaphorePermit, watch};
 use tokio::{runtime, task, time};
 
+use super::overview::OverviewTurn;
 use super::query::breakdown::Shape;
 use super::url_parameters::{DEFAULT_PERIOD, PERIODS, Period};
 use super::*;
