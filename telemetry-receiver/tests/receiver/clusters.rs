@@ -75,6 +75,7 @@ fn count_is_unknown_on_a_day_without_the_leaders_report() {
         _ => vec![node("Follower", 0), node("ReadOnlyReplica", 0), node("Leader", 4)],
     });
 
+    assert_eq!(selected(&receiver, ""), "1");
     assert_eq!(selected(&receiver, &format!("{SUBSCRIPTIONS}=0")), "0");
     assert_eq!(selected(&receiver, &format!("{SUBSCRIPTIONS}=1..")), "0");
 }
