@@ -23,6 +23,7 @@ mod database;
 mod erase;
 #[path = "../receiver/expired_days.rs"]
 mod expired_days;
+#[allow(dead_code, reason = "some of it is for SQLite")]
 #[path = "../receiver/fixtures.rs"]
 mod fixtures;
 #[path = "../receiver/guides.rs"]

@@ -4,22 +4,12 @@ use std::fs;
 use std::ops::Range;
 use std::process::Output;
 
-use rustix::process::Signal;
-
-use crate::support::{TestReceiver, assert_contains, exported, query_file, report, write_database};
+use crate::fixtures::stopped_receiver;
+use crate::support::{TestReceiver, assert_contains, query_file, write_database};
 
 const PAGE_SIZE: usize = 4096;
 
 const RECOVER: &str = r#"follow "Recover a damaged database" in the manual"#;
-
-/// Creates a database with 20 reports from yesterday. The receiver is stopped, so they are all in the file itself.
-pub(crate) fn stopped_receiver() -> TestReceiver {
-    let mut receiver = TestReceiver::start();
-    receiver.signal(Signal::TERM);
-    receiver.wait();
-    receiver.import(&[], (1..=20).map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
-    receiver
-}
 
 /// Changes the database file's bytes, as a failing disk would.
 pub(crate) fn damage(receiver: &TestReceiver, change: impl FnOnce(&mut [u8])) {

@@ -14,7 +14,7 @@ use crate::support::{PROGRAM, TestReceiver, exported, report, uuid};
 const RARE_VERSION: &str = "26.1.77";
 
 /// Creates a database with ten days of 30 installations, and its backup, `backup.sqlite`.
-fn stopped_receiver() -> TestReceiver {
+fn backed_up_receiver() -> TestReceiver {
     let mut lines = Vec::new();
     for days_ago in 1..=10 {
         for number in 1..=30 {
@@ -33,7 +33,7 @@ fn stopped_receiver() -> TestReceiver {
 
 #[test]
 fn erase_names_the_copies_beside_the_database_and_leaves_them_unchanged() {
-    let receiver = stopped_receiver();
+    let receiver = backed_up_receiver();
     receiver.succeed(&["restore", "backup.sqlite"]);
     receiver.succeed(&["restore", "backup.sqlite"]);
     for name in ["telemetry.sqlite.before-update", "telemetry.sqlite.new", "other.sqlite.replaced"] {
@@ -52,7 +52,7 @@ fn erase_names_the_copies_beside_the_database_and_leaves_them_unchanged() {
 
 #[test]
 fn restore_undoes_an_erasure_and_says_to_repeat_it() {
-    let receiver = stopped_receiver();
+    let receiver = backed_up_receiver();
     receiver.succeed(&["erase", "--installation", &uuid(8)]);
 
     let notes = receiver.notes(&["restore", "backup.sqlite"]);
@@ -63,7 +63,7 @@ fn restore_undoes_an_erasure_and_says_to_repeat_it() {
 
 #[test]
 fn erased_reports_are_unreadable_in_a_backup_and_in_a_restored_database() {
-    let receiver = stopped_receiver();
+    let receiver = backed_up_receiver();
     receiver.succeed(&["restore", "backup.sqlite"]);
     let field = format!(r#""version":"{RARE_VERSION}""#);
 
@@ -79,7 +79,7 @@ fn erased_reports_are_unreadable_in_a_backup_and_in_a_restored_database() {
 
 #[test]
 fn backup_that_is_killed_while_streaming_leaves_no_temporary_file() {
-    let receiver = stopped_receiver();
+    let receiver = backed_up_receiver();
     let temporary = tempfile::tempdir().unwrap();
     let mut command = receiver.command(&["backup", "-"]);
     let mut backup = command.env("TMPDIR", temporary.path()).stdout(Stdio::piped()).spawn().unwrap();
@@ -95,7 +95,7 @@ fn backup_that_is_killed_while_streaming_leaves_no_temporary_file() {
 #[test]
 fn erase_and_verify_show_progress_only_on_a_terminal() {
     skip_unless!(Script);
-    let receiver = stopped_receiver();
+    let receiver = backed_up_receiver();
     assert_eq!(receiver.notes(&["erase", "--installation", &uuid(1)]), "");
     assert_eq!(receiver.notes(&["verify"]), "");
 

@@ -3,38 +3,13 @@
 use std::collections::BTreeSet;
 use std::io::{self, Cursor};
 
-use scraper::{Html, Selector};
 use serde_json::{Value, json};
 use telemetry_testkit::{DashboardPage, wait_until};
 use zip::ZipArchive;
 
 use crate::fixtures::{shop_line, shop_lines, with_fleet, with_lines};
 use crate::recount::{Recount, Snapshot};
-use crate::support::{TestReceiver, assert_contains, exported, fleet, report};
-
-/// Parses an Excel file into cell values, indexed by sheet, row and column.
-pub(crate) fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
-    let mut file = ZipArchive::new(Cursor::new(file)).unwrap();
-    let mut part = |name: &str| Some(Html::parse_fragment(&io::read_to_string(file.by_name(name).ok()?).unwrap()));
-    let selector = |name| Selector::parse(name).unwrap();
-
-    let strings = part("xl/sharedStrings.xml").unwrap();
-    let strings: Vec<String> = strings.select(&selector("t")).map(|text| text.text().collect()).collect();
-
-    let mut sheets = Vec::new();
-    while let Some(sheet) = part(&format!("xl/worksheets/sheet{}.xml", sheets.len() + 1)) {
-        let mut rows = Vec::new();
-        for row in sheet.select(&selector("row")) {
-            let cells = row.child_elements().map(|cell| {
-                let value: String = cell.text().collect();
-                if cell.attr("t") == Some("s") { strings[value.parse::<usize>().unwrap()].clone() } else { value }
-            });
-            rows.push(cells.collect());
-        }
-        sheets.push(rows);
-    }
-    sheets
-}
+use crate::support::{TestReceiver, assert_contains, exported, fleet, report, sheets};
 
 #[test]
 fn field_page_and_excel_download_match_an_independent_recount() {

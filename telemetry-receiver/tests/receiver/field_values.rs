@@ -2,19 +2,16 @@
 
 use serde_json::{Value, json};
 
-use crate::field_pages::sheets;
-use crate::support::{TestReceiver, assert_contains, exported, time, uuid};
+use crate::support::{TestReceiver, assert_contains, exported, sheets, time, uuid};
 
 struct Report {
-    days_ago: u64,
     installation: u128,
-    version: &'static str,
     /// The contents of the report's `x` section.
     values: Value,
 }
 
 fn yesterday(installation: u128, values: Value) -> Report {
-    Report { days_ago: 1, installation, version: "1.0.0", values }
+    Report { installation, values }
 }
 
 /// Starts a receiver and imports `reports`. `fields` lists the name and type of each field in the `x` section.
@@ -25,12 +22,12 @@ fn receiver_with(fields: &[(&str, &str)], reports: impl IntoIterator<Item = Repo
 
     let lines = reports.into_iter().zip(1..).map(|(report, node)| {
         let json = json!({
-            "version": report.version,
+            "version": "1.0.0",
             "cluster": { "nodeId": uuid(node) },
             "database": { "firstEpochId": uuid(report.installation) },
             "x": report.values,
         });
-        exported(&json, report.days_ago, node)
+        exported(&json, 1, node)
     });
     receiver.import(&["--catalogue", "catalogue"], lines);
     receiver
@@ -156,50 +153,4 @@ fn free_form_labels_are_not_normalized() {
     assert_contains(&receiver.get("/api/v1/fields/x.wait.csv").body, "\"PT30S\",6,6,0,6\r\n");
     assert_eq!(receiver.get("/api/v1/installations.json?x.wait=PT30S").json()[0]["installations"], 6);
     assert_contains(&receiver.succeed(&["export"]), r#""x.wait":"PT30S""#);
-}
-
-/// Release filters work on any day. Others work here too, because the retention period starts at import time.
-#[test]
-fn imported_days_older_than_the_retention_period_can_be_filtered() {
-    let reports = [100, 1].into_iter().flat_map(|days_ago| {
-        [(1, "1.0.0"), (2, "1.0.3"), (3, "2.0.3")].map(|(installation, version)| Report {
-            days_ago,
-            installation,
-            version,
-            values: json!({ "on": true }),
-        })
-    });
-    let receiver = receiver_with(&[("on", "flag")], reports);
-    let rows = |table: &str| receiver.get(&format!("/api/v1/{table}")).json().as_array().unwrap().clone();
-
-    let days = rows("installations.json?period=1y&x.on=true");
-    assert_eq!(days[0]["installations"], 3);
-    assert_eq!(days[1]["installations"], 0);
-    assert_eq!(days[99]["installations"], 3);
-
-    // The first report keeps an installation active for the first 7 days of data, and the second adds the last day.
-    let expected = rows("fields/x.on.json?period=1y&version=1.0");
-    assert_eq!(expected.len(), 8);
-    for release in ["1", "..1.0", "1.0..1.9"] {
-        assert_eq!(rows(&format!("fields/x.on.json?period=1y&version={release}")), expected, "{release}");
-    }
-
-    let release_or_version = rows("installations.json?period=30d&version=1.0&version=2.0.3");
-    assert_eq!(release_or_version.last().unwrap()["installations"], 3);
-}
-
-#[test]
-fn placeholder_identifiers_do_not_merge_installations() {
-    let fields = json!([{ "path": "host", "type": "identifier", "installation": true }]);
-    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
-
-    for host in ["Unknown", "Unknown", "(none)", "localhost.localdomain", "unknown-7", "unknown-7"] {
-        let response = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));
-        assert_eq!(response.status, 202, "{host}: {}", response.body);
-    }
-
-    // Each of the four placeholder reports is a separate installation.
-    assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["5"]);
-
-    assert_eq!(receiver.post(&[], &json!({ "host": "unknown" })).status, 202, "a placeholder is a valid field");
 }

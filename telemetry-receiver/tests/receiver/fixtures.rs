@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use telemetry_testkit::Fleet;
 
@@ -48,6 +49,15 @@ pub(crate) fn shop_lines(
 pub(crate) fn with_lines(fields: &Value, options: &[&str], lines: impl IntoIterator<Item = Value>) -> TestReceiver {
     let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], options);
     receiver.import(&["--catalogue", "catalogue"], lines);
+    receiver
+}
+
+/// Creates a database with 20 reports from yesterday. The receiver is stopped, so they are all in the file itself.
+pub(crate) fn stopped_receiver() -> TestReceiver {
+    let mut receiver = TestReceiver::start();
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+    receiver.import(&[], (1..=20).map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
     receiver
 }
 

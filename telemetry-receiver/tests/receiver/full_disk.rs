@@ -7,7 +7,7 @@ use std::process::Command;
 
 use telemetry_testkit::{Rerun, skip_unless, succeed};
 
-use crate::damaged_files::stopped_receiver;
+use crate::fixtures::stopped_receiver;
 use crate::support::{TestReceiver, assert_contains, fail, query_file, report};
 
 /// Runs `test` with the path of an empty disk of 4 MiB. The disk is mounted in a namespace, so nothing is left behind.

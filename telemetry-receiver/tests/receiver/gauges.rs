@@ -2,9 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::field_pages::sheets;
 use crate::fixtures::{shop_line, with_lines};
-use crate::support::{TestReceiver, assert_contains, exported, report};
+use crate::support::{TestReceiver, assert_contains, exported, report, sheets};
 
 const USERS: &str = "/fields/shop.users";
 

@@ -8,7 +8,7 @@ use flate2::write::GzEncoder;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::fixtures::{TABLE, daily_installations, date, row, single};
+use crate::fixtures::{TABLE, daily_installations, date, row, shop_lines, single, with_lines};
 use crate::support::{TestReceiver, exported, time, uuid};
 
 #[test]
@@ -286,4 +286,28 @@ fn thousands_separator_is_never_parsed_as_a_decimal_point() {
     let mut stored: Vec<_> = lines.iter().filter_map(|line| line["fields"]["environment.coreCount"].as_u64()).collect();
     stored.sort_unstable();
     assert_eq!(stored, [0, 15, 15, 1500]);
+}
+
+/// Release filters work on any day. Others work here too, because the retention period starts at import time.
+#[test]
+fn imported_days_older_than_the_retention_period_can_be_filtered() {
+    let version = |installation| ["1.0.0", "1.0.3", "2.0.3"][installation as usize - 1];
+    let lines = shop_lines(1..=3, [100, 1], |installation, _| (version(installation), json!({ "on": true })));
+    let receiver = with_lines(&json!([{ "path": "shop.on", "type": "flag" }]), &[], lines);
+    let rows = |table: &str| receiver.get(&format!("/api/v1/{table}")).json().as_array().unwrap().clone();
+
+    let days = rows("installations.json?period=1y&shop.on=true");
+    assert_eq!(days[0]["installations"], 3);
+    assert_eq!(days[1]["installations"], 0);
+    assert_eq!(days[99]["installations"], 3);
+
+    // The first report keeps an installation active for the first 7 days of data, and the second adds the last day.
+    let expected = rows("fields/shop.on.json?period=1y&version=1.0");
+    assert_eq!(expected.len(), 8);
+    for release in ["1", "..1.0", "1.0..1.9"] {
+        assert_eq!(rows(&format!("fields/shop.on.json?period=1y&version={release}")), expected, "{release}");
+    }
+
+    let release_or_version = rows("installations.json?period=30d&version=1.0&version=2.0.3");
+    assert_eq!(release_or_version.last().unwrap()["installations"], 3);
 }

@@ -315,6 +315,22 @@ fn custom_response_is_not_used_for_keyed_or_invalid_requests() {
 }
 
 #[test]
+fn placeholder_identifiers_do_not_merge_installations() {
+    let fields = json!([{ "path": "host", "type": "identifier", "installation": true }]);
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields.to_string())], &[]);
+
+    for host in ["Unknown", "Unknown", "(none)", "localhost.localdomain", "unknown-7", "unknown-7"] {
+        let response = receiver.post(&[], &json!({ "host": host, "version": "1.0.0" }));
+        assert_eq!(response.status, 202, "{host}: {}", response.body);
+    }
+
+    // Each of the four placeholder reports is a separate installation.
+    assert_eq!(receiver.query("SELECT CAST(COUNT(DISTINCT installation) AS TEXT) FROM usage"), ["5"]);
+
+    assert_eq!(receiver.post(&[], &json!({ "host": "unknown" })).status, 202, "a placeholder is a valid field");
+}
+
+#[test]
 fn country_is_read_only_from_the_proxy_header() {
     let receiver = TestReceiver::with(&["--country-header", "CF-IPCountry"]);
     let post = |headers: &[&str], version: &str| {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use telemetry_testkit::{http, wait_until};
 
-use crate::damaged_files::stopped_receiver;
+use crate::fixtures::stopped_receiver;
 use crate::support::{TestReceiver, assert_contains, exported, report, with_database, write_database};
 
 fn post(receiver: &TestReceiver, number: u128) -> u16 {

@@ -3,9 +3,8 @@
 use serde_json::json;
 use telemetry_testkit::{DashboardPage, wait_until};
 
-use crate::field_pages::sheets;
 use crate::fixtures::{shop_line, shop_lines, with_lines};
-use crate::support::{TestReceiver, assert_contains, exported, report};
+use crate::support::{TestReceiver, assert_contains, exported, report, sheets};
 
 /// Starts a receiver with 22 days of reports. `version(installation, days_ago)` returns `None` to skip one.
 fn shops(options: &[&str], installations: u128, version: impl Fn(u128, u64) -> Option<String>) -> TestReceiver {

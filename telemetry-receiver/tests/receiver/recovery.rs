@@ -7,9 +7,9 @@ use std::{env, fs};
 use rustix::process::Signal;
 use telemetry_testkit::{Page, skip_unless, succeed};
 
-use crate::damaged_files::{damage, overwrite, root_page, stopped_receiver};
+use crate::damaged_files::{damage, overwrite, root_page};
 use crate::expired_days::{change_catalogue, expire, orders_as, shops};
-use crate::fixtures::with_lines;
+use crate::fixtures::{stopped_receiver, with_lines};
 use crate::support::{PROGRAM, TestReceiver, exported, report};
 
 /// Returns the part of the page between this heading and the next.

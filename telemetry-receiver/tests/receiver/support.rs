@@ -1,6 +1,7 @@
 //! A receiver process with a temporary directory.
 
 use std::fs;
+use std::io::{self, Cursor};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::LazyLock;
@@ -8,10 +9,12 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use rustix::process::{Pid, Signal, kill_process};
+use scraper::{Html, Selector};
 use serde_json::{Value, json};
 use sqlx::SqlitePool;
 use telemetry_testkit::{DashboardPage, Fleet, Receiver, http, stopped_clock, succeed, wait_until};
 use tempfile::TempDir;
+use zip::ZipArchive;
 
 use crate::database;
 
@@ -321,6 +324,30 @@ pub(crate) fn fail(command: &mut Command) -> String {
 #[track_caller]
 pub(crate) fn assert_contains(page: &str, expected: &str) {
     assert!(page.contains(expected), "{expected:?} is missing in:\n{page}");
+}
+
+/// Parses an Excel file into cell values, indexed by sheet, row and column.
+pub(crate) fn sheets(file: &[u8]) -> Vec<Vec<Vec<String>>> {
+    let mut file = ZipArchive::new(Cursor::new(file)).unwrap();
+    let mut part = |name: &str| Some(Html::parse_fragment(&io::read_to_string(file.by_name(name).ok()?).unwrap()));
+    let selector = |name| Selector::parse(name).unwrap();
+
+    let strings = part("xl/sharedStrings.xml").unwrap();
+    let strings: Vec<String> = strings.select(&selector("t")).map(|text| text.text().collect()).collect();
+
+    let mut sheets = Vec::new();
+    while let Some(sheet) = part(&format!("xl/worksheets/sheet{}.xml", sheets.len() + 1)) {
+        let mut rows = Vec::new();
+        for row in sheet.select(&selector("row")) {
+            let cells = row.child_elements().map(|cell| {
+                let value: String = cell.text().collect();
+                if cell.attr("t") == Some("s") { strings[value.parse::<usize>().unwrap()].clone() } else { value }
+            });
+            rows.push(cells.collect());
+        }
+        sheets.push(rows);
+    }
+    sheets
 }
 
 pub(crate) fn query_file(file: &Path, query: &'static str) -> Vec<String> {
