@@ -102,7 +102,10 @@ impl Setting for ReportText {
 /// A setting that passes the log's write errors to the sink, so that an unlogged report is not sent.
 ///
 /// A subscriber's writer can't return errors to the sink, so it stores them here instead, on the thread that logged the
-/// event. The sink checks for an error after each event.
+/// event. The sink checks for an error after each event, so this doesn't work for a writer behind a queue.
+///
+/// Give one clone to `Builder::setting` and another to the log's writer, which calls [`note`](Self::note) whenever a write
+/// fails.
 #[derive(Clone, Debug, Default)]
 pub struct WriteErrors(Arc<Mutex<Option<Line>>>);
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// One value from a fixed list. Derive it for an enum whose variants have no fields.
+/// One value from a fixed list. Derive it for an enum whose variants have no fields, along with `Clone` and `Copy`.
 ///
 /// Label names are constants, so text produced at run time can never become a label. Each label is named after its
 /// variant, unless you override that with `#[label("…")]`. Names must be unique and in printable ASCII. If you rename
