@@ -10,10 +10,8 @@ use crate::files::is_stdio;
 
 const PASS_DIRECTORY: &str = "pass the node's log directory, such as /var/log/kurrentdb or /var/log/eventstore";
 
-const UNPACK: &str = "decompress it, and compress logs only with gzip";
-
-/// The endings of the archives and compressed files that can't be read. Only plain gzip can.
-const ARCHIVE_ENDINGS: [&str; 9] = [".7z", ".bz2", ".lz4", ".tar", ".tar.gz", ".tgz", ".xz", ".zip", ".zst"];
+/// The extensions of archives, and of compressed files other than gzip.
+const ARCHIVE_EXTENSIONS: [&str; 11] = ["7z", "bz2", "lz4", "lzma", "tar", "tgz", "txz", "xz", "zip", "zst", "zstd"];
 
 /// The files to import.
 #[derive(Default)]
@@ -38,7 +36,8 @@ pub(crate) fn log_files(paths: &[PathBuf]) -> Result<LogFiles, BoxError> {
         }
         for file in found {
             if is_archive(&file) {
-                files.notes.push(format!("Skipped the archive {}. Fix: {UNPACK}", file.display()));
+                let fix = "replace it with the logs that it contains, either plain or gzipped";
+                files.notes.push(format!("Skipped the archive {}. Fix: {fix}", file.display()));
             } else {
                 files.paths.push(file);
             }
@@ -88,6 +87,8 @@ fn is_main_log(name: &str) -> bool {
     name.strip_prefix("log").is_some_and(|rest| rest.starts_with(['2', '_', '.']) && rest.contains(".json"))
 }
 
+/// Checks every extension, because one can follow another, as in `log.json.tar.gz` and `log.json.xz.1`.
 fn is_archive(path: &Path) -> bool {
-    ARCHIVE_ENDINGS.iter().any(|ending| path.to_string_lossy().ends_with(ending))
+    let name = path.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    name.split('.').any(|extension| ARCHIVE_EXTENSIONS.contains(&extension))
 }
