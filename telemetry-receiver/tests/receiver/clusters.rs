@@ -135,6 +135,26 @@ fn later_leaders_count_overrides_a_surplus_leaders() {
 }
 
 #[test]
+fn surplus_leaders_projections_are_not_used_if_it_has_restarted_without_them() {
+    let in_state = |state: &str, mut values: Value| {
+        values["cluster.nodeState"] = state.into();
+        one_of_three(values)
+    };
+    let receiver = with_clusters(1, |_, _| {
+        let follower = in_state("Follower", projections_running(0));
+        vec![
+            in_state("Leader", projections_running(7)),
+            follower.clone(),
+            follower,
+            in_state("Leader", projections_off()),
+        ]
+    });
+
+    assert_eq!(selected(&receiver, ""), "1");
+    assert_eq!(selected(&receiver, &format!("{PROJECTIONS}=1..")), "0");
+}
+
+#[test]
 fn largest_changes_skips_a_count_that_more_installations_report() {
     let is_listed = |nodes: fn(u128, u64) -> Vec<Value>| {
         let changes = with_clusters(60, nodes).page("/").rows("Largest changes");
