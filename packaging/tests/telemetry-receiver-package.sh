@@ -93,3 +93,75 @@ ls $options /var/lib/private/telemetry-receiver/telemetry.{sqlite,key}
 dpkg --purge telemetry-receiver
 left=$(find /etc /opt /run /srv /usr /var -xdev -name '*telemetry-receiver*')
 [ -z "$left" ]
+
+# The rest follows the guides. ./guides has the commands of each of their sections.
+follow() {
+    source "guides/$1"
+}
+sudo() {
+    "$@"
+}
+
+# Posts a report from another server, with this value in `workers`, the custom field of the import guide.
+post_workers() {
+    local body='{"serverId":"server-'$1'","version":"11.4.1","workers":'$1'}'
+    request 8480 'POST /v1/reports' "Content-Length: ${#body}\r\n$2" "$body"
+}
+# Prints the custom field of all stored reports.
+stored_workers() {
+    telemetry-receiver export | grep --only-matching '"workers":[0-9]*' | cut --delimiter : --fields 2 | sort --numeric-sort | xargs
+}
+
+# Someone tries the receiver in a working directory, and imports their old collector's reports.
+dpkg-deb --extract ./telemetry-receiver_*.deb trial
+(
+    # The guide has sample reports, so there is nothing to export.
+    mysql() { :; }
+    # `serve` runs until it is ready, and is then stopped.
+    telemetry-receiver() {
+        trial/usr/bin/telemetry-receiver "$@" &
+        if [ "$1" = serve ]; then
+            until (is_ready); do sleep 0.1; done
+            kill $!
+        fi
+        wait $!
+    }
+    follow importing.md#1-export-the-old-reports-to-a-file
+    follow importing.md#2-generate-a-catalogue
+    follow importing.md#3-import-the-file
+)
+# That person isn't root.
+chown 1000:1000 telemetry.*
+
+# The service keeps those reports, and stores the custom field of further ones.
+follow install.md#install-it-as-a-service
+[ "$(stored_workers)" = '4 4 16' ]
+post_workers 21 '' | grep '^HTTP/1.1 202'
+[ "$(stored_workers)" = '4 4 16 21' ]
+
+# The service gets a password, a token in the same way, and an answer.
+echo changeit > password.txt
+follow install.md#pass-secrets-to-the-service
+echo secret > tokens.txt
+source <(sed s/password/tokens/g guides/install.md#pass-secrets-to-the-service)
+echo '{"latestVersion":"3.3.0"}' > answer.json
+install --mode=644 answer.json /var/lib/telemetry-receiver/
+echo TELEMETRY_RECEIVER_ANSWER=answer.json >> $options
+systemctl restart telemetry-receiver
+
+# It moves to a new machine. Purging leaves nothing, so this machine can stand in for that one.
+follow operations.md#back-up-the-database
+dpkg --purge telemetry-receiver
+dpkg --install ./telemetry-receiver_*.deb
+follow operations.md#restore-on-a-new-machine
+
+# It still has its reports, catalogue, answer, token and password.
+[ "$(stored_workers)" = '4 4 16 21' ]
+post_workers 22 '' | grep '^HTTP/1.1 401'
+post_workers 23 'Authorization: Bearer secret\r\n' | grep latestVersion
+[ "$(stored_workers)" = '4 4 16 21 23' ]
+request 8481 'GET /' '' '' | grep '^HTTP/1.1 401'
+request 8481 'GET /' "Authorization: Basic $(printf user:changeit | base64)\r\n" '' | grep '^HTTP/1.1 200'
+
+# Only root can read the secrets, and the archive that contains them.
+[ "$(stat --format %a /etc/telemetry-receiver/{password,tokens} files.tar | xargs)" = '600 600 600' ]

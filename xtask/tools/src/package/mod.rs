@@ -172,6 +172,7 @@ fn check_package(program: &str) -> Result<()> {
 fn check_on_release(release: &str, program: &str) -> Result<()> {
     let machine = Machine::boot(release)?;
     copy_downloads(&machine)?;
+    copy_receiver_guides(&machine)?;
     run_script(&machine, "upgrade", &[("PROGRAM", program)])?;
 
     let (node, collector) = machine.in_network(|| Ok((Node::recorded("specified").start()?, Collector::start()?)))?;
@@ -211,6 +212,26 @@ fn copy_downloads(machine: &Machine) -> Result<()> {
     let files = downloads()?.join(".");
     let copy = machine.path("/root");
     Ok(cmd!(shell, "cp --recursive {files} {copy}").quiet().run()?)
+}
+
+/// Writes the commands of each section of the receiver's guides to a file, such as
+/// `/root/guides/install.md#install-it-as-a-service`, so that a test script can follow them.
+///
+/// This includes `text` blocks, which other tests skip because their commands need a prepared machine.
+fn copy_receiver_guides(machine: &Machine) -> Result<()> {
+    let shell = workspace::shell()?;
+    for page in Page::manual()? {
+        let Some(name) = page.path.strip_prefix("docs/receiver/") else { continue };
+
+        for text in page.text.split("\n##") {
+            let section = Page { path: page.path.clone(), text: format!("##{text}") };
+            let anchor = section.anchors().into_iter().next().context("a section has no heading")?;
+            let blocks = section.code_blocks().into_iter().filter(|block| matches!(&*block.language, "sh" | "text"));
+            let commands: String = blocks.map(|block| block.text).collect();
+            shell.write_file(machine.path(&format!("/root/guides/{name}#{anchor}")), commands)?;
+        }
+    }
+    Ok(())
 }
 
 fn run_script(machine: &Machine, name: &str, variables: &[(&str, &str)]) -> Result<()> {
