@@ -89,6 +89,8 @@ echo "TELEMETRY_AGENT_NODE=$NODE" > /etc/telemetry-agent/telemetry-agent@second.
 systemctl enable --now telemetry-agent@second
 wait_until telemetry-agent status --state-dir /var/lib/telemetry-agent@second
 telemetry-agent status --state-dir /var/lib/telemetry-agent
+telemetry-agent check 2> check.log || true
+grep 'telemetry-agent@second is also running' check.log
 
 # An upgrade keeps the options, and restarts the agent only if it runs.
 before=$(systemctl show --property MainPID --value telemetry-agent)
