@@ -10,6 +10,13 @@ const START_TOLERANCE: Duration = Duration::from_millis(100);
 
 const MAX_MOUNTS_BYTES: usize = 1024 * 1024;
 
+/// A process. The start time distinguishes it from a process with the same PID in another container.
+#[derive(Clone, Copy)]
+pub(crate) struct Process {
+    pub(crate) id: u32,
+    pub(crate) started: SystemTime,
+}
+
 /// Returns `true` if the process with this PID started at `started`, and isn't the current process.
 ///
 /// PIDs aren't unique across containers, so the PID alone could match an unrelated process.
