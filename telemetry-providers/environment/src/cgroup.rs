@@ -27,6 +27,9 @@ pub(crate) struct Cgroups {
 /// The size limit for `/proc/PID/cgroup`, which allows a 4 KiB path for each controller.
 const MAX_LIST_BYTES: usize = 64 * 1024;
 
+/// The size limit for a cgroup's files. The longest, `memory.stat`, is about 1 KiB.
+const MAX_FILE_BYTES: usize = 16 * 1024;
+
 /// Linux's `PATH_MAX`.
 const MAX_PATH_BYTES: usize = 4096;
 
@@ -58,12 +61,18 @@ impl Cgroups {
     /// Returns the memory limits of the process's group and all its parents, in bytes.
     pub(crate) fn memory_limits(&self) -> Vec<u64> {
         let Some(location) = self.location(&MEMORY) else { return Vec::new() };
-        let file = match location.version {
-            Version::One => "memory.limit_in_bytes",
-            Version::Two => "memory.max",
+        let limits_in = |file_name, parse: fn(&str) -> Option<u64>| -> Vec<u64> {
+            self.read_up_the_tree(&location, file_name).iter().filter_map(|file| parse(&file.text)).collect()
         };
 
-        self.read_up_the_tree(&location, file).iter().filter_map(|limit| parse_limit(&limit.text)).collect()
+        match location.version {
+            Version::One => {
+                let visible = limits_in("memory.limit_in_bytes", parse_limit);
+                let inherited = limits_in("memory.stat", parse_hierarchical_limit);
+                [visible, inherited].concat()
+            }
+            Version::Two => limits_in("memory.max", parse_limit),
+        }
     }
 
     /// Returns the CPU quotas of the process's group and all its parents, rounded up to whole cores.
@@ -163,7 +172,8 @@ struct LimitFile {
 
 impl LimitFile {
     fn read(path: PathBuf) -> Option<Self> {
-        Some(Self { text: file::read_small(&path)?, path })
+        let text = String::from_utf8(file::read(&path, MAX_FILE_BYTES)?).ok()?;
+        Some(Self { path, text })
     }
 }
 
@@ -189,6 +199,11 @@ fn is_outside(group: &str) -> bool {
 /// Parses a limit. `max` and `-1` mean no limit.
 fn parse_limit(text: &str) -> Option<u64> {
     text.trim().parse().ok()
+}
+
+/// Parses the limit in cgroup v1's `memory.stat`. It covers parents that a container can't see, such as its ECS task.
+fn parse_hierarchical_limit(statistics: &str) -> Option<u64> {
+    parse_limit(statistics.lines().find_map(|line| line.strip_prefix("hierarchical_memory_limit "))?)
 }
 
 /// Parses a cgroup v1 CPU limit, whose quota and period are in separate files.

@@ -39,6 +39,16 @@ fn v1_memory_limits_come_from_the_memory_controller() {
 }
 
 #[test]
+fn v1_memory_limits_include_that_of_a_hidden_parent() {
+    let counters = "total_inactive_file 0\n".repeat(30);
+    let statistics = format!("{counters}hierarchical_memory_limit 200\nhierarchical_memsw_limit 100\n");
+    let files =
+        [("sys/fs/cgroup/memory/memory.limit_in_bytes", "300\n"), ("sys/fs/cgroup/memory/memory.stat", &statistics)];
+
+    check("9:memory:/ecs/task/container\n", &files, &[300, 200]);
+}
+
+#[test]
 fn hybrid_mode_uses_the_hierarchy_that_owns_the_controller() {
     let v1 = ("sys/fs/cgroup/memory/a/memory.limit_in_bytes", "300\n");
     let v2 = ("sys/fs/cgroup/b/memory.max", "100\n");
