@@ -122,6 +122,54 @@ fn operating_system_is_shown_with_its_version() {
     receiver.check_links(&page, 3);
 }
 
+/// Starts a receiver with one installation for each pair of an operating system and its version.
+fn with_systems(fields: &Value, systems: &[(&str, &str)]) -> TestReceiver {
+    let lines = systems.iter().zip(1..).map(|((os, version), number)| {
+        let mut report = report(number, number, "26.1.0");
+        report["environment"] = json!({ "os": os, "osVersion": version });
+        exported(&report, 1, number)
+    });
+    with_lines(fields, &[], lines)
+}
+
+#[test]
+fn unnamed_windows_build_does_not_count_the_named_ones_twice() {
+    let systems = [("Windows", "10.0.14393"), ("Windows", "10.0.17763"), ("Windows", "10.0.20348")];
+    let receiver = with_systems(&json!([]), &systems);
+
+    let page = receiver.page("/fields/environment.os");
+    assert_eq!(page.rows("Distribution"), ["Windows 2022 | 1 of 3", "Windows 2019 | 1 of 3", "Windows | 1 of 3"]);
+    receiver.check_links(&page, 2);
+
+    // The version's own page has one row for the series, with the builds as its sub-rows.
+    let rows = receiver.page("/fields/environment.osVersion").rows("Distribution");
+    assert_eq!(rows, ["10.0 | 3 of 3", "2022 | 1 of 3", "2019 | 1 of 3", "10.0.14393 | 1 of 3"]);
+}
+
+#[test]
+fn red_hat_10_0_keeps_its_row_beside_windows() {
+    let receiver = with_systems(&json!([]), &[("Red Hat Enterprise Linux", "10.0"), ("Windows", "10.0.20348")]);
+    let rows = |url| receiver.page(url).rows("Distribution");
+
+    assert_eq!(rows("/fields/environment.os"), ["Red Hat 10.0 | 1 of 2", "Windows 2022 | 1 of 2"]);
+    assert_eq!(rows("/fields/environment.osVersion"), ["2022 | 1 of 2", "10.0 | 1 of 2"]);
+}
+
+#[test]
+fn named_series_keeps_its_patch_versions() {
+    let fields = json!([{ "path": "environment.osVersion", "type": "version", "names": { "22.04": "Jammy" } }]);
+    let receiver = with_systems(&fields, &[("Ubuntu", "22.04"), ("Ubuntu", "22.04.3")]);
+
+    assert_eq!(receiver.page("/fields/environment.os").rows("Distribution"), ["Ubuntu 22.04 | 2 of 2"]);
+}
+
+#[test]
+fn windows_build_26100_is_named_for_both_of_its_products() {
+    let receiver = with_systems(&json!([]), &[("Windows", "10.0.26100")]);
+
+    assert_eq!(receiver.page("/fields/environment.os").rows("Distribution"), ["Windows 2025 or 11 | 1 of 1"]);
+}
+
 /// These field names clash with URL syntax, routes or reserved query parameters.
 #[test]
 fn links_work_for_reserved_and_special_character_field_names() {
