@@ -15,6 +15,8 @@ const EXTERNAL_TCP: &str = "configuration.enableExternalTcp";
 /// The flag that newer servers send instead of [`EXTERNAL_TCP`].
 const TCP_PLUGIN: &str = "tcpApi.enabled";
 
+const DISK_SIZE: &str = "environment.totalDiskSpace";
+
 /// A field that every node sends, and that no other product is likely to have.
 const DATABASE_ID: &str = "database.firstEpochId";
 
@@ -49,8 +51,14 @@ pub(crate) fn is_plugin_section(report: &Value, name: &str) -> bool {
     is_from_node && section.keys().all(|key| PLUGINS.matching_field(&format!("{name}.{key}")).is_some())
 }
 
-/// Returns `true` for the epoch number -1, which healthy followers send to mean "unknown".
-pub(crate) fn is_unknown_epoch(field: &Field, value: &Value) -> bool {
-    // A catalogue that wants to store the -1 gives the field another type.
-    *value == -1 && field.path == EPOCH && field.kind == Kind::Count
+/// Returns `true` for what healthy nodes send to mean "unknown": an epoch number of -1, or a disk size of 0.
+pub(crate) fn means_unknown(field: &Field, value: &Value) -> bool {
+    let placeholder = match field.path.as_str() {
+        EPOCH => -1,
+        DISK_SIZE => 0,
+        _ => return false,
+    };
+
+    // A catalogue that wants to store the placeholder gives the field another type.
+    field.kind == Kind::Count && value::parse_integer(value, placeholder) == Ok(placeholder)
 }
