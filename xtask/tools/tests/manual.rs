@@ -81,6 +81,21 @@ fn readme_first_steps_appear_in_their_guides() {
     }
 }
 
+/// Interactive zsh and `cmd.exe` have no `#` comments, so they would pass one to the program, or try to run it.
+#[test]
+fn pasted_commands_have_no_comments() {
+    for page in Page::all().unwrap() {
+        // `text` blocks hold the commands that need a prepared machine. A script is saved instead of pasted.
+        let blocks = page.code_blocks().into_iter().filter(|block| matches!(&*block.language, "sh" | "text"));
+        for block in blocks.filter(|block| !block.text.starts_with("#!")) {
+            for line in block.text.lines() {
+                let has_comment = line.starts_with("# ") || line.contains(" #");
+                assert!(!has_comment, "{}: move this comment into the prose: {line}", page.path);
+            }
+        }
+    }
+}
+
 #[test]
 fn json_code_blocks_are_valid() {
     for page in Page::all().unwrap() {

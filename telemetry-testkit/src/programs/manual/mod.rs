@@ -109,7 +109,7 @@ impl Page {
         });
 
         let texts: Vec<_> = lines.chain(self.inline_code()).collect();
-        let commands = texts.iter().flat_map(|text| text.split(['|', ';', '&', '>', '#']));
+        let commands = texts.iter().flat_map(|text| text.split(['|', ';', '&', '>']));
         commands.filter_map(|command| arguments(command, program)).collect()
     }
 }
