@@ -118,7 +118,8 @@ fn invalid_endpoint_fails_the_config_check_but_not_startup() {
 fn unwritable_report_history_fails_the_config_check() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let error = telemetry(file.path(), None).check().unwrap_err().to_string();
-    let record = format!("): can't write to the report history in {}/telemetry-reports: ", file.path().display());
+    let history = file.path().join("telemetry-reports");
+    let record = format!("): can't write to the report history in {}: ", history.display());
     assert!(
         error.starts_with("telemetry reports must be logged before they are sent, but a log is unusable: RecordSink (")
     );

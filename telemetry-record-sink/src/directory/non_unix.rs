@@ -22,6 +22,11 @@ impl Directory {
 
     /// Fails if the path exists but isn't a readable directory.
     pub(crate) fn check_access(path: &Path) -> io::Result<()> {
+        // Windows reports a path below a file as merely missing.
+        if path.ancestors().any(Path::is_file) {
+            return Err(io::ErrorKind::NotADirectory.into());
+        }
+
         match Self::open(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
