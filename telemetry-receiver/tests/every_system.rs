@@ -43,6 +43,38 @@ fn restore_succeeds_only_after_the_receiver_stops() {
 }
 
 #[test]
+#[cfg(windows)]
+fn restore_advises_closing_a_program_that_has_the_database_open() {
+    use std::os::windows::fs::OpenOptionsExt;
+
+    /// `FILE_SHARE_READ | FILE_SHARE_WRITE`, but not `FILE_SHARE_DELETE`, as a backup tool might open the file.
+    const SHARE_MODE: u32 = 0x3;
+
+    let directory = tempfile::tempdir().unwrap();
+    post_report(&serve(command(directory.path())), "26.1.0");
+    succeed(command(directory.path()).args(["backup", "backup.sqlite"]));
+    let database = directory.path().join("telemetry.sqlite");
+    let _open = File::options().read(true).share_mode(SHARE_MODE).open(database).unwrap();
+
+    let rejected = command(directory.path()).args(["restore", "backup.sqlite"]).output().unwrap();
+
+    let message = String::from_utf8(rejected.stderr).unwrap();
+    assert!(message.contains("Fix: close any program that has the file open"), "{message}");
+    assert!(!directory.path().join("telemetry.sqlite.replaced").exists());
+}
+
+#[test]
+fn import_advises_the_log_directory_of_this_system() {
+    let directory = tempfile::tempdir().unwrap();
+
+    let rejected = command(directory.path()).args(["import", "--node-log", "missing"]).output().unwrap();
+
+    let message = String::from_utf8(rejected.stderr).unwrap();
+    let advice = if cfg!(windows) { "without wildcards or a final backslash" } else { "/var/log/kurrentdb" };
+    assert!(message.contains(advice), "{message}");
+}
+
+#[test]
 fn import_reads_an_agent_export_from_stdin() {
     let directory = tempfile::tempdir().unwrap();
     let line = serde_json::json!({

@@ -178,7 +178,15 @@ async fn replace(database: &Path, new: &Path) -> Result<Option<Replaced>, BoxErr
         return Err(format!("can't restore while another program has {} open. Fix: {fix}", database.display()).into());
     }
 
-    swap_files(database, new).map_err(|cause| unwritable(database, &cause))
+    swap_files(database, new).map_err(|cause| {
+        // On Windows, any program can block a rename by having the file open.
+        if cfg!(windows) {
+            let fix = "close any program that has the file open, such as a backup tool";
+            format!("can't replace {}: {cause}. Fix: {fix}", database.display()).into()
+        } else {
+            unwritable(database, &cause)
+        }
+    })
 }
 
 /// Moves the database and its journals aside, and puts `new` in its place.
@@ -195,14 +203,30 @@ fn swap_files(database: &Path, new: &Path) -> io::Result<Option<Replaced>> {
         link_or_copy(database, &kept)?;
         sync_directory_of(database)?;
     }
-    for suffix in journals {
+    for suffix in &journals {
         fs::rename(with_suffix(database, suffix), with_suffix(&kept, suffix))?;
     }
     let _ = fs::remove_file(with_suffix(database, INDEX));
-    fs::rename(new, database)?;
+
+    if let Err(cause) = fs::rename(new, database) {
+        // Unless a journal has moved, the database is unchanged, and `kept` would only look like a saved copy.
+        if has_old_files && journals.is_empty() {
+            let _ = undo_saving(&kept, renumbered.as_deref());
+        }
+        return Err(cause);
+    }
     sync_directory_of(database)?;
 
     Ok(has_old_files.then_some(Replaced { kept, renumbered }))
+}
+
+/// Removes `kept`, and returns its name to the database that an earlier restore saved.
+fn undo_saving(kept: &Path, renumbered: Option<&Path>) -> io::Result<()> {
+    fs::remove_file(kept)?;
+    if let Some(renumbered) = renumbered {
+        rename_database(renumbered, kept)?;
+    }
+    Ok(())
 }
 
 /// Creates a hard link, falling back to a copy on file systems that don't support them.
@@ -225,20 +249,57 @@ fn renumber(kept: &Path) -> io::Result<Option<PathBuf>> {
     let numbers = fs::read_dir(directory(kept))?.flatten().filter_map(|file| number_of(file.file_name().to_str()?));
     let renumbered = with_suffix(kept, &format!(".{}", numbers.max().unwrap_or_default() + 1));
 
+    Ok(rename_database(kept, &renumbered)?.then_some(renumbered))
+}
+
+/// Renames a database and its journals. Returns `false` if none of those files exists.
+fn rename_database(from: &Path, to: &Path) -> io::Result<bool> {
     let mut has_moved = false;
     for suffix in JOURNALS.into_iter().chain([""]) {
-        match fs::rename(with_suffix(kept, suffix), with_suffix(&renumbered, suffix)) {
+        match fs::rename(with_suffix(from, suffix), with_suffix(to, suffix)) {
             Ok(()) => has_moved = true,
             Err(cause) if cause.kind() == io::ErrorKind::NotFound => {}
             Err(cause) => return Err(cause),
         }
     }
-    Ok(has_moved.then_some(renumbered))
+    Ok(has_moved)
 }
 
 /// Deletes a database and its auxiliary files, ignoring errors. The database must not be in use.
 fn delete_database(path: &Path) {
     for suffix in [""].into_iter().chain(JOURNALS).chain([INDEX]) {
         let _ = fs::remove_file(with_suffix(path, suffix));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_swap_leaves_the_files_as_they_were() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name| directory.path().join(name);
+        fs::write(path("db"), "live").unwrap();
+        fs::write(path("db.replaced"), "earlier").unwrap();
+
+        assert!(swap_files(&path("db"), &path("missing")).is_err());
+
+        assert_eq!(fs::read_to_string(path("db")).unwrap(), "live");
+        assert_eq!(fs::read_to_string(path("db.replaced")).unwrap(), "earlier");
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 2);
+    }
+
+    #[test]
+    fn failed_swap_keeps_the_copy_that_has_the_wal() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name| directory.path().join(name);
+        fs::write(path("db"), "live").unwrap();
+        fs::write(path("db-wal"), "newest").unwrap();
+
+        assert!(swap_files(&path("db"), &path("missing")).is_err());
+
+        assert_eq!(fs::read_to_string(path("db.replaced")).unwrap(), "live");
+        assert_eq!(fs::read_to_string(path("db.replaced-wal")).unwrap(), "newest");
     }
 }

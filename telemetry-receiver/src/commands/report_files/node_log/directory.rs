@@ -8,7 +8,12 @@ use crate::commands::report_files::unreadable;
 use crate::failure::BoxError;
 use crate::files::is_stdio;
 
-const PASS_DIRECTORY: &str = "pass the node's log directory, such as /var/log/kurrentdb or /var/log/eventstore";
+const PASS_DIRECTORY: &str = if cfg!(windows) {
+    // PowerShell 5.1 turns the final backslash of a path with spaces into a quote.
+    "pass the `logs` directory of the node's installation, without wildcards or a final backslash"
+} else {
+    "pass the node's log directory, such as /var/log/kurrentdb or /var/log/eventstore"
+};
 
 /// The extensions of archives, and of compressed files other than gzip.
 const ARCHIVE_EXTENSIONS: [&str; 11] = ["7z", "bz2", "lz4", "lzma", "tar", "tgz", "txz", "xz", "zip", "zst", "zstd"];
