@@ -10,18 +10,23 @@
 //! }
 //! ```
 
+use std::io;
 use std::path::Path;
 use std::time::SystemTime;
 
 use serde_json::{Deserializer, Map, Value};
 use telemetry_files::json::UntrustedObject;
 use telemetry_http_client::file;
+use telemetry_http_client::text::TextError;
 
 use crate::node::NodeError;
 use crate::output;
 
 /// The default size at which a node rotates its log file.
 const MAX_LOG_BYTES: u64 = 1024 * 1024 * 1024;
+
+/// The byte order mark of the files that PowerShell 5.1 writes with `>`.
+const UTF_16_BOM: [u8; 2] = [0xff, 0xfe];
 
 /// The prefixes of the log lines that introduce a telemetry message.
 const HEADINGS: [&str; 2] = ["Telemetry not sent; opted out:", "Sending telemetry data to "];
@@ -36,8 +41,15 @@ pub(super) struct Message {
 
 /// Returns the last message in a log file.
 pub(super) fn last_message(path: &Path) -> Result<Message, NodeError> {
-    let log = file::read_bytes(path, MAX_LOG_BYTES).map_err(|cause| NodeError::Log { path: path.to_owned(), cause })?;
-    find(&String::from_utf8_lossy(&log)).ok_or_else(|| NodeError::NoMessage { path: path.to_owned() })
+    let unreadable = |cause| NodeError::Log { path: path.to_owned(), cause };
+    let log = file::read_bytes(path, MAX_LOG_BYTES).map_err(unreadable)?;
+    if log.starts_with(&UTF_16_BOM) {
+        return Err(unreadable(io::Error::other(TextError::Utf16)));
+    }
+
+    // PowerShell 5.1 also starts a UTF-8 file with a byte order mark.
+    let log = String::from_utf8_lossy(&log);
+    find(log.trim_start_matches('\u{feff}')).ok_or_else(|| NodeError::NoMessage { path: path.to_owned() })
 }
 
 fn find(log: &str) -> Option<Message> {
@@ -127,6 +139,26 @@ mod tests {
         }
 
         check_log(&object, None);
+    }
+
+    #[test]
+    fn utf_16_log_is_rejected_for_its_encoding() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log.json");
+        let log = format!("\u{feff}{}", message("1"));
+        std::fs::write(&path, log.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+
+        let error = last_message(&path).unwrap_err().to_string();
+        assert!(error.ends_with("log.json: expected UTF-8, found UTF-16"), "{error}");
+    }
+
+    #[test]
+    fn utf_8_byte_order_mark_is_ignored() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log.json");
+        std::fs::write(&path, format!("\u{feff}{}", message("1"))).unwrap();
+
+        assert_eq!(last_message(&path).unwrap().object["version"], "1");
     }
 
     #[test]
