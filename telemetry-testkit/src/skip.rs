@@ -59,7 +59,8 @@ impl Requirement {
             Self::Script => ("test -x /usr/bin/script", "install Debian's package `bsdutils`"),
             Self::Sqlite3 => ("command -v sqlite3", "install Debian's package `sqlite3`"),
             Self::Strace => ("/usr/bin/strace -o /dev/null true", "install Debian's package `strace`"),
-            // The `tar` of macOS and Windows has the decompressor built in.
+            Self::Xz if cfg!(windows) => return check_xz_on_windows(),
+            // The `tar` of macOS has the decompressor built in.
             Self::Xz => ("command -v xz || tar --version | grep liblzma", "install Debian's package `xz-utils`"),
         };
 
@@ -83,6 +84,16 @@ pub fn skip(fix: &str) {
 
     // The test harness would capture `eprintln!`. A single write keeps the lines of parallel tests apart.
     let _ = io::stderr().write_all(line.as_bytes());
+}
+
+/// Checks without a shell that `tar` has xz built in, because the `tar` of Windows can hang with an external `xz`.
+fn check_xz_on_windows() -> bool {
+    let version = Command::new("tar").arg("--version").output();
+    let is_met = version.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("liblzma"));
+    if !is_met {
+        skip("use a version of Windows whose `tar --version` lists liblzma");
+    }
+    is_met
 }
 
 #[cfg(test)]

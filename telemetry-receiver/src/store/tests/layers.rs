@@ -46,7 +46,9 @@ fn files_without_tests(path: PathBuf) -> Vec<PathBuf> {
         Vec::new()
     } else if path.is_dir() {
         path.read_dir().unwrap().flat_map(|entry| files_without_tests(entry.unwrap().path())).collect()
-    } else {
+    } else if path.extension().is_some_and(|extension| extension == "rs") {
         vec![path]
+    } else {
+        Vec::new()
     }
 }
