@@ -47,11 +47,11 @@ fn download_file_name_includes_the_filter() {
         header.unwrap_or_default().to_owned()
     };
 
-    assert_eq!(name("installations.csv"), r#"inline; filename="installations.csv""#);
-    assert_eq!(name("fields/site.xlsx?version=1.0&site=a"), r#"inline; filename="site_version=1.0_site=a.xlsx""#);
+    assert_eq!(name("installations.csv"), r#"attachment; filename="installations.csv""#);
+    assert_eq!(name("fields/site.xlsx?version=1.0&site=a"), r#"attachment; filename="site_version=1.0_site=a.xlsx""#);
     assert_eq!(name("releases.json?site=%22a/b%0D%0A"), r#"inline; filename="releases_site=-a-b--.json""#);
     assert_eq!(
         name("flags.csv?site=K%C3%B6ln"),
-        r#"inline; filename="flags_site=K-ln.csv"; filename*=UTF-8''flags_site%3DK%C3%B6ln.csv"#
+        r#"attachment; filename="flags_site=K-ln.csv"; filename*=UTF-8''flags_site%3DK%C3%B6ln.csv"#
     );
 }

@@ -7,7 +7,7 @@ const MAX_BYTES: usize = 200;
 
 /// Builds a `Content-Disposition` header whose file name includes the filter, such as `releases_os=Debian.csv`.
 ///
-/// The disposition is `inline`, so that browsers still display formats such as JSON.
+/// Only JSON is `inline`, so that browsers display it. WebKit would also display CSV instead of saving it.
 pub(super) fn content_disposition(table: &str, selection: &Selection, extension: &str) -> String {
     let mut stem = table.to_owned();
     for (name, value) in selection.parameters() {
@@ -18,10 +18,11 @@ pub(super) fn content_disposition(table: &str, selection: &Selection, extension:
     let stem = stem.replace(|character: char| !character.is_alphanumeric() && !"._=+".contains(character), "-");
     let name = format!("{}.{extension}", &stem[..stem.floor_char_boundary(MAX_BYTES)]);
 
+    let disposition = if extension == "json" { "inline" } else { "attachment" };
     if name.is_ascii() {
-        format!(r#"inline; filename="{name}""#)
+        format!(r#"{disposition}; filename="{name}""#)
     } else {
         let in_ascii = name.replace(|character: char| !character.is_ascii(), "-");
-        format!(r#"inline; filename="{in_ascii}"; filename*=UTF-8''{}"#, encoded(&name))
+        format!(r#"{disposition}; filename="{in_ascii}"; filename*=UTF-8''{}"#, encoded(&name))
     }
 }
