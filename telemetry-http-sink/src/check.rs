@@ -6,12 +6,13 @@ use std::pin::Pin;
 use std::thread;
 use std::time::Duration;
 
+use http_body_util::{BodyExt, Limited};
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use telemetry_core::{Line, OpenError};
 use telemetry_http_client::{Explanation, UNKNOWN_AUTHORITY};
 use tokio::io::AsyncWrite;
 use tokio::runtime::Builder;
-use tokio::time::{timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 use url::Url;
 
 use crate::client::Client;
@@ -195,6 +196,9 @@ const RECEIVER_HEADER: &str = "telemetry-receiver";
 /// The timeout for each request of [`HttpEndpoint::ask`], including the time to connect.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// A longer response of type `text/html` is assumed to be a page, without reading the rest.
+const MAX_PLAIN_TEXT_BYTES: usize = 4096;
+
 /// How the endpoint would respond to a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -265,10 +269,10 @@ struct Probe {
 impl Probe {
     const NO_RESPONSE: Self = Self { answer: ReceiverAnswer::Unknown, status: None, is_html: false };
 
-    fn new(response: &Response) -> Self {
-        let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
-        let is_html = content_type.is_some_and(|value| value.to_ascii_lowercase().starts_with("text/html"));
-        Self { answer: receiver_answer(response), status: Some(response.status().as_u16()), is_html }
+    async fn read(response: Response, deadline: Instant) -> Self {
+        let answer = receiver_answer(&response);
+        let status = response.status().as_u16();
+        Self { answer, status: Some(status), is_html: is_html_page(response, deadline).await }
     }
 }
 
@@ -293,8 +297,9 @@ impl Client {
     }
 
     async fn ask_at(&self, url: Url) -> Result<Probe, SendFailure> {
-        let probe = match timeout(RESPONSE_TIMEOUT, self.get(url)).await {
-            Ok(Ok(response)) => Probe::new(&response),
+        let deadline = Instant::now() + RESPONSE_TIMEOUT;
+        let probe = match timeout_at(deadline, self.get(url)).await {
+            Ok(Ok(response)) => Probe::read(response, deadline).await,
             Ok(Err(failure)) if failure.step != Step::Request => return Err(failure),
             // The server is reachable, and may accept reports even though it didn't respond to the `GET`.
             Ok(Err(_)) | Err(_) => Probe::NO_RESPONSE,
@@ -305,6 +310,22 @@ impl Client {
         }
         Ok(probe)
     }
+}
+
+/// Returns `true` for the type `text/html`, unless the body turns out to be short text without markup.
+///
+/// PHP, Flask and Express use that type by default, even for an empty body or a bare `OK`.
+async fn is_html_page(response: Response, deadline: Instant) -> bool {
+    let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    if !content_type.is_some_and(|value| value.to_ascii_lowercase().starts_with("text/html")) {
+        return false;
+    }
+
+    let body = Limited::new(response.into_body(), MAX_PLAIN_TEXT_BYTES);
+    let Ok(Ok(body)) = timeout_at(deadline, body.collect()).await else { return true };
+
+    let is_plain_text = std::str::from_utf8(&body.to_bytes()).is_ok_and(|text| !text.contains('<'));
+    !is_plain_text
 }
 
 fn receiver_answer(response: &Response) -> ReceiverAnswer {

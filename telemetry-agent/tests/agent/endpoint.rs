@@ -44,6 +44,25 @@ fn check_doubts_a_web_page_without_advising_send() {
 }
 
 #[test]
+fn check_doubts_long_compressed_and_partial_web_pages() {
+    let long = format!("{}<html>", "\n".repeat(100_000));
+    let gzip_header = b"\x1f\x8b\x08";
+
+    for body in [long.as_bytes(), gzip_header, "\u{feff}\n<h1>Welcome</h1>".as_bytes()] {
+        let output = check(html_page(200).with_body(body));
+        assert!(output.contains("a GET request returned an HTML page"), "{output}");
+    }
+}
+
+#[test]
+fn check_accepts_plain_text_that_is_labelled_as_html() {
+    for (status, body) in [(200, "OK"), (200, r#"{"ok": true}"#), (200, ""), (204, "")] {
+        let output = check(html_page(status).with_body(body));
+        assert!(output.contains("is accepting unencrypted connections\n"), "{output}");
+    }
+}
+
+#[test]
 fn check_accepts_the_html_error_page_of_an_endpoint_that_only_handles_post() {
     for status in [404, 405] {
         let output = check(html_page(status));
