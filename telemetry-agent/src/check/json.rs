@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use telemetry_core::{Absence, Consent};
 
 use super::Findings;
-use super::receiver::ReceiverCheck;
+use super::receiver::{Connection, ReceiverCheck};
 use crate::findings::{EndpointSummary, Problem};
 
 /// Renders the findings as one JSON object with sorted keys.
@@ -46,13 +46,19 @@ fn receiver(receivers: &[ReceiverCheck]) -> Value {
         return json!({ "address": null, "headers": null, "reason": null, "state": "none" });
     };
 
+    let (state, headers) = match &first.connection {
+        Connection::Skipped { .. } => ("left alone", None),
+        Connection::Reached { headers, .. } => ("reached", Some(headers)),
+        Connection::Unreachable(_) => ("unreachable", None),
+    };
+
     let shown = receivers.iter().filter(|receiver| receiver.is_endpoint == first.is_endpoint);
     let addresses: Vec<_> = shown.map(|receiver| receiver.address.as_str()).collect();
     json!({
         "address": addresses.join(", "),
-        "headers": first.headers,
-        "reason": first.problem.as_ref().map(|problem| &problem.reason),
-        "state": first.state,
+        "headers": headers,
+        "reason": first.problem().map(|problem| &problem.reason),
+        "state": state,
     })
 }
 

@@ -79,8 +79,8 @@ impl Findings {
         let sending = SendSettings::new(options, own_consent, preview.destinations());
 
         let mut receivers = ReceiverCheck::all(options, &product, consent, &sending.destinations);
-        for receiver in receivers.iter_mut().filter(|receiver| receiver.problem.is_none()) {
-            receiver.problem = agent.problem_with(&receiver.address);
+        for receiver in &mut receivers {
+            receiver.agent_problem = agent.problem_with(&receiver.address);
         }
 
         // Settings are printed in the order in which they are added here.
@@ -138,7 +138,7 @@ impl Findings {
             return Vec::new();
         }
 
-        let working = self.receivers.iter().filter(|receiver| receiver.problem.is_none());
+        let working = self.receivers.iter().filter(|receiver| receiver.problem().is_none());
         working.map(|receiver| receiver.address.as_str()).collect()
     }
 
@@ -164,7 +164,7 @@ impl Findings {
             Consent::Unknown(_) => true,
         };
 
-        let receiver_problems = self.receivers.iter().filter(|receiver| receiver.problem.is_some()).count();
+        let receiver_problems = self.receivers.iter().filter(|receiver| receiver.problem().is_some()).count();
         let others = [is_consent_a_problem, !self.is_logged];
         node_problems + receiver_problems + others.into_iter().filter(|is_problem| *is_problem).count()
     }

@@ -13,14 +13,25 @@ use crate::options::Options;
 pub(super) struct ReceiverCheck {
     /// `true` for `--endpoint`, and `false` for a third-party sink's destination.
     pub(super) is_endpoint: bool,
-    /// `left alone`, `reached` or `unreachable`, as in the JSON.
-    pub(super) state: &'static str,
     pub(super) address: String,
-    /// The result as a sentence, or `None` if `problem` describes it.
-    pub(super) description: Option<String>,
-    /// The names of the headers sent to the receiver.
-    pub(super) headers: Option<Vec<String>>,
-    pub(super) problem: Option<Problem>,
+    pub(super) connection: Connection,
+    /// The problem that the running agent has with this destination.
+    pub(super) agent_problem: Option<Problem>,
+}
+
+/// The outcome of connecting to a destination.
+#[cfg_attr(not(feature = "http-sink"), expect(dead_code, reason = "only the HTTP sink's endpoint is probed"))]
+pub(super) enum Connection {
+    Skipped {
+        reason: &'static str,
+    },
+    Reached {
+        /// A phrase to print after the destination's URL.
+        description: String,
+        /// The names of the headers sent to the receiver.
+        headers: Vec<String>,
+    },
+    Unreachable(Problem),
 }
 
 impl ReceiverCheck {
@@ -32,13 +43,17 @@ impl ReceiverCheck {
         endpoint.into_iter().chain(others).collect()
     }
 
-    fn unchecked(address: &str, description: Option<String>) -> Self {
-        let address = address.to_owned();
-        Self { is_endpoint: false, state: "left alone", address, description, headers: None, problem: None }
+    /// Returns why reports won't arrive at this destination.
+    pub(super) fn problem(&self) -> Option<&Problem> {
+        match &self.connection {
+            Connection::Unreachable(problem) => Some(problem),
+            Connection::Skipped { .. } | Connection::Reached { .. } => self.agent_problem.as_ref(),
+        }
     }
 
     fn third_party(address: &str) -> Self {
-        Self::unchecked(address, Some(format!("Did not connect to {address}: third-party sinks can't be checked")))
+        let connection = Connection::Skipped { reason: "third-party sinks can't be checked" };
+        Self { is_endpoint: false, address: address.to_owned(), connection, agent_problem: None }
     }
 
     #[cfg(not(feature = "http-sink"))]
@@ -51,26 +66,19 @@ impl ReceiverCheck {
     fn probe(options: &Options, product: &Product, consent: Consent) -> Option<Self> {
         let endpoint = options.endpoint.configured()?;
         let address = endpoint.destination().to_string();
-        let receiver = Self { is_endpoint: true, ..Self::unchecked(&address, None) };
 
-        if !consent.is_granted() {
-            let why = if matches!(consent, Consent::OptedOut(_)) { "opted out" } else { "consent is unknown" };
-            return Some(Self { description: Some(format!("Did not connect to {address}: {why}")), ..receiver });
-        }
-
-        Some(match diagnose(&endpoint, product, &address) {
-            Ok((result, headers)) => {
-                let description = Some(format!("{address} {result}"));
-                Self { state: "reached", description, headers: Some(headers), ..receiver }
-            }
-            Err(problem) => Self { state: "unreachable", problem: Some(problem), ..receiver },
-        })
+        let connection = match consent {
+            Consent::Granted => diagnose(&endpoint, product, &address).unwrap_or_else(Connection::Unreachable),
+            Consent::OptedOut(_) => Connection::Skipped { reason: "opted out" },
+            Consent::Unknown(_) => Connection::Skipped { reason: "consent is unknown" },
+        };
+        Some(Self { is_endpoint: true, address, connection, agent_problem: None })
     }
 }
 
-/// Connects to the endpoint. Returns a phrase to print after its URL, and the names of the request headers.
+/// Connects to the endpoint. Fails if it can't be reached, or wouldn't accept a report.
 #[cfg(feature = "http-sink")]
-fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<(String, Vec<String>), Problem> {
+fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result<Connection, Problem> {
     let diagnosis = endpoint.diagnose(product.name).map_err(|explanation| {
         let reason = format!("can't reach {address}: {}", Line::new(explanation.cause));
         Problem::new(reason, explanation.fix.unwrap_or("correct the endpoint's settings"))
@@ -97,7 +105,7 @@ fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result
         _ => "is accepting unencrypted connections",
     };
 
-    let result = match diagnosis.status {
+    let description = match diagnosis.status {
         Some(status) if diagnosis.answer == ReceiverAnswer::Unknown && may_block_reports(status) => format!(
             "{result}. Delivery is unconfirmed: a GET request returned HTTP {status}, possibly from a proxy. To test \
              delivery, run `telemetry-agent send`"
@@ -109,7 +117,7 @@ fn diagnose(endpoint: &HttpEndpoint, product: &Product, address: &str) -> Result
         ),
         _ => result.to_owned(),
     };
-    Ok((result, diagnosis.header_names))
+    Ok(Connection::Reached { description, headers: diagnosis.header_names })
 }
 
 /// Returns `true` for a redirect or an error, except for the usual responses to `GET` from a `POST`-only endpoint.

@@ -1,6 +1,7 @@
 //! The text output of `check`: a one-line verdict, followed by details and two tables.
 
 use super::Findings;
+use super::receiver::{Connection, ReceiverCheck};
 use crate::findings::NodeSummary;
 use crate::output::aligned;
 
@@ -51,15 +52,7 @@ fn details(findings: &Findings) -> Vec<String> {
         lines.push(format!("Another problem: {problem}"));
     }
 
-    for receiver in &findings.receivers {
-        lines.extend(receiver.description.clone());
-        if let Some(headers) = &receiver.headers {
-            lines.push(format!(
-                "The receiver will see this machine's IP address and these headers: {}",
-                headers.join(", ")
-            ));
-        }
-    }
+    lines.extend(findings.receivers.iter().flat_map(connection_lines));
     lines.extend(findings.sink_notes.iter().cloned());
 
     match &findings.node {
@@ -75,6 +68,19 @@ fn details(findings: &Findings) -> Vec<String> {
     }
 
     lines
+}
+
+fn connection_lines(receiver: &ReceiverCheck) -> Vec<String> {
+    let address = &receiver.address;
+    match &receiver.connection {
+        Connection::Skipped { reason } => vec![format!("Did not connect to {address}: {reason}")],
+        Connection::Reached { description, headers } => vec![
+            format!("{address} {description}"),
+            format!("The receiver will see this machine's IP address and these headers: {}", headers.join(", ")),
+        ],
+        // The problem is printed with those of the other settings.
+        Connection::Unreachable(_) => Vec::new(),
+    }
 }
 
 fn endpoint_table(node: &NodeSummary) -> String {
