@@ -6,6 +6,7 @@ mod excel;
 mod file_name;
 mod table;
 mod tables;
+mod visible_count;
 
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
