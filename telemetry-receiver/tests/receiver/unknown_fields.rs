@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 use telemetry_testkit::wait_until;
 
-use crate::support::{TestReceiver, report, uuid};
+use crate::support::{TestReceiver, report, uuid, write_database};
 
 const CATALOGUE: &str = r#"[
   {"path": "id", "type": "identifier", "installation": true},
@@ -105,4 +105,22 @@ fn dashboard_suggests_the_catalogue_command_if_reports_lack_identifiers() {
     assert!(page.contains("telemetry-receiver catalogue reports.jsonl"), "{page}");
     assert!(!page.contains("wishlists"));
     assert!(!receiver.has_stored("wishlists"));
+}
+
+#[test]
+fn failure_to_record_new_fields_is_logged_once() {
+    const WARNING: &str = "Can't update the dashboard's list of new fields";
+    let receiver = TestReceiver::with_files(&[("--catalogue", CATALOGUE)], &[]);
+    write_database(
+        &receiver.path("telemetry.sqlite"),
+        "CREATE TRIGGER refuse BEFORE INSERT ON setting WHEN new.name = 'unknown fields'
+        BEGIN SELECT RAISE(ABORT, 'refused by a trigger'); END",
+    );
+
+    for installation in 1..=5 {
+        send(&receiver, installation);
+    }
+
+    wait_until(|| receiver.log().contains("refused by a trigger"));
+    assert_eq!(receiver.log().matches(WARNING).count(), 1, "{}", receiver.log());
 }
