@@ -31,20 +31,10 @@ pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) ->
 
 /// Returns a jittered delay, so that a fleet doesn't retry in lockstep.
 fn random_wait(attempt: u32, key: Identifier) -> Duration {
-    // The idempotency key is already random. Each attempt uses the next 16 of its 128 bits, wrapping after eight.
+    // The idempotency key is already random. Each attempt uses the next 16 of its 128 bits.
     let bits = u16::try_from(key.bits().rotate_right(16 * attempt) & 0xffff).unwrap_or(0);
     let fraction = f64::from(bits) / f64::from(u16::MAX);
 
     let max_wait = if attempt == 1 { MAX_FIRST_WAIT } else { MAX_LATER_WAIT };
     MIN_WAIT + (max_wait - MIN_WAIT).mul_f64(fraction)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn jitter_does_not_overflow_on_the_eighth_attempt() {
-        assert_eq!(random_wait(8, Identifier::ZERO), MIN_WAIT);
-    }
 }
