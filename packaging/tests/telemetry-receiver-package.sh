@@ -149,17 +149,24 @@ install --mode=644 answer.json /var/lib/telemetry-receiver/
 echo TELEMETRY_RECEIVER_ANSWER=answer.json >> $options
 systemctl restart telemetry-receiver
 
-# It moves to a new machine. Purging leaves nothing, so this machine can stand in for that one.
+# It is about to move. Two more reports arrive between the first backup and the last one.
 follow operations.md#back-up-the-database
+tar --list --file files.tar | grep telemetry.key
+post_workers 22 'Authorization: Bearer secret\r\n' | grep latestVersion
+post_workers 23 'Authorization: Bearer secret\r\n' | grep latestVersion
+systemctl stop telemetry-receiver
+telemetry-receiver backup last.sqlite
+
+# Purging leaves nothing, so this machine can stand in for the new one.
 dpkg --purge telemetry-receiver
 dpkg --install ./telemetry-receiver_*.deb
 follow operations.md#restore-on-a-new-machine
 
-# It still has its reports, catalogue, answer, token and password.
-[ "$(stored_workers)" = '4 4 16 21' ]
-post_workers 22 '' | grep '^HTTP/1.1 401'
-post_workers 23 'Authorization: Bearer secret\r\n' | grep latestVersion
-[ "$(stored_workers)" = '4 4 16 21 23' ]
+# It has each report once, and still has its catalogue, answer, token and password.
+[ "$(stored_workers)" = '4 4 16 21 22 23' ]
+post_workers 24 '' | grep '^HTTP/1.1 401'
+post_workers 25 'Authorization: Bearer secret\r\n' | grep latestVersion
+[ "$(stored_workers)" = '4 4 16 21 22 23 25' ]
 request 8481 'GET /' '' '' | grep '^HTTP/1.1 401'
 request 8481 'GET /' "Authorization: Basic $(printf user:changeit | base64)\r\n" '' | grep '^HTTP/1.1 200'
 
