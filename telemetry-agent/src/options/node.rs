@@ -165,7 +165,7 @@ pub(crate) enum SameMachine {
     Auto,
     /// The node runs on this machine, regardless of its URL.
     Yes,
-    /// The node runs elsewhere, such as in another container with a published port.
+    /// The node runs on another machine, such as behind a tunnel or a local proxy.
     No,
 }
 
