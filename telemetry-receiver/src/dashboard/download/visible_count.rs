@@ -34,13 +34,15 @@ impl<'a> VisibleCount<'a> {
         let is_free_text = field.is_some_and(|field| field.is_free_text(&count.value));
         let is_identifying = is_free_text && is_too_few(reporting.max(count.active));
 
+        // The sum is a number of reports only in the tables without a field.
+        let reports = if field.is_none() { count.sum.map(|sum| sum as i64) } else { None };
+
         Self {
             value: if is_identifying { None } else { Some(&count.value) },
             sum: if audience.sees_totals() { count.sum } else { None },
             nodes: unless_rare(count.nodes),
             installations: rounded(count.installations),
-            // In the tables without a field, the sum is the number of reports.
-            reports: rounded(count.sum.map(|sum| sum as i64)),
+            reports: rounded(reports),
             first_time: if field.is_some() { unless_rare(count.first_time) } else { rounded(count.first_time) },
             active: rounded(count.active),
         }
