@@ -191,6 +191,9 @@ async fn replace(database: &Path, new: &Path) -> Result<Option<Replaced>, BoxErr
 
 /// Moves the database and its journals aside, and puts `new` in its place.
 fn swap_files(database: &Path, new: &Path) -> io::Result<Option<Replaced>> {
+    #[cfg(windows)]
+    check_replaceable(database)?;
+
     let journals: Vec<_> = JOURNALS.into_iter().filter(|suffix| with_suffix(database, suffix).exists()).collect();
 
     let kept = with_suffix(database, REPLACED_SUFFIX);
@@ -218,6 +221,20 @@ fn swap_files(database: &Path, new: &Path) -> io::Result<Option<Replaced>> {
     sync_directory_of(database)?;
 
     Ok(has_old_files.then_some(Replaced { kept, renumbered }))
+}
+
+/// Fails if another program prevents the file's deletion. A hard link to such a file couldn't be removed again either.
+#[cfg(windows)]
+fn check_replaceable(database: &Path) -> io::Result<()> {
+    use std::os::windows::fs::OpenOptionsExt;
+
+    /// The right to delete or rename a file. Requesting it changes nothing.
+    const DELETE_ACCESS: u32 = 0x0001_0000;
+
+    if database.exists() {
+        File::options().access_mode(DELETE_ACCESS).open(database)?;
+    }
+    Ok(())
 }
 
 /// Removes `kept`, and returns its name to the database that an earlier restore saved.
