@@ -35,7 +35,7 @@ pub(crate) fn with_file(state_dir: &Path, name: &str) -> Result<Vec<PathBuf>, Un
 }
 
 /// Finds the folders that contain `name` or have a newer format, in which files may be named differently. Unreadable
-/// folders such as `lost+found` are an error only if nothing is found.
+/// folders such as `lost+found`, and untrusted links, are an error only if nothing is found.
 fn find(state_dir: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
     let is_newer = |folder: &Path| check(folder).is_err();
     let has =
@@ -48,7 +48,7 @@ fn find(state_dir: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
     let mut denied = None;
     for entry in if_exists(fs::read_dir(state_dir))?.into_iter().flatten() {
         let folder = entry?.path();
-        match has(&folder) {
+        match files::check_link(&folder).and_then(|()| has(&folder)) {
             Ok(true) => folders.push(folder),
             Ok(false) => {}
             Err(cause) => denied = Some(cause),
