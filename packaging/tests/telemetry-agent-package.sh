@@ -60,6 +60,7 @@ fails sh -c "journalctl --unit telemetry-agent --output cat | grep 'Omitted from
 telemetry-agent check | grep "Reports will be sent to"
 echo KURRENTDB_TELEMETRY_OPTOUT=true >> $options
 telemetry-agent check 2>&1 | grep "the running agent hasn't picked up the changes to KURRENTDB_TELEMETRY_OPTOUT"
+fails telemetry-agent check
 systemctl restart telemetry-agent
 # `restart` returns before the agent has replaced its predecessor's status file.
 wait_until sh -c "telemetry-agent check | grep 'Reports will not be sent: KURRENTDB_TELEMETRY_OPTOUT is true'"

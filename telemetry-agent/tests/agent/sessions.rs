@@ -229,6 +229,30 @@ fn commands_use_service_config_without_leaking_its_password() {
 }
 
 #[test]
+fn commands_trust_the_unit_and_obey_every_opt_out() {
+    let receiver = Collector::start().unwrap();
+    let unasked = Collector::start().unwrap();
+
+    service_session().set("ENDPOINT", receiver.url()).set("UNASKED", unasked.url()).check("service-settings");
+
+    assert_eq!(unasked.connections(), 0);
+}
+
+#[test]
+fn commands_use_only_the_credentials_and_paths_of_the_unit() {
+    skip_unless!(Namespaces);
+    let receiver = Collector::start().unwrap();
+    let unasked = Collector::start().unwrap();
+
+    service_session().set("ENDPOINT", receiver.url()).set("UNASKED", unasked.url()).check("service-files");
+
+    let requests = receiver.received();
+    let tokens: Vec<_> = requests.iter().map(|request| request.header("authorization").unwrap_or("none")).collect();
+    assert_eq!(tokens, ["none", "own", "stored", "none", "copy", "own"]);
+    assert_eq!(unasked.connections(), 0);
+}
+
+#[test]
 fn reports_reach_the_endpoint_through_a_proxy() {
     let node = specified_node();
     let ca = Authority::new().unwrap();
@@ -293,6 +317,13 @@ fn agent_handles_restricted_permissions() {
         .set("ENDPOINT", receiver.url())
         .set("SIDECAR", SIDECAR)
         .check("rights");
+}
+
+/// Creates a session that can load the helpers in `service.sh`.
+fn service_session() -> Session {
+    let session = Session::new();
+    fs::write(session.path("service.sh"), include_str!("sessions/service.sh")).unwrap();
+    session
 }
 
 fn with_optout(value: &str) -> NodeBuilder {
