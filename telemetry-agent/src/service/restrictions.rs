@@ -19,6 +19,10 @@ impl Restrictions {
         Self { opt_out: stopping_variable(source), without }
     }
 
+    pub(super) fn has_opt_out(&self) -> bool {
+        self.opt_out.is_some()
+    }
+
     /// Adds these restrictions to those that `target` already has.
     pub(super) fn add_to(self, target: &mut Variables) {
         // An existing opt-out is never overwritten, because the new value could be weaker.
