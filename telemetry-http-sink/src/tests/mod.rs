@@ -130,6 +130,34 @@ fn attempt_by(client: Result<Client, Explanation>, deadline: Duration, body: &st
     }
 }
 
+/// Runs `test` with a client for a working receiver, whose name resolves only after a silent name server's 5 s.
+pub(crate) fn with_silent_name_server(transport: ClientChoice, test: impl AsyncFnOnce(Client)) {
+    let ca = telemetry_testkit::Authority::new().unwrap();
+    let certificate = ca.certificate(telemetry_testkit::Flaw::None).unwrap();
+    let collector = telemetry_testkit::Collector::encrypted(certificate).unwrap();
+
+    let mut endpoint = endpoint_with(transport, &collector.url()).ca_file(ca.file());
+    endpoint.url.set_host(Some("db.example.com")).unwrap();
+    let mut client = Client::new(&endpoint).unwrap();
+    client.connector.lookup = |_| {
+        Box::pin(async {
+            tokio::time::advance(Duration::from_millis(5100)).await;
+            // A timeout takes effect only if the lookup is still pending when it is next polled.
+            tokio::task::yield_now().await;
+            Ok(vec![[127, 0, 0, 1].into()])
+        })
+    };
+
+    runtime().block_on(async {
+        // A blocking task keeps the paused clock from skipping ahead while the test waits for a socket.
+        tokio::time::pause();
+        let (_running, ended) = std::sync::mpsc::channel::<()>();
+        tokio::task::spawn_blocking(move || ended.recv());
+
+        test(client).await;
+    });
+}
+
 /// Creates a single-threaded runtime, like the one on the telemetry thread.
 fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().unwrap()
