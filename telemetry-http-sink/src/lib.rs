@@ -59,6 +59,7 @@ mod failure;
 mod header_file;
 mod headers;
 mod proxy;
+mod redaction;
 #[cfg(feature = "reqwest")]
 mod reqwest_client;
 mod response;

@@ -11,6 +11,9 @@ use serde_json::Value;
 use telemetry_core::Line;
 use telemetry_files::json::UntrustedValue;
 use tokio::time::{Instant, timeout_at};
+use url::Url;
+
+use crate::redaction::redact_text;
 
 /// The response body limit in bytes.
 const MAX_BODY_SIZE: usize = 64 * 1024;
@@ -27,6 +30,7 @@ const MAX_NAME_LENGTH: usize = 80;
 /// The body of a response, such as `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`.
 #[derive(Debug, Default)]
 pub(crate) struct ResponseBody {
+    /// Escaped and truncated only for display, because half of a token would not be recognized and redacted.
     error: Option<String>,
     /// The first few dropped fields, formatted as `name: reason`.
     dropped: Vec<String>,
@@ -50,6 +54,11 @@ impl ResponseBody {
         }
     }
 
+    /// Hides the endpoint's path and query in the error, as in `no route for /hooks/TOKEN`.
+    pub(crate) fn redacted(self, endpoint: &Url) -> Self {
+        Self { error: self.error.map(|error| redact_text(&error, endpoint)), ..self }
+    }
+
     pub(crate) fn has_error(&self) -> bool {
         self.error.is_some()
     }
@@ -59,7 +68,7 @@ impl ResponseBody {
         let dropped = body["dropped"].as_array().map(Vec::as_slice).unwrap_or_default();
 
         Self {
-            error: printable(&body["error"], MAX_ERROR_LENGTH),
+            error: body["error"].as_str().map(str::to_owned),
             dropped: dropped.iter().filter_map(dropped_field).take(MAX_LISTED_FIELDS).collect(),
             dropped_count: body["droppedCount"].as_u64().unwrap_or(dropped.len() as u64),
         }
@@ -70,7 +79,7 @@ impl ResponseBody {
 impl fmt::Display for ResponseBody {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(error) = &self.error {
-            write!(f, ": {error}")?;
+            write!(f, ": {}", printable(error, MAX_ERROR_LENGTH))?;
         }
 
         match self.dropped_count {
@@ -92,17 +101,16 @@ impl fmt::Display for ResponseBody {
 }
 
 fn dropped_field(entry: &Value) -> Option<String> {
-    let name = printable(&entry["field"], MAX_NAME_LENGTH)?;
-    match printable(&entry["reason"], MAX_NAME_LENGTH) {
-        Some(reason) => Some(format!("{name}: {reason}")),
+    let name = printable(entry["field"].as_str()?, MAX_NAME_LENGTH);
+    match entry["reason"].as_str() {
+        Some(reason) => Some(format!("{name}: {}", printable(reason, MAX_NAME_LENGTH))),
         None => Some(name),
     }
 }
 
 /// Escapes an untrusted string to one line of printable ASCII, and truncates it.
-fn printable(value: &Value, max_length: usize) -> Option<String> {
-    let text = Line::new(value.as_str()?);
-    Some(text.as_str().chars().take(max_length).collect())
+fn printable(text: &str, max_length: usize) -> String {
+    Line::new(text).as_str().chars().take(max_length).collect()
 }
 
 fn is_json(headers: &HeaderMap) -> bool {

@@ -6,6 +6,7 @@ mod every_client;
 mod host;
 #[cfg(feature = "reqwest")]
 mod host_client;
+mod secrets;
 mod startup;
 
 #[path = "."]
