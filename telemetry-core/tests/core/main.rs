@@ -24,6 +24,7 @@ mod notice;
 mod observers;
 mod one_line_notice;
 mod outages;
+mod owned_runtimes;
 mod previews;
 mod providers;
 mod retries_and_receipts;
