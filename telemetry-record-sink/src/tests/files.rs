@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::{Fixture, NO_DAMAGE};
+use crate::writer::Writer;
 use crate::{Record, RecordDirectory, RecordError};
 
 const NAME: &str = "2026-01.jsonl";
@@ -69,6 +70,19 @@ fn file_permissions_are_reset_to_0600() {
     fs::set_permissions(&path, PermissionsExt::from_mode(0o666)).unwrap();
     fixture.report(1, 20).unwrap();
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o7777, 0o600);
+}
+
+#[test]
+fn only_the_history_directory_is_created_private() {
+    let mut fixture = Fixture::new();
+    fixture.writer = Writer::at(fixture.temp.path().join("data/record"));
+    fs::create_dir(fixture.temp.path().join("usual")).unwrap();
+
+    fixture.report(0, 20).unwrap();
+
+    let mode = |path| fs::metadata(fixture.temp.path().join(path)).unwrap().permissions().mode() & 0o777;
+    assert_eq!(mode("data"), mode("usual"));
+    assert_eq!(mode("data/record"), 0o700);
 }
 
 #[test]
