@@ -141,3 +141,17 @@ fn newer_format_is_neither_read_nor_changed() {
     check(fixture.report(2, 20).unwrap_err());
     assert_eq!(fs::read_to_string(&path).unwrap(), newer);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn history_is_written_on_a_file_system_without_locks() {
+    use telemetry_testkit::{Rerun, skip_unless};
+
+    if Rerun::is_child() {
+        return assert_eq!(Fixture::with_days(1, 20).kinds(), ["begin", "report"]);
+    }
+
+    skip_unless!(Strace);
+    let output = Rerun::wrapped(&["/usr/bin/strace", "-f", "--trace=flock", "--inject=flock:error=ENOLCK"]).run();
+    assert!(output.stderr.contains("ENOLCK"), "{}", output.stderr);
+}
