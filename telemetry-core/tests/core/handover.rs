@@ -3,12 +3,13 @@
 use std::fs;
 use std::future::pending;
 use std::path::Path;
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use serde_json::{Value, json};
-use telemetry_core::testing::Transcript;
+use telemetry_core::testing::{Transcript, with_last_save_timeout};
 use telemetry_core::value::Identifier;
 use telemetry_core::{Builder, Consent, Counter, Section};
+use telemetry_testkit::wait_until;
 
 use crate::common::gate::Gate;
 use crate::common::written::{posted, warnings};
@@ -167,6 +168,77 @@ fn stopping_right_after_startup_preserves_counts_and_last_report_time() {
     assert_eq!(state(directory.path())["lastReport"], last_report);
 }
 
+/// Returns a state directory in which 60 imported files are saved.
+fn directory_with_60_files() -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("telemetry.json"), r#"{"counts": {"imports.files": 60}}"#).unwrap();
+    directory
+}
+
+/// Counts 40 more files in a run whose final save fails.
+fn count_40_unsaved_files(directory: &Path, imports: &'static Imports) {
+    let telemetry = running_in(directory, host(&Transcript::new()).counters(imports));
+    let obstacle = directory.join("telemetry.json.new");
+    fs::create_dir(&obstacle).unwrap();
+
+    imports.files.add(40);
+    drop(telemetry);
+    fs::remove_dir(obstacle).unwrap();
+}
+
+/// Starts telemetry again, and returns the number of files that it reports.
+fn files_after_restart(directory: &Path, imports: &'static Imports) -> Value {
+    let transcript = Transcript::to(loopback());
+    let telemetry = running_in(directory, host(&transcript).counters(imports));
+
+    // A write that outlasts the previous run still holds the lock.
+    wait_until(|| telemetry.report().is_delivered());
+    last_posted(&transcript)["imports"]["files"].clone()
+}
+
+#[test]
+fn slow_final_save_does_not_double_the_counts() {
+    counter!(IMPORTS);
+    let directory = directory_with_60_files();
+    let impatient = with_last_save_timeout(host(&Transcript::new()), Duration::ZERO);
+
+    let telemetry = running_in(directory.path(), impatient.counters(&IMPORTS));
+    IMPORTS.files.add(40);
+    drop(telemetry);
+
+    assert_eq!(files_after_restart(directory.path(), &IMPORTS), 100);
+}
+
+#[test]
+fn failed_final_save_does_not_double_the_counts() {
+    counter!(IMPORTS);
+    let directory = directory_with_60_files();
+
+    count_40_unsaved_files(directory.path(), &IMPORTS);
+
+    assert_eq!(files_after_restart(directory.path(), &IMPORTS), 100);
+}
+
+#[test]
+fn another_directory_is_restored_after_a_failed_final_save() {
+    counter!(IMPORTS);
+
+    count_40_unsaved_files(tempfile::tempdir().unwrap().path(), &IMPORTS);
+
+    assert_eq!(files_after_restart(directory_with_60_files().path(), &IMPORTS), 100);
+}
+
+#[test]
+fn disabling_after_a_failed_final_save_keeps_the_saved_counts() {
+    counter!(IMPORTS);
+    let directory = directory_with_60_files();
+
+    count_40_unsaved_files(directory.path(), &IMPORTS);
+    drop(bare().counters(&IMPORTS).disable().start());
+
+    assert_eq!(files_after_restart(directory.path(), &IMPORTS), 60);
+}
+
 #[test]
 fn stopping_before_consent_is_known_discards_counts() {
     counter!(IMPORTS);
@@ -304,7 +376,6 @@ fn state_directory_creation_is_retried() {
 #[cfg(unix)]
 mod directory_lock {
     use std::fs::File;
-    use std::time::Duration;
 
     use rustix::fs::{FlockOperation, flock};
     use telemetry_core::Schedule;
