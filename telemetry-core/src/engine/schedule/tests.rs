@@ -159,6 +159,34 @@ async fn waiting_for_server_uptime_preserves_the_spread_offset() {
     assert!(!next_due.delay_for_server(HOUR), "a server that has restarted meanwhile only needs its first hour");
 }
 
+#[tokio::test(start_paused = true)]
+async fn server_outage_preserves_the_spread_offset() {
+    let offset = 20 * MINUTE;
+    let next_due = NextDue::from_now(&with_offset(offset));
+
+    // The server is down when the report is due, and has just started at the first retry.
+    next_due.reached().await;
+    next_due.advance(true);
+    next_due.postponed_report_due().await;
+    assert!(next_due.delay_for_server(Duration::ZERO));
+
+    assert_eq!(next_due.get() - Instant::now(), HOUR + offset + SECOND);
+    assert!(!next_due.is_postponed(), "another retry would drop the offset");
+}
+
+#[tokio::test(start_paused = true)]
+async fn server_that_stops_before_its_spread_offset_is_reported_in_its_next_run() {
+    let next_due = NextDue::from_now(&with_offset(5 * HOUR));
+    next_due.reached().await;
+    assert!(next_due.delay_for_server(Duration::ZERO));
+
+    // The server is down by the time that the offset has elapsed.
+    next_due.reached().await;
+    next_due.advance(true);
+
+    assert!(!next_due.delay_for_server(HOUR));
+}
+
 #[test]
 fn spread_distributes_hosts_evenly_across_the_window() {
     let mut reports_per_minute = [0; 60];
