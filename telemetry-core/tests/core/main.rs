@@ -16,6 +16,7 @@ mod delivery;
 mod descriptions;
 mod excluded;
 mod features;
+mod fields_file;
 mod handle;
 mod handover;
 mod hung_plugins;
