@@ -43,6 +43,8 @@ mod long_periods;
 mod manual;
 mod migrations;
 mod multiple_receivers;
+#[path = "../receiver/node_names.rs"]
+mod node_names;
 #[path = "../receiver/odd_values.rs"]
 mod odd_values;
 mod outages;
