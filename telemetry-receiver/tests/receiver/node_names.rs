@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::expired_days::{change_catalogue, orders_as};
 use crate::fixtures::{daily_installations, with_lines};
-use crate::support::{TestReceiver, exported, report};
+use crate::support::{TestReceiver, exported, report, uuid};
 
 /// Builds yesterday's reports of installations 1 to 3. Each calls its node 1, and sends its own number as its orders.
 fn lines() -> [Value; 3] {
@@ -50,4 +50,13 @@ fn days_of_the_method_that_merged_nodes_are_recounted_and_keep_its_marker() {
 
     assert_eq!(daily_installations(&receiver), [3]);
     assert_eq!(receiver.query(method), ["6"]);
+}
+
+#[test]
+fn erasure_spares_an_installation_that_has_the_name_of_an_erased_node() {
+    let receiver = with_lines(&json!([]), &[], lines());
+
+    assert_eq!(receiver.succeed(&["erase", "--installation", &uuid(3)]), "Erased 1 report\n");
+
+    assert_eq!(receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 2, 4)]), "Imported 1 report\n");
 }
