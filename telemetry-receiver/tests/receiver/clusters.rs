@@ -172,3 +172,15 @@ fn largest_changes_skips_a_count_that_more_installations_report() {
         _ => vec![projections_running(5)],
     }));
 }
+
+#[test]
+fn heartbeat_without_a_version_keeps_the_release_of_its_node() {
+    let full_report = report(1, 1, "26.1.0");
+    let mut heartbeat = full_report.clone();
+    heartbeat["version"] = Value::Null;
+
+    let receiver = with_lines(&json!([]), &[], [exported(&full_report, 1, 1), exported(&heartbeat, 1, 2)]);
+
+    let releases = "SELECT release FROM telemetry_count WHERE field = '.all' AND installations > 0";
+    assert_eq!(receiver.query(releases), ["26.1"]);
+}
