@@ -32,6 +32,8 @@ mod guides;
 mod highlights;
 #[path = "../receiver/import.rs"]
 mod import;
+#[path = "../receiver/import_columns.rs"]
+mod import_columns;
 #[path = "../receiver/ingest.rs"]
 mod ingest;
 #[path = "../receiver/kills.rs"]

@@ -1,0 +1,121 @@
+//! Importing tables that have the installation's identifier or the country in a column beside the report.
+
+use std::fs;
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::fixtures::{TABLE, daily_installations};
+use crate::support::{TestReceiver, assert_contains, time, uuid};
+
+/// Builds a row from yesterday. All rows have the same body.
+fn row(server: u32, seconds_after_noon: i64) -> Value {
+    let received = time(1).parse::<Timestamp>().unwrap().as_second() + seconds_after_noon;
+    json!({ "received_at": received, "server": server, "body": { "version": "1.2.0" } })
+}
+
+fn identified_by(path: &str) -> String {
+    json!([{ "path": path, "type": "identifier", "installation": true }]).to_string()
+}
+
+fn start(identifier: &str) -> TestReceiver {
+    TestReceiver::with_files(&[("--catalogue", &identified_by(identifier))], &[])
+}
+
+fn correct_identifier(receiver: &TestReceiver) {
+    fs::write(receiver.path("catalogue"), identified_by("server")).unwrap();
+}
+
+fn import(receiver: &TestReceiver, options: &[&str], rows: &[Value]) -> String {
+    receiver.import(&[options, &TABLE, &["--catalogue", "catalogue"]].concat(), rows.to_vec())
+}
+
+#[test]
+fn second_file_keeps_the_identical_reports_of_other_installations() {
+    let receiver = start("server");
+    import(&receiver, &[], &[row(1, 0)]);
+
+    assert_eq!(import(&receiver, &[], &[row(2, 1), row(3, 60)]), "Imported 2 reports\n");
+
+    let reversed = [row(3, 60), row(2, 1), row(1, 0)];
+    assert_eq!(import(&receiver, &[], &reversed), "Imported 0 reports; skipped 3 already stored\n");
+    assert_eq!(daily_installations(&receiver), [3]);
+}
+
+#[test]
+fn files_of_one_import_never_correct_each_other() {
+    let receiver = start("server");
+    import(&receiver, &[], &[row(1, 0)]);
+    fs::write(receiver.path("second"), json!([row(3, 0), row(4, 0)]).to_string()).unwrap();
+
+    import(&receiver, &["second"], &[row(1, 0), row(2, 0)]);
+
+    assert_eq!(daily_installations(&receiver), [4]);
+}
+
+#[test]
+fn new_reports_are_stored_after_an_identical_one_was_erased() {
+    let receiver = start("server");
+    import(&receiver, &[], &[row(1, 0)]);
+
+    receiver.succeed(&["erase", "--installation", "1"]);
+    assert_eq!(import(&receiver, &[], &[row(2, 60), row(3, 120)]), "Imported 2 reports\n");
+
+    receiver.succeed(&["erase", "--installation", "2"]);
+    let imported = import(&receiver, &[], &[row(3, 120), row(4, 180)]);
+    assert_eq!(imported, "Imported 1 report; skipped 1 already stored\n");
+}
+
+#[test]
+fn corrected_identifier_adds_no_reports() {
+    // The row numbers overlap with the right identifiers, one of which is missing.
+    let mut rows = [row(2, 0), row(7, 60), row(8, 120)];
+    rows[2]["server"] = Value::Null;
+    for (number, row) in (1..).zip(&mut rows) {
+        row["number"] = json!(number);
+    }
+
+    for wrong_identifier in ["number", "absent"] {
+        let receiver = start(wrong_identifier);
+        import(&receiver, &[], &rows);
+        correct_identifier(&receiver);
+
+        assert_contains(&import(&receiver, &[], &rows), "Imported 0 reports");
+        assert_eq!(receiver.export(&["--installation", "7"]).len(), 1);
+    }
+}
+
+#[test]
+fn corrected_identifier_does_not_restore_an_erased_report() {
+    let receiver = start("number");
+    let mut rows = [row(7, 0)];
+    rows[0]["number"] = json!(1);
+    import(&receiver, &[], &rows);
+    receiver.succeed(&["erase", "--installation", "1"]);
+    correct_identifier(&receiver);
+
+    assert_contains(&import(&receiver, &[], &rows), "Imported 0 reports");
+}
+
+#[test]
+fn corrected_identifier_matches_a_posted_report_despite_clock_skew() {
+    let receiver = start("boot");
+    let mut row = row(7, 86_400 - 1);
+    row["body"]["boot"] = json!("a");
+    assert_eq!(receiver.post(&[], &row["body"]).status, 202);
+    correct_identifier(&receiver);
+
+    assert_contains(&import(&receiver, &[], &[row]), "Imported 0 reports; updated 1");
+}
+
+#[test]
+fn identical_report_from_a_node_of_another_installation_is_not_a_retry() {
+    let mut rows = [row(1, 0), row(2, 0), row(2, 5)];
+    for row in &mut rows {
+        row["body"]["cluster"] = json!({ "nodeId": uuid(1) });
+    }
+
+    let imported = import(&start("server"), &["--skip-retries"], &rows);
+
+    assert_eq!(imported, "Imported 2 reports; skipped 1 because of --skip-retries\n");
+}
