@@ -131,3 +131,46 @@ fn corrected_report_is_no_longer_a_node_of_its_former_installation() {
     assert_eq!(receiver.export(&["--installation", "1"]).len(), 1);
     assert_eq!(receiver.export(&["--installation", "2"]).len(), 1);
 }
+
+/// Builds a row with a country column, and one whose report has its own country.
+fn rows_with_countries() -> [Value; 2] {
+    let mut rows = [row(1, 0), row(2, 0)];
+    rows[0]["country"] = json!("LI");
+    rows[1]["body"]["country"] = json!("Monaco");
+    rows
+}
+
+fn countries(receiver: &TestReceiver) -> Vec<Value> {
+    receiver.export(&[]).iter().filter_map(|line| line["fields"].get("country").cloned()).collect()
+}
+
+#[test]
+fn ignored_country_is_not_imported() {
+    let receiver = TestReceiver::with_files(&[("--catalogue", r#"[{"path":"country","type":"ignored"}]"#)], &[]);
+
+    import(&receiver, &[], &rows_with_countries());
+
+    assert_eq!(countries(&receiver), [""; 0]);
+}
+
+#[test]
+fn country_inside_a_report_is_imported_only_if_the_catalogue_lists_it() {
+    let receiver = start("server");
+    assert_contains(&import(&receiver, &[], &rows_with_countries()), "country (1 report)");
+    assert_eq!(countries(&receiver), ["LI"]);
+
+    fs::write(receiver.path("catalogue"), r#"[{"path":"country","type":"label"}]"#).unwrap();
+    assert_contains(&import(&receiver, &[], &rows_with_countries()), "Imported 0 reports; updated 1");
+    assert_eq!(countries(&receiver), ["LI", "Monaco"]);
+}
+
+#[test]
+fn country_is_imported_from_a_flat_table_and_from_an_export() {
+    let first = start("server");
+    first.import(&["--time", "at"], [json!({ "at": time(1), "version": "1.2.0", "country": "LI" })]);
+
+    let second = start("installation");
+    second.import(&["--time", "day", "--report", "fields", "--catalogue", "catalogue"], first.export(&[]));
+
+    assert_eq!(countries(&second), ["LI"]);
+}
