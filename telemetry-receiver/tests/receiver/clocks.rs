@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
-use telemetry_testkit::http;
+use telemetry_testkit::{http, wait_until};
 
 use crate::support::{TestReceiver, exported, report, time};
 
@@ -56,4 +57,18 @@ fn import_skips_implausible_dates() {
         assert!(imported.contains(expected), "{expected}: {imported}");
     }
     assert_eq!(receiver.days().len(), 20);
+}
+
+#[test]
+fn retention_period_is_saved_while_deletion_is_paused() {
+    let mut receiver = TestReceiver::start_at(&time(3));
+    wait_until(|| receiver.query("SELECT value FROM setting").contains(&time(3)[..10].to_owned()));
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+
+    let database = receiver.path("telemetry.sqlite");
+    let days_later = TestReceiver::with(&["--database", database.to_str().unwrap(), "--retention", "365d"]);
+    wait_until(|| days_later.log().contains("The clock jumped"));
+
+    assert_eq!(receiver.query("SELECT value FROM setting WHERE name = 'retention'"), ["365"]);
 }
