@@ -302,6 +302,18 @@ fn legacy_clients_get_the_custom_response_on_any_path() {
 }
 
 #[test]
+fn custom_response_keeps_the_valid_reports_of_an_array() {
+    let receiver = TestReceiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
+    let array = json!([report(1, 1, "26.1.0"), { "event": "ping" }, report(2, 2, "26.1.0")]);
+
+    assert_eq!(receiver.post(&[], &array).body, NEWEST_RELEASE);
+    assert_eq!(receiver.post_with_key(1, &array), 422);
+
+    receiver.verify(2);
+    assert!(receiver.get("/metrics").body.contains("\ntelemetry_receiver_unknown_reports_total 1\n"));
+}
+
+#[test]
 fn custom_response_is_not_used_for_keyed_or_invalid_requests() {
     let receiver = TestReceiver::with_files(&[("--answer", NEWEST_RELEASE)], &[]);
 
