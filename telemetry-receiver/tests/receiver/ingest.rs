@@ -467,3 +467,14 @@ fn secondary_index_counts_are_stored() {
         r#"{"secondaryIndexes.events":48000,"secondaryIndexes.explicitTransactions":2,"secondaryIndexes.streams":120}"#;
     assert_eq!(receiver.query("SELECT fields FROM usage"), [stored]);
 }
+
+#[test]
+fn nested_lists_keep_at_most_a_thousand_labels() {
+    let receiver = TestReceiver::with_files(&[("--catalogue", r#"[{"path":"sites[].tags","type":"labels"}]"#)], &[]);
+    let site = |name| json!({ "tags": (0..501).map(|number| format!("{name}{number}")).collect::<Vec<_>>() });
+
+    let response = receiver.post(&[], &json!({ "sites": [site("a"), site("b")] }));
+
+    assert_eq!(response.json()["dropped"][0]["reason"], "more than 1000 values");
+    assert_eq!(receiver.export(&[])[0]["fields"]["sites[].tags"].as_array().unwrap().len(), 1000);
+}
