@@ -478,3 +478,11 @@ fn nested_lists_keep_at_most_a_thousand_labels() {
     assert_eq!(response.json()["dropped"][0]["reason"], "more than 1000 values");
     assert_eq!(receiver.export(&[])[0]["fields"]["sites[].tags"].as_array().unwrap().len(), 1000);
 }
+
+#[test]
+fn token_can_contain_non_ascii_characters() {
+    let receiver = TestReceiver::with_files(&[("--token-file", "schlüssel")], &[]);
+
+    assert_eq!(receiver.post(&["Authorization: Bearer schlüssel"], VALID).status, 202);
+    assert_eq!(receiver.post(&["Authorization: Bearer schlössel"], VALID).status, 401);
+}
