@@ -303,3 +303,10 @@ fn dashboard_accepts_large_single_sign_on_cookies() {
 
     assert_eq!(http::send(&receiver.dashboard, request.as_bytes()).unwrap().status, 200);
 }
+
+#[test]
+fn metrics_must_not_be_cached() {
+    let head = TestReceiver::start().get("/metrics").head;
+
+    assert!(head.contains("cache-control: no-cache"), "{head}");
+}
