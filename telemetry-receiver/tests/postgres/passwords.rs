@@ -115,3 +115,16 @@ fn a_keyword_connection_string_is_rejected_unless_it_is_a_file() {
     fs::write(receiver.path(keywords), "").unwrap();
     receiver.succeed(&["verify", "--database", keywords, "--key-file", "telemetry.key"]);
 }
+
+#[test]
+fn malformed_passfile_line_is_not_logged() {
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, "*:*:*:g3heim\"g3heim\n").unwrap();
+
+    let (_, text) = run(receiver.command(&["verify"]).env("PGPASSFILE", file.path()));
+
+    assert!(text.contains("Malformed line in pgpass file"), "{text}");
+    assert!(!text.contains("g3heim"), "{text}");
+}
