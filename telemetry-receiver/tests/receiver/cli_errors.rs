@@ -9,7 +9,7 @@ use std::path::Path;
 use serde_json::json;
 use telemetry_testkit::Page;
 
-use crate::support::{self, TestReceiver, command, write_database};
+use crate::support::{self, TestReceiver, assert_contains, command, write_database};
 
 /// Runs a command that must fail, and returns its one-line error message.
 #[track_caller]
@@ -122,4 +122,29 @@ fn configuration_files_may_use_a_bom_and_crlf() {
         let response = receiver.post(&[&format!("Authorization: {header}")], &json!({ "acme": { "users": 5 } }));
         assert_eq!(response.status, status, "{header}: {}", response.body);
     }
+}
+
+/// Imports nothing into the default database, with one environment variable, and returns the warnings.
+fn warnings_with(directory: &Path, name: &str, value: &str) -> String {
+    let mut import = command(directory, directory, &[]);
+    let output = import.args(["import", "-", "--database", "telemetry.sqlite"]).env(name, value).output().unwrap();
+
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[test]
+fn empty_variable_is_not_called_unknown() {
+    let directory = tempfile::tempdir().unwrap();
+
+    assert_eq!(warnings_with(directory.path(), "TELEMETRY_RECEIVER_TOKEN_FILE", ""), "");
+}
+
+#[test]
+fn key_variable_gets_the_key_file_as_a_suggestion() {
+    let directory = tempfile::tempdir().unwrap();
+
+    let warnings = warnings_with(directory.path(), "TELEMETRY_RECEIVER_KEY", "secret");
+
+    assert_contains(&warnings, "did you mean TELEMETRY_RECEIVER_KEY_FILE?");
 }
