@@ -7,7 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use serde_json::json;
-use telemetry_testkit::Page;
+use telemetry_testkit::{Page, succeed};
 
 use crate::support::{self, TestReceiver, assert_contains, command, write_database};
 
@@ -147,4 +147,29 @@ fn key_variable_gets_the_key_file_as_a_suggestion() {
     let warnings = warnings_with(directory.path(), "TELEMETRY_RECEIVER_KEY", "secret");
 
     assert_contains(&warnings, "did you mean TELEMETRY_RECEIVER_KEY_FILE?");
+}
+
+#[test]
+fn unexpanded_variable_is_not_a_database_name_unless_the_file_exists() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+
+    for name in ["$URL", "${URL}", "${{Postgres.URL}}", "$(URL)"] {
+        assert_contains(&fail(directory, &format!("import - --database {name}")), "a variable wasn't expanded");
+    }
+
+    fs::write(directory.join("$URL"), "").unwrap();
+    succeed(command(directory, directory, &[]).args(["import", "-", "--database", "$URL"]));
+}
+
+#[test]
+fn empty_or_foreign_database_variable_causes_a_warning_for_a_new_file() {
+    for (name, value) in [("TELEMETRY_RECEIVER_DATABASE", ""), ("DATABASE_URL", "postgres:///telemetry")] {
+        let receiver = TestReceiver::wrapped(&["/usr/bin/env", &format!("{name}={value}")], &[]);
+        assert_contains(&receiver.log(), "Creating the default SQLite database");
+
+        let directory = tempfile::tempdir().unwrap();
+        assert_contains(&warnings_with(directory.path(), name, value), "Creating the default SQLite database");
+        assert_eq!(warnings_with(directory.path(), name, value), "");
+    }
 }
