@@ -1,12 +1,12 @@
 //! File ownership when root runs commands on a service user's database. These tests need root.
 
 use std::fs::{self, Permissions};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, lchown, symlink};
 
 use rustix::process::Signal;
 use telemetry_testkit::skip_unless;
 
-use crate::support::{TestReceiver, exported, report};
+use crate::support::{TestReceiver, assert_contains, exported, report};
 
 const ROOT: u32 = 0;
 const SERVICE: u32 = 65_532;
@@ -126,4 +126,52 @@ fn unrelated_files_at_the_lock_path_are_never_chowned() {
     fs::rename(receiver.path("backup.sqlite"), &lock).unwrap();
     receiver.verify(1);
     assert_eq!(owner(&receiver, LOCK), ROOT);
+}
+
+/// Returns a stopped receiver without a database, in a directory of [`SERVICE`]. Root owns the empty file `other`.
+fn with_file_of_root() -> Option<TestReceiver> {
+    let receiver = on_root_owned_volume()?;
+    remove_database(&receiver);
+    set_owner(&receiver, ".", SERVICE);
+    fs::write(receiver.path("other"), "").unwrap();
+    Some(receiver)
+}
+
+#[test]
+fn root_follows_a_link_of_the_service_only_to_a_file_of_the_service() {
+    let Some(receiver) = with_file_of_root() else { return };
+    symlink("link", receiver.path(DATABASE)).unwrap();
+    symlink("other", receiver.path("link")).unwrap();
+    lchown(receiver.path("link"), Some(SERVICE), None).unwrap();
+
+    for command in [["import", "export"], ["restore", "backup.sqlite"]] {
+        assert_contains(&receiver.fail(&command), "can't follow the link");
+        assert_eq!(owner(&receiver, "other"), ROOT);
+    }
+
+    set_owner(&receiver, "other", SERVICE);
+    receiver.succeed(&["import", "export"]);
+}
+
+#[test]
+fn hard_linked_database_is_not_given_to_the_service() {
+    let Some(receiver) = with_file_of_root() else { return };
+    fs::hard_link(receiver.path("other"), receiver.path(DATABASE)).unwrap();
+
+    receiver.succeed(&["import", "export"]);
+
+    assert_eq!(owner(&receiver, "other"), ROOT);
+}
+
+/// With systemd's `DynamicUser`, the state directory itself is such a link.
+#[test]
+fn database_behind_links_of_root_is_given_to_the_service() {
+    let Some(receiver) = with_file_of_root() else { return };
+    for (link, target) in [("state", "."), (DATABASE, "link"), ("link", "other")] {
+        symlink(target, receiver.path(link)).unwrap();
+    }
+
+    receiver.succeed(&["import", "export", "--database", "state/telemetry.sqlite"]);
+
+    assert_eq!(owner(&receiver, "other"), SERVICE);
 }
