@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use serde_json::json;
 use telemetry_testkit::{skip_unless, wait_until};
@@ -112,18 +112,24 @@ fn alert_rules_pass_their_promtool_tests() {
 
 /// Erased data stays in the write-ahead log for as long as another program is reading an older snapshot.
 #[test]
-fn erase_fails_while_a_reader_blocks_the_wal_checkpoint() {
+fn erase_waits_while_a_reader_blocks_the_wal_checkpoint() {
     let receiver = TestReceiver::start();
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.77")).status, 202);
 
-    let message = with_database(&receiver.path("telemetry.sqlite"), async |pool| {
+    let mut erase = with_database(&receiver.path("telemetry.sqlite"), async |pool| {
         let mut reading = pool.begin().await?;
         sqlx::query("SELECT day FROM usage").fetch_all(&mut *reading).await?;
-        Ok(receiver.fail(&["erase", "--installation", &uuid(1)]))
-    });
-    assert!(message.contains("still in the write-ahead log"), "{message}");
 
-    receiver.run(&["erase", "--installation", &uuid(1)]);
+        let log = receiver.path("erase.log");
+        let mut command = receiver.command(&["erase", "--installation", &uuid(1)]);
+        let erase = command.stdout(Stdio::null()).stderr(File::create(&log)?).spawn()?;
+        wait_until(|| fs::read_to_string(&log).unwrap().contains("write-ahead log"));
+
+        assert_eq!(receiver.post(&[], &report(2, 2, "26.1.0")).status, 202);
+        Ok(erase)
+    });
+
+    assert!(erase.wait().unwrap().success());
     assert!(!receiver.has_stored("26.1.77"));
 }
 
