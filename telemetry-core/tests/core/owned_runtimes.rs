@@ -51,6 +51,29 @@ fn shared_value_drops_a_runtime_cleanly() {
     assert_eq!(drops.recv_timeout(TIMEOUT), Ok(()));
 }
 
+#[test]
+fn shared_value_can_wait_for_the_engines_runtime_when_it_is_dropped() {
+    struct Connection(mpsc::Sender<()>);
+
+    impl Drop for Connection {
+        fn drop(&mut self) {
+            let runtime = runtime::Handle::current();
+            let _ = runtime.block_on(runtime.spawn(async {}));
+            let _ = self.0.send(());
+        }
+    }
+
+    let (closed, closes) = mpsc::channel();
+    let provider = provider_fn(async move |cx| {
+        cx.once(async || Connection(closed.clone())).await;
+        Ok(Alpha { count: 7 })
+    });
+
+    std::thread::spawn(|| drop(bare().provider(provider).preview()));
+
+    assert_eq!(closes.recv_timeout(TIMEOUT), Ok(()));
+}
+
 /// Asserts that `run` drops its client without a panic. Catching one isn't enough, because it can abort the host.
 #[track_caller]
 fn check(run: impl FnOnce(Client)) {
