@@ -153,7 +153,7 @@ pub(crate) fn with_silent_name_server(transport: ClientChoice, test: impl AsyncF
         // A blocking task keeps the paused clock from skipping ahead while the test waits for a socket.
         tokio::time::pause();
         let (_running, ended) = std::sync::mpsc::channel::<()>();
-        tokio::task::spawn_blocking(move || ended.recv());
+        tokio::task::spawn_blocking(move || ended.recv_timeout(Duration::from_secs(120)));
 
         test(client).await;
     });
