@@ -88,13 +88,24 @@ fn corrected_identifier_adds_no_reports() {
 #[test]
 fn corrected_identifier_does_not_restore_an_erased_report() {
     let receiver = start("number");
-    let mut rows = [row(7, 0)];
-    rows[0]["number"] = json!(1);
+    let mut rows = [row(7, 0), row(8, 60), row(9, 120)];
+    for (number, row) in (1..).zip(&mut rows) {
+        row["number"] = json!(number);
+    }
     import(&receiver, &[], &rows);
-    receiver.succeed(&["erase", "--installation", "1"]);
+    receiver.succeed(&["erase", "--installation", "1", "--installation", "3"]);
     correct_identifier(&receiver);
 
     assert_contains(&import(&receiver, &[], &rows), "Imported 0 reports");
+}
+
+#[test]
+fn skipped_retry_does_not_take_the_report_of_another_installation() {
+    let receiver = start("server");
+    let rows = [row(1, 0), row(1, 60), row(2, 60)];
+    import(&receiver, &["--skip-retries"], &rows);
+
+    assert_contains(&import(&receiver, &["--skip-retries"], &rows), "Imported 0 reports");
 }
 
 #[test]

@@ -9,7 +9,7 @@
 //! For example, the database has a copy from A at 08:00. The same content from B at 20:00 is a new report. From B at
 //! 08:00, it corrects the stored identifier, unless this import has also read it from A.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::mem;
 
 use super::{Hash, MISSING, Matcher, ShortHash, installation_of, numbered_key, read_hash, short_hash};
@@ -23,8 +23,12 @@ pub(super) struct ByInstallation {
     copies: Vec<KnownCopy>,
     /// The number of copies, by content hash.
     counts: HashMap<ShortHash, usize>,
-    /// The timestamp of each stored report, including erased ones, by key.
-    stored_keys: HashMap<ShortHash, i64>,
+    /// The keys of all stored reports, including erased ones.
+    stored_keys: HashSet<ShortHash>,
+    /// The keys of the erased reports, by timestamp.
+    erased_keys: HashMap<i64, Vec<Hash>>,
+    /// The installations that have matched a copy with a different identifier.
+    corrected: HashSet<ShortHash>,
     unmatched: Unmatched,
     /// The indexes of the copies that aren't in `unmatched`.
     matched: Vec<usize>,
@@ -36,7 +40,7 @@ impl ByInstallation {
 
         // Early releases stored no content hash. Their reports are recognized by their keys when they are inserted.
         for report in stored.reports().into_iter().filter(|report| !report.content.is_empty()) {
-            matcher.stored_keys.insert(short_hash(&report.key), report.received);
+            matcher.stored_keys.insert(short_hash(&report.key));
             matcher.add(KnownCopy {
                 key: read_hash(&report.key),
                 content: short_hash(&report.content),
@@ -46,7 +50,10 @@ impl ByInstallation {
             });
         }
 
-        matcher.stored_keys.extend(stored.erased().map(|report| (short_hash(&report.key), report.received)));
+        for report in stored.erased() {
+            matcher.stored_keys.insert(short_hash(&report.key));
+            matcher.erased_keys.entry(report.received).or_default().push(read_hash(&report.key));
+        }
         matcher
     }
 
@@ -69,7 +76,7 @@ impl ByInstallation {
 
         // A report that arrived over HTTP has a random key, and a timestamp from a different clock than the table's.
         // Among several senders of this content, however, a similar time proves nothing.
-        let was_imported = self.stored_keys.contains_key(&short_hash(&report.key));
+        let was_imported = self.stored_keys.contains(&short_hash(&report.key));
         if !was_imported
             && self.unmatched.has_single_sender(content)
             && let Some(index) = self.unmatched.at_time(content, report.received, TIME_TOLERANCE)
@@ -100,18 +107,20 @@ impl ByInstallation {
     }
 
     /// Returns the key for a report that has no match.
-    fn new_key(&self, report: &NewReport, key: &Key) -> Hash {
+    fn new_key(&mut self, report: &NewReport, key: &Key) -> Hash {
         // Prefer the key that earlier releases derived, so that `copy` recognizes a file that both databases imported.
         let earlier_copies = self.counts.get(&short_hash(&report.content)).copied().unwrap_or_default();
         let mut new_key = numbered_key(report, earlier_copies, key);
 
-        // If this very report was erased under a different identifier, its key keeps it from being stored again.
-        if earlier_copies == 0 && self.stored_keys.get(&short_hash(&new_key)) == Some(&report.received) {
-            return read_hash(&new_key);
+        // The key is in use only if a copy was erased. If that had the same timestamp, it was this very report under a
+        // different identifier, and its key keeps it from being stored again.
+        if self.stored_keys.contains(&short_hash(&new_key))
+            && let Some(erased_key) = self.erased_keys.get_mut(&report.received).and_then(Vec::pop)
+        {
+            return erased_key;
         }
 
-        // An erasure lowers the number of copies, so another installation's report can already have this key.
-        while self.stored_keys.contains_key(&short_hash(&new_key)) {
+        while self.stored_keys.contains(&short_hash(&new_key)) {
             new_key = key.hash("body", &[new_key.as_bytes()]);
         }
         read_hash(&new_key)
@@ -126,7 +135,11 @@ impl Matcher for ByInstallation {
     }
 
     fn has_match(&self, from_file: &FileReport) -> bool {
-        self.find(from_file).is_some()
+        let Some(index) = self.find(from_file) else { return false };
+
+        // If the sender's first report needed no correction, another identifier means another installation's report.
+        let installation = installation_of(&from_file.report);
+        self.copies[index].installation == installation || self.corrected.contains(&installation)
     }
 
     fn assign_key(&mut self, from_file: &FileReport, key: &Key) -> Hash {
@@ -148,6 +161,9 @@ impl Matcher for ByInstallation {
         self.trade_timestamps(index, report.received);
 
         let copy = &mut self.copies[index];
+        if copy.installation != installation_of(report) {
+            self.corrected.insert(installation_of(report));
+        }
         if from_file.has_installation_column {
             copy.installation = installation_of(report);
             copy.is_confirmed = true;

@@ -86,6 +86,7 @@ trait Matcher {
     /// Makes all copies available again, because each file can match each copy once.
     fn start_file(&mut self);
 
+    /// Returns `true` if a likely retry has a copy of its own.
     fn has_match(&self, from_file: &FileReport) -> bool;
 
     /// Uses up the copy that the report matches, or adds one if there is none. Returns that copy's key.
