@@ -69,7 +69,7 @@ fn shared_value_can_wait_for_the_engines_runtime_when_it_is_dropped() {
         Ok(Alpha { count: 7 })
     });
 
-    std::thread::spawn(|| drop(bare().provider(provider).preview()));
+    std::thread::Builder::new().spawn(|| drop(bare().provider(provider).preview())).unwrap();
 
     assert_eq!(closes.recv_timeout(TIMEOUT), Ok(()));
 }
