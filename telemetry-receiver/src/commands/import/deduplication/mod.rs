@@ -39,7 +39,7 @@ impl Deduplicator {
     pub(super) fn is_likely_retry(&mut self, from_file: &FileReport) -> bool {
         let report = &from_file.report;
         // Without an identifier, identical reports could come from different servers.
-        let has_identifier = report.node != report.key;
+        let has_identifier = report.has_identifier();
         if from_file.has_key || !has_identifier {
             return false;
         }
@@ -66,7 +66,7 @@ impl Deduplicator {
 
         // A report without an identifier uses its key as the node ID, so keep the two in sync.
         let mut report = from_file.report;
-        if report.node == report.key {
+        if !report.has_identifier() {
             report.node.clone_from(&new_key);
         }
         report.key = new_key;
