@@ -10,6 +10,7 @@
 //! The limits of the parents, here `/a` and `/`, apply as well. A machine can use both versions at once, but each
 //! controller, such as `memory`, belongs to only one of them.
 
+use std::fmt::Display;
 use std::path::{Component, Path, PathBuf};
 
 use telemetry_core::CollectError;
@@ -50,8 +51,8 @@ impl Cgroups {
     }
 
     /// Reads the cgroups of `process`, which is a PID or `self`.
-    pub(crate) fn for_process(root: &Path, process: &str) -> Self {
-        let bytes = file::read(&root.join("proc").join(process).join("cgroup"), MAX_LIST_BYTES);
+    pub(crate) fn for_process(root: &Path, process: impl Display) -> Self {
+        let bytes = file::read_proc(root, process, "cgroup", MAX_LIST_BYTES);
 
         // Every process belongs to a cgroup, so treat an empty file as unreadable.
         let listed = bytes.filter(|bytes| !bytes.is_empty());

@@ -1,5 +1,6 @@
 //! Reads files with a size limit, and without blocking on pipes.
 
+use std::fmt::Display;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -17,6 +18,11 @@ pub(crate) fn read(path: &Path, limit: usize) -> Option<Vec<u8>> {
     // Read one extra byte to detect a file that exceeds the limit.
     open(path)?.take(u64::try_from(limit).ok()? + 1).read_to_end(&mut bytes).ok()?;
     (bytes.len() <= limit).then_some(bytes)
+}
+
+/// Reads `/proc/PROCESS/NAME` under `root`. `process` is a PID or `self`.
+pub(crate) fn read_proc(root: &Path, process: impl Display, name: &str, limit: usize) -> Option<Vec<u8>> {
+    read(&root.join("proc").join(process.to_string()).join(name), limit)
 }
 
 /// Reads a small `/proc` or `/sys` file, for which a single `read` call returns the whole content.

@@ -85,7 +85,7 @@ impl<'a> LocalNode<'a> {
     }
 
     fn is_kubernetes(&self) -> Result<bool, CollectError> {
-        self.common_value(|process| Cgroups::for_process(self.machine.root(), &process.id.to_string()).is_kubernetes())
+        self.common_value(|process| Cgroups::for_process(self.machine.root(), process.id).is_kubernetes())
     }
 
     /// Reads a value for each candidate. Fails if there is no candidate, or if their values differ.

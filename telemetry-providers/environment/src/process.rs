@@ -1,5 +1,6 @@
 //! Identifies another local process through `/proc`. On platforms other than Linux, no process ever matches.
 
+use std::fmt::Display;
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -16,6 +17,8 @@ const MAX_CLOCK_STEP: Duration = Duration::from_secs(60);
 const NODE_NAMES: [&str; 4] = ["KurrentDB", "EventStore.Clus", "kurrentd", "eventstored"];
 
 const MAX_MOUNTS_BYTES: usize = 1024 * 1024;
+#[cfg(target_os = "linux")]
+const MAX_STAT_BYTES: usize = 4096;
 const MAX_STATUS_BYTES: usize = 64 * 1024;
 
 /// A process. The start time distinguishes it from a process with the same PID in another container.
@@ -63,12 +66,12 @@ pub(crate) fn is_started_at(root: &Path, process: u32, started: SystemTime) -> b
 /// Whether another process has the same root directory as this one. Each container has its own.
 pub(crate) fn shares_root(root: &Path, process: u32) -> bool {
     let own = root_mount(root, "self");
-    own.is_some() && own == root_mount(root, &process.to_string())
+    own.is_some() && own == root_mount(root, process)
 }
 
 /// Returns the PID that a process has in its own container, or `None` if it isn't a node.
 fn inner_id_of_node(root: &Path, process: u32) -> Option<u32> {
-    let status = file::read(&root.join("proc").join(process.to_string()).join("status"), MAX_STATUS_BYTES)?;
+    let status = file::read_proc(root, process, "status", MAX_STATUS_BYTES)?;
     let status = String::from_utf8_lossy(&status);
     let value = |key| status.lines().find_map(|line| line.strip_prefix(key));
 
@@ -94,8 +97,8 @@ struct Mount {
 }
 
 /// Finds a process's root mount in `mountinfo`, whose lines look like `28 1 254:0 / / rw - ext4 /dev/vda rw`.
-fn root_mount(root: &Path, process: &str) -> Option<Mount> {
-    let mounts = file::read(&root.join("proc").join(process).join("mountinfo"), MAX_MOUNTS_BYTES)?;
+fn root_mount(root: &Path, process: impl Display) -> Option<Mount> {
+    let mounts = file::read_proc(root, process, "mountinfo", MAX_MOUNTS_BYTES)?;
     let mounts = String::from_utf8(mounts).ok()?;
 
     // Search backwards, because later mounts shadow earlier ones.
@@ -109,7 +112,7 @@ fn root_mount(root: &Path, process: &str) -> Option<Mount> {
 
 #[cfg(target_os = "linux")]
 fn start_time(root: &Path, process: u32) -> Option<SystemTime> {
-    let stat = file::read(&root.join("proc").join(process.to_string()).join("stat"), 4096)?;
+    let stat = file::read_proc(root, process, "stat", MAX_STAT_BYTES)?;
     linux::boot_time()?.checked_add(linux::start_after_boot(&stat)?)
 }
 

@@ -17,8 +17,8 @@ pub(crate) fn available_cores() -> Option<u32> {
 }
 
 /// Returns the number of cores in the CPU affinity mask of the process with this PID.
-pub(crate) fn available_cores_to(root: &Path, process: &str) -> Option<u32> {
-    let status = file::read(&root.join("proc").join(process).join("status"), MAX_FILE_BYTES)?;
+pub(crate) fn available_cores_to(root: &Path, process: u32) -> Option<u32> {
+    let status = file::read_proc(root, process, "status", MAX_FILE_BYTES)?;
     let status = String::from_utf8_lossy(&status);
     count(status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"))?)
 }
