@@ -56,8 +56,8 @@ fn build_script_overrides(target: &str) -> Result<Vec<String>> {
 
     let mut settings = Vec::new();
     for name in CRATES_WITH_C {
-        let package = packages.iter().find(|package| package["name"] == name);
-        let library = package.and_then(|package| package["links"].as_str());
+        let package = packages.iter().find(|package| package.name == name);
+        let library = package.and_then(|package| package.links.as_deref());
         let library = library.with_context(|| format!("no dependency {name} links a library"))?;
         settings.push(format!("target.{target}.{library}.rustc-link-lib = []"));
     }

@@ -4,11 +4,10 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
 use xshell::cmd;
 
 use crate::package::VERSION;
-use crate::workspace::{self, list_files_recursively};
+use crate::workspace::{self, Package, list_files_recursively};
 
 /// Compiles each package without features and with each feature alone.
 pub(crate) fn check_each_feature() -> Result<()> {
@@ -36,7 +35,7 @@ pub(crate) fn check_feature_pairs() -> Result<()> {
 /// Returns all features of a package, except `default`.
 pub(crate) fn features_of(name: &str) -> Result<Vec<String>> {
     let packages = workspace::packages()?;
-    let package = packages.iter().find(|package| package["name"] == name);
+    let package = packages.iter().find(|package| package.name == name);
 
     Ok(features(package.with_context(|| format!("there is no package {name}"))?))
 }
@@ -53,12 +52,9 @@ fn packages_with_features() -> Result<Vec<(String, Vec<String>)>> {
             continue;
         }
 
-        let name = package["name"].as_str().context("a package has no name")?;
-        let manifest = package["manifest_path"].as_str().context("a package has no manifest")?;
-        let code = code_without_tests(&Path::new(manifest).with_file_name("src"))?;
-
+        let code = code_without_tests(&package.manifest_path.with_file_name("src"))?;
         features.retain(|feature| code.contains(&format!("feature = \"{feature}\"")));
-        packages.push((name.to_owned(), features));
+        packages.push((package.name, features));
     }
     Ok(packages)
 }
@@ -76,9 +72,8 @@ fn code_without_tests(directory: &Path) -> Result<String> {
     Ok(code)
 }
 
-fn features(package: &Value) -> Vec<String> {
-    let features = package["features"].as_object().into_iter().flat_map(serde_json::Map::keys);
-    features.filter(|feature| *feature != "default").cloned().collect()
+fn features(package: &Package) -> Vec<String> {
+    package.features.keys().filter(|feature| *feature != "default").cloned().collect()
 }
 
 /// Runs `cargo check` with only these features, and fails on any error or warning.
@@ -157,9 +152,8 @@ pub(crate) fn check_published() -> Result<()> {
 
 /// Returns the names of all crates except those for tests and tools.
 fn published_crates() -> Result<Vec<String>> {
-    let packages = workspace::packages()?;
-    let published = packages.iter().filter(|package| package["publish"].is_null());
-    Ok(published.filter_map(|package| package["name"].as_str().map(str::to_owned)).collect())
+    let published = workspace::packages()?.into_iter().filter(Package::is_published);
+    Ok(published.map(|package| package.name).collect())
 }
 
 /// Packages the crates, unpacks them into an empty workspace, and compiles them there.
@@ -193,12 +187,11 @@ mod tests {
 
     #[test]
     fn published_crates_name_the_repository_only_in_their_manifests() {
-        for package in workspace::packages().unwrap().iter().filter(|package| package["publish"].is_null()) {
-            let manifest = Path::new(package["manifest_path"].as_str().unwrap());
-            let readme = fs::read_to_string(manifest.with_file_name("README.md")).unwrap();
+        for package in workspace::packages().unwrap().into_iter().filter(Package::is_published) {
+            let readme = fs::read_to_string(package.manifest_path.with_file_name("README.md")).unwrap();
 
-            assert_eq!(package["repository"], env!("CARGO_PKG_REPOSITORY"), "{}", package["name"]);
-            assert!(!readme.contains("git.example.com"), "the README of {} has a placeholder", package["name"]);
+            assert_eq!(package.repository.as_deref(), Some(env!("CARGO_PKG_REPOSITORY")), "{}", package.name);
+            assert!(!readme.contains("git.example.com"), "the README of {} has a placeholder", package.name);
         }
     }
 
@@ -212,10 +205,9 @@ mod tests {
 
     #[test]
     fn published_crates_include_both_licences() {
-        for package in workspace::packages().unwrap().iter().filter(|package| package["publish"].is_null()) {
-            let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+        for package in workspace::packages().unwrap().into_iter().filter(Package::is_published) {
             for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
-                assert!(manifest.with_file_name(licence).exists(), "{} lacks {licence}", package["name"]);
+                assert!(package.manifest_path.with_file_name(licence).exists(), "{} lacks {licence}", package.name);
             }
         }
     }

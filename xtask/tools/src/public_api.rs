@@ -9,10 +9,9 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
 use xshell::cmd;
 
-use crate::workspace::{self, ALL};
+use crate::workspace::{self, ALL, Package};
 
 /// The public items of the baseline release. This file never changes.
 const RELEASED: &str = "xtask/public-api/released.txt";
@@ -140,18 +139,16 @@ fn items_of_workspace(cargo_options: &[&str], rustdoc_flags: &str) -> Result<Ite
     let mut items = Items::new();
     for package in workspace::packages()? {
         let Some(library) = library(&package) else { continue };
-        let features = package["features"].as_object().into_iter().flat_map(serde_json::Map::keys);
-        items.extend(features.map(|feature| format!("feature {library}/{feature}")));
+        items.extend(package.features.keys().map(|feature| format!("feature {library}/{feature}")));
         items.extend(items_of_library(&library, &documentation.join(format!("{library}.json")))?);
     }
     Ok(items)
 }
 
 /// Returns the name of a package's library target, unless it is internal.
-fn library(package: &Value) -> Option<String> {
-    let targets = package["targets"].as_array()?;
-    let library = targets.iter().find(|target| target["kind"][0] == "lib" || target["kind"][0] == "proc-macro")?;
-    let name = library["name"].as_str()?.replace('-', "_");
+fn library(package: &Package) -> Option<String> {
+    let library = package.targets.iter().find(|target| target.is("lib") || target.is("proc-macro"))?;
+    let name = library.name.replace('-', "_");
     (!INTERNAL_LIBRARIES.contains(&name.as_str())).then_some(name)
 }
 

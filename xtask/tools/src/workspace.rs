@@ -1,18 +1,61 @@
 //! Helpers for querying the workspace and running commands in it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
+use serde::Deserialize;
 pub(crate) use telemetry_testkit::{Receiver, Running};
 use xshell::{Shell, cmd};
 pub(crate) use xtask::{root, target};
 
 /// Selects all crates, with the features that `cargo test --workspace` leaves out.
 pub(crate) const ALL: [&str; 3] = ["--workspace", "--features", "telemetry-receiver/postgres"];
+
+/// A package, as `cargo metadata` describes it.
+#[derive(Deserialize)]
+pub(crate) struct Package {
+    pub(crate) name: String,
+    pub(crate) version: String,
+    pub(crate) manifest_path: PathBuf,
+    pub(crate) features: BTreeMap<String, Vec<String>>,
+    pub(crate) targets: Vec<Target>,
+    /// The registry or repository that it comes from, or `None` for a package of this workspace.
+    pub(crate) source: Option<String>,
+    pub(crate) links: Option<String>,
+    pub(crate) license: Option<String>,
+    #[cfg(test)]
+    pub(crate) repository: Option<String>,
+    /// The registries that it may be published to, or `None` for any.
+    publish: Option<Vec<String>>,
+}
+
+impl Package {
+    pub(crate) fn is_published(&self) -> bool {
+        self.publish.is_none()
+    }
+}
+
+/// A library, program, test or example of a package.
+#[derive(Deserialize)]
+pub(crate) struct Target {
+    pub(crate) name: String,
+    kind: Vec<String>,
+}
+
+impl Target {
+    /// Returns `true` if the target is of this kind, such as `lib` or `test`.
+    pub(crate) fn is(&self, kind: &str) -> bool {
+        self.kind.iter().any(|own| own == kind)
+    }
+}
+
+#[derive(Deserialize)]
+struct Metadata {
+    packages: Vec<Package>,
+}
 
 /// Returns a shell whose working directory is the workspace root.
 pub(crate) fn shell() -> Result<Shell> {
@@ -39,29 +82,27 @@ pub(crate) fn passed_tests(printed: &str) -> usize {
     passed.flat_map(str::parse::<usize>).sum()
 }
 
-/// The packages of this workspace, as `cargo metadata` describes them.
-pub(crate) fn packages() -> Result<Vec<Value>> {
+/// Returns the packages of this workspace.
+pub(crate) fn packages() -> Result<Vec<Package>> {
     read_packages(&["--no-deps"])
 }
 
 /// Returns the workspace's packages and all their dependencies for `target`.
-pub(crate) fn packages_with_dependencies(target: &str) -> Result<Vec<Value>> {
+pub(crate) fn packages_with_dependencies(target: &str) -> Result<Vec<Package>> {
     read_packages(&["--filter-platform", target])
 }
 
-fn read_packages(options: &[&str]) -> Result<Vec<Value>> {
+fn read_packages(options: &[&str]) -> Result<Vec<Package>> {
     let shell = shell()?;
     let text = cmd!(shell, "cargo metadata --locked --quiet --format-version 1 {options...}").quiet().read()?;
-    let mut metadata: Value = serde_json::from_str(&text)?;
-    Ok(serde_json::from_value(metadata["packages"].take())?)
+    let metadata: Metadata = serde_json::from_str(&text)?;
+    Ok(metadata.packages)
 }
 
 /// Returns the names of all integration test targets.
 pub(crate) fn test_targets() -> Result<BTreeSet<String>> {
-    let packages = packages()?;
-    let targets = packages.iter().filter_map(|package| package["targets"].as_array()).flatten();
-    let names = targets.filter(|target| target["kind"][0] == "test").filter_map(|target| target["name"].as_str());
-    Ok(names.map(str::to_owned).collect())
+    let targets = packages()?.into_iter().flat_map(|package| package.targets);
+    Ok(targets.filter(|target| target.is("test")).map(|target| target.name).collect())
 }
 
 /// Copies all committed and staged files to `to`.

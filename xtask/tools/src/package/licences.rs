@@ -51,14 +51,13 @@ fn crate_texts(program: &str, target: &str) -> Result<Texts> {
 
     let linked = linked_crates(program, target)?;
     for package in workspace::packages_with_dependencies(target)? {
-        let field = |key: &str| package[key].as_str().unwrap_or_default();
-        let name = format!("{} v{}", field("name"), field("version"));
-        let is_third_party = !package["source"].is_null();
+        let name = format!("{} v{}", package.name, package.version);
+        let is_third_party = package.source.is_some();
 
         if is_third_party && linked.contains(&name) {
-            let directory = Path::new(field("manifest_path")).with_file_name("");
-            let licence = field("license");
-            for text in read_texts(&directory, licence).with_context(|| format!("can't read the licence of {name}"))? {
+            let directory = package.manifest_path.with_file_name("");
+            let licence = package.license.unwrap_or_default();
+            for text in read_texts(&directory, &licence).with_context(|| format!("can't read the licence of {name}"))? {
                 texts.add(&format!("{name} ({licence})"), &text);
             }
         }
