@@ -188,7 +188,5 @@ fn command_with_ulimit(limit: &str, directory: &Path) -> Command {
 
 fn isolated(mut command: Command, directory: &Path) -> Command {
     command.current_dir(directory).env_clear().envs(required_variables());
-    // Otherwise, commands would prefer the database of an installed service.
-    command.env("TELEMETRY_RECEIVER_DATABASE", "telemetry.sqlite");
     command
 }

@@ -10,6 +10,8 @@ mod schema;
 
 // These need Linux for cgroups, Unix sockets, GNU tools and freezing the clock with `LD_PRELOAD`.
 #[cfg(target_os = "linux")]
+mod installed_service;
+#[cfg(target_os = "linux")]
 mod report_matrix;
 #[cfg(target_os = "linux")]
 mod resource_limits;

@@ -13,7 +13,7 @@ use std::{env, fs, thread};
 use expect_test::expect_file;
 use regex_lite::Regex;
 use rustix::process::{Pid, Signal, kill_process};
-use telemetry_testkit::{ReservedPort, stopped_clock};
+use telemetry_testkit::{ReservedPort, hiding_wrapper, isolating_variables, stopped_clock};
 use tempfile::TempDir;
 
 /// Shell helpers. `launch LOG COMMAND…` starts a background command with an empty log, and `await TEXT FILE` waits
@@ -141,15 +141,14 @@ impl Session {
     fn run<'a>(&self, commands: impl Iterator<Item = &'a str>) -> String {
         let script: String = commands.map(|command| format!("{command}\necho \"{END}$?\"\n")).collect();
         let programs = Path::new(env!("CARGO_BIN_EXE_telemetry-agent")).parent().unwrap();
+        let path = format!("{}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", programs.display());
 
         // `timeout` has no limit of its own here. It forwards SIGTERM to the shell and all its children.
         let mut shell = Command::new("timeout");
-        shell.args(["--kill-after=1", "0", "bash", "-c", &format!("{PRELUDE}{script}")]).current_dir(&self.directory);
+        shell.args(["--kill-after=1", "0"]).args(hiding_wrapper());
+        shell.args(["bash", "-c", &format!("{PRELUDE}{script}")]).current_dir(&self.directory);
         shell.env_clear().envs(self.variables.iter().map(|(name, value)| (name, value)));
-        shell.env(
-            "PATH",
-            format!("{}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", programs.display()),
-        );
+        shell.envs(isolating_variables(path.as_ref()));
 
         let mut output = read_output(&mut shell);
         for password in ["s3cret", "changeit"] {

@@ -7,17 +7,21 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use telemetry_testkit::{Authority, CodeBlock, Flaw, Node, Page, Place, Postgres, Rerun, skip, skip_unless};
+use telemetry_testkit::{
+    Authority, CodeBlock, Flaw, Node, Page, Place, Postgres, Rerun, hiding_wrapper, skip, skip_unless,
+};
 
 use crate::support::PROGRAM;
 
 /// The environment variable with the path of the replacement `/etc/hosts`.
 const HOSTS: &str = "TELEMETRY_TEST_HOSTS";
 
-/// A script that sets up the namespace, with an empty `/var/lib`, and re-executes the test inside it.
+/// A script that sets up the namespace, with an empty `/var/lib`, and re-executes the test inside it. The manual relies on
+/// the default database, which is safe to use there.
 const ENTER: &str = r#"ip link set lo up
 mount --bind "$TELEMETRY_TEST_HOSTS" /etc/hosts
 mount --types tmpfs none /var/lib
+unset TELEMETRY_RECEIVER_DATABASE
 exec "$0" "$@""#;
 
 /// The script that runs one code block.
@@ -102,7 +106,9 @@ fn rerun_in_namespace() {
     fs::write(&hosts, "127.0.0.1 localhost db.example.com\n").unwrap();
     // `setsid` detaches the terminal, so that programs read passwords from stdin.
     let enter = ["setsid", "--wait", "unshare", "--net", "--mount", "sh", "-euc", ENTER];
-    Rerun::wrapped(&enter).variable(HOSTS, hosts.path()).run();
+    let hide = hiding_wrapper();
+    let wrapper: Vec<_> = hide.iter().map(String::as_str).chain(enter).collect();
+    Rerun::wrapped(&wrapper).variable(HOSTS, hosts.path()).run();
 }
 
 fn run_all() {

@@ -127,6 +127,7 @@ fn configuration_files_may_use_a_bom_and_crlf() {
 /// Imports nothing into the default database, with one environment variable, and returns the warnings.
 fn warnings_with(directory: &Path, name: &str, value: &str) -> String {
     let mut import = command(directory, directory, &[]);
+    import.env_remove("TELEMETRY_RECEIVER_DATABASE");
     let output = import.args(["import", "-", "--database", "telemetry.sqlite"]).env(name, value).output().unwrap();
 
     assert!(output.status.success(), "{output:?}");
@@ -165,7 +166,8 @@ fn unexpanded_variable_is_not_a_database_name_unless_the_file_exists() {
 #[test]
 fn empty_or_foreign_database_variable_causes_a_warning_for_a_new_file() {
     for (name, value) in [("TELEMETRY_RECEIVER_DATABASE", ""), ("DATABASE_URL", "postgres:///telemetry")] {
-        let receiver = TestReceiver::wrapped(&["/usr/bin/env", &format!("{name}={value}")], &[]);
+        let wrapper = ["/usr/bin/env", "--unset=TELEMETRY_RECEIVER_DATABASE", &format!("{name}={value}")];
+        let receiver = TestReceiver::wrapped(&wrapper, &[]);
         assert_contains(&receiver.log(), "Creating the default SQLite database");
 
         let directory = tempfile::tempdir().unwrap();

@@ -1,18 +1,17 @@
 //! The real agent, as a child process.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::fmt::Display;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
-use std::{env, fs};
 
 use anyhow::{Context, Result, bail, ensure};
 use tempfile::NamedTempFile;
 
-use crate::Running;
+use crate::{Running, required_variables};
 
 /// How long to wait for the agent. It is generous to allow for busy machines.
 pub const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -89,12 +88,6 @@ impl RunningAgent {
             }
         }
     }
-}
-
-/// The variables that a child process with a cleared environment still needs. Without `SystemRoot`, a program can't open
-/// sockets on Windows.
-pub fn required_variables() -> impl Iterator<Item = (&'static str, OsString)> {
-    ["PATH", "SystemRoot", "TMP", "TMPDIR"].into_iter().filter_map(|name| Some((name, env::var_os(name)?)))
 }
 
 /// Returns the report that follows this heading in the agent's log.

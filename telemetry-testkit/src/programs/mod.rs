@@ -3,6 +3,7 @@
 pub(crate) mod agent;
 pub(crate) mod browser;
 pub(crate) mod clock;
+pub(crate) mod isolation;
 pub(crate) mod manual;
 pub(crate) mod packaged;
 pub(crate) mod postgres;

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::thread;
 
 use anyhow::{Result, ensure};
-use telemetry_testkit::{CodeBlock, Node, Page, Place};
+use telemetry_testkit::{CodeBlock, Node, Page, Place, required_variables};
 use xshell::cmd;
 use xtask::{Half, PROGRAMS};
 
@@ -276,7 +276,7 @@ fn run_block(block: &CodeBlock) -> Result<()> {
     let mut shell = Command::new("bash");
     shell.args(["-euc", &format!("exec 2>&1\n{SHELL_PRELUDE}{commands}")]).current_dir(&root);
     shell.env("CARGO_TARGET_DIR", root.join("target")).env("CARGO_INSTALL_ROOT", scratch.path());
-    shell.envs(UNOPTIMIZED_RELEASE);
+    shell.envs(UNOPTIMIZED_RELEASE).envs(required_variables());
 
     let output = shell.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);

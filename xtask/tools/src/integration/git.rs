@@ -14,8 +14,9 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 use xshell::{Shell, cmd};
+use xtask::programs::program;
 
-use super::outside::{Package, built_program, isolated, output_of};
+use super::outside::{Package, isolated, output_of};
 use crate::package::VERSION;
 use crate::workspace::{self, root, target};
 
@@ -46,7 +47,7 @@ pub(super) fn git_agent_builds_without_warnings_and_sends_reports() -> Result<()
     // No server thread is needed: the kernel accepts the connection and buffers the report until it is read below.
     let relay = TcpListener::bind("127.0.0.1:0")?;
     let directory = tempfile::tempdir()?;
-    let mut agent = isolated(&built_program("git-agent")?);
+    let mut agent = isolated(&program("git-agent")?);
     output_of(agent.arg("send").env("RELAY_PORT", relay.local_addr()?.port().to_string()).current_dir(&directory))?;
 
     let mut report = String::new();

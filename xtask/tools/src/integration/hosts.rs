@@ -8,8 +8,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use telemetry_testkit::{Collector, Node};
 use xshell::cmd;
+use xtask::programs::program;
 
-use super::outside::{Package, built_program, isolated, output_of};
+use super::outside::{Package, isolated, output_of};
 use crate::checking::{Skipped, require_programs};
 use crate::workspace::{self, Running};
 
@@ -108,7 +109,7 @@ pub(super) fn server_without_avx2_logs_that_tls_is_unavailable() -> Result<()> {
     Package::unchanged("examples/host")?.cargo(&["build"])?;
 
     let data = tempfile::tempdir()?;
-    let mut host = isolated(&built_program("acme-host")?);
+    let mut host = isolated(&program("acme-host")?);
     let output = host.arg("https://127.0.0.1:1").arg(data.path()).env("GRAVIOLA_CPU_DISABLE_avx2", "").output()?;
 
     let log = String::from_utf8_lossy(&output.stderr);

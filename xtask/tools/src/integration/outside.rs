@@ -1,12 +1,13 @@
 //! Builds the examples and the fixtures, which are outside the workspace, and runs their programs.
 
 use std::collections::BTreeSet;
-use std::env::consts::EXE_SUFFIX;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{env, fs};
 
 use anyhow::{Context, Result, ensure};
+use telemetry_testkit::required_variables;
+use xtask::programs::program;
 
 use crate::workspace::{self, root, succeed, target};
 
@@ -57,7 +58,7 @@ impl Package {
     /// Builds the package and returns the path of the binary `name`.
     pub(super) fn build(&self, name: &str) -> Result<PathBuf> {
         self.cargo(BUILD)?;
-        built_program(name)
+        program(name)
     }
 
     /// Builds the package and returns Cargo's stderr, including the warnings that `--quiet` would hide.
@@ -86,20 +87,10 @@ impl Package {
     }
 }
 
-/// Returns the path of a program in the target directory.
-pub(super) fn built_program(name: &str) -> Result<PathBuf> {
-    Ok(target()?.join("debug").join(format!("{name}{EXE_SUFFIX}")))
-}
-
-/// Returns a command with a cleared environment, so that it can't inherit an opt-out variable.
+/// Returns a command with a cleared environment, so that it can't inherit an opt-out variable or reach a service.
 pub(super) fn isolated(program: &Path) -> Command {
     let mut command = Command::new(program);
-    command.env_clear();
-
-    // Windows needs this variable to open sockets.
-    if let Some(system_root) = env::var_os("SystemRoot") {
-        command.env("SystemRoot", system_root);
-    }
+    command.env_clear().envs(required_variables());
     command
 }
 

@@ -4,8 +4,9 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use telemetry_testkit::{Authority, Collector, Flaw};
+use xtask::programs::program;
 
-use super::outside::{built_program, isolated, output_of};
+use super::outside::{isolated, output_of};
 use crate::checking::Skipped;
 use crate::workspace::{root, succeed, target};
 
@@ -56,7 +57,7 @@ impl Build {
         let http = Collector::start()?;
 
         for endpoint in [https.url(), http.url()] {
-            let mut host = isolated(&built_program("tls-host")?);
+            let mut host = isolated(&program("tls-host")?);
             host.args([&endpoint, &https.url(), &http.url()]).arg(ca.file());
 
             // Simulate a system without CA certificates, like some container images.
