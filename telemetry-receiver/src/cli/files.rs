@@ -1,5 +1,6 @@
 //! Locates the database and loads the catalogue files that the options refer to.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::options::{CatalogueOptions, DATABASE, DatabaseOptions};
@@ -14,14 +15,7 @@ const SERVICE_DATABASE: &str = "/var/lib/telemetry-receiver/telemetry.sqlite";
 impl DatabaseOptions {
     /// Returns `--database` or the default location.
     pub(crate) fn location(&self) -> Result<Location, BoxError> {
-        let service = Path::new(SERVICE_DATABASE);
-        let local = Path::new(DATABASE);
-
-        // If the service's directory is unreadable, assume the user means that database unless a local one exists. The
-        // resulting error suggests sudo.
-        let is_service_meant = service.try_exists().unwrap_or_else(|_| !local.exists());
-        let default = if is_service_meant { service } else { local };
-        Location::read(self.database.as_deref().unwrap_or(default))
+        Location::read(self.database.as_deref().unwrap_or(default_database()))
     }
 
     /// Returns `--key-file` or the default file next to the database.
@@ -64,6 +58,25 @@ impl CatalogueOptions {
     }
 }
 
+/// Warns if a command without `--database` passes over a database in the working directory. `configured` is the one that
+/// the service's environment file sets.
+pub(super) fn warn_about_ignored_database(configured: Option<&Path>) {
+    let Ok(local) = fs::canonicalize(DATABASE) else { return };
+    // The command itself reports an invalid location.
+    let Ok(location) = Location::read(configured.unwrap_or(default_database())) else { return };
+
+    let name = match location.file() {
+        Some(file) if fs::canonicalize(file).is_ok_and(|file| file == local) => return,
+        Some(file) => file.display().to_string(),
+        // The URL may contain a password.
+        None => "PostgreSQL".to_owned(),
+    };
+    tracing::warn!(
+        "Using the installed service's database ({name}), not the one in the working directory. \
+        Fix: to use that one, pass --database {DATABASE}"
+    );
+}
+
 /// Adds the fields in `json`, which was read from `path`, and logs any warnings.
 pub(crate) fn add_catalogue(catalogue: &mut Catalogue, path: &Path, json: &str) -> Result<(), BoxError> {
     let warnings = catalogue.add(json).map_err(|cause| format!("invalid catalogue {}: {cause}", path.display()))?;
@@ -71,4 +84,15 @@ pub(crate) fn add_catalogue(catalogue: &mut Catalogue, path: &Path, json: &str) 
         tracing::warn!("Catalogue {}, {warning}", path.display());
     }
     Ok(())
+}
+
+/// Returns the service's database if it exists, or else the one in the working directory.
+fn default_database() -> &'static Path {
+    let service = Path::new(SERVICE_DATABASE);
+    let local = Path::new(DATABASE);
+
+    // If the service's directory is unreadable, assume the user means that database unless a local one exists. The
+    // resulting error suggests sudo.
+    let is_service_meant = service.try_exists().unwrap_or_else(|_| !local.exists());
+    if is_service_meant { service } else { local }
 }

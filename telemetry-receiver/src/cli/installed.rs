@@ -9,6 +9,8 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
 use telemetry_files::systemd;
 
+use super::files::warn_about_ignored_database;
+
 /// The service's systemd environment file.
 const ENVIRONMENT_FILE: &str = "/etc/telemetry-receiver/telemetry-receiver.env";
 
@@ -17,7 +19,8 @@ const DIRECTORY: &str = "/var/lib/telemetry-receiver";
 
 /// Returns arguments such as `--retention=30d` for options that the service sets and the user hasn't.
 ///
-/// The result is empty if the user specified a database or can't read the service's environment file.
+/// The result is empty if the user specified a database or can't read the service's environment file. Logs a warning
+/// if the service's database takes the place of one in the working directory.
 pub(super) fn missing_arguments(definition: &clap::Command, matches: &ArgMatches) -> Vec<OsString> {
     let Some((command, matches)) = matches.subcommand() else { return Vec::new() };
 
@@ -33,7 +36,11 @@ pub(super) fn missing_arguments(definition: &clap::Command, matches: &ArgMatches
     };
     let options = definition.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);
     let missing: Vec<_> = options.filter(|option| !is_given(option)).collect();
-    arguments(&fs::read_to_string(ENVIRONMENT_FILE).unwrap_or_default(), &missing)
+    let arguments = arguments(&fs::read_to_string(ENVIRONMENT_FILE).unwrap_or_default(), &missing);
+
+    let database = arguments.iter().find_map(|argument| argument.to_str()?.strip_prefix("--database="));
+    warn_about_ignored_database(database.map(Path::new));
+    arguments
 }
 
 fn arguments(environment_file: &str, options: &[&Arg]) -> Vec<OsString> {
