@@ -1,7 +1,7 @@
 //! `cargo xtask release`: runs all checks, builds the release artifacts, and creates the tag.
 
 use anyhow::{Context, Result, ensure};
-use xshell::cmd;
+use xshell::{Shell, cmd};
 use xtask::PROGRAMS;
 
 use crate::checking::Tally;
@@ -36,9 +36,11 @@ pub(crate) fn run(version: &str, mode: Mode, checks: fn(&mut Tally) -> Result<()
     check_clean_tree()?;
     check_versioned_names()?;
 
+    let shell = workspace::shell()?;
+    let commit = workspace::head(&shell)?;
     let tag = format!("v{version}");
     let is_tagged = is_head_tagged(&tag)?;
-    if let Err(error) = check_repository(REPOSITORY) {
+    if let Err(error) = check_placeholders(&shell) {
         // The release workflow publishes the files of a dry run, so an existing tag also makes the release real.
         if is_tagged || mode == Mode::CreateTag {
             return Err(error);
@@ -46,13 +48,13 @@ pub(crate) fn run(version: &str, mode: Mode, checks: fn(&mut Tally) -> Result<()
         line(format_args!("warning: {error}"));
     }
 
-    let shell = workspace::shell()?;
     let notes = notes(&shell.read_file("CHANGELOG.md")?, version, REPOSITORY)?;
     shell.write_file(workspace::target()?.join(NOTES_FILE), notes)?;
 
     let mut tally = Tally::default();
     checks(&mut tally)?;
     tally.step("Check that the working tree is still clean", None, check_clean_tree);
+    tally.step("Check that HEAD is still the same commit", None, || check_head(&shell, &commit));
     tally.finish_without_skips()?;
 
     headline(format_args!("{tag} is ready"));
@@ -60,7 +62,7 @@ pub(crate) fn run(version: &str, mode: Mode, checks: fn(&mut Tally) -> Result<()
     package::write_checksums()?;
 
     if mode == Mode::CreateTag && !is_tagged {
-        cmd!(shell, "git tag --annotate {tag} --message {tag}").run()?;
+        cmd!(shell, "git tag --annotate {tag} --message {tag} {commit}").run()?;
     }
     Ok(())
 }
@@ -70,6 +72,13 @@ fn check_clean_tree() -> Result<()> {
     let shell = workspace::shell()?;
     let changed = cmd!(shell, "git status --porcelain").quiet().read()?;
     ensure!(changed.is_empty(), "these files are not committed:\n{changed}");
+    Ok(())
+}
+
+/// Fails if `HEAD` has moved away from `commit`, because the checks and the artifacts then belong to neither commit.
+fn check_head(shell: &Shell, commit: &str) -> Result<()> {
+    let head = workspace::head(shell)?;
+    ensure!(head == commit, "HEAD moved from {commit} to {head} during the checks. Fix: run the release again");
     Ok(())
 }
 
@@ -84,11 +93,29 @@ fn is_head_tagged(tag: &str) -> Result<bool> {
     Ok(is_at_head)
 }
 
+fn check_placeholders(shell: &Shell) -> Result<()> {
+    check_repository(REPOSITORY)?;
+    for program in PROGRAMS {
+        check_maintainer(program, &shell.read_file(format!("{program}/Cargo.toml"))?)?;
+    }
+    Ok(())
+}
+
 /// Fails if the URL is the placeholder, because the links of a published crate can't be corrected.
 fn check_repository(url: &str) -> Result<()> {
     ensure!(
         !url.contains(".example.com/"),
         "`repository` in the root Cargo.toml is the placeholder {url}. Fix: follow \"Tag a release\" in RELEASING.md"
+    );
+    Ok(())
+}
+
+/// Fails if a program's manifest gives its Debian package the placeholder address.
+fn check_maintainer(program: &str, manifest: &str) -> Result<()> {
+    let is_placeholder = manifest.lines().any(|text| text.starts_with("maintainer =") && text.contains(".invalid>"));
+    ensure!(
+        !is_placeholder,
+        "`maintainer` in {program}/Cargo.toml is a placeholder. Fix: follow \"Tag a release\" in RELEASING.md"
     );
     Ok(())
 }
@@ -143,6 +170,36 @@ mod tests {
     fn placeholder_repository_is_rejected() {
         assert!(check_repository("https://git.example.com/acme.git").is_err());
         assert!(check_repository(URL).is_ok());
+    }
+
+    #[test]
+    fn placeholder_maintainer_is_rejected() {
+        let check = |address| check_maintainer("acme", &format!("[package]\nmaintainer = \"Acme <{address}>\"\n"));
+
+        assert!(check("maintainers@telemetry-agent.invalid").is_err());
+        assert!(check("you@acme.example").is_ok());
+    }
+
+    #[test]
+    fn commit_during_the_checks_is_rejected() {
+        skip_unless!(GitCheckout);
+        let shell = Shell::new().unwrap();
+        let repository = shell.create_temp_dir().unwrap();
+        shell.change_dir(repository.path());
+        // In a Git hook, the inherited variables would select this workspace's repository.
+        shell.set_var("GIT_DIR", repository.path().join(".git"));
+        shell.set_var("GIT_INDEX_FILE", repository.path().join(".git/index"));
+
+        let git = || cmd!(shell, "git -c user.name=Ann -c user.email=ann@acme.example").quiet().ignore_stdout();
+        let commit = || git().args(["commit", "--allow-empty", "--no-gpg-sign", "--message=Change"]).run().unwrap();
+        git().args(["init", "--quiet"]).run().unwrap();
+        commit();
+
+        let checked = workspace::head(&shell).unwrap();
+        assert!(check_head(&shell, &checked).is_ok());
+
+        commit();
+        assert!(check_head(&shell, &checked).is_err());
     }
 
     #[test]

@@ -105,6 +105,11 @@ pub(crate) fn test_targets() -> Result<BTreeSet<String>> {
     Ok(targets.filter(|target| target.is("test")).map(|target| target.name).collect())
 }
 
+/// Returns the hash of the commit that is checked out.
+pub(crate) fn head(shell: &Shell) -> Result<String> {
+    Ok(cmd!(shell, "git rev-parse HEAD").quiet().read()?)
+}
+
 /// Copies all committed and staged files to `to`.
 pub(crate) fn copy_source(to: &Path) -> Result<()> {
     let shell = shell()?;
