@@ -139,9 +139,10 @@ pub(super) fn build_image(program: &str) -> Result<()> {
     write_image_files(program, &files)?;
 
     let version = format!("VERSION={VERSION}");
+    let revision = format!("REVISION={}", workspace::head(&shell)?);
     let containerfile = format!("packaging/{program}.Containerfile");
     let build = buildah(&shell, &["build", "--quiet", "--timestamp", &source_date_epoch()?, "--build-arg", &version])?;
-    build.args(["--tag", &tag, "--file", &containerfile]).arg(files).read()?;
+    build.args(["--build-arg", &revision, "--tag", &tag, "--file", &containerfile]).arg(files).read()?;
     shell.remove_path(&file)?;
     buildah(&shell, &["push", "--quiet", &tag, &format!("docker-archive:{}:{tag}", file.display())])?.read()?;
     Ok(())
@@ -172,9 +173,13 @@ fn write_image_files(program: &str, root: &Path) -> Result<()> {
 
     write_licences(program, Linkage::Static, &root.join("usr/share/doc").join(program))?;
     shell.copy_file(built, root.join("usr/bin").join(program))?;
+
+    // This machine's own certificates could include private CAs.
+    let debian = sysroot(OLDEST_RELEASE)?;
     for file in CERTIFICATE_FILES {
-        shell.copy_file(Path::new("/").join(file), root.join(file))?;
+        shell.copy_file(debian.join(file), root.join(file))?;
     }
+
     // Without this file, some resolvers ignore /etc/hosts.
     Ok(shell.write_file(root.join("etc/nsswitch.conf"), "hosts: files dns\n")?)
 }
