@@ -93,6 +93,7 @@ impl BuildDirectories {
     fn flags(&self, sysroot: &Path) -> Result<String> {
         let folders = [(&self.source, "/source"), (&cargo_home()?, "/cargo"), (&self.target, "/target")];
         let remapped = folders.map(|(folder, name)| format!("--remap-path-prefix={}={name}", folder.display()));
+        let standard_library = [self.standard_library_remapping()?];
 
         // An image may have no /dev/urandom, so the program asks the kernel for random numbers.
         let random_source = ["--cfg=getrandom_backend=\"linux_getrandom\"".to_owned()];
@@ -106,7 +107,21 @@ impl BuildDirectories {
             "-Clink-arg=-Wl,--allow-shlib-undefined".to_owned(),
         ];
 
-        Ok([remapped.as_slice(), &random_source, &c_library].concat().join("\x1f"))
+        Ok([remapped.as_slice(), &standard_library, &random_source, &c_library].concat().join("\x1f"))
+    }
+
+    /// If `rust-src` is installed, rustc embeds its local paths in panic messages. Returns the flag that restores the paths
+    /// of a toolchain without it, so that both build the same binary.
+    fn standard_library_remapping(&self) -> Result<String> {
+        let shell = Shell::new()?;
+        shell.change_dir(&self.source);
+
+        let toolchain = cmd!(shell, "rustc --print sysroot").quiet().read()?;
+        let version = cmd!(shell, "rustc --version --verbose").quiet().read()?;
+        let commit = version.lines().find_map(|line| line.strip_prefix("commit-hash: "));
+        let commit = commit.context("no commit hash found in the rustc output")?;
+
+        Ok(format!("--remap-path-prefix={toolchain}/lib/rustlib/src/rust=/rustc/{commit}"))
     }
 }
 
@@ -123,4 +138,16 @@ pub(super) fn source_date_epoch() -> Result<String> {
 fn cargo_home() -> Result<PathBuf> {
     let home = || env::home_dir().map(|home| home.join(".cargo"));
     env::var_os("CARGO_HOME").map(PathBuf::from).or_else(home).context("CARGO_HOME is not set")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn standard_library_source_is_remapped() {
+        let flags = BuildDirectories::new().unwrap().flags(Path::new("/debian")).unwrap();
+
+        assert!(flags.contains("/lib/rustlib/src/rust=/rustc/"), "{flags}");
+    }
 }
