@@ -34,6 +34,8 @@ mod highlights;
 mod import;
 #[path = "../receiver/import_columns.rs"]
 mod import_columns;
+#[path = "../receiver/import_matching.rs"]
+mod import_matching;
 #[path = "../receiver/ingest.rs"]
 mod ingest;
 #[path = "../receiver/kills.rs"]

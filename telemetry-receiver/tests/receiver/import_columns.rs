@@ -131,12 +131,13 @@ fn identical_report_from_a_node_of_another_installation_is_not_a_retry() {
     assert_eq!(imported, "Imported 2 reports; skipped 1 because of --skip-retries\n");
 }
 
-/// The new row comes first, so it takes the stored copy, and the stored row is added again.
 #[test]
 fn corrected_report_is_no_longer_a_node_of_its_former_installation() {
     let receiver = start("server");
     import(&receiver, &[], &[row(1, 0)]);
 
+    // The first command takes the stored row for installation 2, and the second adds that of installation 1 again.
+    import(&receiver, &[], &[row(2, 0)]);
     import(&receiver, &[], &[row(2, 0), row(1, 0), row(2, 60)]);
 
     assert_eq!(receiver.export(&["--installation", "1"]).len(), 1);
