@@ -8,8 +8,7 @@ use std::path::Path;
 
 use telemetry_files::systemd;
 
-use super::environment_file::Variables;
-use super::variables::append;
+use super::variables::{Variables, append};
 
 /// Programs that start another one without changing its options or variables.
 const LAUNCHERS: [&str; 4] = ["nice", "ionice", "chrt", "taskset"];

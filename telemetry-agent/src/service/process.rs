@@ -9,10 +9,9 @@ use std::path::Path;
 use telemetry_files::systemd;
 
 use super::command_line;
-use super::environment_file::Variables;
 use super::restrictions::Restrictions;
 use super::unit::{self, Unit};
-use super::variables::{self, STATE_DIR, differences, is_setting};
+use super::variables::{self, STATE_DIR, Variables, differences, is_setting};
 
 /// What the running agent claims to have been started with.
 pub(super) struct Process {

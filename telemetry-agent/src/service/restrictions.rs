@@ -2,8 +2,7 @@
 
 use telemetry_core::{OptOutVariable, Telemetry};
 
-use super::environment_file::Variables;
-use super::variables::{self, WITHOUT};
+use super::variables::{self, Variables, WITHOUT};
 use crate::product::PRODUCT;
 
 /// An opt-out and the value of `--without`.
