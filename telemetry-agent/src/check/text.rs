@@ -4,7 +4,7 @@ use super::Findings;
 use super::receiver::{Connection, ReceiverCheck};
 use crate::findings::NodeSummary;
 use crate::output::aligned;
-use crate::service;
+use crate::service::Marker;
 
 pub(super) fn render(findings: &Findings) -> String {
     let mut text = format!("{}\n", verdict(findings));
@@ -40,7 +40,7 @@ fn details(findings: &Findings) -> Vec<String> {
     let read_problem = findings.node.as_ref().and_then(|node| node.unreadable.as_ref());
 
     // An obstacle may be the running agent's own, which a restart would remove.
-    if service::is_restart_pending() && obstacle.is_none() {
+    if Marker::RestartPending.is_set() && obstacle.is_none() {
         let note = "This applies after the service is restarted. Until then, the running agent uses its old settings";
         lines.push(note.to_owned());
     }
