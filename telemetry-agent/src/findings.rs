@@ -27,6 +27,8 @@ pub(crate) enum Effect {
     /// Reports can't be logged, and an unlogged report is never sent.
     NotLogged,
     ConsentUnknown,
+    /// The service has settings that `check` can't read, so it may or may not be sending.
+    Unclear,
     /// The service isn't running, or the agent is hung.
     NotRunning,
     NoEndpoint,

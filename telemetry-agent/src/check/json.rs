@@ -1,7 +1,7 @@
 //! The output of `check --json`. Its keys and enum values are a stable interface and must not change.
 
 use serde_json::{Value, json};
-use telemetry_core::{Absence, Consent};
+use telemetry_core::{Absence, Consent, Report};
 
 use super::Findings;
 use super::receiver::{Connection, ReceiverCheck};
@@ -20,7 +20,7 @@ pub(super) fn render(findings: &Findings) -> String {
     );
 
     let object = json!({
-        "absent": findings.report.absent().iter().map(absence).collect::<Vec<_>>(),
+        "absent": findings.report.iter().flat_map(Report::absent).map(absence).collect::<Vec<_>>(),
         "consent": consent,
         "consentReason": consent_reason,
         "fix": problem.map(Problem::json_fix),

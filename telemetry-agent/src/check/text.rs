@@ -29,6 +29,7 @@ fn verdict(findings: &Findings) -> String {
     match findings.obstacle().map(|obstacle| obstacle.problem) {
         None => format!("Reports will be sent to {destinations}"),
         Some(problem) if findings.has_other_sender() => problem.to_string(),
+        Some(problem) if findings.is_unclear() => format!("Can't tell whether reports will be sent: {problem}"),
         Some(problem) if destinations.is_empty() => format!("Reports will not be sent: {problem}"),
         Some(problem) => format!("Reports will be sent only to {destinations}: {problem}"),
     }
@@ -39,17 +40,25 @@ fn details(findings: &Findings) -> Vec<String> {
     let obstacle = findings.obstacle();
     let read_problem = findings.node.as_ref().and_then(|node| node.unreadable.as_ref());
 
+    if Marker::ReloadPending.is_set() {
+        let note = "The unit files have changed, but systemd hasn't loaded them, so this may not apply. Fix: run \
+                    `systemctl daemon-reload`, then run this command again";
+        lines.push(note.to_owned());
+    }
     // An obstacle may be the running agent's own, which a restart would remove.
     if Marker::RestartPending.is_set() && obstacle.is_none() {
         let note = "This applies after the service is restarted. Until then, the running agent uses its old settings";
         lines.push(note.to_owned());
     }
     if let Some(due) = &findings.next_due
-        && obstacle.is_none()
+        && (obstacle.is_none() || findings.is_unclear())
     {
         lines.push(format!("The running agent's next report is due at {due}"));
     }
     lines.extend(findings.last_failure.clone());
+    lines.extend(findings.caveat.clone());
+
+    let Some(report) = &findings.report else { return lines };
 
     // The verdict may show a more serious problem instead, such as a missing endpoint.
     if let Some(problem) = read_problem
@@ -68,7 +77,7 @@ fn details(findings: &Findings) -> Vec<String> {
 
     // An unreadable node has already been reported, so don't repeat that for each of its sections.
     if read_problem.is_none() {
-        for absent in findings.report.absent_by_cause() {
+        for absent in report.absent_by_cause() {
             lines.push(format!("Currently omitted from reports: {absent}"));
         }
     }

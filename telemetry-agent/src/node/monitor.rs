@@ -14,6 +14,7 @@ use super::problem::{NodeProblem, is_permanent};
 use crate::options::Options;
 use crate::options::node::NodeOptout;
 use crate::sending::SendSettings;
+use crate::status::StatusFiles;
 use crate::threads;
 
 const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -55,12 +56,13 @@ impl NodeMonitor {
         }
     }
 
-    pub(crate) fn observe(self: &Arc<Self>, event: &LogEvent) {
+    pub(crate) fn observe(self: &Arc<Self>, event: &LogEvent, status: &Arc<StatusFiles>) {
         match event {
             LogEvent::Notice(_) => self.probing.call_once(|| {
                 let monitor = Arc::clone(self);
+                let status = Arc::clone(status);
                 // If the thread can't be spawned, the first report will log any problem instead.
-                let _ = threads::thread().spawn(move || monitor.probe_until_ready());
+                let _ = threads::thread().spawn(move || monitor.probe_until_ready(&status));
             }),
             LogEvent::Outcome(outcome) => self.observe_outcome(outcome),
             _ => {}
@@ -68,7 +70,7 @@ impl NodeMonitor {
     }
 
     /// Probes the node until it responds, so that problems are logged at startup rather than an hour later.
-    fn probe_until_ready(&self) {
+    fn probe_until_ready(&self, status: &StatusFiles) {
         if self.has_wrong_credentials() {
             return self.update(NodeProblem::from_last_report(&self.node, self.has_user).as_ref(), 0);
         }
@@ -76,6 +78,9 @@ impl NodeMonitor {
         let started = Instant::now();
         loop {
             let probe = self.node.probe();
+            // A node that starts after the agent creates its socket only now.
+            status.update_denials();
+
             let problem = match &probe {
                 Ok(probe) => match self.problem(probe) {
                     Some(problem) if problem.is_temporary() => problem,

@@ -4,7 +4,7 @@
 
 use std::convert::Infallible;
 use std::env;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, ValueEnum};
@@ -14,7 +14,8 @@ use telemetry_kurrentdb::{Credentials, NodeAddress, NodeAddressError, PasswordEr
 #[cfg(feature = "release")]
 use self::operator::OperatorOptions;
 use crate::cli::variables::PASSWORD_VARIABLE;
-use crate::files::{self, CREDENTIALS};
+use crate::denial::{NeededFile, Purpose};
+use crate::{files, service};
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Node")]
@@ -67,7 +68,10 @@ impl NodeOptions {
         let in_address = self.address.as_ref().and_then(NodeAddress::credentials).map(|_| {
             "the credentials in the node URL may be visible to other users. Fix: use --user and --password-file instead".to_owned()
         });
-        let file = self.password_file.as_deref().and_then(|file| files::world_readable_warning("password file", file));
+        let file = self
+            .password_file
+            .as_deref()
+            .and_then(|file| files::world_readable_warning("password file", file, "password.conf"));
         [in_address, file].into_iter().flatten().collect()
     }
 
@@ -114,8 +118,28 @@ impl NodeOptions {
     pub(crate) fn original_password_file(&self) -> Option<PathBuf> {
         let file = self.password_file.as_deref()?;
         let is_copy = files::service_credential("password").is_some_and(|copy| copy == file);
-        let original = Path::new(CREDENTIALS).join("password");
-        Some(if is_copy && original.exists() { original } else { file.to_owned() })
+        let original = if is_copy { service::credential_file("password") } else { None };
+        Some(original.unwrap_or_else(|| file.to_owned()))
+    }
+
+    pub(crate) fn needed_files(&self) -> Vec<NeededFile> {
+        let address = self.address();
+
+        let mut files = Vec::new();
+        if let Some(path) = address.strip_prefix("unix:") {
+            files.push(NeededFile { purpose: Purpose::NodeSocket, path: path.into() });
+        }
+        if let Some(path) = self.password_file.clone()
+            && self.address.is_some()
+        {
+            files.push(NeededFile { purpose: Purpose::PasswordFile, path });
+        }
+        if let Some(path) = self.ca_file.clone()
+            && address.starts_with("https:")
+        {
+            files.push(NeededFile { purpose: Purpose::NodeCaFile, path });
+        }
+        files
     }
 
     /// Returns the node's address without credentials, or `none`.

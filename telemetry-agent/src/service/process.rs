@@ -3,8 +3,9 @@
 //! It runs unprivileged, and can rewrite its own environment and arguments. They are therefore private to this module,
 //! which never opens a path that they contain. Callers get only comparisons, names to print and [`Restrictions`].
 
-use std::io;
 use std::path::Path;
+use std::time::Duration;
+use std::{fs, io};
 
 use telemetry_files::systemd;
 
@@ -71,7 +72,7 @@ impl Process {
             changes.push("the unit files".to_owned());
         }
 
-        changes.extend(unit::changed_credentials());
+        changes.extend(unit.unit_files().changed_credentials(age(unit)));
         changes
     }
 
@@ -81,4 +82,19 @@ impl Process {
         variables.extend(self.options.clone().unwrap_or_default());
         variables
     }
+}
+
+/// Returns how long the service's process has existed, which only the kernel controls.
+pub(super) fn age(unit: &Unit) -> Option<Duration> {
+    /// The position of `starttime` in `/proc/PID/stat`, counted from the end of the program's name.
+    const START_FIELD: usize = 19;
+    /// The unit of `starttime` on all supported architectures.
+    const TICKS_PER_SECOND: f64 = 100.0;
+
+    let stat = unit::read(&Path::new("/proc").join(unit.process_id()).join("stat")).ok()??;
+    let (_, fields) = stat.rsplit_once(')')?;
+    let start: f64 = fields.split_whitespace().nth(START_FIELD)?.parse().ok()?;
+
+    let uptime: f64 = fs::read_to_string("/proc/uptime").ok()?.split(' ').next()?.parse().ok()?;
+    Duration::try_from_secs_f64(uptime - start / TICKS_PER_SECOND).ok()
 }

@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, from_value, json};
 
+use crate::denial::Denial;
 use crate::sending::SendSettings;
 
 /// The status file of the running agent.
@@ -22,12 +23,15 @@ pub(super) const SEND_STATUS: &str = "send-status.json";
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct StatusFile {
     pub(super) absent: Vec<Verbatim<Omission>>,
+    pub(super) denials: Vec<Denial>,
     pub(super) failures_in_row: u64,
     /// The destinations that have returned HTTP 410.
     pub(super) gone: Option<Vec<String>>,
     pub(super) is_gone: bool,
     pub(super) is_password_wrong: Option<bool>,
     pub(super) is_refused_by_node: Option<bool>,
+    /// Whether the agent has yet to ask the node for consent and log its notice.
+    pub(super) is_starting: bool,
     pub(super) last_failure: Option<Verbatim<Report>>,
     pub(super) last_report: Option<Verbatim<Report>>,
     pub(super) last_success: Option<String>,

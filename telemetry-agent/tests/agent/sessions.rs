@@ -253,6 +253,26 @@ fn commands_use_only_the_credentials_and_paths_of_the_unit() {
 }
 
 #[test]
+fn check_claims_only_what_is_known_of_the_service() {
+    let silent = with_optout("false").hanging("/info/options").start().unwrap();
+    let receiver = Collector::start().unwrap();
+
+    service_session().set("SILENT", silent.url()).set("ENDPOINT", receiver.url()).check("service-verdict");
+}
+
+#[test]
+fn check_reports_the_access_that_the_agent_is_denied() {
+    skip_unless!(Namespaces);
+    skip_unless!(Strace);
+    let receiver = Collector::start().unwrap();
+    let session = Session::new().set("ENDPOINT", receiver.url());
+
+    fs::create_dir(session.path("data")).unwrap();
+    let _node = with_optout("false").at_socket(session.path("data/node.sock")).start().unwrap();
+    session.check("denied");
+}
+
+#[test]
 fn reports_reach_the_endpoint_through_a_proxy() {
     let node = specified_node();
     let ca = Authority::new().unwrap();
