@@ -62,8 +62,9 @@ echo KURRENTDB_TELEMETRY_OPTOUT=true >> $options
 telemetry-agent check 2>&1 | grep "the running agent hasn't picked up the changes to KURRENTDB_TELEMETRY_OPTOUT"
 fails telemetry-agent check
 systemctl restart telemetry-agent
-# `restart` returns before the agent has replaced its predecessor's status file.
-wait_until sh -c "telemetry-agent check | grep 'Reports will not be sent: KURRENTDB_TELEMETRY_OPTOUT is true'"
+# `restart` returns before the agent has replaced its predecessor's status file, so the commands have to wait for that.
+telemetry-agent status | grep "An agent is running: process $(systemctl show --property MainPID --value telemetry-agent),"
+telemetry-agent check | grep 'Reports will not be sent: KURRENTDB_TELEMETRY_OPTOUT is true'
 
 # A changed password also needs a restart.
 echo wrong > /etc/telemetry-agent/password
