@@ -7,6 +7,7 @@ mod licences;
 mod machine;
 
 use std::path::Path;
+use std::time::Duration;
 use std::{env, fs};
 
 use anyhow::{Context, Result, ensure};
@@ -137,15 +138,14 @@ fn build_and_test(program: &str, tally: &mut Tally) {
     }
 }
 
-/// A shell prelude for running the manual's commands as root. It retries our programs, because a script doesn't pause
-/// between commands as an operator would.
+/// A shell prelude for running the manual's commands as root. It retries the receiver, because a script doesn't pause
+/// between commands as an operator would. The agent's commands must wait for the service by themselves.
 const SHELL_PRELUDE: &str = r#"
 sudo() { "$@"; }
 retry() {
     for _ in {1..100}; do command "$@" && return; sleep 0.1; done
     return 1
 }
-telemetry-agent() { retry telemetry-agent "$@"; }
 telemetry-receiver() { retry telemetry-receiver "$@"; }
 "#;
 
@@ -153,7 +153,9 @@ telemetry-receiver() { retry telemetry-receiver "$@"; }
 fn check_manual(program: &str) -> Result<()> {
     let machine = Machine::boot(OLDEST_RELEASE)?;
     copy_downloads(&machine)?;
-    let _node = machine.in_network(|| Node::recorded("25.0/defaults").at_usual_port().start())?;
+    // With an instant node, the agent would usually be ready before the next command in any case.
+    let latency = Duration::from_millis(100);
+    let _node = machine.in_network(|| Node::recorded("25.0/defaults").late(latency).at_usual_port().start())?;
     fs::write(machine.path("/root/password.txt"), "changeit\n")?;
 
     for page in Page::manual()? {
