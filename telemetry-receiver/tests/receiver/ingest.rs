@@ -87,6 +87,8 @@ fn common_header_variants_are_accepted() {
         "Content-Encoding: gzip",
         "Content-Encoding: GZIP",
         "Content-Encoding: Identity",
+        // Java clients name their character set.
+        "Content-Encoding: UTF-8",
     ] {
         let response = receiver.post(&[header], VALID);
         assert_eq!(response.status, 202, "{header}: {}", response.body);
@@ -102,7 +104,9 @@ fn invalid_requests_get_descriptive_errors() {
         assert!(response.body.contains(message), "{headers:?} {body:.40}: {}", response.body);
     };
 
-    check(&["Content-Encoding: br"], VALID, 415, "expected gzip or none");
+    for encoding in ["br", "Deflate", "zstd", "compress", "gzip, br"] {
+        check(&[&format!("Content-Encoding: {encoding}")], VALID, 415, "expected gzip or none");
+    }
     check(&["ce-source: urn:telemetry-product:KurrentDB"], VALID, 422, "only accepts reports from Acme Server");
 
     check(&[], "", 400, "not valid JSON");
