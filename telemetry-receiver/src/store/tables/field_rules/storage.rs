@@ -12,6 +12,7 @@ use crate::catalogue::Catalogue;
 use crate::files::live::Live;
 use crate::store::database::driver::Transaction;
 use crate::store::database::{Store, settings};
+use crate::store::tables::stored_kind::StoredKind;
 use crate::values::day::Day;
 
 /// Keeps the stored rules in sync with a running receiver's catalogue.
@@ -40,14 +41,67 @@ impl RuleSync {
 
 impl Store {
     pub(crate) async fn stage_catalogue(&self, catalogue: &Catalogue) -> sqlx::Result<()> {
-        self.stage_rules(|known| known.with_catalogue(catalogue)).await
+        self.stage_rules(|known| {
+            let mut rules = known.with_catalogue(catalogue);
+            for field in catalogue.fields() {
+                rules.counters_removed_by_command.remove(&field.path);
+            }
+            rules
+        })
+        .await
+    }
+
+    /// Protects the counters of a running receiver's catalogue from other processes. Returns those that it restored.
+    ///
+    /// A counter that a command has removed is restored. If another receiver did that, its type stays, because it may be
+    /// taking over from this one. The counter then only remains a former counter, so that all its values are kept.
+    pub(crate) async fn protect_counters(&self, catalogue: &Catalogue) -> sqlx::Result<Vec<String>> {
+        let mut restored = Vec::new();
+        if self.snapshot().await?.field_rules().await?.missing_counters(catalogue).is_empty() {
+            return Ok(restored);
+        }
+
+        self.stage_rules(|known| {
+            let mut rules = known.clone();
+            for field in known.missing_counters(catalogue) {
+                if rules.counters_removed_by_command.remove(&field.path) {
+                    rules.set_kind(&field.path, &StoredKind::of(field));
+                    restored.push(field.path.clone());
+                } else {
+                    rules.former_counters.insert(field.path.clone(), Day::today());
+                }
+            }
+            rules
+        })
+        .await?;
+        Ok(restored)
+    }
+
+    /// Stages a command's change of the rules. Returns the fields whose type it changes.
+    pub(in crate::store) async fn stage_for_command(
+        &self,
+        change: impl FnOnce(&FieldRules) -> FieldRules,
+    ) -> sqlx::Result<BTreeSet<String>> {
+        let mut retyped = BTreeSet::new();
+        self.stage_rules(|known| {
+            let mut rules = change(known);
+            retyped = rules.retyped_since(known);
+
+            for path in &retyped {
+                if rules.is_counter(path) {
+                    rules.counters_removed_by_command.remove(path);
+                } else if known.is_counter(path) {
+                    rules.counters_removed_by_command.insert(path.clone());
+                }
+            }
+            rules
+        })
+        .await?;
+        Ok(retyped)
     }
 
     /// Applies `change` to the newest rules, and stores the result as pending if it differs.
-    pub(in crate::store) async fn stage_rules(
-        &self,
-        change: impl FnOnce(&FieldRules) -> FieldRules,
-    ) -> sqlx::Result<()> {
+    async fn stage_rules(&self, change: impl FnOnce(&FieldRules) -> FieldRules) -> sqlx::Result<()> {
         let mut transaction = self.begin().await?;
         transaction.lock_setting(settings::PENDING_RULES).await?;
 
@@ -58,6 +112,7 @@ impl Store {
             transaction.set_json(settings::LIFETIME_TOTALS, &rules.lifetime_totals).await?;
             transaction.set_json(settings::PLAIN_FIELDS, &rules.plain_fields).await?;
             transaction.set_json(settings::FORMER_COUNTERS, &rules.former_counters).await?;
+            transaction.set_json(settings::COUNTERS_REMOVED_BY_COMMAND, &rules.counters_removed_by_command).await?;
             transaction.commit().await?;
         }
         Ok(())
@@ -95,6 +150,10 @@ impl Transaction {
             lifetime_totals: self.lifetime_totals().await?,
             plain_fields: self.json_setting(settings::PLAIN_FIELDS).await?.unwrap_or_default(),
             former_counters,
+            counters_removed_by_command: self
+                .json_setting(settings::COUNTERS_REMOVED_BY_COMMAND)
+                .await?
+                .unwrap_or_default(),
         })
     }
 
