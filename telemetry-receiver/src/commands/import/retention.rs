@@ -18,6 +18,11 @@ pub(super) async fn announce_retention(store: &LockedStore, calendar: &Calendar,
     if new_days != old_days {
         note(&format!("The retention period of the whole database is now {new_days}d instead of {old_days}d"));
     }
+    if new_days > old_days {
+        note(&format!(
+            "A receiver's own --retention overrides this. If yours has one, restart it with --retention {new_days}d"
+        ));
+    }
     if new_days < old_days {
         note(&format!(
             "A running receiver can delete older reports within a minute. \
