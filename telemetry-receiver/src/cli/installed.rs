@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs;
 use std::path::Path;
+use std::{env, fs};
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
@@ -17,17 +17,29 @@ const ENVIRONMENT_FILE: &str = "/etc/telemetry-receiver/telemetry-receiver.env";
 /// The service's working directory.
 const DIRECTORY: &str = "/var/lib/telemetry-receiver";
 
-/// Returns arguments such as `--retention=30d` for options that the service sets and the user hasn't.
+/// The PostgreSQL variables whose values can be paths.
+const FILE_VARIABLES: [&str; 4] = ["PGPASSFILE", "PGSSLCERT", "PGSSLKEY", "PGSSLROOTCERT"];
+
+/// The settings that the service has and the user hasn't given.
+#[derive(Default)]
+pub(super) struct MissingSettings {
+    /// Arguments such as `--retention=30d`.
+    pub(super) arguments: Vec<OsString>,
+    /// Variables such as `PGPASSWORD`, without which the service's URL may lead to other tables, or to none.
+    pub(super) variables: BTreeMap<String, String>,
+}
+
+/// Returns the settings that a command inherits from the service.
 ///
 /// The result is empty if the user specified a database or can't read the service's environment file. Logs a warning
 /// if the service's database takes the place of one in the working directory.
-pub(super) fn missing_arguments(definition: &clap::Command, matches: &ArgMatches) -> Vec<OsString> {
-    let Some((command, matches)) = matches.subcommand() else { return Vec::new() };
+pub(super) fn missing_settings(definition: &clap::Command, matches: &ArgMatches) -> MissingSettings {
+    let Some((command, matches)) = matches.subcommand() else { return MissingSettings::default() };
 
     // `try_contains_id` fails for commands without `--database`, and returns `true` for `serve`, which has a default.
     let lacks_database = matches!(matches.try_contains_id("database"), Ok(false));
     if !lacks_database {
-        return Vec::new();
+        return MissingSettings::default();
     }
 
     let is_given = |option: &Arg| {
@@ -36,11 +48,33 @@ pub(super) fn missing_arguments(definition: &clap::Command, matches: &ArgMatches
     };
     let options = definition.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);
     let missing: Vec<_> = options.filter(|option| !is_given(option)).collect();
-    let arguments = arguments(&fs::read_to_string(ENVIRONMENT_FILE).unwrap_or_default(), &missing);
 
-    let database = arguments.iter().find_map(|argument| argument.to_str()?.strip_prefix("--database="));
-    warn_about_ignored_database(database.map(Path::new));
-    arguments
+    let environment_file = fs::read_to_string(ENVIRONMENT_FILE).unwrap_or_default();
+    let mut variables = postgres_variables(&environment_file);
+    variables.retain(|name, _| env::var_os(name).is_none_or(|value| value.is_empty()));
+    let arguments = arguments(&environment_file, &missing);
+
+    // With missing variables, the program restarts and gets here again.
+    if variables.is_empty() {
+        let database = arguments.iter().find_map(|argument| argument.to_str()?.strip_prefix("--database="));
+        warn_about_ignored_database(database.map(Path::new));
+    }
+    MissingSettings { arguments, variables }
+}
+
+/// Returns the service's `PG*` variables, if its database is a URL. Relative paths become absolute.
+fn postgres_variables(environment_file: &str) -> BTreeMap<String, String> {
+    let mut variables: BTreeMap<String, String> = systemd::environment_file(environment_file).collect();
+    let has_url = variables.get("TELEMETRY_RECEIVER_DATABASE").is_some_and(|database| database.contains("://"));
+    variables.retain(|name, value| has_url && name.starts_with("PG") && !value.is_empty());
+
+    for (name, value) in &mut variables {
+        // A certificate can also be PEM text, or the word for the system's CAs.
+        if FILE_VARIABLES.contains(&name.as_str()) && value != "system" && !value.starts_with("-----BEGIN") {
+            *value = in_service_directory(value);
+        }
+    }
+    variables
 }
 
 fn arguments(environment_file: &str, options: &[&Arg]) -> Vec<OsString> {
@@ -96,6 +130,16 @@ mod tests {
             "--database=/var/lib/telemetry-receiver/reports.sqlite",
         ];
         assert_eq!(import_arguments(environment_file), expected);
+    }
+
+    #[test]
+    fn postgres_variables_come_only_with_a_url() {
+        let others = "PGPASSFILE=pgpass\nPGPASSWORD=\nPGSSLROOTCERT=system\nPATH=/opt";
+        let with_database = |database| postgres_variables(&format!("TELEMETRY_RECEIVER_DATABASE={database}\n{others}"));
+
+        let expected = [("PGPASSFILE", "/var/lib/telemetry-receiver/pgpass"), ("PGSSLROOTCERT", "system")];
+        assert_eq!(with_database("postgres://db"), expected.map(|(name, value)| (name.into(), value.into())).into());
+        assert!(with_database("reports.sqlite").is_empty());
     }
 
     #[test]

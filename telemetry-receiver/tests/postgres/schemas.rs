@@ -1,9 +1,11 @@
 //! The receiver shares its database with other schemas and programs.
 
-use telemetry_testkit::{Postgres, skip_unless};
+use std::fs;
+
+use telemetry_testkit::{Postgres, skip_unless, succeed};
 
 use crate::database;
-use crate::support::{TestReceiver, exported, report};
+use crate::support::{TestReceiver, assert_contains, exported, fail, report, uuid};
 
 #[test]
 fn tables_are_found_later_in_the_search_path() {
@@ -67,4 +69,38 @@ fn foreign_sqlx_migrations_require_a_separate_schema() {
 
     receiver.query("CREATE SCHEMA own");
     receiver.succeed(&["verify", "--database", &url]);
+}
+
+#[test]
+fn commands_that_need_reports_create_no_tables_in_another_schema() {
+    skip_unless!(Postgres);
+    let receiver = TestReceiver::start();
+    receiver.query("CREATE SCHEMA other");
+
+    for command in [&["erase", "--installation", "a"][..], &["export"], &["hash", "a"], &["backup", "file"]] {
+        let message = fail(receiver.command(command).env("PGOPTIONS", "--search_path=other"));
+
+        assert_contains(&message, "can't find the receiver's tables");
+        assert_eq!(receiver.query("SELECT count(*) FROM pg_tables WHERE schemaname = 'other'"), ["0"]);
+    }
+}
+
+#[test]
+fn commands_use_the_search_path_of_the_installed_service() {
+    skip_unless!(Postgres);
+    skip_unless!(Namespaces);
+    let receiver = TestReceiver::start();
+    receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
+    receiver.query("ALTER SCHEMA public RENAME TO own; CREATE SCHEMA public");
+
+    let mut variables = database::variables(receiver.directory.path());
+    variables.push(("PGOPTIONS", "--search_path=own".to_owned()));
+    let lines: Vec<_> = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    fs::create_dir_all(receiver.path("etc/telemetry-receiver")).unwrap();
+    fs::write(receiver.path("etc/telemetry-receiver/telemetry-receiver.env"), lines.join("\n")).unwrap();
+
+    let installed = ["unshare", "--mount", "/bin/sh", "-c", r#"/bin/mount --bind etc /etc && exec "$0" "$@""#];
+    let mut erase = receiver.wrapped_command(&installed, &["erase", "--installation", &uuid(1)]);
+
+    assert_eq!(succeed(erase.env_remove("TELEMETRY_RECEIVER_DATABASE")), "Erased 1 report\n");
 }

@@ -1,5 +1,6 @@
 //! `copy`: merges one database into another.
 
+use super::copy_source::Source;
 use crate::cli::options::CopyOptions;
 use crate::commands::terminal::{note, print, quantity};
 use crate::commands::{self, existing};
@@ -24,34 +25,31 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), BoxError> {
     let has_catalogue = options.catalogue.has_files(&to);
 
     let copy = async |lock| {
-        let source = Store::open_to_read(&from, &key).await?;
+        let source = Source::open(&from, &key).await?;
         let target = LockedStore::new(Store::open(&to, &key).await?, &lock);
-
-        // Either database may be mid-upgrade. Only the target is locked so far, so lock the source to upgrade it.
-        if source.has_old_reports().await? {
-            source.with_lock(|source| async move { upgrade::finish(&source).await }).await?;
-        }
         upgrade::finish(&target).await?;
+        let blank_before = target.snapshot().await?.calendar().await?.blank_days();
 
         // Without a catalogue file, rely on the field rules stored in the two databases.
         if has_catalogue {
             rollup::apply_catalogue(&target, &catalogue).await?;
-        } else if let Some(path) = copy::label_that_becomes_a_number(&target, &source, &catalogue).await? {
+        } else if let Some(path) = copy::label_that_becomes_a_number(&target, &source.store, &catalogue).await? {
             return Err(format!(
                 "can't copy: expired days have {path} as a label, and would be counted as numbers. \
                 Fix: give the destination's receiver the current catalogue, and pass it with --catalogue"
             )
             .into());
         }
-        let copied = copy::run(&target, &source, |retention| note(&retention_note(retention))).await?;
-        source.close().await;
+        let copied = copy::run(&target, &source.store, |retention| note(&retention_note(retention))).await?;
+        source.store.close().await;
 
         // Pass `EPOCH` so that no day restarts its retention period: the start dates were copied from the source.
         commands::roll_up(&target, Day::EPOCH).await?;
+        let blank_after = target.snapshot().await?.calendar().await?.blank_days();
         target.close().await;
-        Ok(copied)
+        Ok((copied, &blank_after - &blank_before))
     };
-    let Copied { reports, new_reports, skipped_reports, days } =
+    let (Copied { reports, new_reports, skipped_reports, days }, blank_days) =
         commands::run_exclusively(&to, &key_file, copy).await?;
 
     let copied = quantity(new_reports, "report");
@@ -64,6 +62,14 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), BoxError> {
             "Skipped {} from days that have expired in the destination, which keeps its own totals for them. \
             Fix: keep the source database if you need these reports",
             quantity(skipped_reports, "report")
+        ));
+    }
+
+    if let Some(first) = blank_days.first() {
+        note(&format!(
+            "Active installations and charts of totals are blank on {}, starting on {first}: \
+            they need the previous week's reports, which have expired",
+            quantity(blank_days.len(), "day")
         ));
     }
 

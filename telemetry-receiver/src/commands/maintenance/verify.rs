@@ -6,8 +6,10 @@ use crate::cli::options::VerifyOptions;
 use crate::commands;
 use crate::commands::terminal::{counting_progress, print, quantity};
 use crate::failure::BoxError;
+use crate::store::database::Store;
+use crate::store::database::lock::LockedStore;
 use crate::store::maintenance::repair::remove_damaged_sets;
-use crate::store::maintenance::verify;
+use crate::store::maintenance::{upgrade, verify};
 use crate::store::rollup;
 use crate::values::day::Day;
 
@@ -21,7 +23,11 @@ pub(crate) async fn verify(options: VerifyOptions) -> Result<ExitCode, BoxError>
     let has_catalogue = options.catalogue.has_files(&location);
 
     let verify = async |lock| {
-        let (store, _) = commands::open_upgraded(&options.database, &location, lock).await?;
+        // Unlike `erase`, this may create the tables, which lets their owner prepare a database for another role.
+        let (_, key) = commands::find_database(&options.database)?;
+        let store = LockedStore::new(Store::open(&location, &key).await?, &lock);
+        upgrade::finish(&store).await?;
+
         let damage = remove_damaged_sets(&store).await?;
         if let Some((first, others)) = damage.beyond_repair.split_first() {
             return Err(beyond_repair(*first, others).into());
