@@ -28,7 +28,7 @@ pub enum ConnectError {
     Authority(Line),
     /// The password file is no longer readable.
     Password(Line),
-    /// The node's host name resolves to a cloud metadata service.
+    /// The node's host name resolves only to a cloud metadata service.
     MetadataService,
     /// The node's host name can't be resolved.
     NameNotFound(Line),

@@ -15,6 +15,9 @@ const NAMES: [&str; 6] = [
 const IPV4_ADDRESSES: [Ipv4Addr; 3] =
     [Ipv4Addr::new(100, 100, 100, 200), Ipv4Addr::new(192, 0, 0, 192), Ipv4Addr::new(168, 63, 129, 16)];
 
+/// The link-local address of `host.containers.internal` in rootless Podman, which leads to the container's host.
+const PODMAN_HOST: Ipv4Addr = Ipv4Addr::new(169, 254, 1, 2);
+
 /// The IPv6 metadata addresses of AWS and Google Cloud.
 const IPV6_ADDRESSES: [Ipv6Addr; 2] =
     [Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254), Ipv6Addr::new(0xfd20, 0xce, 0, 0, 0, 0, 0, 0x254)];
@@ -36,6 +39,7 @@ pub(crate) fn is_service_url(url: &Url) -> bool {
 /// Returns `true` if the address may belong to a metadata service, including IPv4 addresses embedded in IPv6.
 pub(crate) fn is_service_address(address: IpAddr) -> bool {
     match address {
+        IpAddr::V4(PODMAN_HOST) => false,
         IpAddr::V4(address) => address.is_link_local() || IPV4_ADDRESSES.contains(&address),
         IpAddr::V6(address) => {
             address.is_unicast_link_local()
@@ -94,5 +98,12 @@ mod tests {
         for address in ["::1", "::ffff:127.0.0.1", "fec0::1", "fd00:ec2::255", "2001:db8::a9fe:a9fe", "2002:a00:1::"] {
             check_service(address, false);
         }
+    }
+
+    #[test]
+    fn podman_host_is_the_only_link_local_address_allowed() {
+        check_service("169.254.1.2", false);
+        check_service("169.254.1.1", true);
+        check_service("169.254.1.3", true);
     }
 }
