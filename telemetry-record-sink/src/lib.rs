@@ -31,6 +31,8 @@
 //!
 //! - A line is considered recorded once it has been synced to disk. If that takes more than 10 s, the report isn't
 //!   sent, and nothing else is written until the call returns.
+//! - A notice that repeats the last line, apart from the countdown for held-back fields, is accepted without being
+//!   written again, so that a crash loop can't push reports out of the history.
 //! - A line that was truncated by a crash is removed, and the next line records the removal.
 //! - Verification detects modified, removed and reordered lines. To detect that the end of the history was truncated or
 //!   rewritten, compare it with a hash stored elsewhere. Each outcome in the log ends with its report's hash.
@@ -41,6 +43,7 @@
 mod directory;
 mod drafts;
 mod line;
+mod notice;
 mod record;
 #[cfg(test)]
 mod tests;

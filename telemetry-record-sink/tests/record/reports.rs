@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use telemetry_core::testing::{
     LocalTranscript, PRODUCT, RemoteTranscript, Transcript, Written, deliver, without_waits,
 };
-use telemetry_core::{DeliverError, Destination, EnvVars, Outcome, Receipt, Section, Supplied, Telemetry};
+use telemetry_core::{Builder, DeliverError, Destination, EnvVars, Outcome, Receipt, Section, Supplied, Telemetry};
 use telemetry_record_sink::{LineKind, Record, RecordDirectory, RecordSink, Sha256};
 
 /// A section for tests.
@@ -17,10 +17,12 @@ struct Sales {
     licence_count: u64,
 }
 
-/// Runs one report against a mock receiver with these responses. Returns the outcome and the request bodies.
-fn report(directory: &Path, variables: EnvVars, responses: &[Result<Receipt, DeliverError>]) -> (Outcome, Vec<String>) {
-    let transcript = Transcript::to(Destination::new("http", "localhost", 8080)).answering(responses.to_vec());
-    let telemetry = without_waits(Telemetry::builder(PRODUCT))
+fn transcript() -> Transcript {
+    Transcript::to(Destination::new("http", "localhost", 8080))
+}
+
+fn host(directory: &Path, variables: EnvVars, transcript: &Transcript) -> Builder {
+    without_waits(Telemetry::builder(PRODUCT))
         .env_vars(variables)
         .provider(Supplied::<Sales>::default())
         .supply::<Sales>(async |_| Ok(Sales { licence_count: 7 }))
@@ -29,7 +31,12 @@ fn report(directory: &Path, variables: EnvVars, responses: &[Result<Receipt, Del
         .sink::<RecordSink>()
         .sink::<LocalTranscript>()
         .sink::<RemoteTranscript>()
-        .start();
+}
+
+/// Runs one report against a mock receiver with these responses. Returns the outcome and the request bodies.
+fn report(directory: &Path, variables: EnvVars, responses: &[Result<Receipt, DeliverError>]) -> (Outcome, Vec<String>) {
+    let transcript = transcript().answering(responses.to_vec());
+    let telemetry = host(directory, variables, &transcript).start();
     let outcome = telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
 
     let sent = transcript.written().into_iter().filter_map(|written| match written {
@@ -118,6 +125,36 @@ fn unsent_report_is_recorded_with_the_reason() {
         (LineKind::Outcome, r#""results":[],"notSent":"opted out "#),
     ];
     check(EnvVars::from([("DO_NOT_TRACK", "1")]), &[], &parts);
+}
+
+/// Starts and stops a server without a report, as in a crash loop. A new field is held back for `hours` more.
+fn start_and_stop(directory: &Path, variables: EnvVars, hours: u64) {
+    let until = SystemTime::now() + Duration::from_secs(hours * 3600);
+    let telemetry = host(directory, variables, &transcript()).hold_back("sales", until).start();
+
+    // The engine returns a preview only after it has logged the notice.
+    telemetry.preview().wait(Duration::from_secs(60)).unwrap().unwrap();
+}
+
+#[test]
+fn restarts_repeat_the_notice_only_after_a_change_or_a_report() {
+    let temp = tempfile::tempdir().unwrap();
+    let kinds = || Vec::from_iter(Record::open(temp.path()).unwrap().events().map(|event| event.kind().word()));
+
+    start_and_stop(temp.path(), granted(), 23);
+    start_and_stop(temp.path(), granted(), 22);
+    assert_eq!(kinds(), ["begin", "notice"]);
+
+    start_and_stop(temp.path(), EnvVars::from([("DO_NOT_TRACK", "1")]), 22);
+    assert_eq!(kinds(), ["begin", "notice", "notice"]);
+
+    // The second notice repeats the first, and must count as logged for the report to be sent.
+    start_and_stop(temp.path(), granted(), 0);
+    let (_, sent) = report(temp.path(), granted(), &[]);
+    assert_eq!(sent.len(), 1);
+
+    start_and_stop(temp.path(), granted(), 0);
+    assert_eq!(kinds(), ["begin", "notice", "notice", "notice", "report", "outcome", "notice"]);
 }
 
 #[test]
