@@ -11,6 +11,7 @@ mod connection;
 mod cryptography;
 mod explanations;
 pub mod file;
+mod race;
 #[cfg(feature = "reqwest")]
 mod released;
 mod system_certificates;

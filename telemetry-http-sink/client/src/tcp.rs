@@ -1,21 +1,26 @@
 //! TCP connections to the host of a URL.
 
-use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::{io, thread};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout};
+use tokio::sync::oneshot;
+use tokio::time::Instant;
 use url::{Host, Url};
 
-use crate::Stream;
+use crate::race::race;
+use crate::{Explanation, Stream};
 
 /// The addresses of `localhost`. They are hard-coded, because a wrong DNS response could send local traffic to another
 /// machine. Port 0 is a placeholder for the URL's port.
 pub const LOOPBACK: [SocketAddr; 2] =
     [SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0), SocketAddr::new(IpAddr::V6(Ipv6Addr::LOCALHOST), 0)];
+
+/// The stack size of the lookup's thread, in bytes. The default would depend on the host's `RUST_MIN_STACK`.
+const STACK_SIZE: usize = 2 << 20;
 
 /// Resolves the host of a URL. `lookup` is called only for names other than `localhost`.
 ///
@@ -47,38 +52,27 @@ where
 ///
 /// # Errors
 ///
-/// If the resolver knows no such name, or fails.
+/// If the resolver knows no such name or fails, or if no thread can be started for it.
 pub async fn lookup(name: String) -> io::Result<Vec<IpAddr>> {
-    match tokio::net::lookup_host((name, 0)).await {
-        Ok(found) => Ok(found.map(|address| address.ip()).collect()),
-        // Strip the standard library's prefix, because callers already say that the lookup failed.
-        Err(error) => {
-            Err(io::Error::other(error.to_string().trim_start_matches("failed to lookup address information: ")))
-        }
+    let (sender, receiver) = oneshot::channel();
+
+    // Tokio's own lookup panics if it can't start a thread.
+    let builder = thread::Builder::new().name("telemetry dns".to_owned()).stack_size(STACK_SIZE);
+    if let Err(error) = builder.spawn(move || drop(sender.send(blocking_lookup(&name)))) {
+        let cause = format!("can't start a thread for the DNS lookup: {error}");
+        return Err(io::Error::other(Explanation::without_fix(cause)));
     }
+
+    receiver.await.map_err(io::Error::other)?
 }
 
-/// Connects to the first address that accepts. Each address gets an equal share of the time until `deadline`.
+/// Connects to the address that accepts first. The attempts start in this order, and overlap.
 ///
 /// # Errors
 ///
-/// If all addresses fail. The error is that of the first one.
+/// If no address accepts before `deadline`. The error is that of the first one.
 pub async fn connect(addresses: &[SocketAddr], deadline: Instant) -> io::Result<TcpStream> {
-    let mut first_error = None;
-
-    for (tried, address) in addresses.iter().enumerate() {
-        let addresses_left = u32::try_from(addresses.len() - tried).unwrap_or(u32::MAX);
-        let share = deadline.saturating_duration_since(Instant::now()) / addresses_left;
-
-        let error = match timeout(share, open(*address)).await {
-            Ok(Ok(stream)) => return Ok(stream),
-            Ok(Err(error)) => error,
-            Err(_elapsed) => io::Error::new(io::ErrorKind::TimedOut, "timed out"),
-        };
-        first_error.get_or_insert(error);
-    }
-
-    Err(first_error.unwrap_or_else(|| io::Error::other("the host name has no IP address")))
+    race(addresses, deadline, open).await
 }
 
 /// The same as [`connect`].
@@ -121,6 +115,16 @@ impl AsyncWrite for Unvectored {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_shutdown(cx)
+    }
+}
+
+fn blocking_lookup(name: &str) -> io::Result<Vec<IpAddr>> {
+    match (name, 0).to_socket_addrs() {
+        Ok(found) => Ok(found.map(|address| address.ip()).collect()),
+        // Strip the standard library's prefix, because callers already say that the lookup failed.
+        Err(error) => {
+            Err(io::Error::other(error.to_string().trim_start_matches("failed to lookup address information: ")))
+        }
     }
 }
 
@@ -169,5 +173,24 @@ mod tests {
 
         assert_eq!(try_connect(&[closed.url(), silent.url()]), Err(io::ErrorKind::ConnectionRefused));
         assert_eq!(try_connect(&[]), Err(io::ErrorKind::Other));
+    }
+
+    #[tokio::test]
+    #[cfg(target_os = "linux")]
+    async fn lookup_fails_without_a_panic_at_the_thread_limit() {
+        use rustix::process::{Resource, Rlimit, Uid, setrlimit};
+        use telemetry_testkit::Rerun;
+
+        if !Rerun::is_child() {
+            return drop(Rerun::this_test().run());
+        }
+
+        // The limit doesn't apply to root. Other users can't change their ID, and don't need to.
+        let _ = rustix::thread::set_thread_uid(Uid::from_raw(65_534));
+        setrlimit(Resource::Nproc, Rlimit { current: Some(0), maximum: Some(0) }).unwrap();
+
+        let error = lookup("localhost".to_owned()).await.unwrap_err().to_string();
+
+        assert!(error.starts_with("can't start a thread for the DNS lookup: "), "{error}");
     }
 }
