@@ -78,11 +78,12 @@ use std::{fmt, mem};
 use client::Client;
 use cloud_event::CloudEvent;
 use failure::{SendFailure, Step};
-use response::{Attempt, EndpointResponse, RequestContext};
+use response::{Attempt, EndpointResponse, RESPONSE_TIMEOUT, RequestContext};
 use telemetry_core::{
     DeliverError, Delivery, Destination, Line, OpenError, Receipt, Remote, RemoteSink, Sink, SinkContext, register_sink,
 };
 use telemetry_http_client::check_tls;
+use tokio::time::Instant;
 
 /// The sink that posts reports to an [`HttpEndpoint`].
 pub struct HttpSink {
@@ -130,6 +131,7 @@ impl RemoteSink for HttpSink {
     async fn deliver(&mut self, delivery: Delivery<Remote>) -> Result<Receipt, DeliverError> {
         // Each report opens its own sink, so the next call is a retry, even if the core cancels this one.
         let attempt = mem::replace(&mut self.attempt, Attempt::Retry);
+        let deadline = Instant::now() + RESPONSE_TIMEOUT;
         let response = self.client.post(&CloudEvent::new(&delivery)).await;
 
         // A TLS server responds to a plaintext request with 400, or closes the connection.
@@ -137,7 +139,7 @@ impl RemoteSink for HttpSink {
             Ok(response) => response.is_bad_request(),
             Err(failure) => failure.step == Step::Request,
         };
-        if may_need_tls && self.client.connector.speaks_tls().await {
+        if may_need_tls && self.client.connector.speaks_tls(deadline).await {
             return Err(DeliverError::Refused(Line::new(
                 "the server uses TLS on this port. Fix: use https:// in the endpoint URL",
             )));

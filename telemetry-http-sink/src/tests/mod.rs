@@ -40,7 +40,6 @@ use tokio::time::timeout;
 use crate::client::Client;
 use crate::client_choice::ClientChoice;
 use crate::cloud_event::CloudEvent;
-use crate::endpoint::CONNECT_TIMEOUT;
 use crate::response::Attempt;
 use crate::{Explanation, HttpEndpoint, HttpSink};
 
@@ -49,8 +48,9 @@ const BODY: &str = "{\n  \"uptime\": \"00:01:11\"\n}";
 /// The timeout for steps that should finish. It is below the operating system's own 30 s connect timeout.
 const LONG_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout for steps that are expected to hang. It is short, because the test has to wait for it. If an earlier
-/// step must finish first, such as the TCP connection, a busy machine needs [`CONNECT_TIMEOUT`] instead.
+/// step must finish first, such as the TCP connection, a busy machine needs [`MEDIUM_TIMEOUT`] instead.
 const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
+const MEDIUM_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Copy)]
 struct Deadlines {
@@ -61,11 +61,11 @@ struct Deadlines {
 }
 
 const LONG_DEADLINES: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: LONG_TIMEOUT };
-const DEFAULT_CONNECTION: Deadlines = Deadlines { connection: CONNECT_TIMEOUT, attempt: LONG_TIMEOUT };
+const MEDIUM_CONNECTION: Deadlines = Deadlines { connection: MEDIUM_TIMEOUT, attempt: LONG_TIMEOUT };
 const SHORT_CONNECTION: Deadlines = Deadlines { connection: SHORT_TIMEOUT, attempt: LONG_TIMEOUT };
 const SHORT_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: SHORT_TIMEOUT };
 /// Cancels the attempt, but leaves it time to connect first.
-const CONNECTED_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: CONNECT_TIMEOUT };
+const CONNECTED_ATTEMPT: Deadlines = Deadlines { connection: LONG_TIMEOUT, attempt: MEDIUM_TIMEOUT };
 
 const NOT_HTTP: &str = "the response is not valid HTTP/1.1, or its headers are too large";
 
@@ -149,13 +149,18 @@ pub(crate) fn with_silent_name_server(transport: ClientChoice, test: impl AsyncF
         })
     };
 
+    with_frozen_clock(test(client));
+}
+
+/// Runs `test` with a clock that moves only when the test advances it.
+fn with_frozen_clock(test: impl Future<Output = ()>) {
     runtime().block_on(async {
         // A blocking task keeps the paused clock from skipping ahead while the test waits for a socket.
         tokio::time::pause();
         let (_running, ended) = std::sync::mpsc::channel::<()>();
         tokio::task::spawn_blocking(move || ended.recv_timeout(Duration::from_secs(120)));
 
-        test(client).await;
+        test.await;
     });
 }
 

@@ -1,9 +1,12 @@
 //! Tests of proxies and header files.
 
 use std::fs;
+use std::net::SocketAddr;
 
 use telemetry_testkit::{Authority, Flaw, Proxy};
 use tempfile::NamedTempFile;
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 use crate::HttpProxy;
@@ -47,7 +50,7 @@ const PROXY_AUTHORIZATION: &str = "proxy-authorization: Basic YWNtZTpzM2NyZXRAaG
 fn proxy_errors_do_not_leak_the_password() {
     check(
         vec![Step::Read, Step::Wait],
-        DEFAULT_CONNECTION,
+        MEDIUM_CONNECTION,
         "unreachable: through the proxy PROXY: timed out. Fix: check the proxy's log",
     );
 
@@ -116,6 +119,28 @@ fn proxy_is_used_only_for_https_endpoints() {
     // The unencrypted report went straight to its collector.
     let encrypted_address = encrypted_collector.url().replace("https://", "");
     assert_eq!(proxy.asked(), [format!("CONNECT {encrypted_address} HTTP/1.1")]);
+}
+
+#[test]
+fn report_arrives_through_a_proxy_that_needs_five_seconds() {
+    let (ca, collector) = encrypted();
+    let proxy = Proxy::start().unwrap();
+    let proxy_address = proxy.url().replace("http://", "").parse::<SocketAddr>().unwrap();
+
+    with_frozen_clock(async {
+        let slow_proxy = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let slow_proxy_url = HttpProxy::parse(&slow_proxy.local_addr().unwrap().to_string()).unwrap();
+        tokio::spawn(async move {
+            let (mut stream, _) = slow_proxy.accept().await?;
+            tokio::time::advance(Duration::from_secs(5)).await;
+            copy_bidirectional(&mut stream, &mut TcpStream::connect(proxy_address).await?).await
+        });
+        let endpoint = endpoint(&collector.url()).ca_file(ca.file()).proxy(slow_proxy_url);
+
+        let response = Client::new(&endpoint).unwrap().get(endpoint.url).await;
+
+        assert_eq!(response.unwrap().status(), 200);
+    });
 }
 
 #[test]

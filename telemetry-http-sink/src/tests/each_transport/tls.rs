@@ -114,5 +114,5 @@ fn failed_tls_handshake_never_falls_back_to_plaintext() {
     check(vec![Step::ReadSome, alert], LONG_DEADLINES, refused);
 
     check(vec![Step::ReadSome], LONG_DEADLINES, &broken_handshake("the server closed the connection"));
-    check(vec![Step::ReadSome, Step::Wait], DEFAULT_CONNECTION, &broken_handshake("timed out"));
+    check(vec![Step::ReadSome, Step::Wait], MEDIUM_CONNECTION, &broken_handshake("timed out"));
 }
