@@ -163,7 +163,12 @@ impl HttpSink {
         let response = response.map_err(|failure| failure.into_deliver_error(endpoint.proxy_in_use()))?;
 
         let wants_certificate = self.client.connector.wants_certificate();
-        response.classify(RequestContext { url: &endpoint.url, attempt, wants_certificate })
+        response.classify(RequestContext {
+            url: &endpoint.url,
+            secrets: &self.client.secrets,
+            attempt,
+            wants_certificate,
+        })
     }
 }
 

@@ -173,7 +173,8 @@ pub(crate) fn has_credentials(url: &Url) -> bool {
     !url.username().is_empty() || url.password().is_some()
 }
 
-fn credentials(proxy: &Url) -> hyper::http::Result<HeaderValue> {
+/// Returns the value of the `Proxy-Authorization` header.
+pub(crate) fn credentials(proxy: &Url) -> hyper::http::Result<HeaderValue> {
     let user = percent_decode_str(proxy.username());
     let password = percent_decode_str(proxy.password().unwrap_or_default());
     let credentials: Vec<u8> = user.chain([b':']).chain(password).collect();

@@ -1,7 +1,16 @@
-//! Hides the endpoint's path and query where a response repeats them, because they can contain a token.
+//! Hides a request's secrets where the response repeats them, as in `invalid token TOKEN`.
+//!
+//! The endpoint's path and query, the header file and the proxy's URL can all contain one. They also contain ordinary
+//! words, which must stay readable in the server's message.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hyper::header::{HeaderMap, HeaderValue};
 use percent_encoding::percent_decode_str;
 use url::Url;
+
+use crate::endpoint::HttpEndpoint;
+use crate::proxy;
 
 const PLACEHOLDER: &str = "[hidden]";
 
@@ -11,51 +20,145 @@ const MIN_TOKEN_LENGTH: usize = 12;
 /// A shorter part, such as `v1`, can't be a secret, and hiding it would also hide the path that the server suggests.
 const MIN_SECRET_LENGTH: usize = 4;
 
-/// Hides each segment of a redirect's path that contains a part of the endpoint's path or query.
-pub(crate) fn redact_path(path: &str, endpoint: &Url) -> String {
-    redact(path, "/", parts(endpoint))
+/// A header whose name contains one of these, such as `Authorization` or `X-Api-Key`, carries credentials.
+const CREDENTIAL_NAMES: [&str; 5] = ["auth", "key", "password", "secret", "token"];
+
+/// What must not be quoted from the responses of one endpoint.
+#[derive(Default)]
+pub(crate) struct Secrets {
+    /// Hidden everywhere: the secrets in headers, and the URL's parts that are long enough for a token.
+    tokens: Patterns,
+    /// Hidden in a redirect's path.
+    url_parts: Patterns,
+    /// Hidden in messages.
+    path_and_query: Patterns,
+    /// The host's client can add headers, but doesn't reveal them. Whatever looks like a token is hidden instead.
+    has_unknown_headers: bool,
 }
 
-/// Hides each word that contains the endpoint's path, its query, or a part of them that is long enough for a token.
-pub(crate) fn redact_text(text: &str, endpoint: &Url) -> String {
-    if parts(endpoint).next().is_none() {
-        return text.to_owned();
+impl Secrets {
+    /// Collects the secrets of an endpoint and of those `headers` that are marked as sensitive.
+    pub(crate) fn new(endpoint: &HttpEndpoint, headers: &HeaderMap) -> Self {
+        let mut secrets = Self { has_unknown_headers: endpoint.client_choice.is_host_supplied(), ..Self::default() };
+        secrets.add_url(&endpoint.url);
+
+        for (name, value) in headers.iter().filter(|(_, value)| value.is_sensitive()) {
+            secrets.add_header(value.to_str().unwrap_or_default());
+            if CREDENTIAL_NAMES.iter().any(|word| name.as_str().contains(word)) {
+                secrets.add_credentials(value);
+            }
+        }
+
+        // A proxy that inspects TLS can respond in the endpoint's place.
+        if let Some(Ok(value)) = endpoint.proxy_in_use().map(|proxy| proxy::credentials(proxy.url())) {
+            secrets.add_credentials(&value);
+        }
+        secrets
     }
 
-    let path = endpoint.path().trim_end_matches('/');
-    let query = endpoint.query().unwrap_or_default();
-    let tokens = parts(endpoint).filter(|part| part.len() >= MIN_TOKEN_LENGTH);
+    /// Hides each word of a message that contains a token, or the endpoint's path or query.
+    pub(crate) fn redact_text(&self, text: &str) -> String {
+        redact(text, " ", |word| self.may_contain_token(word) || self.path_and_query.occur_in(word))
+    }
 
-    redact(text, " ", tokens.chain([path, query]))
+    /// Hides each segment of a redirect's path that contains a token, or any part of the endpoint's path or query.
+    pub(crate) fn redact_path(&self, path: &str) -> String {
+        redact(path, "/", |segment| self.may_contain_token(segment) || self.url_parts.occur_in(segment))
+    }
+
+    /// Hides each part of a field name or an origin that contains a known token. Harmless names often look like one.
+    pub(crate) fn redact_name(&self, name: &str) -> String {
+        redact(name, ".", |part| self.tokens.occur_in(part))
+    }
+
+    fn may_contain_token(&self, text: &str) -> bool {
+        self.tokens.occur_in(text) || (self.has_unknown_headers && looks_like_token(text))
+    }
+
+    fn add_url(&mut self, url: &Url) {
+        for part in url_parts(url) {
+            self.url_parts.add(part);
+            if part.len() >= MIN_TOKEN_LENGTH {
+                self.tokens.add(part);
+            }
+        }
+
+        if url_parts(url).next().is_some() {
+            self.path_and_query.add(url.path().trim_end_matches('/'));
+            self.path_and_query.add(url.query().unwrap_or_default());
+        }
+    }
+
+    /// Adds the parts of a header's value, except for ordinary words such as `Bearer` or `production`.
+    fn add_header(&mut self, value: &str) {
+        for part in value.split([' ', '\t', ',', ';', '"']).flat_map(with_pieces) {
+            let is_word = part.len() < MIN_TOKEN_LENGTH && part.chars().all(char::is_alphabetic);
+            if !is_word {
+                self.tokens.add(part);
+            }
+        }
+    }
+
+    /// Adds credentials, which may follow a scheme such as `Bearer`. They are secret even if they are an ordinary word.
+    fn add_credentials(&mut self, value: &HeaderValue) {
+        let value = value.to_str().unwrap_or_default();
+        let credentials = value.rsplit(' ').next().unwrap_or_default();
+        self.tokens.add(credentials.trim_end_matches('='));
+
+        // Basic authentication encodes `USER:PASSWORD`, and some services expect their token as the user.
+        let decoded = String::from_utf8(STANDARD.decode(credentials).unwrap_or_default()).unwrap_or_default();
+        if let Some((_user, password)) = decoded.split_once(':') {
+            self.add_header(&decoded);
+            self.tokens.add(password);
+        }
+    }
+}
+
+/// Strings to search for, regardless of case and percent-encoding, which servers change when they repeat a URL.
+#[derive(Default)]
+struct Patterns(Vec<String>);
+
+impl Patterns {
+    fn add(&mut self, secret: &str) {
+        if secret.len() >= MIN_SECRET_LENGTH {
+            self.0.push(normalize(secret));
+        }
+    }
+
+    fn occur_in(&self, text: &str) -> bool {
+        let text = normalize(text);
+        self.0.iter().any(|pattern| text.contains(pattern))
+    }
 }
 
 /// Returns the segments of the path and the values of the query that could be secret.
-fn parts(url: &Url) -> impl Iterator<Item = &str> {
+fn url_parts(url: &Url) -> impl Iterator<Item = &str> {
     let parameters = url.query().unwrap_or_default().split('&');
     let values = parameters.map(|parameter| parameter.split_once('=').map_or(parameter, |(_name, value)| value));
-
-    // A server may repeat only the token of `TOKEN.json` or `key=TOKEN`.
-    let whole = url.path().split('/').chain(values);
-    let with_pieces = whole.flat_map(|part| part.split(['.', '=', ':']).chain([part]));
+    let parts = url.path().split('/').chain(values).flat_map(with_pieces);
 
     // `reports` is in our receiver's own path.
-    with_pieces.filter(|part| part.len() >= MIN_SECRET_LENGTH && *part != "reports")
+    parts.filter(|part| part.len() >= MIN_SECRET_LENGTH && *part != "reports")
 }
 
-/// Splits `text` at `separator`, and replaces each piece that contains a secret.
-fn redact<'a>(text: &str, separator: &str, secrets: impl Iterator<Item = &'a str>) -> String {
-    let secrets: Vec<_> = secrets.filter(|secret| !secret.is_empty()).map(normalize).collect();
+/// Returns `part` and its pieces, because a server may repeat only the token of `TOKEN.json` or `key=TOKEN`.
+fn with_pieces(part: &str) -> impl Iterator<Item = &str> {
+    part.split(['.', '=', ':']).chain([part])
+}
 
-    let mut pieces = Vec::new();
-    for piece in text.split(separator) {
-        let normalized = normalize(piece);
-        let is_secret = secrets.iter().any(|secret| normalized.contains(secret));
-        pieces.push(if is_secret { PLACEHOLDER } else { piece });
-    }
+/// Returns `true` if the text contains a long run of letters and digits, with at least one digit.
+fn looks_like_token(text: &str) -> bool {
+    let mut runs = text.split(|character: char| !character.is_ascii_alphanumeric() && !"-_+".contains(character));
+    runs.any(|run| run.len() >= MIN_TOKEN_LENGTH && run.bytes().any(|byte| byte.is_ascii_digit()))
+}
+
+/// Splits `text` at `separator`, and replaces each piece that is secret.
+fn redact(text: &str, separator: &str, is_secret: impl Fn(&str) -> bool) -> String {
+    let pieces: Vec<_> =
+        text.split(separator).map(|piece| if is_secret(piece) { PLACEHOLDER } else { piece }).collect();
     pieces.join(separator)
 }
 
-/// Removes differences in case and percent-encoding, which servers introduce when they repeat a URL.
 fn normalize(text: &str) -> String {
     percent_decode_str(text).decode_utf8_lossy().to_ascii_lowercase()
 }

@@ -11,9 +11,8 @@ use serde_json::Value;
 use telemetry_core::Line;
 use telemetry_files::json::UntrustedValue;
 use tokio::time::{Instant, timeout_at};
-use url::Url;
 
-use crate::redaction::redact_text;
+use crate::redaction::Secrets;
 
 /// The response body limit in bytes.
 const MAX_BODY_SIZE: usize = 64 * 1024;
@@ -30,7 +29,6 @@ const MAX_NAME_LENGTH: usize = 80;
 /// The body of a response, such as `{"error": "…", "dropped": [{"field": "…", "reason": "…"}], "droppedCount": 7}`.
 #[derive(Debug, Default)]
 pub(crate) struct ResponseBody {
-    /// Escaped and truncated only for display, because half of a token would not be recognized and redacted.
     error: Option<String>,
     /// The first few dropped fields, formatted as `name: reason`.
     dropped: Vec<String>,
@@ -39,7 +37,7 @@ pub(crate) struct ResponseBody {
 
 impl ResponseBody {
     /// Reads a JSON body. Returns the empty default if the body isn't JSON, is too large or times out.
-    pub(crate) async fn read<B>(response: Response<B>, deadline: Instant) -> Self
+    pub(crate) async fn read<B>(response: Response<B>, secrets: &Secrets, deadline: Instant) -> Self
     where
         B: Body<Error: Into<Box<dyn Error + Send + Sync>>>,
     {
@@ -49,27 +47,23 @@ impl ResponseBody {
 
         let body = Limited::new(response.into_body(), MAX_BODY_SIZE);
         match timeout_at(deadline, body.collect()).await {
-            Ok(Ok(body)) => Self::parse(&body.to_bytes()),
+            Ok(Ok(body)) => Self::parse(&body.to_bytes(), secrets),
             _ => Self::default(),
         }
-    }
-
-    /// Hides the endpoint's path and query in the error, as in `no route for /hooks/TOKEN`.
-    pub(crate) fn redacted(self, endpoint: &Url) -> Self {
-        Self { error: self.error.map(|error| redact_text(&error, endpoint)), ..self }
     }
 
     pub(crate) fn has_error(&self) -> bool {
         self.error.is_some()
     }
 
-    fn parse(body: &[u8]) -> Self {
+    /// Redacts each text before truncating it, because half of a token would not be recognized.
+    fn parse(body: &[u8], secrets: &Secrets) -> Self {
         let UntrustedValue(body) = serde_json::from_slice(body).unwrap_or_default();
         let dropped = body["dropped"].as_array().map(Vec::as_slice).unwrap_or_default();
 
         Self {
-            error: body["error"].as_str().map(str::to_owned),
-            dropped: dropped.iter().filter_map(dropped_field).take(MAX_LISTED_FIELDS).collect(),
+            error: body["error"].as_str().map(|error| printable(&secrets.redact_text(error), MAX_ERROR_LENGTH)),
+            dropped: dropped.iter().filter_map(|entry| dropped_field(entry, secrets)).take(MAX_LISTED_FIELDS).collect(),
             dropped_count: body["droppedCount"].as_u64().unwrap_or(dropped.len() as u64),
         }
     }
@@ -79,7 +73,7 @@ impl ResponseBody {
 impl fmt::Display for ResponseBody {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(error) = &self.error {
-            write!(f, ": {}", printable(error, MAX_ERROR_LENGTH))?;
+            write!(f, ": {error}")?;
         }
 
         match self.dropped_count {
@@ -100,10 +94,10 @@ impl fmt::Display for ResponseBody {
     }
 }
 
-fn dropped_field(entry: &Value) -> Option<String> {
-    let name = printable(entry["field"].as_str()?, MAX_NAME_LENGTH);
+fn dropped_field(entry: &Value, secrets: &Secrets) -> Option<String> {
+    let name = printable(&secrets.redact_name(entry["field"].as_str()?), MAX_NAME_LENGTH);
     match entry["reason"].as_str() {
-        Some(reason) => Some(format!("{name}: {}", printable(reason, MAX_NAME_LENGTH))),
+        Some(reason) => Some(format!("{name}: {}", printable(&secrets.redact_text(reason), MAX_NAME_LENGTH))),
         None => Some(name),
     }
 }
@@ -127,7 +121,7 @@ mod tests {
     use super::*;
 
     fn render(body: &str) -> String {
-        ResponseBody::parse(body.as_bytes()).to_string()
+        ResponseBody::parse(body.as_bytes(), &Secrets::default()).to_string()
     }
 
     #[test]
@@ -155,7 +149,8 @@ mod tests {
         for (size, is_read) in [(65_536, true), (65_537, false)] {
             let body = format!(r#"{{"error":"{}"}}"#, "x".repeat(size - 12));
             let response = Response::builder().header(CONTENT_TYPE, "application/json").body(body).unwrap();
-            assert_eq!(ResponseBody::read(response, Instant::now()).await.has_error(), is_read, "{size} bytes");
+            let body = ResponseBody::read(response, &Secrets::default(), Instant::now()).await;
+            assert_eq!(body.has_error(), is_read, "{size} bytes");
         }
     }
 
@@ -179,7 +174,8 @@ mod tests {
         let body = json!({ "error": "no valid field", "dropped": dropped, "droppedCount": 1 });
 
         for seed in 0..500 {
-            let message = ResponseBody::parse(&bad_json::mutate(&body, &mut Random(seed))).to_string();
+            let mutated = bad_json::mutate(&body, &mut Random(seed));
+            let message = ResponseBody::parse(&mutated, &Secrets::default()).to_string();
 
             assert!(message.len() < 500, "seed {seed}: {message}");
             assert!(message.bytes().all(|byte| matches!(byte, b' '..=b'~')), "seed {seed}: {message}");
