@@ -8,6 +8,10 @@ use telemetry_http_client::{Explanation, Tls, cause};
 
 use crate::proxy::HttpProxy;
 
+/// A client can't tell whether such a server requires the certificate, so the fix must allow for other causes.
+pub(crate) const ASKS_FOR_CERTIFICATE: &str =
+    "the server asks for a client certificate, which telemetry doesn't support";
+
 /// A request that failed before a response arrived.
 #[derive(Debug)]
 pub(crate) struct SendFailure {
@@ -43,11 +47,14 @@ impl SendFailure {
         }
 
         let explanation = if let Some(refusal) = cause::find::<Explanation>(error) {
-            // The proxy rejected the `CONNECT` request.
+            // The proxy rejected the `CONNECT` request, or the lookup had no thread.
             refusal.clone()
         } else if step == Step::Request && tls.is_some_and(Tls::wants_client_certificate) {
             // With TLS 1.3, a server rejects a missing client certificate only after the handshake, by closing the connection.
-            Explanation::client_certificate()
+            Explanation::new(
+                format_args!("{}; {ASKS_FOR_CERTIFICATE}", describe(error)),
+                "if it is required, make it optional; otherwise, check the server's log",
+            )
         } else {
             with_fix(step, &describe(error))
         };
@@ -78,6 +85,10 @@ impl SendFailure {
     }
 
     fn of_tls(step: Step, error: &rustls::Error, tls: Option<&Tls>) -> Self {
+        if is_transient(error) {
+            return Self { step, explanation: Explanation::of_tls(error), can_retry: true };
+        }
+
         let step = if matches!(error, rustls::Error::InvalidCertificate(_)) { Step::Certificate } else { step };
         let explanation = match tls {
             Some(tls) => tls.explanation(error),
@@ -128,6 +139,14 @@ fn describe(error: &(dyn Error + 'static)) -> String {
 /// Returns `true` if retrying is pointless: the server violated the protocol, or the proxy denied the tunnel.
 fn is_permanent(error: &(dyn Error + 'static)) -> bool {
     cause::find::<hyper::Error>(error).is_some_and(hyper::Error::is_parse) || is_io(error, io::ErrorKind::InvalidData)
+}
+
+/// Returns `true` if the server is overloaded or restarting, or if data was corrupted on its way.
+fn is_transient(error: &rustls::Error) -> bool {
+    use rustls::AlertDescription::{BadRecordMac, CloseNotify, InternalError, UserCanceled};
+    use rustls::Error::{AlertReceived, DecryptError};
+
+    matches!(error, AlertReceived(InternalError | UserCanceled | CloseNotify | BadRecordMac) | DecryptError)
 }
 
 fn is_io(error: &(dyn Error + 'static), kind: io::ErrorKind) -> bool {

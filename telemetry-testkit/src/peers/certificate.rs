@@ -12,7 +12,7 @@ use rcgen::{
 use tempfile::NamedTempFile;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
-use tokio_rustls::rustls::server::WebPkiClientVerifier;
+use tokio_rustls::rustls::server::{ClientCertVerifierBuilder, WebPkiClientVerifier};
 use tokio_rustls::rustls::{RootCertStore, ServerConfig};
 
 /// The subject alternative names of all simulated servers. The manual's examples use the last one.
@@ -163,21 +163,35 @@ pub struct Certificate {
 #[allow(deprecated, reason = "tests need no post-quantum key exchange, which `ring` lacks")]
 impl Certificate {
     /// Makes the server require a client certificate issued by `ca`.
-    pub fn requiring_client_certificates(mut self, ca: &Authority) -> Result<Self> {
-        let mut roots = RootCertStore::empty();
-        roots.add(ca.issuer.der().clone())?;
-        let provider = Arc::new(ring::default_provider());
-        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build()?;
+    pub fn requiring_client_certificates(self, ca: &Authority) -> Result<Self> {
+        self.verifying_clients(ca, |verifier| verifier)
+    }
 
-        let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
-        let config = config.with_client_cert_verifier(verifier).with_cert_resolver(self.config.cert_resolver.clone());
-        self.config = Arc::new(config);
-        Ok(self)
+    /// Makes the server ask for a client certificate issued by `ca`, but also serve clients that have none.
+    pub fn with_optional_client_certificates(self, ca: &Authority) -> Result<Self> {
+        self.verifying_clients(ca, ClientCertVerifierBuilder::allow_unauthenticated)
     }
 
     /// Returns the leaf certificate and its key as PEM, for use by external servers. Intermediates are omitted.
     pub fn pem(&self) -> &str {
         &self.pem
+    }
+
+    fn verifying_clients(
+        mut self,
+        ca: &Authority,
+        configure: fn(ClientCertVerifierBuilder) -> ClientCertVerifierBuilder,
+    ) -> Result<Self> {
+        let mut roots = RootCertStore::empty();
+        roots.add(ca.issuer.der().clone())?;
+        let provider = Arc::new(ring::default_provider());
+        let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone());
+        let verifier = configure(verifier).build()?;
+
+        let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+        let config = config.with_client_cert_verifier(verifier).with_cert_resolver(self.config.cert_resolver.clone());
+        self.config = Arc::new(config);
+        Ok(self)
     }
 
     fn new(chain: Vec<CertificateDer<'static>>, key: &KeyPair, pem: String) -> Result<Self> {

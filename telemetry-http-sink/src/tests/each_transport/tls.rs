@@ -74,6 +74,29 @@ fn error_explains_that_the_server_requires_a_client_certificate() {
 }
 
 #[test]
+fn optional_client_certificate_is_not_blamed_for_other_errors() {
+    let ca = Authority::new().unwrap();
+    let certificate = ca.certificate(Flaw::None).unwrap().with_optional_client_certificates(&ca).unwrap();
+    let collector = Collector::encrypted(certificate).unwrap();
+    let endpoint = endpoint(&collector.url()).ca_file(ca.file());
+
+    for (status, expected) in [
+        (401, "refused: HTTP 401. Fix: put a valid token in the endpoint's header file"),
+        (429, "busy: HTTP 429. Fix: check the server's log"),
+        (502, "busy: HTTP 502. Fix: check the server's log"),
+        // A server that requires a certificate can respond in the same way.
+        (
+            400,
+            "refused: HTTP 400; the server asks for a client certificate, which telemetry doesn't support. Fix: if it \
+             is required, make it optional; otherwise, check the server's log",
+        ),
+    ] {
+        collector.answering_with(vec![Answer::status(status)]);
+        assert_eq!(attempt(&endpoint), expected);
+    }
+}
+
+#[test]
 fn ca_file_is_reloaded_for_each_report() {
     let old = Authority::new().unwrap();
     let new = Authority::new().unwrap();
@@ -112,6 +135,10 @@ fn failed_tls_handshake_never_falls_back_to_plaintext() {
     let refused = "refused: the server offers no supported cipher or key type (expected ECDHE with an RSA, P-256 or P-384 \
                    key). Fix: change the server's TLS settings";
     check(vec![Step::ReadSome, alert], LONG_DEADLINES, refused);
+
+    let internal_error = Step::Send(b"\x15\x03\x03\0\x02\x02\x50".to_vec());
+    let transient = "unreachable: the server rejected the TLS handshake. Fix: check the server's log";
+    check(vec![Step::ReadSome, internal_error], LONG_DEADLINES, transient);
 
     check(vec![Step::ReadSome], LONG_DEADLINES, &broken_handshake("the server closed the connection"));
     check(vec![Step::ReadSome, Step::Wait], MEDIUM_CONNECTION, &broken_handshake("timed out"));
