@@ -8,6 +8,7 @@ use tokio::sync::watch;
 
 use super::consent::Consent;
 use super::consent::choice::HostChoice;
+use super::consent::stored::StoredConsent;
 use super::reply::Reply;
 use super::requests::Requests;
 use super::runtime::TelemetryId;
@@ -115,12 +116,19 @@ impl Telemetry {
     ///
     /// Withdrawing consent cancels the report in progress and discards the counts so far, even if you grant it again
     /// immediately. Granting consent overrides only the initial consent and earlier calls to this method. Any other
-    /// opt-out still applies, including [`Telemetry::opt_out`]. The value lasts until telemetry stops, so store it and
-    /// pass it as the initial consent next time.
+    /// opt-out still applies, including [`Telemetry::opt_out`] and one that `telemetry-page` has stored. The value lasts
+    /// until telemetry stops, so store it and pass it as the initial consent next time.
     pub fn set_consent(&self, consent: Consent) {
         if let Some(link) = self.link() {
             link.choice.set(consent);
         }
+    }
+
+    /// Returns the place of the settings page's choice.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn stored_consent(&self) -> StoredConsent<'_> {
+        StoredConsent(self.link().map(|link| &*link.choice))
     }
 
     /// Returns the identifiers that this installation sent before an opt-out, and no longer uses.

@@ -1,4 +1,6 @@
-//! The host's choice: the consent that it gives and withdraws while telemetry runs.
+//! The host's choice: the consent that it and its settings page give and withdraw while telemetry runs.
+//!
+//! The host and the page each have their own place, so neither can undo the other's opt-out.
 //!
 //! The host sets it from its own threads, and may withdraw and restore consent before the telemetry thread notices.
 //! Even a brief withdrawal must take effect, so reading the current value isn't enough. Code that must not miss one
@@ -20,16 +22,29 @@ pub(crate) struct HostChoice {
 struct Choice {
     /// Set by `Telemetry::opt_out`, and never cleared.
     final_opt_out: Consent,
-    /// The initial consent, or the last value of `Telemetry::set_consent`.
+    /// The initial consent. It becomes `Granted` once the host or the page has chosen.
+    initial: Consent,
+    /// The last value of `Telemetry::set_consent`.
     chosen: Consent,
+    /// The choice on the settings page.
+    stored: Consent,
     /// One latch for each report or preview in progress.
     for_reports: Vec<Weak<WithdrawalLatch>>,
 }
 
 impl HostChoice {
-    pub(crate) fn new(initial: Consent) -> Self {
-        let choice = Choice { final_opt_out: Consent::Granted, chosen: initial, for_reports: Vec::new() };
-        Self { choice: watch::Sender::new(choice), for_counts: WithdrawalLatch::new(initial) }
+    pub(crate) fn new(initial: Consent, stored: Consent) -> Self {
+        let choice = Choice {
+            final_opt_out: Consent::Granted,
+            initial,
+            chosen: Consent::Granted,
+            stored,
+            for_reports: Vec::new(),
+        };
+
+        let host_choice = Self { choice: watch::Sender::new(choice), for_counts: WithdrawalLatch::new() };
+        host_choice.change(initial.and(stored), |_| {});
+        host_choice
     }
 
     pub(crate) fn get(&self) -> Consent {
@@ -37,22 +52,31 @@ impl HostChoice {
     }
 
     pub(crate) fn set(&self, consent: Consent) {
-        self.choice.send_modify(|choice| {
+        self.change(consent, |choice| {
+            choice.initial = Consent::Granted;
             choice.chosen = consent;
-            self.record(choice, consent);
         });
     }
 
     pub(crate) fn opt_out(&self) {
-        self.choice.send_modify(|choice| {
-            choice.final_opt_out = Consent::OptedOut(OptOut::AtRunTime);
-            self.record(choice, choice.final_opt_out);
+        let consent = Consent::OptedOut(OptOut::AtRunTime);
+        self.change(consent, |choice| choice.final_opt_out = consent);
+    }
+
+    pub(super) fn stored(&self) -> Consent {
+        self.choice.borrow().stored
+    }
+
+    pub(super) fn set_stored(&self, consent: Consent) {
+        self.change(consent, |choice| {
+            choice.initial = Consent::Granted;
+            choice.stored = consent;
         });
     }
 
     /// Returns a latch that starts with the current consent and records every later withdrawal.
     pub(super) fn watch_withdrawals(&self) -> Arc<WithdrawalLatch> {
-        let withdrawal = Arc::new(WithdrawalLatch::new(Consent::Granted));
+        let withdrawal = Arc::new(WithdrawalLatch::new());
 
         // Read and register under the same lock, so that a concurrent change can't be missed.
         self.choice.send_modify(|choice| {
@@ -69,17 +93,23 @@ impl HostChoice {
         let _ = self.choice.subscribe().wait_for(|choice| choice.consent() != known).await;
     }
 
-    fn record(&self, choice: &Choice, consent: Consent) {
-        self.for_counts.record(consent);
-        for withdrawal in choice.for_reports.iter().filter_map(Weak::upgrade) {
-            withdrawal.record(consent);
-        }
+    /// Makes a change that sets `consent`, and records it in the latches under the same lock.
+    fn change(&self, consent: Consent, change: impl FnOnce(&mut Choice)) {
+        self.choice.send_modify(|choice| {
+            change(choice);
+
+            self.for_counts.record(consent);
+            for withdrawal in choice.for_reports.iter().filter_map(Weak::upgrade) {
+                withdrawal.record(consent);
+            }
+        });
     }
 }
 
 impl Choice {
     fn consent(&self) -> Consent {
-        self.final_opt_out.and(self.chosen)
+        // The host's reason wins a tie, so that the page doesn't offer to lift an opt-out that isn't its own.
+        self.final_opt_out.and(self.initial).and(self.chosen).and(self.stored)
     }
 }
 
@@ -87,8 +117,8 @@ impl Choice {
 pub(super) struct WithdrawalLatch(watch::Sender<Consent>);
 
 impl WithdrawalLatch {
-    fn new(consent: Consent) -> Self {
-        Self(watch::Sender::new(consent))
+    fn new() -> Self {
+        Self(watch::Sender::new(Consent::Granted))
     }
 
     pub(super) fn get(&self) -> Consent {
@@ -116,9 +146,13 @@ mod tests {
 
     const OFF: Consent = Consent::opted_out("on the settings page");
 
+    fn granted() -> HostChoice {
+        HostChoice::new(Consent::Granted, Consent::Granted)
+    }
+
     #[test]
     fn brief_opt_out_applies_only_to_reports_in_progress() {
-        let choice = HostChoice::new(Consent::Granted);
+        let choice = granted();
         let earlier_report = choice.watch_withdrawals();
 
         choice.set(OFF);
@@ -131,7 +165,7 @@ mod tests {
 
     #[test]
     fn take_returns_the_strictest_consent_and_resets_the_latch() {
-        let choice = HostChoice::new(Consent::Granted);
+        let choice = granted();
 
         choice.set(OFF);
         choice.set(Consent::unknown("since the setting can't be read"));
@@ -142,7 +176,7 @@ mod tests {
 
     #[test]
     fn dropped_latches_are_pruned() {
-        let choice = HostChoice::new(Consent::Granted);
+        let choice = granted();
 
         for _ in 0..100 {
             drop(choice.watch_withdrawals());

@@ -1,0 +1,46 @@
+//! The interface through which `telemetry-page` applies the choice that it stores.
+
+use std::fmt;
+use std::sync::Arc;
+
+use super::Consent;
+use super::choice::HostChoice;
+use super::gate::ConsentSource;
+
+/// The place of the settings page's choice, which [`Telemetry::set_consent`](crate::Telemetry::set_consent) doesn't
+/// affect. In a forked child, it does nothing.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct StoredConsent<'a>(pub(crate) Option<&'a HostChoice>);
+
+impl StoredConsent<'_> {
+    /// Returns `true` unless the page's choice stops reports.
+    #[must_use]
+    pub fn is_granted(self) -> bool {
+        self.0.is_some_and(|choice| choice.stored().is_granted())
+    }
+
+    /// Applies the page's choice immediately. It also replaces the initial consent.
+    pub fn set(self, consent: Consent) {
+        if let Some(choice) = self.0 {
+            choice.set_stored(consent);
+        }
+    }
+}
+
+impl fmt::Debug for StoredConsent<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoredConsent").finish_non_exhaustive()
+    }
+}
+
+/// The page's function that reads its storage again, and applies any change.
+pub(crate) type Reread = Box<dyn Fn(StoredConsent<'_>) + Send + Sync>;
+
+/// Wraps `reread` as a consent source, so that it has a thread and a deadline, and nothing is sent while it hangs.
+pub(super) fn source(reread: Reread, choice: Arc<HostChoice>) -> ConsentSource {
+    ConsentSource::new(None, async move |_| {
+        crate::task_budget::call_blocking(|| reread(StoredConsent(Some(&choice))));
+        Consent::Granted
+    })
+}
