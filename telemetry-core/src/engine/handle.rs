@@ -115,9 +115,11 @@ impl Telemetry {
     /// Replaces the [initial consent](crate::Builder::initial_consent), for example when a user changes a setting.
     ///
     /// Withdrawing consent cancels the report in progress and discards the counts so far, even if you grant it again
-    /// immediately. Granting consent overrides only the initial consent and earlier calls to this method. Any other
-    /// opt-out still applies, including [`Telemetry::opt_out`] and one that `telemetry-page` has stored. The value lasts
-    /// until telemetry stops, so store it and pass it as the initial consent next time.
+    /// immediately. Only [`Consent::unknown_for_now`] keeps the counts.
+    ///
+    /// Granting consent overrides only the initial consent and earlier calls to this method. Any other opt-out still
+    /// applies, including [`Telemetry::opt_out`] and one that `telemetry-page` has stored. The value lasts until telemetry
+    /// stops, so store it and pass it as the initial consent next time.
     pub fn set_consent(&self, consent: Consent) {
         if let Some(link) = self.link() {
             link.choice.set(consent);

@@ -10,12 +10,13 @@ use std::sync::{Arc, Weak};
 
 use tokio::sync::watch;
 
+use super::counting::Counting;
 use super::{Consent, OptOut};
 
 /// The consent that the host sets at run time, shared between its handle and the telemetry thread.
 pub(crate) struct HostChoice {
     choice: watch::Sender<Choice>,
-    /// Latches a withdrawal until the engine has discarded the counts.
+    /// Latches a withdrawal until the engine has discarded the counts. A temporary one only pauses counting.
     pub(super) for_counts: WithdrawalLatch,
 }
 
@@ -30,16 +31,19 @@ struct Choice {
     stored: Consent,
     /// One latch for each report or preview in progress.
     for_reports: Vec<Weak<WithdrawalLatch>>,
+    /// Shares this lock, so that the counters get the answers of the host and the sources in order.
+    counting: Counting,
 }
 
 impl HostChoice {
-    pub(crate) fn new(initial: Consent, stored: Consent) -> Self {
+    pub(crate) fn new(initial: Consent, stored: Consent, counting: Counting) -> Self {
         let choice = Choice {
             final_opt_out: Consent::Granted,
             initial,
             chosen: Consent::Granted,
             stored,
             for_reports: Vec::new(),
+            counting,
         };
 
         let host_choice = Self { choice: watch::Sender::new(choice), for_counts: WithdrawalLatch::new() };
@@ -93,12 +97,32 @@ impl HostChoice {
         let _ = self.choice.subscribe().wait_for(|choice| choice.consent() != known).await;
     }
 
+    /// Passes the sources' combined result to the counters.
+    pub(super) fn record_response(&self, response: Consent) {
+        self.choice.send_modify(|choice| {
+            choice.counting.response = Some(response);
+            choice.counting.follow(choice.consent());
+        });
+    }
+
+    pub(super) fn is_paused_by_source(&self) -> bool {
+        self.choice.borrow().is_paused_by_source()
+    }
+
+    pub(super) async fn paused_by_source(&self) {
+        // This can't fail, because `self` holds the sender.
+        let _ = self.choice.subscribe().wait_for(Choice::is_paused_by_source).await;
+    }
+
     /// Makes a change that sets `consent`, and records it in the latches under the same lock.
     fn change(&self, consent: Consent, change: impl FnOnce(&mut Choice)) {
         self.choice.send_modify(|choice| {
             change(choice);
+            choice.counting.follow(choice.consent());
 
-            self.for_counts.record(consent);
+            if !consent.is_temporary() {
+                self.for_counts.record(consent);
+            }
             for withdrawal in choice.for_reports.iter().filter_map(Weak::upgrade) {
                 withdrawal.record(consent);
             }
@@ -110,6 +134,10 @@ impl Choice {
     fn consent(&self) -> Consent {
         // The host's reason wins a tie, so that the page doesn't offer to lift an opt-out that isn't its own.
         self.final_opt_out.and(self.initial).and(self.chosen).and(self.stored)
+    }
+
+    fn is_paused_by_source(&self) -> bool {
+        self.counting.waits_for_source(self.consent())
     }
 }
 
@@ -147,7 +175,7 @@ mod tests {
     const OFF: Consent = Consent::opted_out("on the settings page");
 
     fn granted() -> HostChoice {
-        HostChoice::new(Consent::Granted, Consent::Granted)
+        HostChoice::new(Consent::Granted, Consent::Granted, Counting::new(None, Consent::Granted, None))
     }
 
     #[test]

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use sha2::{Digest, Sha256};
 
-pub(crate) use self::next_due::NextDue;
+pub(crate) use self::next_due::{NextDue, recheck_delay};
 use crate::Destination;
 use crate::text::HumanDuration;
 
