@@ -20,7 +20,7 @@ pub(crate) fn is_likely(field: &GuessedField<'_>, report_counts: &HashMap<usize,
     let name = PathWords::new(&field.path);
     let has_counts = field.is_single() && matches!(field.guess, Guess::Count | Guess::Counts(_));
     // Latencies and percentages fluctuate too, but summing them is meaningless.
-    let can_be_added = matches!(names::unit(&field.path), None | Some("bytes"))
+    let can_be_added = matches!(names::base_unit(&field.path), None | Some("bytes"))
         && !field.survey.texts().any(|text| text.ends_with('%'));
     if !has_counts || !can_be_added || name.has_own_period() {
         return false;

@@ -25,7 +25,7 @@ impl Line {
         match guess {
             Guess::Flag => of_type("flag"),
             // The dashboard should show the median of bytes or seconds, not how many installations have more than 0.
-            Guess::Count if names::unit(path).is_some() => of_type("count").with_unit().with("feature", false),
+            Guess::Count if names::base_unit(path).is_some() => of_type("count").with_unit().with("feature", false),
             Guess::Count => of_type("count"),
             Guess::Integer => of_type("integer").with_unit(),
             Guess::Number => of_type("number").with_unit(),
