@@ -2,6 +2,7 @@
 
 use super::details::Details;
 use crate::catalogue::field::Kind;
+use crate::dashboard::audience::Share;
 use crate::dashboard::format::{DASH, TOTAL_DIGITS, Unit, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Figure, counters};
@@ -9,6 +10,7 @@ use crate::dashboard::query::segment::Distribution;
 use crate::dashboard::query::segment::comparison::Baseline;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::store::sets::NODES;
+use crate::values::day::Day;
 
 /// Builds the headline figures above the chart.
 pub(super) fn figures(context: &Context<'_>, details: &Details<'_>, distribution: &Distribution<'_>) -> Vec<Figure> {
@@ -84,14 +86,29 @@ fn reported_by_figure(context: &Context<'_>, details: &Details<'_>, distribution
     let mut figure = Figure::new("Reported by", context.count(distribution.reporting));
     figure.beside = format!("of {}", context.count(size));
 
-    // A single day has increases only for the installations that reported on it, so it can't be compared with a week.
-    if let [first, _, ..] = details.trend.as_slice()
-        && !details.field.is_increase()
-        && let Some((reporting, size)) = first.reporting.zip(first.installations)
-        && reporting < size
+    if let Some((day, start)) = reporting_at_start(context, details)
+        && start.count < start.of
     {
-        let line = format!("{} of {} on {}", context.count(reporting), context.count(size), short_day(first.day));
+        let line = format!("{} of {} on {}", context.count(start.count), context.count(start.of), short_day(day));
         return Some(figure.with_line(line));
     }
     (distribution.reporting < size).then_some(figure)
+}
+
+/// Returns the chart's first day with the share that reported the field, if that is known and comparable with the last.
+fn reporting_at_start(context: &Context<'_>, details: &Details<'_>) -> Option<(Day, Share)> {
+    // An increase needs two reports, so its share depends on the number of newcomers.
+    let has_overlap = context.comparison.other().is_some_and(|baseline| baseline.has_overlap(&details.path));
+    if details.field.is_increase() || has_overlap {
+        return None;
+    }
+
+    // The chart of a counter's total has single days, on which fewer installations send it than in a whole week.
+    if context.counters.total(details.field).is_some() {
+        let Baseline::Start(day, start) = &context.comparison.baseline else { return None };
+        return Some((*day, Share { count: start.distribution(&details.path)?.reporting, of: start.size() }));
+    }
+
+    let [first, _, ..] = details.trend.as_slice() else { return None };
+    Some((first.day, Share { count: first.reporting?, of: first.installations? }))
 }

@@ -35,11 +35,7 @@ impl Comparison {
         let is_filtered = query.url.is_filtered();
         let baseline = match query.past() {
             Some(start) if !is_filtered || query.url.compares_with_start => {
-                let fields = comparable_fields(query, start, &fields).await?;
-                query
-                    .segment(start, &fields)
-                    .await?
-                    .map_or(Baseline::Nothing, |segment| Baseline::Start(start, segment))
+                read_start(query, start, &fields, &selected).await?
             }
             _ if is_filtered => Baseline::All,
             _ => Baseline::Nothing,
@@ -83,6 +79,19 @@ impl Comparison {
             Baseline::All | Baseline::Nothing => vec![&self.all],
         }
     }
+}
+
+/// Reads the selection at the start of the period, with the values that can be compared with those of `last_day`.
+async fn read_start(query: &Query<'_>, start: Day, fields: &[&str], last_day: &Segment) -> sqlx::Result<Baseline> {
+    let fields = comparable_fields(query, start, fields).await?;
+    let Some(mut segment) = query.segment(start, &fields).await? else { return Ok(Baseline::Nothing) };
+
+    if !segment.can_be_filtered() {
+        for field in fields.iter().filter_map(|path| query.catalogue.field(path)) {
+            segment.find_overlap(field, last_day);
+        }
+    }
+    Ok(Baseline::Start(start, segment))
 }
 
 /// Explains why the filter can't be evaluated on the last day.
