@@ -87,6 +87,7 @@ pub fn skip(fix: &str) {
 }
 
 /// Checks without a shell that `tar` has xz built in, because the `tar` of Windows can hang with an external `xz`.
+/// Under Wine, put libarchive's `bsdtar.exe` on the path as `tar.exe`.
 fn check_xz_on_windows() -> bool {
     let version = Command::new("tar").arg("--version").output();
     let is_met = version.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("liblzma"));

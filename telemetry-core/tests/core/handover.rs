@@ -70,6 +70,7 @@ fn replace(old: Running, host: Builder) -> Running {
     new
 }
 
+/// This sometimes fails under Wine 8, which can't replace an open file.
 #[test]
 fn new_process_inherits_counts_in_an_overlapping_restart() {
     counter!(OLD_IMPORTS);

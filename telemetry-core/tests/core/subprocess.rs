@@ -106,6 +106,7 @@ fn abandoned_provider_can_still_use_tokio_timers() {
     }
 }
 
+/// This can't pass under QEMU, because the process's memory then includes the emulator's.
 #[test]
 fn a_thousand_restarts_leak_nothing() {
     if is_child("") {
