@@ -26,8 +26,10 @@ const CREDENTIAL_NAMES: [&str; 5] = ["auth", "key", "password", "secret", "token
 /// What must not be quoted from the responses of one endpoint.
 #[derive(Default)]
 pub(crate) struct Secrets {
-    /// Hidden everywhere: the secrets in headers, and the URL's parts that are long enough for a token.
-    tokens: Patterns,
+    /// Hidden everywhere.
+    header_parts: Patterns,
+    /// The URL's parts that are long enough for a token. In a name, they must also look like one.
+    long_url_parts: Patterns,
     /// Hidden in a redirect's path.
     url_parts: Patterns,
     /// Hidden in messages.
@@ -68,18 +70,21 @@ impl Secrets {
 
     /// Hides each part of a field name or an origin that contains a known token. Harmless names often look like one.
     pub(crate) fn redact_name(&self, name: &str) -> String {
-        redact(name, ".", |part| self.tokens.occur_in(part))
+        // A host often shares a long word with the path, such as `usage-telemetry`.
+        let has_url_token = |part: &str| self.long_url_parts.occur_in(part) && looks_like_token(part);
+        redact(name, ".", |part| self.header_parts.occur_in(part) || has_url_token(part))
     }
 
     fn may_contain_token(&self, text: &str) -> bool {
-        self.tokens.occur_in(text) || (self.has_unknown_headers && looks_like_token(text))
+        let has_known_token = self.header_parts.occur_in(text) || self.long_url_parts.occur_in(text);
+        has_known_token || (self.has_unknown_headers && looks_like_token(text))
     }
 
     fn add_url(&mut self, url: &Url) {
         for part in url_parts(url) {
             self.url_parts.add(part);
             if part.len() >= MIN_TOKEN_LENGTH {
-                self.tokens.add(part);
+                self.long_url_parts.add(part);
             }
         }
 
@@ -94,7 +99,7 @@ impl Secrets {
         for part in value.split([' ', '\t', ',', ';', '"']).flat_map(with_pieces) {
             let is_word = part.len() < MIN_TOKEN_LENGTH && part.chars().all(char::is_alphabetic);
             if !is_word {
-                self.tokens.add(part);
+                self.header_parts.add(part);
             }
         }
     }
@@ -103,13 +108,13 @@ impl Secrets {
     fn add_credentials(&mut self, value: &HeaderValue) {
         let value = value.to_str().unwrap_or_default();
         let credentials = value.rsplit(' ').next().unwrap_or_default();
-        self.tokens.add(credentials.trim_end_matches('='));
+        self.header_parts.add(credentials.trim_end_matches('='));
 
         // Basic authentication encodes `USER:PASSWORD`, and some services expect their token as the user.
         let decoded = String::from_utf8(STANDARD.decode(credentials).unwrap_or_default()).unwrap_or_default();
         if let Some((_user, password)) = decoded.split_once(':') {
             self.add_header(&decoded);
-            self.tokens.add(password);
+            self.header_parts.add(password);
         }
     }
 }

@@ -84,6 +84,15 @@ fn endpoint_without_a_token_hides_nothing() {
 }
 
 #[test]
+fn ordinary_word_in_the_path_is_not_hidden_in_a_redirects_host() {
+    let redirect = Answer::status(308).with_header("location", "https://usage-telemetry.example.com/");
+
+    let outcome = outcome_at("/usage-telemetry", redirect);
+
+    assert!(outcome.contains("redirected to https://usage-telemetry.example.com, but"), "{outcome}");
+}
+
+#[test]
 fn header_values_are_hidden_in_the_servers_error() {
     for (header, error, expected) in [
         ("Authorization: Bearer p.eyJ1Ijog.Zk3Vq81", "bad token b'p.eyJ1Ijog.Zk3Vq81':", "bad token [hidden]"),
