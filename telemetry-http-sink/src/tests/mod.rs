@@ -153,7 +153,7 @@ pub(crate) fn with_silent_name_server(transport: ClientChoice, test: impl AsyncF
 }
 
 /// Runs `test` with a clock that moves only when the test advances it.
-fn with_frozen_clock(test: impl Future<Output = ()>) {
+pub(crate) fn with_frozen_clock(test: impl Future<Output = ()>) {
     runtime().block_on(async {
         // A blocking task keeps the paused clock from skipping ahead while the test waits for a socket.
         tokio::time::pause();
