@@ -100,7 +100,7 @@ impl HostChoice {
     /// Passes the sources' combined result to the counters.
     pub(super) fn record_response(&self, response: Consent) {
         self.choice.send_modify(|choice| {
-            choice.counting.response = Some(response);
+            choice.counting.record_response(response);
             choice.counting.follow(choice.consent());
         });
     }

@@ -4,7 +4,7 @@
 
 use std::sync::{Arc, Weak};
 
-use super::Consent;
+use super::{Consent, Doubt};
 use crate::engine::counters::ReportingGuard;
 
 /// The counters, and the inputs to their consent other than the host's choice.
@@ -13,13 +13,21 @@ pub(crate) struct Counting {
     counters: Weak<ReportingGuard>,
     at_start: Consent,
     /// The latest combined result of the sources, or `None` until they first respond.
-    pub(super) response: Option<Consent>,
+    response: Option<Consent>,
 }
 
 impl Counting {
     /// `counters` is `None` for an engine that doesn't report them, such as a preview's.
     pub(crate) fn new(counters: Option<&Arc<ReportingGuard>>, at_start: Consent, response: Option<Consent>) -> Self {
         Self { counters: counters.map(Arc::downgrade).unwrap_or_default(), at_start, response }
+    }
+
+    pub(super) fn record_response(&mut self, response: Consent) {
+        // A server that is still starting may also time out. Ending the pause for that would cost the counts it kept.
+        if response == Consent::Unknown(Doubt::NoAnswer) && self.response.is_some_and(Consent::is_temporary) {
+            return;
+        }
+        self.response = Some(response);
     }
 
     pub(super) fn follow(&self, choice: Consent) {
