@@ -10,6 +10,8 @@
 //!
 //! For example, the target's 70 weekly senders stop after 10 March, so its active installations fall from 70 on 11 March
 //! to 10 on 17 March. A source with 12 daily senders wins only 17 March.
+//!
+//! Stored reports can be merged, so the fourth condition doesn't apply to them.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +26,7 @@ use crate::values::day::Day;
 pub(super) struct EmptyDays {
     /// The days that are deleted, so that the source's closed days take their place.
     pub(super) replaced: BTreeSet<Day>,
-    /// The expired days that must not get the source's reports. They would be recounted without the week before them.
+    /// The expired gaps, such as weekends, that get no reports. They would be recounted without the week before them.
     pub(super) frozen: BTreeSet<Day>,
 }
 
@@ -39,13 +41,12 @@ impl EmptyDays {
                 continue;
             }
 
-            let source_wins = source_continues(&source_calendar, &target_calendar, day)
-                && active_installations(source, day).await? >= active_installations(target, day).await?;
-            let can_be_recounted = target_calendar.is_open(day) || target_calendar.knows_week_before(day);
-
-            if source_wins && !source_calendar.is_open(day) {
-                found.replaced.insert(day);
-            } else if !source_wins && !can_be_recounted {
+            if source_continues(&source_calendar, &target_calendar, day) {
+                let is_as_large = active_installations(source, day).await? >= active_installations(target, day).await?;
+                if is_as_large && !source_calendar.is_open(day) {
+                    found.replaced.insert(day);
+                }
+            } else if !target_calendar.is_open(day) && !target_calendar.knows_week_before(day) {
                 found.frozen.insert(day);
             }
         }
