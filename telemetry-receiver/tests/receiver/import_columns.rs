@@ -100,6 +100,35 @@ fn corrected_identifier_does_not_restore_an_erased_report() {
 }
 
 #[test]
+fn corrected_time_and_identifier_do_not_restore_an_erased_report() {
+    let receiver = start("boot");
+    let at = |seconds_after_noon| {
+        let mut row = row(7, seconds_after_noon);
+        row["body"]["boot"] = json!("a");
+        row["body"]["server"] = row.as_object_mut().unwrap().remove("server").unwrap();
+        row
+    };
+    import(&receiver, &[], &[at(0)]);
+    receiver.succeed(&["erase", "--installation", "a"]);
+    correct_identifier(&receiver);
+
+    assert_contains(&import(&receiver, &[], &[at(3600)]), "Imported 0 reports");
+}
+
+#[test]
+fn skipped_retry_does_not_take_its_nodes_report_without_an_installation() {
+    let receiver = start("server");
+    let mut rows = [row(1, 0), row(1, 60), row(1, 120)];
+    rows[0]["server"] = Value::Null;
+    for row in &mut rows {
+        row["body"]["cluster"] = json!({ "nodeId": uuid(1) });
+    }
+    import(&receiver, &["--skip-retries"], &rows);
+
+    assert_contains(&import(&receiver, &["--skip-retries"], &rows), "Imported 0 reports; skipped 2 already stored");
+}
+
+#[test]
 fn skipped_retry_does_not_take_the_report_of_another_installation() {
     let receiver = start("server");
     let rows = [row(1, 0), row(1, 60), row(2, 60)];

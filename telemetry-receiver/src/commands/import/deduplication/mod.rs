@@ -5,6 +5,8 @@
 //! their time or their identifiers, because clocks differ, and users import a file again to correct a time zone or a
 //! catalogue. So each day's reports are *paired* with the day's stored *rows*, one to one, and only the rest are new.
 //!
+//! A report's *content* is its JSON, without the columns beside it. Its *identifiers* are its installation and its node.
+//!
 //! First, the command's files are merged (`merge.rs`). Two files hold the same report if its content is equal, no
 //! identifier differs, and the times are *near*: at most two seconds apart. A missing identifier differs from none.
 //!
@@ -15,11 +17,12 @@
 //! |---|---|---|---|---|
 //! | 1 | equal | equal | near, or else any | the file was imported before, or the report also arrived over HTTP |
 //! | 2 | equal | any, unless the report has its installation in a column, and the row has another | near, or else any | an identifier was added or corrected |
-//! | 3 | equal | any | a second with more rows than paired reports | the identifier's column was corrected |
-//! | 4 | different, but no value differs | none differs | near | a table has a column for each field |
+//! | 3 | equal | any | the same second, if it has a row to spare | the identifier's column was corrected |
+//! | 4 | different, but no value differs | none differs | near | a table has a column for each field; other files skip this step |
 //!
 //! Content is compared by its hash, and `rows.rs` finds the content of the rows that have another hash or none. An erased
-//! row is paired only in step 3, where it keeps its report from returning under a corrected identifier.
+//! row is paired only in step 3, where it keeps its report from returning under a corrected identifier. If the
+//! installation is part of the content, its time doesn't matter.
 //!
 //! For example, these all have the same content, and their installation is in a column:
 //!

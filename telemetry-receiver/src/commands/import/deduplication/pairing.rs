@@ -51,7 +51,7 @@ impl<'a> Pairing<'a> {
     /// If a table has a column for each field, its rows never hash like the reports that arrived over HTTP. Their hashes
     /// also change with the catalogue, which turns the heading `plugin_count` into `pluginCount`.
     pub(super) fn pair_by_values(&mut self, values: &DayValues) {
-        // The last line alone would do, if a search weren't limited. Narrower groups find the partner in a crowded second.
+        // A search tests a limited number of rows, so start with narrow groups, which find the partner in a crowded second.
         self.pair_similar(values, |sender, own| (sender, values.digest(own)));
         self.pair_similar(values, |sender, _| sender);
         self.pair_similar(values, |sender, _| sender.installation);
@@ -113,6 +113,11 @@ impl<'a> Pairing<'a> {
 
         let stored = self.rows;
         let take = |report: &Fingerprint, rows: &mut Index<ShortHash>| {
+            // Step 2 has left only erased rows for this report. They are its installation's, because the content says so.
+            if report.sender.installation.is_some() && !report.has_installation_column {
+                return rows.take_any(report.content, report.time);
+            }
+
             // An earlier import stored the exact time, but a report that arrived over HTTP has another clock's.
             let mut times = if stored.has_key(report.key) { report.time..=report.time } else { near(report.time) };
             let time = times.find(|time| spare_rows.get(&(report.content, *time)).is_some_and(|spare| *spare > 0))?;

@@ -96,7 +96,7 @@ impl Row {
             position,
             key: ReportKey::parse(&stored.key),
             content: short_hash(&stored.content),
-            sender: Sender::new(&stored.installation, &stored.node, &stored.key),
+            sender: Sender::new(stored.own_installation(), &stored.node, &stored.key),
             time: stored.received,
             kind,
         }
