@@ -1,11 +1,9 @@
 //! The interface through which `telemetry-page` applies the choice that it stores.
 
 use std::fmt;
-use std::sync::Arc;
 
 use super::Consent;
 use super::choice::HostChoice;
-use super::gate::ConsentSource;
 
 /// The place of the settings page's choice, which [`Telemetry::set_consent`](crate::Telemetry::set_consent) doesn't
 /// affect. In a forked child, it does nothing.
@@ -36,11 +34,3 @@ impl fmt::Debug for StoredConsent<'_> {
 
 /// The page's function that reads its storage again, and applies any change.
 pub(crate) type Reread = Box<dyn Fn(StoredConsent<'_>) + Send + Sync>;
-
-/// Wraps `reread` as a consent source, so that it has a thread and a deadline, and nothing is sent while it hangs.
-pub(super) fn source(reread: Reread, choice: Arc<HostChoice>) -> ConsentSource {
-    ConsentSource::new(None, async move |_| {
-        crate::task_budget::call_blocking(|| reread(StoredConsent(Some(&choice))));
-        Consent::Granted
-    })
-}
