@@ -172,7 +172,7 @@ impl<'a> NewKeys<'a> {
         loop {
             let new_key = report.key.numbered(*number, self.key);
             *number += 1;
-            if !self.rows.has_key(new_key) {
+            if !self.rows.is_key_stored(new_key) {
                 return new_key;
             }
         }

@@ -34,13 +34,13 @@ impl<'a> Pairing<'a> {
 
         // Step 2. A whole fleet can send the same content if the installation is in a column, so such a report takes
         // only a row from its own installation, or else one from none. Any other report takes any row.
-        let installation = |row: &Row| row.sender.installation;
-        self.pair_equal_content(
-            |report| report.has_installation_column.then_some(report.sender.installation),
-            installation,
-        );
-        self.pair_equal_content(|report| report.has_installation_column.then_some(None), installation);
-        self.pair_equal_content(|report| (!report.has_installation_column).then_some(()), |_| ());
+        let wants_own_installation =
+            |report: &Fingerprint| report.has_installation_column.then_some(report.sender.installation);
+        let wants_no_installation = |report: &Fingerprint| report.has_installation_column.then_some(None);
+        let wants_any_row = |report: &Fingerprint| (!report.has_installation_column).then_some(());
+        self.pair_equal_content(wants_own_installation, |row| row.sender.installation);
+        self.pair_equal_content(wants_no_installation, |row| row.sender.installation);
+        self.pair_equal_content(wants_any_row, |_| ());
 
         // Step 3.
         self.pair_spare_seconds();
@@ -71,7 +71,7 @@ impl<'a> Pairing<'a> {
     pub(super) fn count_guesses(&self) -> usize {
         let is_guess = |report: &Fingerprint, row: &Row| {
             // A row that wasn't imported has its time from another clock, so a difference is no surprise.
-            let has_moved = !near(report.time).contains(&row.time) && self.rows.has_key(report.key);
+            let has_moved = !near(report.time).contains(&row.time) && self.rows.is_key_stored(report.key);
             has_moved || row.content != Some(report.content) || row.sender.differs_from(report.sender)
         };
         self.pairs().filter(|(report, row)| row.kind == RowKind::Complete && is_guess(report, row)).count()
@@ -114,12 +114,14 @@ impl<'a> Pairing<'a> {
         let stored = self.rows;
         let take = |report: &Fingerprint, rows: &mut Index<ShortHash>| {
             // Step 2 has left only erased rows for this report. They are its installation's, because the content says so.
-            if report.sender.installation.is_some() && !report.has_installation_column {
+            let owns_erased_rows = report.sender.installation.is_some() && !report.has_installation_column;
+            if owns_erased_rows {
                 return rows.take_any(report.content, report.time);
             }
 
             // An earlier import stored the exact time, but a report that arrived over HTTP has another clock's.
-            let mut times = if stored.has_key(report.key) { report.time..=report.time } else { near(report.time) };
+            let mut times =
+                if stored.is_key_stored(report.key) { report.time..=report.time } else { near(report.time) };
             let time = times.find(|time| spare_rows.get(&(report.content, *time)).is_some_and(|spare| *spare > 0))?;
 
             *spare_rows.entry((report.content, time)).or_default() -= 1;

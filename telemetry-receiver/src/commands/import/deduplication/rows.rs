@@ -51,7 +51,8 @@ impl Rows {
         &self.rows
     }
 
-    pub(super) fn has_key(&self, key: ReportKey) -> bool {
+    /// Returns whether a row has this key. A key that was derived from a report's text is stored only by an import.
+    pub(super) fn is_key_stored(&self, key: ReportKey) -> bool {
         self.positions.contains_key(&key)
     }
 
