@@ -18,6 +18,8 @@ const MAX_REPORTS: usize = 10_000;
 /// The reports in the input files, or a random sample of them.
 pub(super) struct Samples {
     pub(super) reports: Vec<Object>,
+    /// The other fields of each report's line, such as a column with the installation identifier.
+    pub(super) beside: Vec<Object>,
     /// The number of reports before sampling.
     pub(super) total: usize,
     /// The fields that are columns of a table.
@@ -47,7 +49,7 @@ impl Samples {
                 }
 
                 total += 1;
-                kept.insert(hasher.hash_one(total), report);
+                kept.insert(hasher.hash_one(total), (report, entry.others));
                 if kept.len() > MAX_REPORTS {
                     kept.pop_last();
                 }
@@ -63,6 +65,7 @@ impl Samples {
                 Fix: if each report is nested in a field, select that field with --report"
                 .into());
         }
-        Ok(Self { reports: kept.into_values().collect(), total, columns, retries })
+        let (reports, beside) = kept.into_values().unzip();
+        Ok(Self { reports, beside, total, columns, retries })
     }
 }
