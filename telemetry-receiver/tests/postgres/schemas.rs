@@ -20,6 +20,8 @@ fn tables_are_found_later_in_the_search_path() {
     assert_eq!(receiver.export(&[]).len(), 1);
     let log = String::from_utf8(receiver.run(&["verify"]).stderr).unwrap();
     assert!(log.contains("Found the tables in schema public"), "{log}");
+    assert!(!log.contains("Created"), "{log}");
+    assert_contains(&receiver.log(), "Created the receiver's tables in schema public");
 }
 
 #[test]

@@ -59,7 +59,7 @@ pub(crate) async fn copy(options: CopyOptions) -> Result<(), BoxError> {
 
     if skipped_reports > 0 {
         note(&format!(
-            "Skipped {} from days that have expired in the destination, which keeps its own totals for them. \
+            "Skipped {} from days for which the destination keeps its own totals. \
             Fix: keep the source database if you need these reports",
             quantity(skipped_reports, "report")
         ));

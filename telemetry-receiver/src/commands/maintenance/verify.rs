@@ -71,6 +71,7 @@ fn beyond_repair(first: Day, others: &[Day]) -> String {
     }
 
     format!(
-        "{problem}. Fix: restore a backup, or discard the day with `telemetry-receiver erase --day {first} --totals`"
+        "{problem}. Fix: restore a backup, which drops the reports received since, \
+        or discard the day with `telemetry-receiver erase --day {first} --totals`"
     )
 }

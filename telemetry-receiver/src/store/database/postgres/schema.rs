@@ -18,7 +18,7 @@ const FIND: &str = "SELECT quote_ident(name) AS name, has_tables, quote_ident(cu
 /// The first schema in the search path that contains the receiver's tables, or else the one in which they will be
 /// created. All names are quoted SQL identifiers.
 pub(crate) struct Schema {
-    name: String,
+    pub(crate) name: String,
     has_tables: bool,
     first_in_path: String,
     role: String,

@@ -39,7 +39,7 @@ pub(crate) struct Copied {
     pub(crate) reports: i64,
     /// The number of reports that this copy added.
     pub(crate) new_reports: i64,
-    /// The number of source reports that were left out, because their day is closed in the target.
+    /// The number of source reports that were left out, stored or expired, because the target keeps its own totals.
     pub(crate) skipped_reports: i64,
     /// The number of days for which the source has reports or counts.
     pub(crate) days: usize,
@@ -231,6 +231,9 @@ impl CopyJob<'_> {
             let sets = self.source.sets(day, &[ALL]).await?;
             self.add_sets(&mut transaction, day, &sets).await?;
             transaction.mark_dirty([day]).await?;
+        } else if self.target_calendar.is_empty(day) && !self.source_calendar.with_reports.contains_key(&day) {
+            // The day stays empty in the target, so only the source has the totals of these reports.
+            self.copied.skipped_reports += self.source_calendar.with_counts.get(&day).copied().unwrap_or_default();
         }
         transaction.commit().await
     }
