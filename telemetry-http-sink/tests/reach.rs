@@ -94,3 +94,15 @@ fn diagnose_returns_the_cause_and_fix_separately() {
     assert_eq!(explanation.cause, "the certificate has expired");
     assert_eq!(explanation.fix, Some("renew it"));
 }
+
+#[test]
+fn diagnose_fails_only_if_its_request_fails_permanently() {
+    const HTTP2_SETTINGS: [u8; 9] = [0, 0, 0, 4, 0, 0, 0, 0, 0];
+    let diagnose = |response| {
+        let server = Listener::scripted(vec![Step::ReadSome, response, Step::ReadToEnd]).unwrap();
+        HttpEndpoint::parse(&server.url()).unwrap().diagnose("Acme")
+    };
+
+    assert!(diagnose(Step::Send(HTTP2_SETTINGS.to_vec())).unwrap_err().cause.contains("not valid HTTP/1.1"));
+    assert_eq!(diagnose(Step::HalfClose).unwrap().status, None);
+}
