@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use self::obstacle::{Obstacle, is_denied};
 use crate::findings::Problem;
+use crate::systemd_paths::{HEADERS_ADVICE, PASSWORD_ADVICE};
 
 /// A file or socket that the agent opens again for each report.
 #[derive(Debug)]
@@ -48,18 +49,14 @@ impl NeededFile {
 
 impl Purpose {
     /// Returns the advice for an agent that is denied access.
-    pub(crate) fn fix(self) -> &'static str {
+    pub(crate) fn fix(self) -> String {
         match self {
-            Self::NodeSocket => "run the agent as the node's user (for the service, use the socket.conf drop-in)",
-            Self::NodeCaFile | Self::EndpointCaFile => "make it world-readable",
-            Self::PasswordFile => {
-                "let the agent's user read it (for the service, use the password.conf drop-in instead of \
-                 TELEMETRY_AGENT_PASSWORD_FILE)"
+            Self::NodeSocket => {
+                "run the agent as the node's user (for the service, use the socket.conf drop-in)".to_owned()
             }
-            Self::HeaderFile => {
-                "let the agent's user read it (for the service, use the headers.conf drop-in instead of \
-                 TELEMETRY_AGENT_ENDPOINT_HEADER_FILE)"
-            }
+            Self::NodeCaFile | Self::EndpointCaFile => "make it world-readable".to_owned(),
+            Self::PasswordFile => format!("let the agent's user read it ({PASSWORD_ADVICE})"),
+            Self::HeaderFile => format!("let the agent's user read it ({HEADERS_ADVICE})"),
         }
     }
 

@@ -3,14 +3,19 @@
 use serde_json::{Value, json};
 use telemetry_core::{Absence, Consent, Report};
 
-use super::Findings;
 use super::receiver::{Connection, ReceiverCheck};
+use super::{Findings, Verdict};
 use crate::findings::{EndpointSummary, Problem};
 
 /// Renders the findings as one JSON object with sorted keys.
 pub(super) fn render(findings: &Findings) -> String {
     let node = findings.node.as_ref();
     let problem = findings.obstacle().map(|obstacle| obstacle.problem);
+    let will_be_sent = match findings.verdict() {
+        Verdict::Sends(destinations) => !destinations.is_empty(),
+        Verdict::SendsOnlyTo(..) | Verdict::OtherAgentSends(_) => true,
+        Verdict::Unclear(_) | Verdict::DoesNotSend(_) => false,
+    };
 
     let (consent, consent_reason) = consent(findings.consent);
     let opt_out = if matches!(findings.consent, Consent::OptedOut(_)) { consent_reason.clone() } else { None };
@@ -35,7 +40,7 @@ pub(super) fn render(findings: &Findings) -> String {
         "optOut": opt_out,
         "reason": problem.map(|problem| &problem.reason),
         "receiver": receiver(&findings.receivers),
-        "willBeSent": findings.has_other_sender() || !findings.working_destinations().is_empty(),
+        "willBeSent": will_be_sent,
     });
     format!("{object:#}\n")
 }

@@ -1,7 +1,7 @@
 //! The text output of `check`: a one-line verdict, followed by details and two tables.
 
-use super::Findings;
 use super::receiver::{Connection, ReceiverCheck};
+use super::{Findings, Verdict};
 use crate::findings::NodeSummary;
 use crate::output::aligned;
 use crate::service::Marker;
@@ -24,14 +24,14 @@ pub(super) fn render(findings: &Findings) -> String {
 }
 
 fn verdict(findings: &Findings) -> String {
-    let destinations = findings.working_destinations().join(", ");
-
-    match findings.obstacle().map(|obstacle| obstacle.problem) {
-        None => format!("Reports will be sent to {destinations}"),
-        Some(problem) if findings.has_other_sender() => problem.to_string(),
-        Some(problem) if findings.is_unclear() => format!("Can't tell whether reports will be sent: {problem}"),
-        Some(problem) if destinations.is_empty() => format!("Reports will not be sent: {problem}"),
-        Some(problem) => format!("Reports will be sent only to {destinations}: {problem}"),
+    match findings.verdict() {
+        Verdict::Sends(destinations) => format!("Reports will be sent to {}", destinations.join(", ")),
+        Verdict::SendsOnlyTo(working, problem) => {
+            format!("Reports will be sent only to {}: {problem}", working.join(", "))
+        }
+        Verdict::OtherAgentSends(problem) => problem.to_string(),
+        Verdict::Unclear(problem) => format!("Can't tell whether reports will be sent: {problem}"),
+        Verdict::DoesNotSend(problem) => format!("Reports will not be sent: {problem}"),
     }
 }
 
@@ -51,7 +51,7 @@ fn details(findings: &Findings) -> Vec<String> {
         lines.push(note.to_owned());
     }
     if let Some(due) = &findings.next_due
-        && (obstacle.is_none() || findings.is_unclear())
+        && matches!(findings.verdict(), Verdict::Sends(_) | Verdict::Unclear(_))
     {
         lines.push(format!("The running agent's next report is due at {due}"));
     }

@@ -73,6 +73,7 @@ mod tests {
         let check = |url| check_encryption(&NodeAddress::parse(url).unwrap(), Some(Credentials::new("ops", "s3cret")));
 
         assert!(matches!(check("http://192.0.2.7:2113"), Err(NodeError::Unencrypted)));
+        assert!(NodeError::Unencrypted.to_string().contains("If the node has no TLS"));
         assert!(check("https://192.0.2.7:2113").is_ok());
         assert!(check("http://127.0.0.1:2113").is_ok());
     }

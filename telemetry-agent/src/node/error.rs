@@ -7,6 +7,7 @@ use telemetry_http_client::text::TextError;
 use telemetry_kurrentdb::{AuthorityError, PasswordError};
 
 use crate::cli::variables::PASSWORD_VARIABLE;
+use crate::denial::Purpose;
 
 /// Why a node can't be read or compared.
 #[derive(Debug, thiserror::Error)]
@@ -17,7 +18,7 @@ pub(crate) enum NodeError {
     ConflictingOptions,
     #[error(transparent)]
     Password(#[from] PasswordError),
-    #[error("can't read the password file {}: permission denied. Fix: change its owner, or use the password.conf drop-in for the service", .0.display())]
+    #[error("can't read the password file {}: permission denied. Fix: {}", .0.display(), Purpose::PasswordFile.fix())]
     PasswordDenied(PathBuf),
     #[error("invalid value for {PASSWORD_VARIABLE}: {0}")]
     PasswordVariable(TextError),
@@ -32,7 +33,8 @@ pub(crate) enum NodeError {
     )]
     Colon,
     #[error(
-        "the password would be sent to another machine unencrypted. Fix: use an https:// URL for --node, or remove the credentials"
+        "the password would be sent to another machine unencrypted. Fix: use an https:// URL for --node, or remove the \
+         credentials. If the node has no TLS, run the agent on its machine, and use its loopback address or its Unix socket"
     )]
     Unencrypted,
     #[error(transparent)]

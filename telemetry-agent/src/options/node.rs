@@ -15,7 +15,7 @@ use telemetry_kurrentdb::{Credentials, NodeAddress, NodeAddressError, PasswordEr
 use self::operator::OperatorOptions;
 use crate::cli::variables::PASSWORD_VARIABLE;
 use crate::denial::{NeededFile, Purpose};
-use crate::{files, service};
+use crate::{files, service, systemd_paths};
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Node")]
@@ -71,7 +71,7 @@ impl NodeOptions {
         let file = self
             .password_file
             .as_deref()
-            .and_then(|file| files::world_readable_warning("password file", file, "password.conf"));
+            .and_then(|file| files::world_readable_warning("password file", file, systemd_paths::PASSWORD_ADVICE));
         [in_address, file].into_iter().flatten().collect()
     }
 
@@ -79,7 +79,7 @@ impl NodeOptions {
     ///
     /// Exiting instead would take the database out of service, because a pod isn't ready while its sidecar is down.
     pub(crate) fn discard_incomplete_secret(&mut self, matches: &ArgMatches) -> Option<String> {
-        let file = files::service_directory("CREDENTIALS_DIRECTORY")?.join("password");
+        let file = systemd_paths::service_directory("CREDENTIALS_DIRECTORY")?.join("password");
         let file = file.display();
         if self.address.is_none() || env::var_os(PASSWORD_VARIABLE).is_some_and(|value| !value.is_empty()) {
             return None;
@@ -117,7 +117,7 @@ impl NodeOptions {
     /// Returns the password file that the operator edits, rather than systemd's copy of it.
     pub(crate) fn original_password_file(&self) -> Option<PathBuf> {
         let file = self.password_file.as_deref()?;
-        let is_copy = files::service_credential("password").is_some_and(|copy| copy == file);
+        let is_copy = systemd_paths::service_credential("password").is_some_and(|copy| copy == file);
         let original = if is_copy { service::credential_file("password") } else { None };
         Some(original.unwrap_or_else(|| file.to_owned()))
     }
