@@ -17,7 +17,7 @@ pub(super) fn figures(context: &Context<'_>, details: &Details<'_>, distribution
     let field = details.field;
     let mut figures = Vec::from_iter(total_figure(context, details));
 
-    if details.has_users()
+    if details.shape.has_users()
         && let Some(users) = distribution.share(&RowFilter::users(field))
     {
         let name = if field.kind == Kind::Flag { "Enabled" } else { "Installations with any" };

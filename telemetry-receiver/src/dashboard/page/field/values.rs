@@ -1,6 +1,7 @@
 //! The field page's "Distribution" card.
 
-use super::details::{Details, ValueRow};
+use super::details::Details;
+use super::details::value_rows::ValueRow;
 use crate::catalogue::filter::Condition;
 use crate::dashboard::audience::Share;
 use crate::dashboard::format::long_day;
@@ -10,20 +11,20 @@ use crate::dashboard::query::lifecycle::value_history::Changes;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 
 /// Builds the "Distribution" card. It includes history columns if any installation stopped using a value.
-pub(super) fn values_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
+pub(super) fn values_card(context: &Context<'_>, details: &Details<'_>, values: &[ValueRow]) -> Option<Card> {
     if details.field.is_counter() {
-        return week_card(context, details);
+        return week_card(context, details, values);
     }
 
     let all_changes =
-        || details.values.iter().flat_map(|value| value.parts.iter().chain([value])).filter_map(|value| value.changes);
+        || values.iter().flat_map(|value| value.parts.iter().chain([value])).filter_map(|value| value.changes);
     let (Some(history), Some(_)) = (&details.history, all_changes().next()) else {
-        return Card::with_table("Distribution", "", values_table(context, details, Vec::new(), |_| Vec::new()));
+        return Card::with_table("Distribution", "", values_table(context, values, Vec::new(), |_| Vec::new()));
     };
     let since = long_day(history.since);
 
     if all_changes().all(|changes| changes.stopped_using == 0) {
-        let mut table = values_table(context, details, Vec::new(), |_| Vec::new());
+        let mut table = values_table(context, values, Vec::new(), |_| Vec::new());
         table.footnote = history_coverage_footnote(context);
         return Card::with_table(
             "Distribution",
@@ -36,8 +37,7 @@ pub(super) fn values_card(context: &Context<'_>, details: &Details<'_>) -> Optio
     if all_changes().any(|changes| changes.downgraded.is_some()) {
         columns.push(Column::named("Downgraded"));
     }
-    let mut table =
-        values_table(context, details, columns, |value| change_cells(context, &value.filter, value.changes));
+    let mut table = values_table(context, values, columns, |value| change_cells(context, &value.filter, value.changes));
     table.kind = TableKind::History;
     table.footnote = history_coverage_footnote(context);
 
@@ -46,13 +46,13 @@ pub(super) fn values_card(context: &Context<'_>, details: &Details<'_>) -> Optio
 }
 
 /// Builds a counter's "Distribution" card, in which the selection and the baseline each cover seven days.
-fn week_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
+fn week_card(context: &Context<'_>, details: &Details<'_>, values: &[ValueRow]) -> Option<Card> {
     let field = details.field;
     let has_totals = context.counters.has_label_totals(field);
     let columns = if has_totals { vec![Column::named(counters::DAILY_TOTAL)] } else { Vec::new() };
 
     let total = |value: &ValueRow| Vec::from_iter(counters::label_total_cell(context, field, &value.filter));
-    let mut table = values_table(context, details, columns, total);
+    let mut table = values_table(context, values, columns, total);
     if has_totals {
         table.footnote = Some(counters::LABEL_TOTALS_FOOTNOTE.to_owned());
     }
@@ -69,7 +69,7 @@ fn week_card(context: &Context<'_>, details: &Details<'_>) -> Option<Card> {
 /// Builds a row for each value, with its share of the baseline and of the selection, followed by any extra columns.
 fn values_table(
     context: &Context<'_>,
-    details: &Details<'_>,
+    values: &[ValueRow],
     extra_columns: Vec<Column>,
     extra_cells: impl Fn(&ValueRow) -> Vec<Cell>,
 ) -> Table {
@@ -83,7 +83,7 @@ fn values_table(
         let name = Name { colour: value.colour, ..Name::new(value.name.as_str()) };
         Row { priority: value.priority, is_prerelease: value.filter.is_prerelease(), ..Row::new(name, cells) }
     };
-    let rows = details.values.iter().map(|value| Row { parts: value.parts.iter().map(row).collect(), ..row(value) });
+    let rows = values.iter().map(|value| Row { parts: value.parts.iter().map(row).collect(), ..row(value) });
     let rows = rows.collect();
 
     let mut table = Table::new(TableKind::Values, columns, rows).without_unknown_columns();
