@@ -5,12 +5,13 @@ use std::fmt;
 use serde_json::Value;
 
 use super::{Guess, Reason, names};
+use crate::catalogue::field::Kind;
 
 /// A catalogue entry, formatted as if written by hand: on one line, with `path` and `type` first.
 #[derive(Clone, Debug)]
 pub(crate) struct Line {
     path: String,
-    kind: &'static str,
+    kind: Kind,
     /// The other keys, in the order in which they are written.
     keys: Vec<(&'static str, Value)>,
 }
@@ -20,22 +21,22 @@ impl Line {
     /// an entry they would be reported to senders as unknown in every response.
     pub(crate) fn new(path: &str, guess: &Guess) -> Self {
         let of_type = |kind| Self::of_type(path, kind);
-        let ignored = |reason: &str| of_type("ignored").with("meaning", format!("Not stored: {reason}."));
+        let ignored = |reason: &str| of_type(Kind::Ignored).with("meaning", format!("Not stored: {reason}."));
 
         match guess {
-            Guess::Flag => of_type("flag"),
+            Guess::Flag => of_type(Kind::Flag),
             // The dashboard should show the median of bytes or seconds, not how many installations have more than 0.
-            Guess::Count if names::base_unit(path).is_some() => of_type("count").with_unit().with("feature", false),
-            Guess::Count => of_type("count"),
-            Guess::Integer => of_type("integer").with_unit(),
-            Guess::Number => of_type("number").with_unit(),
-            Guess::Seconds => of_type("time span").with("unit", "s"),
-            Guess::TimeSpan => of_type("time span"),
-            Guess::Version => of_type("version"),
-            Guess::Counts(labels) => of_type("counts").with_labels(labels),
+            Guess::Count if names::base_unit(path).is_some() => of_type(Kind::Count).with_unit().with("feature", false),
+            Guess::Count => of_type(Kind::Count),
+            Guess::Integer => of_type(Kind::Integer).with_unit(),
+            Guess::Number => of_type(Kind::Number).with_unit(),
+            Guess::Seconds => of_type(Kind::TimeSpan).with("unit", "s"),
+            Guess::TimeSpan => of_type(Kind::TimeSpan),
+            Guess::Version => of_type(Kind::Version),
+            Guess::Counts(labels) => of_type(Kind::Counts).with_labels(labels),
             Guess::Label(labels) => match path.strip_suffix("[]") {
-                Some(list) => Self::of_type(list, "labels").with_labels(labels),
-                None => of_type("label").with_labels(labels),
+                Some(list) => Self::of_type(list, Kind::Labels).with_labels(labels),
+                None => of_type(Kind::Label).with_labels(labels),
             },
             Guess::Identifier => ignored("this may identify something other than the installation"),
             Guess::LeftOut(Reason::Address) => ignored("addresses, names and paths could identify someone"),
@@ -45,7 +46,7 @@ impl Line {
         }
     }
 
-    pub(crate) fn of_type(path: &str, kind: &'static str) -> Self {
+    pub(crate) fn of_type(path: &str, kind: Kind) -> Self {
         Self { path: path.to_owned(), kind, keys: Vec::new() }
     }
 
@@ -54,11 +55,11 @@ impl Line {
     }
 
     pub(crate) fn is_ignored(&self) -> bool {
-        self.kind == "ignored"
+        self.kind == Kind::Ignored
     }
 
     pub(crate) fn is_count(&self) -> bool {
-        self.kind == "count"
+        self.kind == Kind::Count
     }
 
     pub(crate) fn has(&self, key: &str) -> bool {
@@ -87,7 +88,7 @@ impl Line {
 
 impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, r#"  {{"path": {}, "type": "{}""#, Value::from(self.path.as_str()), self.kind)?;
+        write!(f, r#"  {{"path": {}, "type": "{}""#, Value::from(self.path.as_str()), self.kind.name())?;
 
         for (key, value) in &self.keys {
             match value {
