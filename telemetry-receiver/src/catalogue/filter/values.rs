@@ -1,0 +1,100 @@
+//! Decides which stored values a filter matches: one value, a range of buckets, or a range of versions.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Bound::{Included, Unbounded};
+
+use crate::catalogue::value;
+use crate::values::ranges::Range;
+use crate::values::version::{compare_with_limit, release, without_build_metadata};
+
+/// A pattern that matches a field's stored values.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Values {
+    Exactly(String),
+    Range(Range),
+    /// An inclusive version range. Either bound can be open, and `26` covers every 26.x version.
+    Versions(Option<String>, Option<String>),
+}
+
+impl Values {
+    /// Returns the matching entries. A table can have a row for each of thousands of versions, so the pattern of one
+    /// value or one series examines only the keys that start like it.
+    pub(crate) fn find<'s, T>(&self, stored: &'s BTreeMap<String, T>) -> Vec<(&'s String, &'s T)> {
+        let from = |first: &str| stored.range::<str, _>((Included(first), Unbounded));
+        let with_prefix = |prefix| from(prefix).take_while(move |(value, _)| value.starts_with::<&str>(prefix));
+
+        let mut entries: Vec<_> = match self {
+            Self::Exactly(wanted) => with_prefix(wanted.trim_end()).collect(),
+            // Digits sort before `A`, and tags such as `oss-v26.1.0` after it.
+            Self::Versions(Some(first), Some(last)) if first == last && first.as_str() < "A" => {
+                with_prefix(first).chain(from("A")).collect()
+            }
+            Self::Range(_) | Self::Versions(..) => stored.iter().collect(),
+        };
+        entries.retain(|(value, _)| self.contains(value));
+        entries
+    }
+
+    pub(crate) fn contains(&self, value: &str) -> bool {
+        match self {
+            // Labels that look like time spans are stored with a trailing space.
+            Self::Exactly(wanted) => wanted.trim_end() == value.trim_end(),
+            Self::Range(range) => value.parse().is_ok_and(|index| range.contains(index)),
+            // A row links to a range with equal limits, which must not select the row of another spelling.
+            Self::Versions(Some(from), Some(to)) if from == to => !value.is_empty() && begins_with(value, from),
+            Self::Versions(from, to) => {
+                let is_from = |from: &str| begins_with(value, from) || compare_with_limit(value, from).is_ge();
+                let is_up_to = |to: &str| begins_with(value, to) || compare_with_limit(value, to).is_le();
+                !value.is_empty() && from.as_deref().is_none_or(is_from) && to.as_deref().is_none_or(is_up_to)
+            }
+        }
+    }
+
+    pub(super) fn shortened_version(&self) -> Option<ShortenedVersion> {
+        match self {
+            Self::Exactly(version) => ShortenedVersion::new(version),
+            Self::Range(_) => None,
+            Self::Versions(from, to) => from.iter().chain(to).find_map(|limit| ShortenedVersion::new(limit)),
+        }
+    }
+}
+
+/// A version in a filter that differs from its stored form. Displays as an explanation for the user.
+#[derive(Debug)]
+pub(crate) struct ShortenedVersion {
+    pub(crate) given: String,
+    pub(crate) stored: String,
+}
+
+impl ShortenedVersion {
+    /// Returns the explanation as sentences for a page, followed by the filter that works.
+    pub(crate) fn with_advice(&self) -> String {
+        format!("Version {self}. Filter by {} instead.", self.stored)
+    }
+
+    /// Returns `None` if `given` is stored unchanged, or isn't a version.
+    pub(super) fn new(given: &str) -> Option<Self> {
+        let stored = value::version(given).filter(|stored| stored != given.trim_end())?;
+        Some(Self { given: given.to_owned(), stored })
+    }
+}
+
+impl fmt::Display for ShortenedVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} is stored as {}, because prefixes and unknown suffixes are dropped", self.given, self.stored)
+    }
+}
+
+/// Returns `true` if a version starts with the given components. For example, `26.1` and `v26.1.0` start with `26`.
+fn begins_with(version: &str, start: &str) -> bool {
+    let has_start = |text: &str| text.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+    // Parsing is slow, and would find nothing to strip from a version like `26.1`.
+    if !version.starts_with('.') && version.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
+        return has_start(version);
+    }
+
+    has_start(version)
+        || has_start(&release(version))
+        || without_build_metadata(version).is_some_and(|plain| has_start(&plain))
+}
