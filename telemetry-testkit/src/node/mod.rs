@@ -22,8 +22,9 @@ use self::release::{ClusterState, Release};
 use self::users::{Access, User};
 use crate::peers::answer::{Answer, Latency, OPTIONS, Responses, STATISTICS};
 use crate::peers::certificate::Certificate;
-use crate::peers::collector::{HttpServer, Protocols, ReservedPort};
+use crate::peers::http_server::{HttpServer, Protocols};
 use crate::peers::request::Request;
+use crate::peers::reserved_port::ReservedPort;
 use crate::peers::script::Script;
 use crate::peers::server_thread::BindAddress;
 
