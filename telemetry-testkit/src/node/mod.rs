@@ -5,12 +5,15 @@ mod files;
 pub(crate) mod grpc;
 pub(crate) mod recording;
 pub(crate) mod release;
+mod responses;
 pub(crate) mod users;
 
 use std::collections::HashMap;
 use std::fs;
 use std::ops::Deref;
-use std::time::Duration;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use jiff::Timestamp;
@@ -19,8 +22,9 @@ use serde_json::Value;
 use self::grpc::READ_STREAM;
 use self::recording::Recording;
 use self::release::{ClusterState, Release};
+use self::responses::{OPTIONS, Responses, STATISTICS};
 use self::users::{Access, User};
-use crate::peers::answer::{Answer, Latency, OPTIONS, Responses, STATISTICS};
+use crate::peers::answer::Answer;
 use crate::peers::certificate::Certificate;
 use crate::peers::http_server::{HttpServer, Protocols};
 use crate::peers::request::Request;
@@ -244,6 +248,33 @@ impl Responder {
             Some(answer) if request.method == method => answer,
             Some(_) => Answer::status(405),
             None => Answer::status(404),
+        }
+    }
+}
+
+/// How long a node waits before it responds.
+#[derive(Debug, Default)]
+struct Latency {
+    /// The delay before every response.
+    delay: Duration,
+    /// The number of requests to serve before stalling, and the stall's duration.
+    stall: Option<(usize, Duration)>,
+    requests: AtomicUsize,
+    stall_end: OnceLock<Instant>,
+}
+
+impl Latency {
+    fn next_delay(&self) -> Duration {
+        let earlier_requests = self.requests.fetch_add(1, Ordering::Relaxed);
+
+        match self.stall {
+            Some((after_requests, length)) if earlier_requests >= after_requests => {
+                // The first stalled request starts the timer, and all stalled requests resume together.
+                let now = Instant::now();
+                let end = self.stall_end.get_or_init(|| now + length);
+                self.delay + end.saturating_duration_since(now)
+            }
+            _ => self.delay,
         }
     }
 }

@@ -8,9 +8,8 @@ use regex_lite::Regex;
 
 use super::files::{read, root};
 use super::grpc::{GrpcCall, READ_STREAM};
-use crate::peers::answer::{
-    Answer, FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, STATISTICS, SUBSCRIPTIONS,
-};
+use super::responses::{FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, STATISTICS, SUBSCRIPTIONS};
+use crate::peers::answer::Answer;
 
 /// Maps each request path to the file with its recorded body.
 const BODIES: [(&str, &str); 7] = [

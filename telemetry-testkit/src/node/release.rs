@@ -3,7 +3,8 @@
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use crate::peers::answer::{Answer, GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, SUBSCRIPTIONS};
+use super::responses::{GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, SUBSCRIPTIONS};
+use crate::peers::answer::Answer;
 
 /// A server release. 23.10 and 25.0 were recorded; the others are derived by applying their known differences.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,7 +4,8 @@ use anyhow::Result;
 use base64::prelude::{BASE64_STANDARD, Engine};
 
 use super::grpc::{GrpcCall, READ_STREAM};
-use crate::peers::answer::{Answer, FIRST_EPOCH};
+use super::responses::FIRST_EPOCH;
+use crate::peers::answer::Answer;
 use crate::peers::request::Request;
 use crate::peers::server_thread::BindAddress;
 

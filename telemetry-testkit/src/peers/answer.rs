@@ -1,15 +1,11 @@
 //! HTTP responses of simulated servers.
 
-use std::collections::BTreeMap;
 use std::future::pending;
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use hyper::Response;
 use hyper::body::Bytes;
-use serde_json::Value;
 
 /// The content type of a real node's JSON responses.
 const JSON: &str = "application/json; charset=utf-8";
@@ -20,7 +16,7 @@ pub struct Answer {
     /// `None` if the server never responds.
     status: Option<u16>,
     headers: Vec<(String, String)>,
-    body: Bytes,
+    pub(crate) body: Bytes,
     /// Ignored over HTTP/1.1.
     pub(super) trailers: Vec<(String, String)>,
     /// Ignored over HTTP/1.1.
@@ -112,74 +108,6 @@ impl Answer {
             response = response.header(name, value);
         }
         Ok(response.body(self.body)?)
-    }
-}
-
-pub(crate) const INFO: &str = "/info";
-pub(crate) const GOSSIP: &str = "/gossip";
-pub(crate) const OPTIONS: &str = "/info/options";
-pub(crate) const STATISTICS: &str = "/stats?group=false";
-pub(crate) const PROJECTIONS: &str = "/projections/continuous";
-pub(crate) const SUBSCRIPTIONS: &str = "/subscriptions";
-pub(crate) const FIRST_EPOCH: &str = "/streams/%24epoch-information/0";
-
-/// The response for each known path and query.
-#[derive(Debug, Default)]
-pub(crate) struct Responses(BTreeMap<String, Answer>);
-
-impl Responses {
-    pub(crate) fn get(&self, path: &str) -> Option<Answer> {
-        self.0.get(path).cloned()
-    }
-
-    pub(crate) fn set(&mut self, path: &str, answer: Answer) {
-        self.0.insert(path.to_owned(), answer);
-    }
-
-    pub(crate) fn has_body(&self, path: &str) -> bool {
-        self.0.get(path).is_some_and(|answer| !answer.body.is_empty())
-    }
-
-    /// Edits the JSON body for `path`. As a side effect, its keys are sorted.
-    pub(crate) fn edit(&mut self, path: &str, change: impl FnOnce(&mut Value)) -> Result<()> {
-        let answer = self.0.get_mut(path).with_context(|| format!("{path} was not recorded"))?;
-        let mut json = serde_json::from_slice(&answer.body).with_context(|| format!("the recorded body of {path}"))?;
-
-        change(&mut json);
-        answer.body = serde_json::to_vec_pretty(&json)?.into();
-        Ok(())
-    }
-}
-
-impl FromIterator<(String, Answer)> for Responses {
-    fn from_iter<I: IntoIterator<Item = (String, Answer)>>(responses: I) -> Self {
-        Self(responses.into_iter().collect())
-    }
-}
-
-#[derive(Debug, Default)]
-pub(crate) struct Latency {
-    /// The delay before every response.
-    pub(crate) delay: Duration,
-    /// The number of requests to serve before stalling, and the stall's duration.
-    pub(crate) stall: Option<(usize, Duration)>,
-    requests: AtomicUsize,
-    stall_end: OnceLock<Instant>,
-}
-
-impl Latency {
-    pub(crate) fn next_delay(&self) -> Duration {
-        let earlier_requests = self.requests.fetch_add(1, Ordering::Relaxed);
-
-        match self.stall {
-            Some((after_requests, length)) if earlier_requests >= after_requests => {
-                // The first stalled request starts the timer, and all stalled requests resume together.
-                let now = Instant::now();
-                let end = self.stall_end.get_or_init(|| now + length);
-                self.delay + end.saturating_duration_since(now)
-            }
-            _ => self.delay,
-        }
     }
 }
 
