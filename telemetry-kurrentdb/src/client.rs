@@ -180,7 +180,7 @@ impl Client {
             EndpointError::Status(401) => EndpointError::LoginNeeded,
             // These are the symptoms of sending plain HTTP to a TLS port. Web servers respond with 400.
             EndpointError::Status(400) | EndpointError::Connect(ConnectError::BrokenOff | ConnectError::NotHttp)
-                if route.is_encrypted(self.deadline()).await =>
+                if route.probe_for_unexpected_tls(self.deadline()).await =>
             {
                 ConnectError::Encrypted.into()
             }
