@@ -76,6 +76,6 @@ pub(super) async fn warn_of_failed_sections(outcome: &Outcome, log: &mut Log<'_>
             AbsenceCause::Collect(error) => format!("section {section}: {error}"),
             _ => format!("section {section}"),
         };
-        log.warn(subject, Some(warning)).await;
+        log.warn(subject, warning).await;
     }
 }

@@ -7,7 +7,7 @@ use std::fmt::Display;
 
 use super::Engine;
 use super::sink_thread::{SinkThread, describe_call_failure};
-use super::warnings::Warnings;
+use super::warnings::{self, Warnings};
 use super::worker::CALL_TIMEOUT;
 use crate::sink::{DynSink, Opened, Opener};
 use crate::text::joined;
@@ -59,6 +59,18 @@ impl Engine {
         }
 
         Log { listeners, warnings: &self.warnings }
+    }
+
+    /// Warns of any failure of the state directory or a listener, and then ends the log.
+    pub(super) async fn close_log(&self, mut log: Log<'_>) {
+        if let Some(failure) = self.state.failure() {
+            log.warn(warnings::STATE, failure).await;
+        } else {
+            self.warnings.record_recovery(warnings::STATE);
+        }
+
+        log.warn_of_failures().await;
+        log.end().await;
     }
 }
 
@@ -125,16 +137,12 @@ impl Log<'_> {
         let failures: Vec<_> =
             self.listeners.iter().filter_map(|listener| Some((listener.name.clone(), listener.warning()?))).collect();
         for (name, warning) in failures {
-            self.warn(name, Some(warning)).await;
+            self.warn(name, warning).await;
         }
     }
 
-    /// Logs `failure` as a warning, rate-limited per `subject`. Pass `None` to record a recovery.
-    pub(super) async fn warn(&mut self, subject: impl Display, failure: Option<Line>) {
-        let Some(warning) = failure else {
-            self.warnings.record_recovery(subject);
-            return;
-        };
+    /// Logs a warning, rate-limited per `subject`.
+    pub(super) async fn warn(&mut self, subject: impl Display, warning: Line) {
         if self.warnings.record_failure(subject) {
             self.notify(LogEvent::Warning(warning)).await;
         }
