@@ -18,7 +18,7 @@ fn a_stored_report_survives_a_kill() {
     post_report(&serve(command(directory.path())), "26.1.0");
 
     let restarted = serve(command(directory.path()));
-    let [_, dashboard] = restarted.addresses();
+    let dashboard = restarted.dashboard_address();
 
     assert_eq!(stored_versions(directory.path()), ["26.1.0"]);
     assert_eq!(http::get(&dashboard, "/").status, 200);
@@ -113,7 +113,7 @@ fn idle_connections_do_not_exhaust_a_low_open_file_limit() {
     for (limit, has_warning) in [("-S -n 256", false), ("-n 256", true)] {
         let directory = tempfile::tempdir().unwrap();
         let receiver = serve(command_with_ulimit(limit, directory.path()));
-        let [reports, _] = receiver.addresses();
+        let reports = receiver.endpoint_address();
         let log = receiver.log().unwrap();
 
         let _idle = [(); 260].map(|()| std::net::TcpStream::connect(&reports).unwrap());
@@ -159,7 +159,7 @@ fn serve(command: Command) -> Receiver {
 
 #[track_caller]
 fn post_report(receiver: &Receiver, version: &str) {
-    let [reports, _] = receiver.addresses();
+    let reports = receiver.endpoint_address();
     let request = http::report_request(&[], &format!(r#"{{"version": "{version}"}}"#));
     assert_eq!(http::send(&reports, request.as_bytes()).unwrap().status, 202);
 }

@@ -22,8 +22,10 @@ pub struct Receiver {
     pub process: Running,
     program: PathBuf,
     directory: PathBuf,
-    /// The report endpoint and the dashboard.
-    pub urls: [String; 2],
+    /// The URL that accepts reports, such as `http://127.0.0.1:8480/v1/reports`.
+    pub endpoint_url: String,
+    /// The dashboard's URL, such as `http://127.0.0.1:8481`.
+    pub dashboard_url: String,
 }
 
 impl Receiver {
@@ -52,8 +54,8 @@ impl Receiver {
             if let Some(status) = exit_status {
                 bail!("the receiver exited during startup ({status}):\n{log}");
             }
-            if let Some(urls) = logged_urls(&log) {
-                return Ok(Self { process, program: program.to_owned(), directory, urls });
+            if let Some((endpoint_url, dashboard_url)) = logged_urls(&log) {
+                return Ok(Self { process, program: program.to_owned(), directory, endpoint_url, dashboard_url });
             }
 
             ensure!(start.elapsed() < TIMEOUT, "the receiver isn't listening after {TIMEOUT:?}:\n{log}");
@@ -61,9 +63,14 @@ impl Receiver {
         }
     }
 
-    /// Returns the host and port of the report endpoint and of the dashboard, such as `127.0.0.1:8480`.
-    pub fn addresses(&self) -> [String; 2] {
-        self.urls.each_ref().map(|url| url.split('/').nth(2).unwrap_or_default().to_owned())
+    /// Returns the endpoint's host and port, such as `127.0.0.1:8480`.
+    pub fn endpoint_address(&self) -> String {
+        host_and_port(&self.endpoint_url)
+    }
+
+    /// Returns the dashboard's host and port, such as `127.0.0.1:8481`.
+    pub fn dashboard_address(&self) -> String {
+        host_and_port(&self.dashboard_url)
     }
 
     /// Returns everything that the receiver has logged so far.
@@ -88,11 +95,16 @@ impl Receiver {
     }
 }
 
-fn logged_urls(log: &str) -> Option<[String; 2]> {
+/// Returns the endpoint's URL and the dashboard's, once the receiver has logged both.
+fn logged_urls(log: &str) -> Option<(String, String)> {
     let url_after = |phrase: &str| Some(log.split_once(phrase)?.1.split_once('\n')?.0.to_owned());
 
     // Benchmarks also start earlier releases, which word these lines differently.
-    let reports = url_after("Accepting reports at ").or_else(|| url_after("Taking reports at "))?;
+    let endpoint = url_after("Accepting reports at ").or_else(|| url_after("Taking reports at "))?;
     let dashboard = url_after("Serving the dashboard at ").or_else(|| url_after("The dashboard is at "))?;
-    Some([reports, dashboard])
+    Some((endpoint, dashboard))
+}
+
+fn host_and_port(url: &str) -> String {
+    url.split('/').nth(2).unwrap_or_default().to_owned()
 }

@@ -138,7 +138,7 @@ impl LargeReceiver {
     /// Waits for the background task, which would otherwise slow down the first pages, and returns how long that took.
     fn wait_for_highlights(&self) -> Duration {
         let started = Instant::now();
-        let [_, address] = self.receiver.addresses();
+        let address = self.receiver.dashboard_address();
 
         while http::get(&address, "/").body.contains("Still comparing versions") {}
         started.elapsed()
@@ -159,6 +159,6 @@ fn median_time(receiver: &Receiver, page: &str) -> Result<f64> {
 /// Returns a page's load time in milliseconds.
 fn load_time(receiver: &Receiver, page: &str) -> Result<f64> {
     let started = Instant::now();
-    Connection::open(&receiver.urls[1])?.get(page)?;
+    Connection::open(&receiver.dashboard_url)?.get(page)?;
     Ok(milliseconds(started.elapsed()))
 }

@@ -123,7 +123,7 @@ fn compare(other: &str, budgets: &mut Budgets, round: impl Fn() -> Result<Round>
 fn measure_receiver(program: &Path, options: &[&str], reports: &[Vec<String>], senders: usize) -> Result<Measurement> {
     let directory = tempfile::tempdir_in(workspace::target()?)?;
     let receiver = Receiver::start(program, directory.path(), options)?;
-    let rate = send(&receiver.urls[0], reports, senders)?;
+    let rate = send(&receiver.endpoint_url, reports, senders)?;
     Ok(Measurement { rate, memory: process::peak_memory(&receiver.process.directory())? })
 }
 
