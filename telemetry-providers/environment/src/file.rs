@@ -8,7 +8,7 @@ use std::path::Path;
 /// Files in `/proc` report a size of 0, so the buffer can't be sized from their metadata.
 const INITIAL_CAPACITY: usize = 4096;
 
-/// The buffer size for [`read_small`]. Files must be shorter than this.
+/// [`read_small`] accepts only files that are shorter than this.
 const SMALL_BYTES: usize = 128;
 
 /// Returns the whole file, or `None` if it is longer than `limit`. A pipe without a writer is empty.
@@ -25,16 +25,9 @@ pub(crate) fn read_proc(root: &Path, process: impl Display, name: &str, limit: u
     read(&root.join("proc").join(process.to_string()).join(name), limit)
 }
 
-/// Reads a small `/proc` or `/sys` file, for which a single `read` call returns the whole content.
+/// Returns the text of a small file, such as a cgroup setting, or `None` if it is too long or isn't UTF-8.
 pub(crate) fn read_small(path: &Path) -> Option<String> {
-    let mut bytes = [0; SMALL_BYTES];
-    let length = open(path)?.read(&mut bytes).ok()?;
-
-    // A full buffer means that there may be more.
-    if length == SMALL_BYTES {
-        return None;
-    }
-    String::from_utf8(bytes[..length].to_vec()).ok()
+    String::from_utf8(read(path, SMALL_BYTES - 1)?).ok()
 }
 
 /// Opens a file without blocking on a FIFO or acquiring a controlling terminal.
