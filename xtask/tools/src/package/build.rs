@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
-use super::machine::{OLDEST_RELEASE, sysroot};
+use super::sysroot::{OLDEST_RELEASE, sysroot};
 use crate::workspace;
 
 /// How a program is linked with the C library.

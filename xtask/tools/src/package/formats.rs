@@ -9,7 +9,7 @@ use xshell::{Cmd, Shell, cmd};
 
 use super::build::{BuildDirectories, Linkage, source_date_epoch, target_triple};
 use super::licences;
-use super::machine::{OLDEST_RELEASE, sysroot};
+use super::sysroot::{OLDEST_RELEASE, sysroot};
 use crate::checking::{ensure_installed, require_programs};
 use crate::terminal::line;
 use crate::workspace;

@@ -1,25 +1,16 @@
 //! A minimal Debian container with systemd and an isolated network, for testing packages.
 
 use std::fs;
-use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, PoisonError};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, ensure};
-use xshell::cmd;
 
+use super::sysroot::sysroot;
 use crate::checking::{Skipped, require_programs};
 use crate::system::{enter_network_of, is_root};
-use crate::terminal::line;
-use crate::workspace;
-
-/// The Debian releases that packages are tested on. Programs are linked against the oldest one's glibc, so that they
-/// also run on all newer releases and on Ubuntu 22.04.
-pub(super) const RELEASES: [&str; 2] = [OLDEST_RELEASE, "trixie"];
-pub(super) const OLDEST_RELEASE: &str = "bookworm";
 
 const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -105,62 +96,4 @@ impl Drop for Machine {
         let _ = self.enter(&["systemctl", "poweroff", "--force", "--force"]).output();
         let _ = self.container.wait();
     }
-}
-
-/// Returns the root file system for a Debian release, creating it on first use.
-pub(super) fn sysroot(release: &str) -> Result<PathBuf> {
-    // Both builds and the package checks can call this at once, and they would share the unfinished directory.
-    static CREATING: Mutex<()> = Mutex::new(());
-    let _guard = CREATING.lock().unwrap_or_else(PoisonError::into_inner);
-
-    let shell = workspace::shell()?;
-    let directory = workspace::target()?.join("package");
-    let sysroot = directory.join(release);
-    let unfinished = directory.join("unfinished-system");
-    if !sysroot.exists() {
-        require_programs(&["mmdebstrap"])?;
-        line(format_args!("         Creating a minimal Debian {release} system (usually 1 min)"));
-        shell.create_dir(&directory)?;
-        shell.remove_path(&unfinished)?;
-        let options = ["--quiet", "--variant=essential", "--include=systemd-sysv,dbus,ca-certificates,libc6-dev"];
-        cmd!(shell, "mmdebstrap {options...} {release} {unfinished}").quiet().run()?;
-        fs::rename(unfinished, &sysroot)?;
-    }
-    Ok(sysroot)
-}
-
-const DNS_HEADER_LEN: usize = 12;
-/// The end of a DNS question for an IPv4 address: type A, class IN.
-const A_QUERY_SUFFIX: [u8; 4] = [0, 1, 0, 1];
-/// The start of a DNS answer: a pointer to the queried name, type A, class IN, a 60 s TTL, and the address length.
-const A_RECORD_PREFIX: [u8; 12] = [0xc0, 0x0c, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4];
-
-/// Starts a name server on 127.0.0.1:53 that resolves each name to 127.0.0.1. It runs until this program ends.
-pub(super) fn start_name_server() -> Result<()> {
-    let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 53))?;
-    thread::Builder::new().spawn(move || serve_dns(&socket))?;
-    Ok(())
-}
-
-fn serve_dns(socket: &UdpSocket) {
-    let mut query = [0; 512];
-    while let Ok((length, from)) = socket.recv_from(&mut query) {
-        if let Some(response) = query.get(..length).and_then(respond) {
-            let _ = socket.send_to(&response, from);
-        }
-    }
-}
-
-/// Builds a DNS response that echoes the question and, for an A query, adds 127.0.0.1.
-fn respond(query: &[u8]) -> Option<Vec<u8>> {
-    let name = query.get(DNS_HEADER_LEN..)?.iter().position(|length| *length == 0)?;
-    let question = query.get(DNS_HEADER_LEN..DNS_HEADER_LEN + name + 1 + A_QUERY_SUFFIX.len())?;
-    let wants_ipv4 = question.ends_with(&A_QUERY_SUFFIX);
-
-    let header = [0x81, 0x80, 0, 1, 0, u8::from(wants_ipv4), 0, 0, 0, 0];
-    let mut response = [query.get(..2)?, &header, question].concat();
-    if wants_ipv4 {
-        response.extend(A_RECORD_PREFIX.into_iter().chain(Ipv4Addr::LOCALHOST.octets()));
-    }
-    Some(response)
 }
