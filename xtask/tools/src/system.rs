@@ -10,12 +10,18 @@ mod unix {
     use std::fs::{self, Permissions};
     use std::io;
     use std::os::unix::fs::PermissionsExt;
+    use std::process::Child;
 
-    use rustix::process::{getuid, nice};
+    use rustix::process::{Pid, Signal, getuid, kill_process, nice};
     use tempfile::TempDir;
 
     pub(crate) fn is_root() -> bool {
         getuid().is_root()
+    }
+
+    /// Sends SIGTERM, which lets the process clean up.
+    pub(crate) fn terminate(child: &mut Child) {
+        let _ = kill_process(Pid::from_child(child), Signal::TERM);
     }
 
     /// Lowers the CPU priority. On Linux, this affects only the calling thread and the processes that it spawns.
@@ -38,6 +44,10 @@ mod unix {
 mod windows {
     pub(crate) fn is_root() -> bool {
         false
+    }
+
+    pub(crate) fn terminate(child: &mut std::process::Child) {
+        let _ = child.kill();
     }
 
     pub(crate) fn lower_priority() {}
