@@ -19,6 +19,11 @@ fn parent_cgroup_limits_cap_reported_memory_and_cores() {
         ("/sys/fs/cgroup", "memory.max", "134217728", "\"totalMemory\": 134217728"),
         ("/sys/fs/cgroup", "cpu.max", "50000 100000", "\"coreCount\": 1"),
     ] {
+        // On cgroup v2, creating a v1 hierarchy's path would leave an empty group behind.
+        if !Path::new(tree).join("cgroup.procs").exists() {
+            continue;
+        }
+
         let group = Path::new(tree).join(format!("telemetry-test-{}", std::process::id()));
         // Skip this case if creating cgroups isn't permitted or the controller is unavailable.
         if fs::create_dir_all(group.join("inner")).is_ok() && group.join(file).exists() {
