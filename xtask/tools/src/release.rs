@@ -18,6 +18,9 @@ const REPOSITORY: &str = env!("CARGO_PKG_REPOSITORY");
 /// The release notes, in the target directory. They stay out of `downloads`, whose files are all published.
 const NOTES_FILE: &str = "package/release-notes.md";
 
+/// The start of every release's notes, for readers who are new to the project. The changelog's section follows it.
+const INTRODUCTION: &str = include_str!("../../templates/release-introduction.txt");
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mode {
     DryRun,
@@ -120,7 +123,7 @@ fn check_maintainer(program: &str, manifest: &str) -> Result<()> {
     Ok(())
 }
 
-/// Returns a version's section of the changelog, with its relative links pointing to the tagged files.
+/// Returns the introduction and a version's section of the changelog, with relative links pointing to the tagged files.
 fn notes(changelog: &str, version: &str, repository: &str) -> Result<String> {
     let heading = format!("## {version}");
     let after_heading = changelog.lines().skip_while(|text| *text != heading).skip(1);
@@ -130,7 +133,7 @@ fn notes(changelog: &str, version: &str, repository: &str) -> Result<String> {
 
     let files = format!("{}/blob/v{version}/", repository.trim_end_matches('/').trim_end_matches(".git"));
     let mut notes = String::new();
-    for part in section.split_inclusive("](") {
+    for part in format!("{INTRODUCTION}\n{section}").split_inclusive("](") {
         let is_relative_link = notes.ends_with("](") && !part.starts_with("https://") && !part.starts_with("http://");
         if is_relative_link {
             notes += &files;
@@ -203,11 +206,22 @@ mod tests {
     }
 
     #[test]
-    fn notes_are_one_section_of_the_changelog() {
+    fn notes_begin_with_links_to_the_guides() {
+        let notes = notes("## 1.0.0\nWarning", "1.0.0", URL).unwrap();
+
+        assert!(notes.starts_with("Usage telemetry for"), "{notes}");
+        for guide in ["docs/agent/install.md", "docs/receiver/install.md"] {
+            assert!(notes.contains(&format!("/blob/v1.0.0/{guide})")), "{notes}");
+            assert!(workspace::shell().unwrap().path_exists(guide));
+        }
+    }
+
+    #[test]
+    fn notes_end_with_one_section_of_the_changelog() {
         let changelog = "# Changelog\n\n## 0.1.10\n\nTen\n\n## 0.1.1\n\n### Agent\n\nOne\n\n## 0.1.0\n\nZero\n";
 
-        assert_eq!(notes(changelog, "0.1.1", URL).unwrap(), "### Agent\n\nOne\n");
-        assert_eq!(notes(changelog, "0.1.0", URL).unwrap(), "Zero\n");
+        assert!(notes(changelog, "0.1.1", URL).unwrap().ends_with(" an earlier version\n\n### Agent\n\nOne\n"));
+        assert!(notes(changelog, "0.1.0", URL).unwrap().ends_with(" an earlier version\n\nZero\n"));
         assert!(notes(changelog, "0.1.2", URL).is_err());
     }
 
@@ -217,7 +231,7 @@ mod tests {
 
         let files = "https://github.com/acme/telemetry/blob/v1.0.0";
         let expected = format!("[a]({files}/docs/a.md#b) [c](https://c.example) [d]({files}/CHANGELOG.md#010)\n");
-        assert_eq!(notes(changelog, "1.0.0", URL).unwrap(), expected);
+        assert_eq!(notes(changelog, "1.0.0", URL).unwrap().split_inclusive('\n').next_back().unwrap(), expected);
     }
 
     #[test]
