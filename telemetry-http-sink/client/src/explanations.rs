@@ -103,10 +103,12 @@ impl Explanation {
                 Self::new("the certificate is not valid for servers (expected extendedKeyUsage=serverAuth)", REISSUE)
             }
             Cause::Revoked => Self::new("the certificate has been revoked", REISSUE),
+            // The agent recognizes this cause by the words "CA's key".
             Cause::UnsupportedSignatureAlgorithmContext { .. }
             | Cause::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => Self::new(
-                "the certificate's signature algorithm is not supported (expected SHA-256 with an RSA, P-256 or P-384 key)",
-                REISSUE,
+                "the certificate's signature algorithm or its CA's key is not supported \
+                 (expected SHA-256 with an RSA, P-256 or P-384 key)",
+                "issue a new server certificate with SHA-256, from a CA with such a key",
             ),
             // `rustls` doesn't re-export this `rustls-webpki` error, so match on its `Debug` output.
             Cause::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
@@ -184,6 +186,6 @@ mod tests {
         };
 
         assert!(explained(rsa_key).cause.starts_with(UNKNOWN_AUTHORITY));
-        assert!(explained(elliptic_key).cause.starts_with("the certificate's signature algorithm is not supported"));
+        assert!(explained(elliptic_key).cause.starts_with("the certificate's signature algorithm or its CA's key"));
     }
 }
