@@ -7,11 +7,13 @@ use crate::system;
 
 /// How to pass the password file as a credential. The variable has to go, because it takes precedence.
 pub(crate) const PASSWORD_ADVICE: &str = "for the service, install the password.conf drop-in, put the file where the \
-    drop-in reads it, and remove TELEMETRY_AGENT_PASSWORD_FILE";
+    drop-in reads it, and remove TELEMETRY_AGENT_PASSWORD_FILE, then run `systemctl daemon-reload` and \
+    restart the service";
 
 /// Like [`PASSWORD_ADVICE`], for the header file.
 pub(crate) const HEADERS_ADVICE: &str = "for the service, install the headers.conf drop-in, put the file where the \
-    drop-in reads it, and remove TELEMETRY_AGENT_ENDPOINT_HEADER_FILE";
+    drop-in reads it, and remove TELEMETRY_AGENT_ENDPOINT_HEADER_FILE, then run `systemctl daemon-reload` and \
+    restart the service";
 
 /// Returns the first directory listed in an environment variable such as `STATE_DIRECTORY`.
 pub(crate) fn service_directory(variable: &str) -> Option<PathBuf> {
