@@ -7,6 +7,7 @@ mod deltas;
 mod erase;
 mod layers;
 mod random;
+mod release_field;
 mod retention;
 mod rule_changes;
 mod sets;

@@ -1,0 +1,54 @@
+//! Corrects the releases of stored reports after a catalogue has marked another field as the release.
+//!
+//! Each report is stored with its release, so that a day's version style and rare releases are known before its reports
+//! are parsed. Only parsing reveals that a release is outdated. A rollup therefore collects the corrections while it
+//! counts a day. If there are any, it stores them and counts the day again.
+//!
+//! All reports of a node get the release of its last one, because compaction removes the version from the earlier ones.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::node_reports::{BATCH_SIZE, Node};
+use crate::store::database::lock::LockedStore;
+use crate::store::tables::field_rules::FieldRules;
+use crate::values::version::release;
+
+/// The row numbers of the reports with an outdated release, by their correct release.
+#[derive(Default)]
+pub(super) struct ReleaseCorrections(BTreeMap<String, Vec<i64>>);
+
+impl ReleaseCorrections {
+    /// Derives a node's release from the release field. A node without that field keeps its stored release, because a
+    /// product may have renamed the field.
+    pub(super) fn correct(&mut self, node: &mut Node, rules: &FieldRules) {
+        let Some(path) = rules.deliberate_release_path() else { return };
+        let Some(correct) = node.fields.get(path).and_then(Value::as_str).map(release) else { return };
+
+        if node.release != correct {
+            node.release.clone_from(&correct);
+            // The newest report comes last, so that the node stays outdated if storing is interrupted.
+            self.0.entry(correct).or_default().extend(node.reports.iter().rev());
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) async fn store(&self, store: &LockedStore) -> sqlx::Result<()> {
+        let update = "WITH changed (number, release) AS ({rows})
+            UPDATE telemetry_report SET release = changed.release
+            FROM changed WHERE telemetry_report.number = changed.number";
+        let rows = self.0.iter().flat_map(|(release, reports)| reports.iter().map(move |number| (*number, release)));
+
+        for batch in Vec::from_iter(rows).chunks(BATCH_SIZE) {
+            let rows = batch.iter().map(|&(number, release)| [number.into(), release.into()]);
+            let mut transaction = store.begin().await?;
+            transaction.execute_rows(update, rows).await?;
+            transaction.commit().await?;
+        }
+        Ok(())
+    }
+}

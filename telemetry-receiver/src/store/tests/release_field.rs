@@ -1,0 +1,84 @@
+//! Tests changing the release field after reports have been stored.
+
+use serde_json::{Value, json};
+
+use super::support::{TestStore, catalogue, day, node_report, report_with};
+use crate::catalogue::filter::Selection;
+use crate::store::maintenance::erase::{EraseScope, find_reports};
+use crate::store::rollup;
+use crate::store::sets::ALL;
+use crate::store::tables::reports::NewReport;
+use crate::values::day::Days;
+
+fn marked(path: &str) -> Value {
+    json!([{ "path": path, "type": "version", "release": true }])
+}
+
+/// Returns the fields of a product that has the number of its report format in `version`.
+fn server(version: &str) -> Value {
+    json!({ "version": "1.0", "server": version })
+}
+
+/// Applies a catalogue, and returns the active installations of each release on day 1.
+async fn releases_with(store: &TestStore, fields: &Value) -> Vec<String> {
+    rollup::apply_catalogue(store, &catalogue(fields)).await.unwrap();
+    store.roll_up_through(1).await;
+    store.active(1, ALL).await
+}
+
+/// Builds a store whose only report has been counted by `server`, as release 7.1.
+async fn store_counted_by_server() -> TestStore {
+    let store = TestStore::new().await;
+    store.add([report_with(1, 1, &server("7.1.0"))]).await;
+    assert_eq!(releases_with(&store, &marked("server")).await, ["7.1: 1"]);
+    store
+}
+
+#[tokio::test]
+async fn marking_a_field_recounts_the_reports_that_have_it() {
+    let store = TestStore::new().await;
+    store.add([node_report(1, "a", 1, &server("7.1.0")), node_report(1, "b", 1, &server("7.2.0"))]).await;
+    store.add([report_with(2, 1, &json!({ "version": "6.0.0" }))]).await;
+    store.roll_up_through(1).await;
+
+    assert_eq!(releases_with(&store, &marked("server")).await, ["6.0: 1", "7.2: 1"]);
+}
+
+/// The first rollup compacts the earlier report. If that kept its `1.0`, 131 would be taken for a build from source.
+#[tokio::test]
+async fn node_that_upgraded_during_the_day_is_recounted_by_its_last_report() {
+    let store = TestStore::new().await;
+    let earlier = NewReport { key: "earlier".to_owned(), ..report_with(1, 1, &server("130")) };
+    store.add([earlier, report_with(1, 1, &server("131"))]).await;
+    store.roll_up_through(1).await;
+
+    assert_eq!(releases_with(&store, &marked("server")).await, ["131: 1"]);
+}
+
+#[tokio::test]
+async fn removing_the_mark_recounts_by_the_default_field() {
+    let store = store_counted_by_server().await;
+
+    assert_eq!(releases_with(&store, &json!([{ "path": "server", "type": "version" }])).await, ["1.0: 1"]);
+}
+
+#[tokio::test]
+async fn forgotten_catalogue_changes_no_release() {
+    let store = store_counted_by_server().await;
+
+    assert_eq!(releases_with(&store, &json!([])).await, ["7.1: 1"]);
+    assert_eq!(releases_with(&store, &json!([])).await, ["7.1: 1"], "after a restart");
+    assert_eq!(releases_with(&store, &marked("version")).await, ["1.0: 1"], "after marking the default field");
+}
+
+#[tokio::test]
+async fn erase_filters_by_the_marked_field_before_the_day_is_counted() {
+    let store = TestStore::with_fields(&marked("server")).await;
+    store.add([report_with(1, 1, &server("7.1.0")), report_with(2, 1, &server("7.2.0"))]).await;
+    let selection = Selection::read([("version", "7.1")], &catalogue(&marked("server"))).unwrap();
+
+    let today = Days { first: day(1), last: day(1) };
+    let found = find_reports(&store, today, &selection, EraseScope::All, day(1)).await.unwrap();
+
+    assert_eq!(found[0].reports.len(), 1);
+}
