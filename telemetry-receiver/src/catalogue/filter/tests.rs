@@ -1,3 +1,7 @@
+use std::collections::BTreeMap;
+
+use telemetry_testkit::Random;
+
 use super::*;
 
 fn read(parameters: &[(&str, &str)]) -> Result<Selection, String> {
@@ -210,6 +214,31 @@ fn lookup_finds_the_same_values_as_a_scan() {
         for pattern in [Values::Exactly(wanted.clone()), Values::Versions(Some(wanted.clone()), Some(wanted))] {
             let found: BTreeSet<_> = pattern.find(&stored).into_iter().map(|(value, ())| value.as_str()).collect();
             assert_eq!(found, values.into_iter().filter(|value| pattern.contains(value)).collect(), "{pattern:?}");
+        }
+    }
+}
+
+/// Builds a version from so few parts that many versions begin alike.
+fn random_version(random: &mut Random) -> String {
+    let prefix = random.pick(&["", "", "", "", "v", "oss-v", ".", "é"]);
+    let separator = random.pick(&[".", ".", ".", "-", "_", ",", ":", "/"]);
+    let numbers: Vec<_> = (0..random.below(4)).map(|_| random.pick(&["0", "1", "01", "11", "111", "2"])).collect();
+    let suffix = random.pick(&["", "", "", "-rc1", "-rc.1", "b1", "+1a2b3c4", ".1a2b3c4", ".", " ", ":", "other"]);
+    format!("{prefix}{}{suffix}", numbers.join(separator))
+}
+
+#[test]
+fn find_returns_exactly_the_stored_values_that_a_pattern_contains() {
+    for seed in 0..10 {
+        let mut random = Random(seed);
+        let stored: BTreeMap<_, _> = (0..200).map(|_| (random_version(&mut random), ())).collect();
+
+        for _ in 0..100 {
+            let version = random_version(&mut random);
+            for pattern in [Values::Exactly(version.clone()), Values::Versions(Some(version.clone()), Some(version))] {
+                let expected: Vec<_> = stored.iter().filter(|(value, _)| pattern.contains(value)).collect();
+                assert_eq!(pattern.find(&stored), expected, "seed {seed}, {pattern:?}");
+            }
         }
     }
 }

@@ -6,7 +6,7 @@ use std::ops::Bound::{Included, Unbounded};
 
 use crate::catalogue::value;
 use crate::values::ranges::Range;
-use crate::values::version::{compare_with_limit, release, without_build_metadata};
+use crate::values::version::{compare_with_limit, is_digit, release, spellings, without_build_metadata};
 
 /// A pattern that matches a field's stored values.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,10 +26,10 @@ impl Values {
 
         let mut entries: Vec<_> = match self {
             Self::Exactly(wanted) => with_prefix(wanted.trim_end()).collect(),
-            // Digits sort before `A`, and tags such as `oss-v26.1.0` after it.
-            Self::Versions(Some(first), Some(last)) if first == last && first.as_str() < "A" => {
-                with_prefix(first).chain(from("A")).collect()
+            Self::Versions(Some(first), Some(last)) if first == last && first.starts_with(is_digit) => {
+                with_numbers_of(first, stored)
             }
+            Self::Versions(Some(first), Some(last)) if first == last => with_prefix(first).collect(),
             Self::Range(_) | Self::Versions(..) => stored.iter().collect(),
         };
         entries.retain(|(value, _)| self.contains(value));
@@ -84,6 +84,42 @@ impl fmt::Display for ShortenedVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} is stored as {}, because prefixes and unknown suffixes are dropped", self.given, self.stored)
     }
+}
+
+/// Returns the entries whose numbers start with those of `version`, in order, without parsing any key.
+///
+/// For `1.1`, these include `1.1.0`, `1.1-rc1`, `1_1` and `oss-v1.1.0`. The keys from `1.10` to `1.19…` are skipped, or
+/// a sender could make each of the series 1.1, 1.11 and 1.111 examine the versions of all longer ones.
+fn with_numbers_of<'s, T>(version: &str, stored: &'s BTreeMap<String, T>) -> Vec<(&'s String, &'s T)> {
+    /// The first character that sorts after the digits.
+    const AFTER_DIGITS: &str = ":";
+
+    let from = |first: &str| stored.range::<str, _>((Included(first), Unbounded));
+    let has_numbers =
+        |text: &str, numbers: &str| text.strip_prefix(numbers).is_some_and(|rest| !rest.starts_with(is_digit));
+    let spellings = spellings(version);
+
+    // The keys in which a further digit follows lie between two runs of matching keys.
+    let mut entries = Vec::new();
+    for numbers in &spellings {
+        for first in [numbers, &format!("{numbers}{AFTER_DIGITS}")] {
+            entries.extend(from(first).take_while(|(value, _)| has_numbers(value, numbers)));
+        }
+    }
+
+    // Tags are sorted by their prefixes, so each must be examined.
+    let before_digits = stored.iter().take_while(|(value, _)| value.as_str() < "0");
+    for (tag, entry) in before_digits.chain(from(AFTER_DIGITS)) {
+        let without_prefix = tag.trim_start_matches(|character| !is_digit(character));
+        if spellings.iter().any(|numbers| has_numbers(without_prefix, numbers)) {
+            entries.push((tag, entry));
+        }
+    }
+
+    // If no key lies between two runs, the first has continued into the second.
+    entries.sort_by_key(|(value, _)| *value);
+    entries.dedup_by_key(|(value, _)| *value);
+    entries
 }
 
 /// Returns `true` if a version starts with the given components. For example, `26.1` and `v26.1.0` start with `26`.
