@@ -9,7 +9,7 @@ use crate::values::ranges::Range;
 use crate::values::version::{compare_with_limit, is_digit, release, spellings, without_build_metadata};
 
 /// A pattern that matches a field's stored values.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Values {
     Exactly(String),
     Range(Range),

@@ -2,7 +2,7 @@
 
 pub(super) mod value_rows;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::filter::{RELEASE, shown_path};
@@ -235,11 +235,15 @@ fn lines(context: &Context<'_>, path: &str, rows: &[RowFilter]) -> Vec<RowFilter
         counts.max().unwrap_or_default()
     };
 
+    let mut seen = HashSet::new();
     let mut charted = Vec::new();
     for line in rows.iter().map(|row| line_of(context.query, row)) {
+        if !seen.insert(line.clone()) {
+            continue;
+        }
+
         let count = size(&line);
-        let is_visible = count > 0 && line.may_show(context.audience(), count);
-        if is_visible && !charted.contains(&line) {
+        if count > 0 && line.may_show(context.audience(), count) {
             charted.push(line);
         }
     }
