@@ -131,7 +131,7 @@
 //! | `projections` | off | KurrentDB's section with the projection counts |
 //! | `page` | off | the `page` module: a settings page where your users can view reports and turn them off |
 //! | `reqwest` | off | a way to send reports with your own `reqwest` client |
-//! | `ring` | off | cryptography for CPUs that the default doesn't support, such as the Raspberry Pi 4's |
+//! | `ring` | off | cryptography for CPUs that the default doesn't support (Raspberry Pi 4, some virtual servers) |
 //!
 //! To report KurrentDB's sections from your server, pass their values to [`Builder::values`].
 //!
