@@ -9,7 +9,7 @@ use super::Engine;
 use super::sink_thread::{SinkThread, describe_call_failure};
 use super::warnings::{self, Warnings};
 use super::worker::CALL_TIMEOUT;
-use crate::sink::{DynSink, Opened, Opener};
+use crate::sink::erased::{DynSink, Opened, Opener};
 use crate::text::joined;
 use crate::{
     DeliverError, Delivery, Line, Local, LocalReceipt, LogEvent, NotSent, OpenError, Receipt, Report, ReportEvent,

@@ -2,7 +2,7 @@
 
 use super::worker::{CALL_TIMEOUT, InFlight, Worker, WorkerThreads};
 use crate::panic_safe::PanicSafe;
-use crate::sink::{DynSink, Opened};
+use crate::sink::erased::{DynSink, Opened};
 use crate::{AbsenceCause, Channel, DeliverError, Delivery, Line, OpenError, Receipt};
 
 /// A worker that holds one sink. The sink never leaves that thread, so it does not have to be `Send`.

@@ -6,7 +6,7 @@ use std::fmt;
 
 use crate::engine::worker::{CALL_TIMEOUT, InFlight, WorkerThreads};
 use crate::registration::{Registration, registered};
-use crate::sink::{Deliver, Opener, SinkRegistration};
+use crate::sink::erased::{Deliver, Opener, SinkRegistration};
 use crate::{Destination, Line, Sink, SinkContext};
 
 pub(crate) struct RegisteredSink {
