@@ -10,6 +10,7 @@ mod catalogue;
 mod compile_fail;
 mod config_errors;
 mod consent;
+mod consent_properties;
 mod context_blocking;
 mod counters;
 mod delivery;
