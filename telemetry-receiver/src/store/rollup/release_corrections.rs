@@ -23,7 +23,7 @@ impl ReleaseCorrections {
     /// Derives a node's release from the release field. A node without that field keeps its stored release, because a
     /// product may have renamed the field.
     pub(super) fn correct(&mut self, node: &mut Node, rules: &FieldRules) {
-        let Some(path) = rules.deliberate_release_path() else { return };
+        let Some(path) = rules.marked_release_path() else { return };
         let Some(correct) = node.fields.get(path).and_then(Value::as_str).map(release) else { return };
 
         if node.release != correct {

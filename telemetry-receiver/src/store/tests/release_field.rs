@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::support::{TestStore, catalogue, day, node_report, report_with};
 use crate::catalogue::filter::Selection;
+use crate::store::maintenance::copy;
 use crate::store::maintenance::erase::{EraseScope, find_reports};
 use crate::store::rollup;
 use crate::store::sets::ALL;
@@ -24,14 +25,6 @@ async fn releases_with(store: &TestStore, fields: &Value) -> Vec<String> {
     rollup::apply_catalogue(store, &catalogue(fields)).await.unwrap();
     store.roll_up_through(1).await;
     store.active(1, ALL).await
-}
-
-/// Builds a store whose only report has been counted by `server`, as release 7.1.
-async fn store_counted_by_server() -> TestStore {
-    let store = TestStore::new().await;
-    store.add([report_with(1, 1, &server("7.1.0"))]).await;
-    assert_eq!(releases_with(&store, &marked("server")).await, ["7.1: 1"]);
-    store
 }
 
 #[tokio::test]
@@ -56,19 +49,29 @@ async fn node_that_upgraded_during_the_day_is_recounted_by_its_last_report() {
 }
 
 #[tokio::test]
-async fn removing_the_mark_recounts_by_the_default_field() {
-    let store = store_counted_by_server().await;
+async fn only_a_mark_changes_stored_releases() {
+    let store = TestStore::new().await;
+    store.add([report_with(1, 1, &server("7.1.0"))]).await;
+    assert_eq!(releases_with(&store, &marked("server")).await, ["7.1: 1"]);
 
-    assert_eq!(releases_with(&store, &json!([{ "path": "server", "type": "version" }])).await, ["1.0: 1"]);
+    let outdated = json!([{ "path": "server", "type": "version" }]);
+    assert_eq!(releases_with(&store, &outdated).await, ["7.1: 1"], "with an outdated catalogue");
+    assert_eq!(releases_with(&store, &json!([])).await, ["7.1: 1"], "without a catalogue");
+    assert_eq!(releases_with(&store, &marked("version")).await, ["1.0: 1"], "with a mark on the default field");
 }
 
 #[tokio::test]
-async fn forgotten_catalogue_changes_no_release() {
-    let store = store_counted_by_server().await;
+async fn release_field_of_a_copied_database_changes_no_release() {
+    let source = TestStore::with_fields(&marked("server")).await;
+    for fields in [json!([]), marked("version")] {
+        let store = TestStore::with_fields(&fields).await;
+        store.add([report_with(1, 1, &server("7.1.0"))]).await;
 
-    assert_eq!(releases_with(&store, &json!([])).await, ["7.1: 1"]);
-    assert_eq!(releases_with(&store, &json!([])).await, ["7.1: 1"], "after a restart");
-    assert_eq!(releases_with(&store, &marked("version")).await, ["1.0: 1"], "after marking the default field");
+        copy::run(&store, &source, |_| {}).await.unwrap();
+        store.roll_up_through(1).await;
+
+        assert_eq!(store.active(1, ALL).await, ["1.0: 1"], "{fields}");
+    }
 }
 
 #[tokio::test]

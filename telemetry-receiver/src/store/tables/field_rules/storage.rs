@@ -127,15 +127,12 @@ impl Transaction {
     /// Loads the newest rules, applied or not.
     pub(crate) async fn field_rules(&mut self) -> sqlx::Result<FieldRules> {
         let applied = self.applied_rules().await?;
-        let Some(FieldRules { kinds, labels, release_path, chosen_release_path, .. }) =
+        let Some(FieldRules { kinds, labels, release_path, marked_path, .. }) =
             self.json_setting(settings::PENDING_RULES).await?
         else {
             return Ok(applied);
         };
-
-        // An earlier release stages its rules without this key.
-        let chosen_release_path = chosen_release_path.or(applied.chosen_release_path);
-        Ok(FieldRules { kinds, labels, release_path, chosen_release_path, ..applied })
+        Ok(FieldRules { kinds, labels, release_path, marked_path, ..applied })
     }
 
     /// Loads the rules under which the stored days were rolled up.
@@ -151,7 +148,7 @@ impl Transaction {
                 .setting(settings::RELEASE_FIELD)
                 .await?
                 .unwrap_or_else(|| DEFAULT_RELEASE_PATH.to_owned()),
-            chosen_release_path: self.setting(settings::CHOSEN_RELEASE_FIELD).await?,
+            marked_path: self.setting(settings::MARKED_FIELD).await?,
             lifetime_totals: self.lifetime_totals().await?,
             plain_fields: self.json_setting(settings::PLAIN_FIELDS).await?.unwrap_or_default(),
             former_counters,
@@ -167,8 +164,9 @@ impl Transaction {
         self.set_json(settings::FIELD_KINDS, &BTreeMap::from_iter(&rules.kinds)).await?;
         self.set_json(settings::LISTED_LABELS, &rules.labels).await?;
         self.set(settings::RELEASE_FIELD, &rules.release_path).await?;
-        if let Some(path) = &rules.chosen_release_path {
-            self.set(settings::CHOSEN_RELEASE_FIELD, path).await?;
+        match &rules.marked_path {
+            Some(path) => self.set(settings::MARKED_FIELD, path).await?,
+            None => self.delete_setting(settings::MARKED_FIELD).await?,
         }
         self.delete_setting(settings::PENDING_RULES).await
     }
