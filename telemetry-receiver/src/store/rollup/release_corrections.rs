@@ -13,6 +13,7 @@ use serde_json::Value;
 use super::node_reports::{BATCH_SIZE, Node};
 use crate::store::database::lock::LockedStore;
 use crate::store::tables::field_rules::FieldRules;
+use crate::values::fields::Fields;
 use crate::values::version::release;
 
 /// The row numbers of the reports with an outdated release, by their correct release.
@@ -23,10 +24,9 @@ impl ReleaseCorrections {
     /// Derives a node's release from the release field. A node without that field keeps its stored release, because a
     /// product may have renamed the field.
     pub(super) fn correct(&mut self, node: &mut Node, rules: &FieldRules) {
-        let Some(path) = rules.marked_release_path() else { return };
-        let Some(correct) = node.fields.get(path).and_then(Value::as_str).map(release) else { return };
+        let Some(correct) = marked_release(&node.fields, rules) else { return };
 
-        if node.release != correct {
+        if node.release != correct || node.has_outdated_report {
             node.release.clone_from(&correct);
             // The newest report comes last, so that the node stays outdated if storing is interrupted.
             self.0.entry(correct).or_default().extend(node.reports.iter().rev());
@@ -51,4 +51,9 @@ impl ReleaseCorrections {
         }
         Ok(())
     }
+}
+
+/// Returns the release series of the marked field, or `None` if no field is marked or these values lack it.
+pub(super) fn marked_release(fields: &Fields, rules: &FieldRules) -> Option<String> {
+    fields.get(rules.marked_release_path()?).and_then(Value::as_str).map(release)
 }

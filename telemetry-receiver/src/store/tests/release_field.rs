@@ -49,6 +49,15 @@ async fn node_that_upgraded_during_the_day_is_recounted_by_its_last_report() {
 }
 
 #[tokio::test]
+async fn earlier_report_is_corrected_on_the_day_of_marking() {
+    let store = TestStore::with_fields(&marked("server")).await;
+    let earlier = NewReport { key: "earlier".to_owned(), ..report_with(1, 1, &server("130")) };
+    store.add([earlier, NewReport { release: Some("131".to_owned()), ..report_with(1, 1, &server("131")) }]).await;
+
+    assert_eq!(releases_with(&store, &marked("server")).await, ["131: 1"]);
+}
+
+#[tokio::test]
 async fn only_a_mark_changes_stored_releases() {
     let store = TestStore::new().await;
     store.add([report_with(1, 1, &server("7.1.0"))]).await;
