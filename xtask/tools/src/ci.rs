@@ -247,11 +247,7 @@ cargo() {
 "#;
 
 /// Makes the manual's release builds quick. They only show that the commands work.
-const UNOPTIMIZED_RELEASE: [(&str, &str); 3] = [
-    ("CARGO_PROFILE_RELEASE_LTO", "off"),
-    ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
-    ("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "16"),
-];
+const UNOPTIMIZED_RELEASE: [(&str, &str); 1] = [("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")];
 
 /// Runs the manual's Cargo commands, and compares their output with what the manual shows.
 fn check_manual(tally: &mut Tally, manual: &[Page]) {

@@ -14,6 +14,9 @@ pub(crate) use xtask::{root, target};
 /// Selects all crates, with the features that `cargo test --workspace` leaves out.
 pub(crate) const ALL: [&str; 3] = ["--workspace", "--features", "telemetry-receiver/postgres"];
 
+/// The Cargo profile of the programs that are shipped and measured. Its output directory has the same name.
+pub(crate) const DIST_PROFILE: &str = "dist";
+
 /// A package, as `cargo metadata` describes it.
 #[derive(Deserialize)]
 pub(crate) struct Package {

@@ -42,7 +42,7 @@ pub(super) fn measure(budgets: &mut Budgets) -> Result<()> {
     // Match the packaged systemd unit.
     command.env("MALLOC_ARENA_MAX", "1");
 
-    headline("Agent (release build)");
+    headline("Agent (dist profile)");
     let megabytes = fs::metadata(&program)?.len() as f64 / 1e6;
     show("program", megabytes, "MB   posthog-rs 3.2, node_exporter 13.7; tokio 0.38");
     measure_startup_and_shutdown(&mut command, budgets)?;

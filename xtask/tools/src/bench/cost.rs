@@ -24,14 +24,20 @@ pub(super) struct BuildCost {
 }
 
 impl BuildCost {
-    /// Measures a clean build of `program` with only `features`. `shell` must be in the program's workspace.
+    /// Measures a clean release build of `program` with only `features`. `shell` must be in the program's workspace.
     pub(super) fn measure(shell: &Shell, program: &str, features: &str) -> Result<Self> {
         let target = tempfile::tempdir_in(workspace::target()?)?;
-        Self::measure_in(target.path(), shell, program, features)
+        Self::measure_in(target.path(), "release", shell, program, features)
     }
 
     /// Measures a build in the directory `target`. Its time excludes the crates that earlier builds have left there.
-    pub(super) fn measure_in(target: &Path, shell: &Shell, program: &str, features: &str) -> Result<Self> {
+    pub(super) fn measure_in(
+        target: &Path,
+        profile: &str,
+        shell: &Shell,
+        program: &str,
+        features: &str,
+    ) -> Result<Self> {
         let options = ["--package", program, "--no-default-features", "--features", features];
 
         // This also downloads the crates, which must not count as build time.
@@ -39,11 +45,11 @@ impl BuildCost {
         let crates = tree.quiet().read()?.lines().collect::<BTreeSet<_>>().len();
 
         let before = process::cpu_time_of_children()?;
-        let build = cmd!(shell, "cargo build --quiet --release {options...}");
+        let build = cmd!(shell, "cargo build --quiet --profile {profile} {options...}");
         build.env("CARGO_TARGET_DIR", target).quiet().run()?;
         let cpu_time = process::cpu_time_of_children()? - before;
 
-        let bytes = fs::metadata(target.join("release").join(program))?.len();
+        let bytes = fs::metadata(target.join(profile).join(program))?.len();
         let cost = Self { crates, bytes, cpu_seconds: cpu_time.as_secs() };
         let name = if features.is_empty() { "none" } else { features };
         line(format_args!("{name}: {crates} crates, {bytes} bytes, {} s", cost.cpu_seconds));

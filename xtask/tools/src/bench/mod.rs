@@ -23,7 +23,7 @@ use xshell::cmd;
 use xtask::Part;
 
 use crate::terminal::{headline, line};
-use crate::workspace;
+use crate::workspace::{self, DIST_PROFILE};
 
 /// Measures one part. Without a part, measures all except those that compare builds.
 pub(crate) fn run(part: Option<Part>, other_receiver: Option<&Path>) -> Result<()> {
@@ -87,11 +87,13 @@ impl Budgets {
     }
 }
 
-/// Builds a program in release mode and returns its path.
+/// Builds a program with the profile of the packages, and returns its path.
 fn build(program: &str, features: &[&str]) -> Result<PathBuf> {
     let shell = workspace::shell()?;
-    cmd!(shell, "cargo build --locked --quiet --release --package {program} {features...}").quiet().run()?;
-    Ok(workspace::target()?.join("release").join(program))
+    cmd!(shell, "cargo build --locked --quiet --profile {DIST_PROFILE} --package {program} {features...}")
+        .quiet()
+        .run()?;
+    Ok(workspace::target()?.join(DIST_PROFILE).join(program))
 }
 
 fn milliseconds(time: Duration) -> f64 {

@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
 use super::sysroot::{OLDEST_RELEASE, sysroot};
-use crate::workspace;
+use crate::workspace::{self, DIST_PROFILE};
 
 /// How a program is linked with the C library.
 #[derive(Clone, Copy)]
@@ -65,7 +65,7 @@ impl BuildDirectories {
     }
 
     fn cargo_output(&self, name: &str) -> PathBuf {
-        self.target.join(target_triple()).join("release").join(name)
+        self.target.join(target_triple()).join(DIST_PROFILE).join(name)
     }
 
     fn run_cargo(&self, name: &str, linkage: Linkage) -> Result<()> {
@@ -80,7 +80,7 @@ impl BuildDirectories {
         };
 
         // With `--target`, the flags don't apply to build scripts and macros, which need this machine's C library.
-        let build = cmd!(shell, "cargo rustc --quiet --locked --release --package {name} --bin {name}")
+        let build = cmd!(shell, "cargo rustc --quiet --locked --profile {DIST_PROFILE} --package {name} --bin {name}")
             .args(["--target", &triple, "--", linkage_flag])
             .env("CARGO_TARGET_DIR", &self.target)
             .env(format!("CFLAGS_{}", triple.replace('-', "_")), format!("--sysroot={}", sysroot.display()))

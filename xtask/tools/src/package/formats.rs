@@ -12,7 +12,7 @@ use super::licences;
 use super::sysroot::{OLDEST_RELEASE, sysroot};
 use crate::checking::{ensure_installed, require_programs};
 use crate::terminal::line;
-use crate::workspace;
+use crate::workspace::{self, DIST_PROFILE};
 
 /// The version shared by all workspace crates.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -70,7 +70,8 @@ pub(super) fn pack_debian(program: &str, directories: &BuildDirectories, file: &
         shell,
         "{cargo_deb} deb --quiet --no-build --no-strip --package {program} --target {triple} --output {file}"
     );
-    let pack = pack.env("CARGO_TARGET_DIR", &directories.target);
+    // cargo-deb replaces `target/release` in the assets with the directory of this profile.
+    let pack = pack.args(["--profile", DIST_PROFILE]).env("CARGO_TARGET_DIR", &directories.target);
     Ok(pack.env("SOURCE_DATE_EPOCH", source_date_epoch()?).quiet().ignore_stdout().run()?)
 }
 
