@@ -246,9 +246,6 @@ cargo() {
 }
 "#;
 
-/// Makes the manual's release builds quick. They only show that the commands work.
-const UNOPTIMIZED_RELEASE: [(&str, &str); 1] = [("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")];
-
 /// Runs the manual's Cargo commands, and compares their output with what the manual shows.
 fn check_manual(tally: &mut Tally, manual: &[Page]) {
     begin("Run the manual's commands in this repository", Some("10 min"));
@@ -272,7 +269,8 @@ fn run_block(block: &CodeBlock) -> Result<()> {
     let mut shell = Command::new("bash");
     shell.args(["-euc", &format!("exec 2>&1\n{SHELL_PRELUDE}{commands}")]).current_dir(&root);
     shell.env("CARGO_TARGET_DIR", root.join("target")).env("CARGO_INSTALL_ROOT", scratch.path());
-    shell.envs(UNOPTIMIZED_RELEASE).envs(required_variables());
+    // The manual's release builds only show that the commands work, so they needn't be optimized.
+    shell.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0").envs(required_variables());
 
     let output = shell.output()?;
     let printed = String::from_utf8_lossy(&output.stdout);
