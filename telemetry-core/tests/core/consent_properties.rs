@@ -231,7 +231,8 @@ struct Usage {
 }
 
 fn start_server(usage: &'static Usage, host: Answer, world: &Arc<Mutex<World>>, directory: &Path) -> Running {
-    let (for_source, for_receiver) = (Arc::clone(world), Arc::clone(world));
+    let for_source = Arc::clone(world);
+    let for_receiver = Arc::clone(world);
     let server = without_waits(bare()).provider(alpha()).counters(usage).state_dir(directory);
     let server = server.log_to(|_| Ok(())).initial_consent(host.consent());
     let server = server.consent(async move |_| for_source.lock().unwrap().source.consent());

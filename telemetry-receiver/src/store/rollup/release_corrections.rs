@@ -8,13 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
-use super::node_reports::{BATCH_SIZE, Node};
+use super::node_reports::{BATCH_SIZE, Node, marked_release};
 use crate::store::database::lock::LockedStore;
 use crate::store::tables::field_rules::FieldRules;
-use crate::values::fields::Fields;
-use crate::values::version::release;
 
 /// The row numbers of the reports with an outdated release, by their correct release.
 #[derive(Default)]
@@ -51,9 +47,4 @@ impl ReleaseCorrections {
         }
         Ok(())
     }
-}
-
-/// Returns the release series of the marked field, or `None` if no field is marked or these values lack it.
-pub(super) fn marked_release(fields: &Fields, rules: &FieldRules) -> Option<String> {
-    fields.get(rules.marked_release_path()?).and_then(Value::as_str).map(release)
 }
