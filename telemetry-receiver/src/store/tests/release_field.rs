@@ -94,3 +94,17 @@ async fn erase_filters_by_the_marked_field_before_the_day_is_counted() {
 
     assert_eq!(found[0].reports.len(), 1);
 }
+
+#[tokio::test]
+async fn copy_does_not_reactivate_a_mark_that_is_being_corrected() {
+    let store = TestStore::new().await;
+    store.stage_catalogue(&catalogue(&marked("server"))).await.unwrap();
+    store.add([report_with(1, 1, &server("7.1.0"))]).await;
+    assert_eq!(releases_with(&store, &marked("version")).await, ["1.0: 1"]);
+
+    let source = TestStore::with_fields(&marked("server")).await;
+    copy::run(&store, &source, |_| {}).await.unwrap();
+    store.roll_up_through(1).await;
+
+    assert_eq!(store.active(1, ALL).await, ["1.0: 1"]);
+}

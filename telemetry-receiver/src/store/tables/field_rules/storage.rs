@@ -43,6 +43,7 @@ impl Store {
     pub(crate) async fn stage_catalogue(&self, catalogue: &Catalogue) -> sqlx::Result<()> {
         self.stage_rules(|known| {
             let mut rules = known.with_catalogue(catalogue);
+            rules.is_served = true;
             for field in catalogue.fields() {
                 rules.counters_removed_by_command.remove(&field.path);
             }
@@ -85,6 +86,9 @@ impl Store {
         let mut retyped = BTreeSet::new();
         self.stage_rules(|known| {
             let mut rules = change(known);
+            if known.is_served {
+                rules.marked_path.clone_from(&known.marked_path);
+            }
             retyped = rules.retyped_since(known);
 
             for path in &retyped {
@@ -113,6 +117,9 @@ impl Store {
             transaction.set_json(settings::PLAIN_FIELDS, &rules.plain_fields).await?;
             transaction.set_json(settings::FORMER_COUNTERS, &rules.former_counters).await?;
             transaction.set_json(settings::COUNTERS_REMOVED_BY_COMMAND, &rules.counters_removed_by_command).await?;
+            if rules.is_served {
+                transaction.set(settings::SERVED, "true").await?;
+            }
             transaction.commit().await?;
         }
         Ok(())
@@ -149,6 +156,7 @@ impl Transaction {
                 .await?
                 .unwrap_or_else(|| DEFAULT_RELEASE_PATH.to_owned()),
             marked_path: self.setting(settings::MARKED_FIELD).await?,
+            is_served: self.setting(settings::SERVED).await?.is_some(),
             lifetime_totals: self.lifetime_totals().await?,
             plain_fields: self.json_setting(settings::PLAIN_FIELDS).await?.unwrap_or_default(),
             former_counters,
