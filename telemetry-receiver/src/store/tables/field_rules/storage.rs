@@ -121,6 +121,7 @@ impl Store {
                 transaction.set(settings::SERVED, "true").await?;
             }
             transaction.commit().await?;
+            warn_about_moved_mark(&known, &rules);
         }
         Ok(())
     }
@@ -181,5 +182,19 @@ impl Transaction {
 
     pub(in crate::store::tables) async fn lifetime_totals(&mut self) -> sqlx::Result<BTreeSet<String>> {
         Ok(self.json_setting(settings::LIFETIME_TOTALS).await?.unwrap_or_default())
+    }
+}
+
+/// Logs that another field is marked as the release, because a day that expires under a wrong mark stays wrong.
+fn warn_about_moved_mark(old: &FieldRules, new: &FieldRules) {
+    let Some(to) = new.marked_release_path() else { return };
+    let from = old.served_release_path().unwrap_or(&old.release_path);
+    let is_new_database = old.kinds.is_empty();
+
+    if from != to && !is_new_database {
+        tracing::warn!(
+            "The release field has changed from {from} to {to}, so stored reports will be recounted. \
+            Fix: if this is a mistake, follow \"Change the release field\" in the manual"
+        );
     }
 }
