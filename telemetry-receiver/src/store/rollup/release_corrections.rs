@@ -33,13 +33,16 @@ impl ReleaseCorrections {
         self.0.is_empty()
     }
 
+    pub(super) fn by_report(&self) -> impl Iterator<Item = (i64, &String)> {
+        self.0.iter().flat_map(|(release, reports)| reports.iter().map(move |number| (*number, release)))
+    }
+
     pub(super) async fn store(&self, store: &LockedStore) -> sqlx::Result<()> {
         let update = "WITH changed (number, release) AS ({rows})
             UPDATE telemetry_report SET release = changed.release
             FROM changed WHERE telemetry_report.number = changed.number";
-        let rows = self.0.iter().flat_map(|(release, reports)| reports.iter().map(move |number| (*number, release)));
 
-        for batch in Vec::from_iter(rows).chunks(BATCH_SIZE) {
+        for batch in Vec::from_iter(self.by_report()).chunks(BATCH_SIZE) {
             let rows = batch.iter().map(|&(number, release)| [number.into(), release.into()]);
             let mut transaction = store.begin().await?;
             transaction.execute_rows(update, rows).await?;

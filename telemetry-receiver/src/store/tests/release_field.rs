@@ -87,12 +87,15 @@ async fn release_field_of_a_copied_database_changes_no_release() {
 async fn erase_filters_by_the_marked_field_before_the_day_is_counted() {
     let store = TestStore::with_fields(&marked("server")).await;
     store.add([report_with(1, 1, &server("7.1.0")), report_with(2, 1, &server("7.2.0"))]).await;
-    let selection = Selection::read([("version", "7.1")], &catalogue(&marked("server"))).unwrap();
+    store.add([report_with(1, 2, &server("130")), report_with(2, 2, &server("131"))]).await;
 
-    let today = Days { first: day(1), last: day(1) };
-    let found = find_reports(&store, today, &selection, EraseScope::All, day(1)).await.unwrap();
+    for (today, release, expected) in [(day(1), "7.1", 1), (day(2), "131", 1), (day(2), "unknown", 0)] {
+        let selection = Selection::read([("version", release)], &catalogue(&marked("server"))).unwrap();
+        let days = Days { first: today, last: today };
+        let found = find_reports(&store, days, &selection, EraseScope::All, today).await.unwrap();
 
-    assert_eq!(found[0].reports.len(), 1);
+        assert_eq!(found[0].reports.len(), expected, "{release}");
+    }
 }
 
 #[tokio::test]
