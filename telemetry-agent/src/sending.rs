@@ -19,7 +19,7 @@ pub(crate) struct SendSettings {
     /// Whether the node's own opt-out stops reports.
     pub(crate) honours_node: bool,
     is_logged: bool,
-    is_opted_out: bool,
+    pub(crate) is_opted_out: bool,
 }
 
 impl SendSettings {

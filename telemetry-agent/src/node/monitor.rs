@@ -7,10 +7,11 @@ use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use telemetry_core::{DeliveryStatus, LogEvent, NotSent, Outcome};
+use telemetry_core::{DeliveryStatus, LogEvent, NotSent, Outcome, Version};
 use telemetry_kurrentdb::{Node, OptionsProbe, Probe, ReadError};
 
 use super::problem::{NodeProblem, is_permanent};
+use super::vendor_report;
 use crate::options::Options;
 use crate::options::node::NodeOptout;
 use crate::sending::SendSettings;
@@ -32,6 +33,8 @@ pub(crate) struct NodeMonitor {
     optout: NodeOptout,
     /// Whether reports are sent unless the node prevents it.
     is_sending: bool,
+    /// Logs that the node sends its own report. `None` unless the agent is opted out.
+    vendor_note: Option<Once>,
     outage: Mutex<Option<Outage>>,
     /// Starts probing on the first notice only, because the notice is repeated until a sink has logged it.
     probing: Once,
@@ -51,6 +54,7 @@ impl NodeMonitor {
             has_user: options.node.has_user(),
             optout: options.node.node_optout,
             is_sending: sending.is_on(),
+            vendor_note: sending.is_opted_out.then(Once::new),
             outage: Mutex::default(),
             probing: Once::new(),
         }
@@ -72,6 +76,7 @@ impl NodeMonitor {
     /// Probes the node until it responds, so that problems are logged at startup rather than an hour later.
     fn probe_until_ready(&self, status: &StatusFiles) {
         if self.has_wrong_credentials() {
+            self.log_vendor_report(None, OptionsProbe::WrongCredentials);
             return self.update(NodeProblem::from_last_report(&self.node, self.has_user).as_ref(), 0);
         }
 
@@ -92,6 +97,7 @@ impl NodeMonitor {
             // Don't warn while the node may still be starting, unless the password or certificate is wrong.
             let waited = started.elapsed();
             if waited >= GRACE_PERIOD || probe.as_ref().is_err_and(is_permanent) {
+                self.log_vendor_report(None, OptionsProbe::Failed);
                 self.update(Some(&problem), 0);
             }
 
@@ -118,6 +124,8 @@ impl NodeMonitor {
 
     /// Logs the node's state, with advice on sending anyway if it is opted out, or a warning if its opt-out is unknown.
     fn log_probe(&self, probe: &Probe, problem: Option<NodeProblem>) {
+        self.log_vendor_report(probe.version.as_ref(), probe.options);
+
         let advice = match &problem {
             Some(optout) if !optout.is_doubt() => format!(". {}", optout.problem.advice()),
             _ => String::new(),
@@ -125,6 +133,12 @@ impl NodeMonitor {
         tracing::info!(target: "telemetry", "The node at {} is {probe}{advice}", self.node.address());
 
         self.update(problem.filter(NodeProblem::is_doubt).as_ref(), 0);
+    }
+
+    fn log_vendor_report(&self, version: Option<&Version>, optout: OptionsProbe) {
+        if let Some(once) = &self.vendor_note {
+            once.call_once(|| vendor_report::log(version, optout));
+        }
     }
 
     /// Updates the node's availability from a report's outcome.
@@ -197,6 +211,7 @@ mod tests {
             has_user: false,
             optout: NodeOptout::Honour,
             is_sending: true,
+            vendor_note: None,
             outage: Mutex::default(),
             probing: Once::new(),
         };

@@ -11,6 +11,18 @@ pub(super) fn note(node: &Node) -> Option<String> {
     Some(format!("{text}. That also stops the agent's reports, unless you set --node-optout=ignore"))
 }
 
+/// Logs that the agent's opt-out doesn't apply to the node. The `kind` field shows it wherever the startup notice is shown.
+pub(super) fn log(version: Option<&Version>, optout: OptionsProbe) {
+    let verb = match optout {
+        OptionsProbe::OptedOut => return,
+        OptionsProbe::NotOptedOut if version.is_some() => "still sends",
+        _ => "may still send",
+    };
+    if let Some(text) = describe(verb, version, Some(optout)) {
+        tracing::info!(target: "telemetry", kind = "notice", "{text}");
+    }
+}
+
 /// Describes the report and how to stop it. Returns `None` for versions before 23.10, which have no such report.
 fn describe(verb: &str, version: Option<&Version>, optout: Option<OptionsProbe>) -> Option<String> {
     if version.is_some_and(|version| !version.is_at_least(&[23, 10])) {
