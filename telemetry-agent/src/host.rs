@@ -218,9 +218,24 @@ pub(crate) fn dry_run_warnings(options: &Options, builder: &Builder) -> Vec<Stri
     warnings(options).into_iter().chain(variable_warnings).collect()
 }
 
-/// Returns warnings about exposed credentials and missing directories.
+/// Returns warnings about exposed credentials, and missing or mistaken directories.
 fn warnings(options: &Options) -> Vec<String> {
-    [options.node.warnings(), options.endpoint.warnings(), options.machine.warnings()].concat()
+    [options.node.warnings(), options.endpoint.warnings(), options.machine.warnings(), tilde_warnings(options)].concat()
+}
+
+/// Neither Bash nor systemd expands the `~` in `--state-dir=~/x`. Nor can the agent, because its state may already be there.
+fn tilde_warnings(options: &Options) -> Vec<String> {
+    let written = [
+        ("--state-dir", &options.times.state_dir),
+        ("--log-dir", &options.log.directory),
+        ("--metrics-file", &options.log.metrics_file),
+    ];
+    let warnings = written.into_iter().filter_map(|(option, path)| {
+        let path = path.as_ref().filter(|path| path.starts_with("~"))?.display();
+        let fix = format!("set {option} to the full path");
+        Some(format!("the path {path} is in a directory named ~, not in the home directory. Fix: {fix}"))
+    });
+    warnings.collect()
 }
 
 /// Formats the first line of the log.
