@@ -3,7 +3,7 @@
 use std::future::{pending, ready};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use telemetry_core::event::{DeliveryStatus, LogEvent, NotSent, Outcome};
 use telemetry_core::host::PreviewError;
@@ -149,6 +149,13 @@ fn report_once_sends_immediately_unless_rate_limited() {
         "Telemetry report not sent: reports to remote receivers are limited to one per hour. Fix: retry in 1 min";
     assert_eq!(steps, []);
     assert_eq!(outcome.to_string(), early);
+}
+
+#[test]
+fn rate_limit_advises_waiting_at_least_a_minute() {
+    let reason = NotSent::TooFrequent { allowed_at: Instant::now() }.to_string();
+
+    assert!(reason.ends_with("retry in 1 min"), "{reason}");
 }
 
 #[test]
