@@ -10,7 +10,7 @@ use telemetry_core::{
 };
 
 use crate::log::{self, Log};
-use crate::options::{Options, Reports, Times};
+use crate::options::{Options, Reports, Times, tilde_warning};
 use crate::sending::SendSettings;
 use crate::signals::StopSignals;
 use crate::state::{self, StateDir, folders};
@@ -223,19 +223,13 @@ fn warnings(options: &Options) -> Vec<String> {
     [options.node.warnings(), options.endpoint.warnings(), options.machine.warnings(), tilde_warnings(options)].concat()
 }
 
-/// Neither Bash nor systemd expands the `~` in `--state-dir=~/x`. Nor can the agent, because its state may already be there.
 fn tilde_warnings(options: &Options) -> Vec<String> {
     let written = [
         ("--state-dir", &options.times.state_dir),
         ("--log-dir", &options.log.directory),
         ("--metrics-file", &options.log.metrics_file),
     ];
-    let warnings = written.into_iter().filter_map(|(option, path)| {
-        let path = path.as_ref().filter(|path| path.starts_with("~"))?.display();
-        let fix = format!("set {option} to the full path");
-        Some(format!("the path {path} is in a directory named ~, not in the home directory. Fix: {fix}"))
-    });
-    warnings.collect()
+    written.into_iter().filter_map(|(option, path)| tilde_warning(option, path.as_deref()?)).collect()
 }
 
 /// Formats the first line of the log.
