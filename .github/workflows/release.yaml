@@ -32,6 +32,8 @@ jobs:
           cargo xtask release --dry-run "${RELEASE#v}"
   build:
     strategy:
+      # A failure on one processor must not hide the result of the other.
+      fail-fast: false
       matrix:
         include:
           - processor: x86_64
