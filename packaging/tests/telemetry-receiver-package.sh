@@ -73,6 +73,15 @@ systemctl enable --now telemetry-receiver@other
 request 8490 'POST /' "Content-Length: ${#report}\r\n" "$report" | grep '^HTTP/1.1 202'
 telemetry-receiver verify --database /var/lib/telemetry-receiver@other/telemetry.sqlite | grep 'Recounted 1 report'
 
+# `copy` uses the service's options, here a missing catalogue, only for the service's database.
+other=/var/lib/telemetry-receiver@other/telemetry
+own=/var/lib/telemetry-receiver/telemetry
+telemetry-receiver backup --database $other.sqlite other.sqlite
+echo TELEMETRY_RECEIVER_CATALOGUE=missing.json >> $options
+telemetry-receiver copy --from other.sqlite --to $other.sqlite --key-file $other.key
+fails telemetry-receiver copy --from copy.sqlite --to $own.sqlite --key-file $own.key 2>&1 | grep missing.json
+sed --in-place /missing.json/d $options
+
 # An upgrade keeps the options, and restarts the receiver only if it runs.
 before=$(systemctl show --property MainPID --value telemetry-receiver)
 dpkg --install ./telemetry-receiver_*.deb

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
+use percent_encoding::percent_decode_str;
 use telemetry_files::systemd;
 
 use super::files::warn_about_ignored_database;
+use super::options::DATABASE;
 
 /// The service's systemd environment file.
 const ENVIRONMENT_FILE: &str = "/etc/telemetry-receiver/telemetry-receiver.env";
@@ -31,14 +33,14 @@ pub(super) struct MissingSettings {
 
 /// Returns the settings that a command inherits from the service.
 ///
-/// The result is empty if the user specified a database or can't read the service's environment file. Logs a warning
-/// if the service's database takes the place of one in the working directory.
+/// The result is empty unless the command [inherits them](inherits_settings) and can read the service's environment file.
+/// Logs a warning if the service's database takes the place of one in the working directory.
 pub(super) fn missing_settings(definition: &clap::Command, matches: &ArgMatches) -> MissingSettings {
-    let Some((command, matches)) = matches.subcommand() else { return MissingSettings::default() };
+    let Some((name, matches)) = matches.subcommand() else { return MissingSettings::default() };
+    let Some(command) = definition.find_subcommand(name) else { return MissingSettings::default() };
 
-    // `try_contains_id` fails for commands without `--database`, and returns `true` for `serve`, which has a default.
-    let lacks_database = matches!(matches.try_contains_id("database"), Ok(false));
-    if !lacks_database {
+    let environment_file = fs::read_to_string(ENVIRONMENT_FILE).unwrap_or_default();
+    if !inherits_settings(command, matches, &environment_file) {
         return MissingSettings::default();
     }
 
@@ -46,20 +48,60 @@ pub(super) fn missing_settings(definition: &clap::Command, matches: &ArgMatches)
         let source = matches.value_source(option.get_id().as_str());
         matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable))
     };
-    let options = definition.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);
-    let missing: Vec<_> = options.filter(|option| !is_given(option)).collect();
+    let missing: Vec<_> = command.get_arguments().filter(|option| !is_given(option)).collect();
 
-    let environment_file = fs::read_to_string(ENVIRONMENT_FILE).unwrap_or_default();
     let mut variables = postgres_variables(&environment_file);
     variables.retain(|name, _| env::var_os(name).is_none_or(|value| value.is_empty()));
     let arguments = arguments(&environment_file, &missing);
 
     // With missing variables, the program restarts and gets here again.
-    if variables.is_empty() {
+    if variables.is_empty() && lacks_database(command, matches) {
         let database = arguments.iter().find_map(|argument| argument.to_str()?.strip_prefix("--database="));
         warn_about_ignored_database(database.map(Path::new));
     }
     MissingSettings { arguments, variables }
+}
+
+/// Returns whether a command gets the service's settings. Its catalogue would retype the fields of another product.
+fn inherits_settings(command: &clap::Command, matches: &ArgMatches, environment_file: &str) -> bool {
+    if command.get_name() != "copy" {
+        return lacks_database(command, matches);
+    }
+
+    let mut databases = ["from", "to"].into_iter().filter_map(|id| matches.get_one::<PathBuf>(id));
+    databases.any(|database| is_service_database(database, environment_file))
+}
+
+/// Returns whether a command has a `--database` option without a value. That of `serve` has a default.
+fn lacks_database(command: &clap::Command, matches: &ArgMatches) -> bool {
+    // Ask the definition first, because `matches` can tell an unknown option from an unset one only in a debug build.
+    command.get_arguments().any(|option| option.get_id() == "database") && !matches.contains_id("database")
+}
+
+/// Returns whether a path or URL is the service's database. Only a different database name rules out a URL, because one
+/// database can be reached through several hosts and users.
+fn is_service_database(location: &Path, environment_file: &str) -> bool {
+    let variables: BTreeMap<String, String> = systemd::environment_file(environment_file).collect();
+    let configured = variables.get("TELEMETRY_RECEIVER_DATABASE").filter(|database| !database.is_empty());
+    let service = in_service_directory(configured.map_or(DATABASE, String::as_str));
+
+    if service.contains("://") {
+        let url = location.to_string_lossy();
+        let names = database_name(&url).zip(database_name(&service));
+        return url.contains("://") && names.is_none_or(|(given, service)| given == service);
+    }
+    matches!((fs::canonicalize(location), fs::canonicalize(service)), (Ok(given), Ok(service)) if given == service)
+}
+
+/// Returns the database that a URL names, if any. `Location::read` can't be used, because it changes the trusted CAs.
+fn database_name(url: &str) -> Option<String> {
+    let (base, query) = url.split_once('?').unwrap_or((url, ""));
+    let (_, after_scheme) = base.split_once("://")?;
+    let in_path = after_scheme.split_once('/').map(|(_, path)| path);
+    let in_query = query.rsplit('&').find_map(|parameter| parameter.strip_prefix("dbname="));
+
+    let name = in_query.or(in_path).filter(|name| !name.is_empty())?;
+    Some(percent_decode_str(name).decode_utf8_lossy().into_owned())
 }
 
 /// Returns the service's `PG*` variables, if its database is a URL. Relative paths become absolute.
@@ -113,6 +155,36 @@ mod tests {
         let command = Command::command();
         let options: Vec<_> = command.find_subcommand("import").unwrap().get_arguments().collect();
         arguments(environment_file, &options)
+    }
+
+    fn inherits(arguments: &[&str], service_database: &str) -> bool {
+        let definition = Command::command();
+        let command = definition.find_subcommand(arguments[0]).unwrap();
+        let matches = command.clone().try_get_matches_from(arguments).unwrap();
+        inherits_settings(command, &matches, &format!("TELEMETRY_RECEIVER_DATABASE={service_database}"))
+    }
+
+    #[test]
+    fn only_commands_on_the_service_file_inherit_settings() {
+        // Any two files will do. Tests run in the crate's directory.
+        let service = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
+
+        assert!(inherits(&["copy", "--from=Cargo.toml", "--to=postgres://db"], service));
+        assert!(inherits(&["copy", "--from=backup", "--to=src/../Cargo.toml"], service));
+        assert!(!inherits(&["copy", "--from=src/main.rs", "--to=postgres://db"], service));
+        assert!(!inherits(&["catalogue", "-"], service));
+        assert!(!inherits(&["key", "-"], service));
+    }
+
+    #[test]
+    fn copy_inherits_settings_unless_its_url_names_another_database() {
+        let copy_inherits = |to| inherits(&["copy", "--from=backup", "--to", to], "postgres://db/orbit");
+
+        assert!(copy_inherits("postgres://admin@a,b:6432/%6Frbit?sslrootcert=/ca.pem"));
+        assert!(copy_inherits("postgres://db/"));
+        assert!(!copy_inherits("postgres://db/shop"));
+        assert!(!copy_inherits("postgres://db?dbname=shop"));
+        assert!(!copy_inherits("orbit"));
     }
 
     #[test]
