@@ -121,7 +121,7 @@ impl Store {
                 transaction.set(settings::SERVED, "true").await?;
             }
             transaction.commit().await?;
-            warn_about_moved_mark(&known, &rules);
+            warn_about_moved_mark(self, &known, &rules).await;
         }
         Ok(())
     }
@@ -186,12 +186,17 @@ impl Transaction {
 }
 
 /// Logs that another field is marked as the release, because a day that expires under a wrong mark stays wrong.
-fn warn_about_moved_mark(old: &FieldRules, new: &FieldRules) {
+async fn warn_about_moved_mark(store: &Store, old: &FieldRules, new: &FieldRules) {
     let Some(to) = new.marked_release_path() else { return };
     let from = old.served_release_path().unwrap_or(&old.release_path);
     let is_new_database = old.kinds.is_empty();
+    if from == to || is_new_database {
+        return;
+    }
 
-    if from != to && !is_new_database {
+    // A damaged database must not keep the receiver from starting, so a failed query only leads to the warning.
+    let first_day = async { store.snapshot().await?.first_day_with_reports(Day::EPOCH).await }.await;
+    if !matches!(first_day, Ok(None)) {
         tracing::warn!(
             "The release field has changed from {from} to {to}, so stored reports will be recounted. \
             Fix: if this is a mistake, follow \"Change the release field\" in the manual"
