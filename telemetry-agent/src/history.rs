@@ -12,7 +12,7 @@ use clap::{Args, Subcommand};
 use serde_json::Value;
 use telemetry_record_sink::{HeadError, LineKind, Record, RecordedEvent, Sha256};
 
-use crate::options::{StateDirOption, tilde_warning};
+use crate::options::{StateDirOption, path_warning};
 use crate::output::{self, aligned, escaped, print};
 use crate::state::record;
 use crate::stored::brief;
@@ -117,7 +117,7 @@ fn export(record: &Record, options: &ExportOptions) -> Result<(), Box<dyn Error>
         return Ok(print(&text)?);
     }
 
-    output::warn(tilde_warning("--output", &options.output).as_slice());
+    output::warn(path_warning("--output", &options.output).as_slice());
     let Err(cause) = write_new_file(&options.output, &text) else { return Ok(()) };
     let path = options.output.display();
     Err(match cause.kind() {

@@ -10,7 +10,7 @@ use telemetry_core::{
 };
 
 use crate::log::{self, Log};
-use crate::options::{Options, Reports, Times, tilde_warning};
+use crate::options::{Options, Reports, Times, path_warning};
 use crate::sending::SendSettings;
 use crate::signals::StopSignals;
 use crate::state::{self, StateDir, folders};
@@ -220,16 +220,16 @@ pub(crate) fn dry_run_warnings(options: &Options, builder: &Builder) -> Vec<Stri
 
 /// Returns warnings about exposed credentials, and missing or mistaken directories.
 fn warnings(options: &Options) -> Vec<String> {
-    [options.node.warnings(), options.endpoint.warnings(), options.machine.warnings(), tilde_warnings(options)].concat()
+    [options.node.warnings(), options.endpoint.warnings(), options.machine.warnings(), path_warnings(options)].concat()
 }
 
-fn tilde_warnings(options: &Options) -> Vec<String> {
+fn path_warnings(options: &Options) -> Vec<String> {
     let written = [
         ("--state-dir", &options.times.state_dir),
         ("--log-dir", &options.log.directory),
         ("--metrics-file", &options.log.metrics_file),
     ];
-    written.into_iter().filter_map(|(option, path)| tilde_warning(option, path.as_deref()?)).collect()
+    written.into_iter().filter_map(|(option, path)| path_warning(option, path.as_deref()?)).collect()
 }
 
 /// Formats the first line of the log.
