@@ -151,6 +151,18 @@ fn key_variable_gets_the_key_file_as_a_suggestion() {
 }
 
 #[test]
+fn quoted_path_is_used_with_one_warning() {
+    let receiver = TestReceiver::start();
+
+    for (name, warnings) in [("\"a.sqlite\"", 1), ("'b.sqlite'", 1), ("jo's.sqlite", 0)] {
+        let notes = receiver.notes(&["import", "-", "--database", name]);
+
+        assert_eq!(notes.matches("--database path starts with a quote").count(), warnings, "{notes}");
+        assert!(receiver.path(name).exists());
+    }
+}
+
+#[test]
 fn unexpanded_variable_is_not_a_database_name_unless_the_file_exists() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
