@@ -163,6 +163,14 @@ fn quoted_path_is_used_with_one_warning() {
 }
 
 #[test]
+fn directory_in_place_of_the_database_is_named() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::create_dir(directory.path().join("data")).unwrap();
+
+    assert_contains(&fail(directory.path(), "serve --database data"), "data: the path is a directory");
+}
+
+#[test]
 fn unexpanded_variable_is_not_a_database_name_unless_the_file_exists() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
