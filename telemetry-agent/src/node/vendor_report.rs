@@ -40,6 +40,7 @@ fn describe(verb: &str, version: Option<&Version>, optout: Option<OptionsProbe>)
     let is_renamed = version.is_some_and(|version| version.is_at_least(&[25]));
     let variable = if is_renamed { "KURRENTDB_TELEMETRY_OPTOUT" } else { "EVENTSTORE_TELEMETRY_OPTOUT" };
     Some(format!(
-        "The node {verb} its own report to its vendor{exception}. To stop that report, set {variable}=true for the node"
+        "The node {verb} its own report to its vendor{exception}. \
+         To stop that report, set {variable}=true in the node's environment and restart the node"
     ))
 }
