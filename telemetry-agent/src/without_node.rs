@@ -32,7 +32,7 @@ impl InspectedNode {
         None
     }
 
-    pub(crate) fn summary(&self, _options: &NodeOptions) -> Option<NodeSummary> {
+    pub(crate) fn summary(&self, _options: &NodeOptions, _sending: &SendSettings) -> Option<NodeSummary> {
         None
     }
 }

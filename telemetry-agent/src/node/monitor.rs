@@ -137,7 +137,7 @@ impl NodeMonitor {
 
     fn log_vendor_report(&self, version: Option<&Version>, optout: OptionsProbe) {
         if let Some(once) = &self.vendor_note {
-            once.call_once(|| vendor_report::log(version, optout));
+            once.call_once(|| vendor_report::log(version, Some(optout)));
         }
     }
 

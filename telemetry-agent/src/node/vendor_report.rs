@@ -1,26 +1,50 @@
 //! Tells the operator about the report that the node itself sends to its vendor, which the agent can't stop.
 
-use telemetry_core::Version;
+use std::sync::Arc;
+
+use telemetry_core::{LogEvent, Version};
 use telemetry_kurrentdb::{Node, OptionsProbe};
 
 use super::hidden_opt_out;
+use crate::sending::SendSettings;
 
-/// Returns the note for `check` about a node that isn't opted out.
-pub(super) fn note(node: &Node) -> Option<String> {
-    let text = describe("also sends", node.last_version().as_ref(), node.last_optout())?;
-    Some(format!("{text}. That also stops the agent's reports, unless you set --node-optout=ignore"))
+/// Returns the note for `check`. If the node's setting is unknown, only an agent that is opted out gets one.
+pub(super) fn note(node: &Node, sending: &SendSettings) -> Option<String> {
+    let version = node.last_version();
+    match node.last_optout() {
+        optout if sending.is_opted_out => reminder(version.as_ref(), optout),
+        optout @ Some(OptionsProbe::NotOptedOut) => {
+            let text = describe("also sends", version.as_ref(), optout)?;
+            Some(format!("{text}. That also stops the agent's reports, unless you set --node-optout=ignore"))
+        }
+        _ => None,
+    }
 }
 
-/// Logs that the agent's opt-out doesn't apply to the node. The `kind` field shows it wherever the startup notice is shown.
-pub(super) fn log(version: Option<&Version>, optout: OptionsProbe) {
-    let verb = match optout {
-        OptionsProbe::OptedOut => return,
-        OptionsProbe::NotOptedOut if version.is_some() => "still sends",
-        _ => "may still send",
-    };
-    if let Some(text) = describe(verb, version, Some(optout)) {
+/// Returns an observer for `send`, which logs the reminder once its report has read the node.
+pub(super) fn observer(node: Arc<Node>) -> impl Fn(&LogEvent) {
+    move |event| {
+        if matches!(event, LogEvent::Outcome(_)) {
+            log(node.last_version().as_ref(), node.last_optout());
+        }
+    }
+}
+
+/// Logs the reminder. The `kind` field shows it wherever the startup notice is shown.
+pub(super) fn log(version: Option<&Version>, optout: Option<OptionsProbe>) {
+    if let Some(text) = reminder(version, optout) {
         tracing::info!(target: "telemetry", kind = "notice", "{text}");
     }
+}
+
+/// Returns a reminder that the agent's opt-out doesn't apply to the node, unless the node is opted out too.
+fn reminder(version: Option<&Version>, optout: Option<OptionsProbe>) -> Option<String> {
+    let verb = match optout {
+        Some(OptionsProbe::OptedOut) => return None,
+        Some(OptionsProbe::NotOptedOut) if version.is_some() => "still sends",
+        _ => "may still send",
+    };
+    describe(verb, version, optout)
 }
 
 /// Describes the report and how to stop it. Returns `None` for versions before 23.10, which have no such report.
