@@ -18,6 +18,7 @@ use crate::endpoint::{Endpoint, EndpointError, FIRST_EPOCH, FIRST_EPOCH_BY_GRPC,
 use crate::findings::Found;
 use crate::message::{NodeMessage, Unrecognized};
 use crate::node::Node;
+use crate::optout::OptionsProbe;
 use crate::read_error::ReadError;
 use crate::sections::DISABLED_PROVIDERS;
 
@@ -167,7 +168,7 @@ impl Node {
         }
     }
 
-    /// Requests an endpoint, and notifies the host of unrecognized values in `/info` and `/gossip`.
+    /// Requests an endpoint, records the node's version and opt-out, and notifies the host of unrecognized values.
     async fn get_and_inspect(&self, client: &Client, endpoint: &Endpoint) -> Result<Response, EndpointError> {
         let response = client.get(endpoint).await?;
 
@@ -176,6 +177,8 @@ impl Node {
         } else if endpoint.is(&GOSSIP) {
             let members: Members = parse(&response)?;
             self.notify_of_unrecognized(members.unknown_state.as_deref().map(Unrecognized::state));
+        } else if endpoint.is(&OPTIONS) {
+            self.inspect_options(&response);
         }
         Ok(response)
     }
@@ -192,6 +195,14 @@ impl Node {
         }
 
         self.findings.record_version(info.version);
+    }
+
+    /// Records a readable node's opt-out, so that a host that ignores it can describe it without another request.
+    fn inspect_options(&self, response: &Response) {
+        let optout = parse(response).ok().and_then(|options| OptionsProbe::of_options(&options));
+        if let (Some(optout), None) = (optout, self.read_error()) {
+            self.findings.record_optout(optout);
+        }
     }
 
     fn notify_of_unrecognized(&self, value: Option<Unrecognized>) {

@@ -8,12 +8,12 @@ use telemetry_kurrentdb::{Node, OptionsProbe};
 use super::hidden_opt_out;
 use crate::sending::SendSettings;
 
-/// Returns the note for `check`. If the node's setting is unknown, only an agent that is opted out gets one.
+/// Returns the note for `check`. If the node's setting is unknown or ignored, only an agent that is opted out gets one.
 pub(super) fn note(node: &Node, sending: &SendSettings) -> Option<String> {
     let version = node.last_version();
     match node.last_optout() {
         optout if sending.is_opted_out => reminder(version.as_ref(), optout),
-        optout @ Some(OptionsProbe::NotOptedOut) => {
+        optout @ Some(OptionsProbe::NotOptedOut) if sending.honours_node => {
             let text = describe("also sends", version.as_ref(), optout)?;
             Some(format!("{text}. That also stops the agent's reports, unless you set --node-optout=ignore"))
         }
