@@ -12,6 +12,7 @@ use telemetry_files::systemd;
 
 use super::files::warn_about_ignored_database;
 use super::options::DATABASE;
+use crate::files::is_same_file;
 
 /// The service's systemd environment file.
 const ENVIRONMENT_FILE: &str = "/etc/telemetry-receiver/telemetry-receiver.env";
@@ -62,7 +63,8 @@ pub(super) fn missing_settings(definition: &clap::Command, matches: &ArgMatches)
     MissingSettings { arguments, variables }
 }
 
-/// Returns whether a command gets the service's settings. Its catalogue would retype the fields of another product.
+/// Returns whether a command gets the service's settings. They apply only to the service's database, because the
+/// service's catalogue would change the types of another product's fields.
 fn inherits_settings(command: &clap::Command, matches: &ArgMatches, environment_file: &str) -> bool {
     if command.get_name() != "copy" {
         return lacks_database(command, matches);
@@ -90,7 +92,7 @@ fn is_service_database(location: &Path, environment_file: &str) -> bool {
         let names = database_name(&url).zip(database_name(&service));
         return url.contains("://") && names.is_none_or(|(given, service)| given == service);
     }
-    matches!((fs::canonicalize(location), fs::canonicalize(service)), (Ok(given), Ok(service)) if given == service)
+    is_same_file(location, Path::new(&service))
 }
 
 /// Returns the database that a URL names, if any. `Location::read` can't be used, because it changes the trusted CAs.

@@ -124,6 +124,11 @@ pub(crate) fn is_stdio(path: &Path) -> bool {
     path == Path::new("-")
 }
 
+/// Returns `true` if both paths lead to the same existing file.
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
+    matches!((one.canonicalize(), other.canonicalize()), (Ok(one), Ok(other)) if one == other)
+}
+
 /// The message for a temporary file that can't be written.
 pub(crate) fn temporary_failure(cause: &io::Error) -> String {
     let directory = temporary_directory();
