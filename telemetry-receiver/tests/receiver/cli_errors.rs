@@ -163,6 +163,13 @@ fn quoted_path_is_used_with_one_warning() {
 }
 
 #[test]
+fn serve_warns_about_a_quoted_path() {
+    let receiver = TestReceiver::with(&["--key-file", "'key'"]);
+
+    assert_contains(&receiver.log(), "--key-file path starts with a quote");
+}
+
+#[test]
 fn directory_in_place_of_the_database_is_named() {
     let directory = tempfile::tempdir().unwrap();
     fs::create_dir(directory.path().join("data")).unwrap();
