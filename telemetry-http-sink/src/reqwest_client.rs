@@ -1,4 +1,4 @@
-//! Builds `reqwest` clients that follow the sink's rules for redirects, retries and timeouts.
+//! Builds `reqwest` clients that follow the sink's rules for redirects, retries, timeouts and response headers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,5 +44,9 @@ pub(crate) fn build_with_limits(builder: ClientBuilder, connect_timeout: Duratio
         .retry(retry::never())
         .connect_timeout(connect_timeout)
         .pool_max_idle_per_host(0)
+        // Tolerate the same malformed headers as `Connection::over`.
+        .http1_allow_obsolete_multiline_headers_in_responses(true)
+        .http1_allow_spaces_after_header_name_in_responses(true)
+        .http1_ignore_invalid_headers_in_responses(true)
         .build()
 }

@@ -45,7 +45,16 @@ impl Connection {
     pub async fn over(stream: Box<dyn Stream>) -> hyper::Result<Self> {
         let interim_responses = Arc::new(AtomicUsize::new(0));
         let stream = TokioIo::new(LimitedStream { stream, interim_responses: interim_responses.clone() });
-        let (sender, connection) = http1::Builder::new().max_headers(MOST_HEADERS).handshake(stream).await?;
+
+        // Tolerate malformed headers as curl does, because nginx sends a multi-line `add_header` as it is written. The
+        // three options belong together: the last alone would skip `Content-Length : 2` as invalid.
+        let (sender, connection) = http1::Builder::new()
+            .max_headers(MOST_HEADERS)
+            .allow_obsolete_multiline_headers_in_responses(true)
+            .allow_spaces_after_header_name_in_responses(true)
+            .ignore_invalid_headers_in_responses(true)
+            .handshake(stream)
+            .await?;
 
         // The task's result can be ignored, because `send` returns the same errors.
         tokio::spawn(connection.with_upgrades());
