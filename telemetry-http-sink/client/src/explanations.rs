@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::fmt;
+use std::net::IpAddr;
 
 use rustls::{AlertDescription, CertificateError, PeerIncompatible};
 
@@ -63,10 +64,11 @@ impl Explanation {
                 PeerIncompatible::ServerDoesNotSupportTls12Or13
                 | PeerIncompatible::ServerTlsVersionIsDisabledByOurConfig,
             ) => Self::new("the server supports neither TLS 1.2 nor TLS 1.3", "enable one of them on the server"),
-            // Servers send this alert if there is no shared cipher, or the client doesn't support their key type.
+            // Servers send this alert if there is no shared cipher or curve, or the client doesn't support their key type.
             rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) | rustls::Error::PeerIncompatible(_) => {
                 Self::new(
-                    "the server offers no supported cipher or key type (expected ECDHE with an RSA, P-256 or P-384 key)",
+                    "the server offers no supported cipher, curve or key type (expected AES-GCM or ChaCha20, \
+                     ECDHE with X25519, P-256 or P-384, and an RSA, P-256 or P-384 key)",
                     "change the server's TLS settings",
                 )
             }
@@ -78,7 +80,8 @@ impl Explanation {
     fn of_certificate(error: &CertificateError) -> Self {
         use CertificateError as Cause;
 
-        const OTHER_NAME: &str = "correct the URL or add the host name to the certificate";
+        const OTHER_NAME: &str =
+            "correct the URL, or add its host to the certificate's subjectAltName as DNS:NAME or IP:ADDRESS";
         const REISSUE: &str = "issue a new server certificate";
 
         match error {
@@ -110,10 +113,15 @@ impl Explanation {
                  (expected SHA-256 with an RSA, P-256 or P-384 key)",
                 "issue a new server certificate with SHA-256, from a CA with such a key",
             ),
-            // `rustls` doesn't re-export this `rustls-webpki` error, so match on its `Debug` output.
+            // `rustls` doesn't re-export these `rustls-webpki` errors, so match on their `Debug` output.
             Cause::Other(other) if format!("{other:?}").contains("CaUsedAsEndEntity") => {
                 Self::new("the certificate is a CA certificate (expected basicConstraints=CA:FALSE)", REISSUE)
             }
+            // The agent recognizes this cause by the words "X.509 v1".
+            Cause::Other(other) if format!("{other:?}").contains("UnsupportedCertVersion") => Self::new(
+                "X.509 v1 certificates aren't supported",
+                "reissue the certificate with its host in subjectAltName, as DNS:NAME or IP:ADDRESS",
+            ),
             _ => Self::new("the certificate or its chain is invalid", REISSUE),
         }
     }
@@ -157,9 +165,15 @@ pub fn is_other_authority(error: &CertificateError) -> bool {
 }
 
 /// Lists the names in a certificate. `rustls` writes each with its kind, such as `DnsName("node.example.com")`.
+///
+/// An IP address that is listed as a DNS name gets the prefix `DNS:`, because it doesn't match that address.
 #[must_use]
 pub fn certificate_names(presented: &[String]) -> String {
-    let name = |text: &String| text.trim_end_matches(['"', ')']).rsplit(['"', '(']).next().map(str::to_owned);
+    let name = |text: &String| {
+        let name = text.trim_end_matches(['"', ')']).rsplit(['"', '(']).next()?;
+        let is_misplaced_address = text.starts_with("DnsName") && name.parse::<IpAddr>().is_ok();
+        Some(if is_misplaced_address { format!("DNS:{name}") } else { name.to_owned() })
+    };
     let names: Vec<_> = presented.iter().filter_map(name).collect();
     if names.is_empty() { "no host name".to_owned() } else { names.join(", ") }
 }
@@ -171,6 +185,25 @@ mod tests {
     #[test]
     fn client_certificate_constant_matches_its_explanation() {
         assert_eq!(Explanation::client_certificate().to_string(), CLIENT_CERTIFICATE);
+    }
+
+    #[test]
+    fn v1_certificate_is_told_to_get_a_subject_alt_name() {
+        // The outline of a certificate that starts with its serial number, because v1 has no version field.
+        let certificate = b"\x30\x0a\x30\x03\x02\x01\x01\x30\x00\x03\x01\x00".as_slice().into();
+        let error = rustls::server::ParsedCertificate::try_from(&certificate).err().unwrap();
+
+        assert_eq!(
+            explain(&error),
+            "X.509 v1 certificates aren't supported. Fix: reissue the certificate with its host in subjectAltName, as \
+             DNS:NAME or IP:ADDRESS"
+        );
+    }
+
+    #[test]
+    fn address_that_is_listed_as_a_dns_name_is_marked() {
+        let presented = [r#"DnsName("db")"#, r#"DnsName("10.0.0.1")"#, "IpAddress(10.0.0.2)"].map(str::to_owned);
+        assert_eq!(certificate_names(&presented), "db, DNS:10.0.0.1, 10.0.0.2");
     }
 
     #[test]

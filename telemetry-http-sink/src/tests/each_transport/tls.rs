@@ -23,7 +23,7 @@ fn check_trusting(ca: &Authority, collector: &Collector, expected: &str) {
 
 #[test]
 fn invalid_server_certificates_prevent_sending() {
-    let fix = "correct the URL or add the host name to the certificate";
+    let fix = "correct the URL, or add its host to the certificate's subjectAltName as DNS:NAME or IP:ADDRESS";
     let other_name = |names| format!("refused: the certificate is for {names}, not 127.0.0.1. Fix: {fix}");
     let ca = Authority::new().unwrap();
 
@@ -132,8 +132,8 @@ fn failed_tls_handshake_never_falls_back_to_plaintext() {
     );
 
     let alert = Step::Send(b"\x15\x03\x03\0\x02\x02\x28".to_vec());
-    let refused = "refused: the server offers no supported cipher or key type (expected ECDHE with an RSA, P-256 or P-384 \
-                   key). Fix: change the server's TLS settings";
+    let refused = "refused: the server offers no supported cipher, curve or key type (expected AES-GCM or ChaCha20, \
+                   ECDHE with X25519, P-256 or P-384, and an RSA, P-256 or P-384 key). Fix: change the server's TLS settings";
     check(vec![Step::ReadSome, alert], LONG_DEADLINES, refused);
 
     let internal_error = Step::Send(b"\x15\x03\x03\0\x02\x02\x50".to_vec());
