@@ -1,7 +1,6 @@
 //! The shorter examples of `docs/library` and `docs/reference/library.md`. The longer ones are crates in `examples`.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-use std::error::Error;
 use std::path::Path;
 use std::time::Duration;
 
@@ -132,12 +131,19 @@ fn with_private_ca(telemetry: Builder, url: &str, ca_file: &Path) -> Result<Buil
     Ok(telemetry.setting(HttpEndpoint::parse(url)?.ca_file(ca_file)))
 }
 
-fn with_proxy(telemetry: Builder, url: &str, https_proxy: &str) -> Result<Builder, Box<dyn Error>> {
-    let mut endpoint = HttpEndpoint::parse(url)?;
-    if !https_proxy.is_empty() {
-        endpoint = endpoint.proxy(HttpProxy::parse(https_proxy)?);
+fn with_proxy(setup: Setup, url: &str) -> Builder {
+    let mut values = ["https_proxy", "HTTPS_PROXY"].into_iter().filter_map(std::env::var_os);
+    let (Some(proxy), Ok(endpoint)) = (values.find(|value| !value.is_empty()), HttpEndpoint::parse(url)) else {
+        return setup.endpoint(url).builder();
+    };
+
+    match HttpProxy::parse(&proxy.to_string_lossy()) {
+        Ok(proxy) => setup.builder().setting(endpoint.proxy(proxy)),
+        Err(error) => {
+            log::warn!("Can't use the proxy for usage reports: {error}");
+            setup.endpoint("").builder()
+        }
     }
-    Ok(telemetry.setting(endpoint))
 }
 
 #[expect(dead_code, reason = "its result is fixed at compile time, so it only has to compile")]
@@ -279,25 +285,31 @@ fn server_trusts_a_private_ca() {
 }
 
 #[test]
-fn reports_use_the_configured_proxy() {
-    let ca = Authority::new().unwrap();
-
-    // Provide the system's root certificates, because this machine may have none.
-    if !Rerun::is_child() {
-        Rerun::this_test().variable("SSL_CERT_FILE", ca.file()).run();
+fn reports_never_bypass_the_configured_proxy() {
+    if Rerun::is_child() {
+        let url = std::env::var("ENDPOINT").unwrap();
+        let telemetry = with_proxy(Setup::new(PRODUCT, "1.0.0").endpoint(&url), &url);
+        let _outcome = without_waits(telemetry).log_to(|_| Ok(())).report_once(std::future::pending());
         return;
     }
 
+    let ca = Authority::new().unwrap();
     let collector = Collector::encrypted(ca.certificate(Flaw::None).unwrap()).unwrap();
     let proxy = Collector::start().unwrap();
     proxy.answering_with(vec![Answer::status(403)]);
+    let report_with = |name: &str, value: &str| {
+        let child = Rerun::this_test().variable("SSL_CERT_FILE", ca.file()).variable("ENDPOINT", collector.url());
+        child.variable(name, value).run();
+    };
 
-    let telemetry = with_proxy(without_waits(orbit("")), &collector.url(), &proxy.url()).unwrap();
-    let _outcome = telemetry.log_to(|_| Ok(())).report_once(std::future::pending());
-
-    assert_eq!(proxy.received()[0].method, "CONNECT");
+    report_with("HTTPS_PROXY", &proxy.url());
+    report_with("https_proxy", &proxy.url().replace("http://", ""));
+    report_with("HTTPS_PROXY", &proxy.url().replace("http", "socks5"));
+    assert_eq!(Vec::from_iter(proxy.received().into_iter().map(|request| request.method)), ["CONNECT"; 2]);
     assert_eq!(collector.connections(), 0);
-    assert!(with_proxy(orbit(""), &collector.url(), "").is_ok());
+
+    report_with("HTTPS_PROXY", "");
+    assert_eq!(collector.received().len(), 1);
 }
 
 #[test]
