@@ -50,7 +50,7 @@ elif [[ ! $code =~ telemetry-receiver\ (serve|restore) ]]; then
 fi
 
 # Most `sudo` commands inspect the installed services, so also start an agent and wait for its first report.
-if [[ $code = "sudo telemetry-"* && ! $code =~ receiver\ (backup|restore|copy) ]]; then
+if [[ $code = "sudo telemetry-"* && ! $code =~ receiver\ (backup|restore|copy|erase) ]]; then
     export TELEMETRY_AGENT_NODE=http://127.0.0.1:2113
     export TELEMETRY_AGENT_ENDPOINT=http://127.0.0.1:8480/v1/reports
     export TELEMETRY_AGENT_STATE_DIR=service-$$
