@@ -67,8 +67,8 @@ impl Explanation {
             // Servers send this alert if there is no shared cipher or curve, or the client doesn't support their key type.
             rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) | rustls::Error::PeerIncompatible(_) => {
                 Self::new(
-                    "the server offers no supported cipher, curve or key type (expected AES-GCM or ChaCha20, \
-                     ECDHE with X25519, P-256 or P-384, and an RSA, P-256 or P-384 key)",
+                    "the server offers no supported cipher, curve or key type (expected AES-GCM or ChaCha20; \
+                     ECDHE with X25519, P-256 or P-384; and an RSA, P-256 or P-384 key)",
                     "change the server's TLS settings",
                 )
             }
@@ -119,7 +119,7 @@ impl Explanation {
             }
             // The agent recognizes this cause by the words "X.509 v1".
             Cause::Other(other) if format!("{other:?}").contains("UnsupportedCertVersion") => Self::new(
-                "X.509 v1 certificates aren't supported",
+                "the certificate or one in its chain is X.509 v1, which is not supported",
                 "reissue the certificate with its host in subjectAltName, as DNS:NAME or IP:ADDRESS",
             ),
             _ => Self::new("the certificate or its chain is invalid", REISSUE),
@@ -195,8 +195,8 @@ mod tests {
 
         assert_eq!(
             explain(&error),
-            "X.509 v1 certificates aren't supported. Fix: reissue the certificate with its host in subjectAltName, as \
-             DNS:NAME or IP:ADDRESS"
+            "the certificate or one in its chain is X.509 v1, which is not supported. Fix: reissue the certificate \
+             with its host in subjectAltName, as DNS:NAME or IP:ADDRESS"
         );
     }
 

@@ -132,8 +132,8 @@ fn failed_tls_handshake_never_falls_back_to_plaintext() {
     );
 
     let alert = Step::Send(b"\x15\x03\x03\0\x02\x02\x28".to_vec());
-    let refused = "refused: the server offers no supported cipher, curve or key type (expected AES-GCM or ChaCha20, \
-                   ECDHE with X25519, P-256 or P-384, and an RSA, P-256 or P-384 key). Fix: change the server's TLS settings";
+    let refused = "refused: the server offers no supported cipher, curve or key type (expected AES-GCM or ChaCha20; \
+                   ECDHE with X25519, P-256 or P-384; and an RSA, P-256 or P-384 key). Fix: change the server's TLS settings";
     check(vec![Step::ReadSome, alert], LONG_DEADLINES, refused);
 
     let internal_error = Step::Send(b"\x15\x03\x03\0\x02\x02\x50".to_vec());
