@@ -287,7 +287,7 @@ fn server_trusts_a_private_ca() {
 #[test]
 fn reports_never_bypass_the_configured_proxy() {
     if Rerun::is_child() {
-        let url = std::env::var("ENDPOINT").unwrap();
+        let url = std::env::var_os("ENDPOINT").unwrap().into_string().unwrap();
         let telemetry = with_proxy(Setup::new(PRODUCT, "1.0.0").endpoint(&url), &url);
         let _outcome = without_waits(telemetry).log_to(|_| Ok(())).report_once(std::future::pending());
         return;
