@@ -22,6 +22,13 @@ fn reports_get_503_until_the_clock_is_set() {
     assert_eq!(receiver.export(&[])[0]["day"], time(0)[..10]);
 }
 
+#[test]
+fn reports_are_accepted_from_2026_on() {
+    for (time, status) in [("2025-12-31T23:59:59Z", 503), ("2026-01-01T00:00:00Z", 202)] {
+        assert_eq!(TestReceiver::start_at(time).post(&[], &report(1, 1, "26.1.0")).status, status, "{time}");
+    }
+}
+
 /// On its first start, the receiver has no way to detect that the clock is ahead.
 #[test]
 fn starting_with_the_clock_in_the_future_loses_no_reports() {
