@@ -96,7 +96,7 @@ async fn read_start(query: &Query<'_>, start: Day, fields: &[&str], last_day: &S
 
 /// Explains why the filter can't be evaluated on the last day.
 async fn why_unknown(query: &Query<'_>) -> sqlx::Result<PageError> {
-    if query.snapshot.lock().await.is_upgrading().await? {
+    if query.snapshot.lock().await.is_upgrading(Day::today()).await? {
         return Ok(PageError::UPGRADING);
     }
 

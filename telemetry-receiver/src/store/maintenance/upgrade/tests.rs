@@ -134,7 +134,7 @@ async fn reports_received_during_an_upgrade_are_kept_and_deduplicated() {
 async fn upgrade_is_in_progress_until_migrated_days_are_rolled_up() {
     let archive = Archive::unpack(COUNTED_BY_NODES);
     let store = archive.open().await;
-    let is_upgrading = async || store.snapshot().await.unwrap().is_upgrading().await.unwrap();
+    let is_upgrading = async || store.snapshot().await.unwrap().is_upgrading(TODAY).await.unwrap();
     assert!(is_upgrading().await);
 
     super::finish(&store).await.unwrap();
