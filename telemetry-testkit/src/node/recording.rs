@@ -2,12 +2,15 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use jiff::Timestamp;
 use regex_lite::Regex;
 
 use super::files::{read, root};
 use super::grpc::{GrpcCall, READ_STREAM};
+use super::node_time;
 use super::responses::{FIRST_EPOCH, GOSSIP, INFO, OPTIONS, PROJECTIONS, Responses, STATISTICS, SUBSCRIPTIONS};
 use crate::peers::answer::Answer;
 
@@ -21,6 +24,9 @@ const BODIES: [(&str, &str); 7] = [
     (SUBSCRIPTIONS, "subscriptions.json"),
     (FIRST_EPOCH, "epoch-0.json"),
 ];
+
+/// How long a replayed node has been running when it starts.
+const UPTIME: Duration = Duration::from_hours(30 * 24);
 
 /// A folder with the responses of one node, and the telemetry message that the node itself logged.
 #[derive(Debug, Clone)]
@@ -96,8 +102,18 @@ impl Recording {
         let Some((_, file)) = BODIES.iter().find(|(known, _)| *known == path) else {
             bail!("{path} has no recorded body");
         };
-        Ok(answer.with_header("content-type", content_type).with_body(self.text(file)?))
+        let body = with_past_start_time(&self.text(file)?)?;
+        Ok(answer.with_header("content-type", content_type).with_body(body))
     }
+}
+
+/// Replaces the node's start time, which would lie in the future on a machine whose clock lags.
+///
+/// This edits the text, because parsing it would change the order and the number formats that the node sent.
+fn with_past_start_time(body: &str) -> Result<String> {
+    let start = node_time(Timestamp::now().checked_sub(UPTIME)?);
+    let recorded = Regex::new(r#""proc-startTime": "[^"]+""#)?;
+    Ok(recorded.replace(body, format!(r#""proc-startTime": {start}"#)).into_owned())
 }
 
 fn collect_names(folder: &Path, names: &mut Vec<String>) -> Result<()> {
