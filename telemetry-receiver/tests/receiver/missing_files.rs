@@ -28,8 +28,8 @@ fn while_open(database: &Path, work: impl FnOnce()) {
 }
 
 #[test]
-fn reports_are_refused_while_the_database_or_its_wal_is_gone() {
-    for name in ["telemetry.sqlite", "telemetry.sqlite-wal"] {
+fn reports_are_refused_while_any_of_the_three_database_files_is_gone() {
+    for name in ["telemetry.sqlite", "telemetry.sqlite-wal", "telemetry.sqlite-shm"] {
         let receiver = TestReceiver::start();
         assert_eq!(post(&receiver, 1), 202);
 
