@@ -1,8 +1,9 @@
 //! No report is accepted into an SQLite file that is gone, and a file without its data never passes for the database.
 
-use std::fs;
+use std::fs::{self, File};
 use std::path::Path;
 
+use rustix::process::Signal;
 use telemetry_testkit::{http, wait_until};
 
 use crate::fixtures::stopped_receiver;
@@ -55,6 +56,39 @@ fn reports_are_refused_after_the_database_was_replaced_by_a_copy() {
     fs::rename(receiver.path("copy"), receiver.path("telemetry.sqlite")).unwrap();
 
     assert_eq!(post(&receiver, 2), 503);
+}
+
+#[test]
+fn command_is_refused_if_the_index_is_deleted_while_it_waits_for_the_lock() {
+    let receiver = TestReceiver::start();
+    assert_eq!(post(&receiver, 1), 202);
+    let lock = File::create(receiver.path("telemetry.sqlite.lock")).unwrap();
+    lock.lock().unwrap();
+
+    let log = receiver.path("verify.log");
+    let mut verify = receiver.command(&["verify"]).stderr(File::create(&log).unwrap()).spawn().unwrap();
+    wait_until(|| fs::read_to_string(&log).unwrap().contains("Waiting for another"));
+    fs::remove_file(receiver.path("telemetry.sqlite-shm")).unwrap();
+    drop(lock);
+
+    assert_eq!(verify.wait().unwrap().code(), Some(2));
+    assert_contains(&fs::read_to_string(&log).unwrap(), "the running receiver doesn't use telemetry.sqlite-shm");
+}
+
+#[test]
+fn import_works_beside_a_reader_without_write_access() {
+    let mut receiver = TestReceiver::start();
+    assert_eq!(post(&receiver, 1), 202);
+    receiver.signal(Signal::KILL);
+    receiver.wait();
+
+    // Such a reader can't rebuild the index that the receiver has left behind, so it keeps its own in memory.
+    let read_only = format!("file:{}?mode=ro&readonly_shm=1", receiver.path("telemetry.sqlite").display());
+    while_open(read_only.as_ref(), || {
+        receiver.import(&[], [exported(&report(2, 2, "26.1.0"), 1, 2)]);
+    });
+
+    receiver.verify(2);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use telemetry_testkit::{Page, skip_unless, succeed};
 use crate::damaged_files::{damage, overwrite, root_page};
 use crate::expired_days::{change_catalogue, expire, orders_as, shops};
 use crate::fixtures::{stopped_receiver, with_lines};
-use crate::support::{PROGRAM, TestReceiver, exported, report};
+use crate::support::{PROGRAM, TestReceiver, assert_contains, exported, report};
 
 /// Returns the part of the page between this heading and the next.
 fn section(heading: &str) -> Page {
@@ -130,6 +130,29 @@ fn rescue_keeps_all_reports_whichever_files_were_deleted() {
 
         receiver.verify(21);
     }
+}
+
+#[test]
+fn import_is_refused_without_the_index_and_the_rescue_keeps_all_reports() {
+    let [copy, check, put_back] = steps("Rescue a deleted database").try_into().unwrap();
+    let mut receiver = stopped_receiver();
+    receiver.restart();
+    assert_eq!(receiver.post(&[], &report(21, 21, "26.1.0")).status, 202);
+    fs::write(receiver.path("nightly"), exported(&report(22, 22, "26.1.0"), 1, 22).to_string()).unwrap();
+
+    fs::remove_file(receiver.path("telemetry.sqlite-wal")).unwrap();
+    fs::remove_file(receiver.path("telemetry.sqlite-shm")).unwrap();
+
+    assert_contains(&receiver.fail(&["import", "nightly"]), r#"follow "Rescue a deleted database""#);
+    assert!(!receiver.path("telemetry.sqlite-shm").exists());
+
+    run(&receiver, &copy);
+    run(&receiver, &check);
+    stop(&mut receiver);
+    run(&receiver, &put_back);
+
+    receiver.verify(21);
+    assert_eq!(receiver.succeed(&["import", "nightly"]), "Imported 1 report\n");
 }
 
 #[test]
