@@ -168,6 +168,27 @@ fn prerelease_without_a_patch_number_is_not_widened_to_its_series() {
 }
 
 #[test]
+fn prerelease_precedes_its_release_whatever_separates_its_tag() {
+    for prerelease in ["0.6.2-dev.3", "0.6.2.dev3", "0.6.2.dev3+g1a2b3c4", "0.6.2.Beta1"] {
+        let versions = ["0.6.1", prerelease, "0.6.2", "0.6.2.post1"];
+
+        assert_eq!(matching("version", "0.6.2..0.6.2", &versions), ["0.6.2", "0.6.2.post1"]);
+        assert_eq!(matching("version", "0.6.2..", &versions), ["0.6.2", "0.6.2.post1"]);
+        assert_eq!(matching("version", "..0.6.2", &versions), versions);
+        assert_eq!(matching(OLDEST, "0.6..0.6", &versions), versions);
+    }
+
+    assert_eq!(matching(OLDEST, "2026.12..2026.12", &["2026.12.dev3"]), ["2026.12.dev3"]);
+}
+
+#[test]
+fn range_includes_the_builds_of_its_upper_limit() {
+    let kernels = ["5.14.0-427.13.1.el9_4.x86_64", "5.14.0-427.16.1.el9_4.x86_64"];
+
+    assert_eq!(matching("environment.osVersion", "..5.14.0-427.13.1", &kernels), ["5.14.0-427.13.1.el9_4.x86_64"]);
+}
+
+#[test]
 fn range_with_patch_number_compares_full_versions() {
     let versions = ["3.9.0", "3.10.0", "3.10.1", "4.0.7", "4.1.0"];
     assert_eq!(matching("version", "3.10.1..4.0", &versions), ["3.10.1", "4.0.7"]);
