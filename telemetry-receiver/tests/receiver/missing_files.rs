@@ -76,6 +76,18 @@ fn command_is_refused_if_the_index_is_deleted_while_it_waits_for_the_lock() {
 }
 
 #[test]
+fn copy_with_the_key_file_of_its_source_is_refused_without_the_index() {
+    let receiver = TestReceiver::start();
+    receiver.succeed(&["backup", "old.sqlite"]);
+    fs::copy(receiver.path("telemetry.key"), receiver.path("old.key")).unwrap();
+    fs::remove_file(receiver.path("telemetry.sqlite-shm")).unwrap();
+
+    let error = receiver.fail(&["copy", "--from", "old.sqlite", "--to", "telemetry.sqlite"]);
+
+    assert_contains(&error, "the running receiver doesn't use telemetry.sqlite-shm");
+}
+
+#[test]
 fn import_works_beside_a_reader_without_write_access() {
     let mut receiver = TestReceiver::start();
     assert_eq!(post(&receiver, 1), 202);
