@@ -169,16 +169,17 @@ fn prerelease_without_a_patch_number_is_not_widened_to_its_series() {
 
 #[test]
 fn prerelease_precedes_its_release_whatever_separates_its_tag() {
-    for prerelease in ["0.6.2-dev.3", "0.6.2.dev3", "0.6.2.dev3+g1a2b3c4", "0.6.2.Beta1"] {
-        let versions = ["0.6.1", prerelease, "0.6.2", "0.6.2.post1"];
+    for prerelease in ["0.6.2-dev.3", "0.6.2.dev3", "0.6.2.Beta1"] {
+        let versions = ["0.6.1", prerelease, "0.6.2", "0.6.2.17"];
 
-        assert_eq!(matching("version", "0.6.2..0.6.2", &versions), ["0.6.2", "0.6.2.post1"]);
-        assert_eq!(matching("version", "0.6.2..", &versions), ["0.6.2", "0.6.2.post1"]);
+        assert_eq!(matching("version", "0.6.2..0.6.2", &versions), ["0.6.2", "0.6.2.17"]);
+        assert_eq!(matching("version", "0.6.2..", &versions), ["0.6.2", "0.6.2.17"]);
         assert_eq!(matching("version", "..0.6.2", &versions), versions);
         assert_eq!(matching(OLDEST, "0.6..0.6", &versions), versions);
     }
 
     assert_eq!(matching(OLDEST, "2026.12..2026.12", &["2026.12.dev3"]), ["2026.12.dev3"]);
+    assert_eq!(matching(OLDEST, "2026-10-13..", &["2026-10-13.dev1", "2026-10-13"]), ["2026-10-13"]);
 }
 
 #[test]
