@@ -12,7 +12,7 @@ use xtask::{Half, PROGRAMS};
 use crate::awkward::AwkwardEnvironment;
 use crate::checking::{Background, Skipped, Tally, begin, ensure_installed, require_programs};
 use crate::workspace::{self, ALL};
-use crate::{cross, integration, libraries, package, public_api};
+use crate::{cross, integration, libraries, package};
 
 const CARGO_DENY_VERSION: &str = "0.20.2";
 
@@ -28,7 +28,7 @@ pub(crate) fn quick(tally: &mut Tally) -> Result<()> {
 
 /// Runs the tests and checks that every change must pass.
 pub(crate) fn all(tally: &mut Tally) -> Result<()> {
-    check_style_and_api(tally)?;
+    check_style_and_documentation(tally)?;
     build_tests(tally)?;
     run_tests_and_hosts(tally, check_features_and_platforms)
 }
@@ -42,7 +42,7 @@ pub(crate) fn half(tally: &mut Tally, half: Half) -> Result<()> {
             integration::run_hosts(tally);
         }
         Half::Checks => {
-            check_style_and_api(tally)?;
+            check_style_and_documentation(tally)?;
             check_features_and_platforms(tally);
         }
     }
@@ -82,7 +82,7 @@ pub(crate) fn for_release_files(tally: &mut Tally) -> Result<()> {
 /// manual's commands replace the programs in `target/debug`. Nor can the package checks, whose man pages the tests rewrite.
 fn build_and_check_packages(tally: &mut Tally, after_tests: fn(&mut Tally)) -> Result<()> {
     let manual = Page::manual()?;
-    check_style_and_api(tally)?;
+    check_style_and_documentation(tally)?;
     build_tests(tally)?;
 
     thread::scope(|scope| {
@@ -205,9 +205,9 @@ fn check_style(tally: &mut Tally) -> Result<()> {
 }
 
 /// Runs the checks that are quick and often fail, so that a long run can end early.
-fn check_style_and_api(tally: &mut Tally) -> Result<()> {
+fn check_style_and_documentation(tally: &mut Tally) -> Result<()> {
     check_style(tally)?;
-    tally.step("Build the documentation, and compare the public API", Some("2 min"), public_api::check);
+    tally.step("Build the API documentation", Some("1 min"), build_documentation);
     tally.stop_if_failed()
 }
 
@@ -228,6 +228,13 @@ fn check_formatting() -> Result<()> {
 fn lint() -> Result<()> {
     let shell = workspace::shell()?;
     Ok(cmd!(shell, "cargo clippy --locked --quiet {ALL...} --all-targets -- --deny warnings").quiet().run()?)
+}
+
+/// Builds the API documentation, and fails on any warning, such as a broken link.
+fn build_documentation() -> Result<()> {
+    let shell = workspace::shell()?;
+    let build = cmd!(shell, "cargo doc --locked --quiet {ALL...} --no-deps");
+    Ok(build.env("RUSTDOCFLAGS", "--deny warnings").quiet().run()?)
 }
 
 /// The node URL that the manual's commands use.

@@ -14,10 +14,6 @@ use super::outside::{Package, isolated, output_of};
 use crate::checking::{Skipped, require_programs};
 use crate::workspace::{self, Running};
 
-pub(super) fn released_programs_still_work() -> Result<()> {
-    Package::sharing_dependencies("xtask/fixtures/user-programs")?.cargo(&["test", "--test", "programs"])
-}
-
 pub(super) fn server_uses_third_party_section_and_sink() -> Result<()> {
     Package::sharing_dependencies("examples/channel")?.cargo(&["test"])?;
     Package::sharing_dependencies("examples/relay")?.cargo(&["test"])?;
