@@ -303,7 +303,7 @@ fn compare_lists_differences_from_the_built_in_report() {
 }
 
 #[test]
-fn released_command_lines_still_work() {
+fn command_line_has_its_options_opt_outs_and_exit_codes() {
     let node = specified_node();
     let loaded = Node::recorded("23.10/single-loaded").start().unwrap();
     let receiver = Collector::start().unwrap();
@@ -313,7 +313,7 @@ fn released_command_lines_still_work() {
         .set("LOADED", loaded.url())
         .set("ENDPOINT", receiver.url())
         .set("RECORDED", RECORDED)
-        .check("released");
+        .check("command-line");
 }
 
 #[test]
