@@ -10,7 +10,7 @@ use telemetry_files::json::UntrustedValue;
 const REQUIRED_KEYS: [&str; 3] = ["counts", "fields", "lastReport"];
 
 /// The other keys of this and earlier releases.
-const OPTIONAL_KEYS: [&str; 5] = ["installation", "notice", "sentInstallations", "spread", "waited"];
+const OPTIONAL_KEYS: [&str; 6] = ["installation", "notice", "offOnPage", "sentInstallations", "spread", "waited"];
 
 /// Returns `true` if a file with this content isn't a state file, not even a damaged one.
 pub(super) fn is_foreign(content: &[u8]) -> bool {
