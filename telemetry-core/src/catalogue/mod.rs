@@ -9,6 +9,8 @@
 #[cfg(feature = "engine")]
 mod fields;
 #[cfg(feature = "engine")]
+pub(crate) mod fields_file;
+#[cfg(feature = "engine")]
 mod json;
 #[cfg(feature = "engine")]
 mod markdown;
