@@ -15,9 +15,6 @@ use telemetry_http_client::{Explanation, cause, certificate_names, is_other_auth
 pub enum ConnectError {
     /// No root certificates are installed on this machine.
     NoCertificates,
-    /// The certificates that `SSL_CERT_FILE` or `SSL_CERT_DIR` points to exceed the size limit.
-    #[deprecated = "`SSL_CERT_FILE` and `SSL_CERT_DIR` have no file limit"]
-    CertificatesOutOfBounds,
     /// `SSL_CERT_FILE` or `SSL_CERT_DIR` doesn't point to any usable certificates.
     VariableWithoutCertificates(Line),
     /// The system's root certificates exist, but are unusable.
@@ -64,14 +61,6 @@ pub enum ConnectError {
         /// The CA file.
         file: Line,
     },
-    /// The same as [`OtherAuthority`](Self::OtherAuthority).
-    #[deprecated = "`OtherAuthority` covers a missing certificate, too"]
-    MissingIssuer {
-        /// The issuer's name.
-        issuer: Line,
-        /// The CA file.
-        file: Line,
-    },
     /// The certificate wasn't issued by a CA that the system trusts.
     UnknownAuthority,
     /// The certificate has expired.
@@ -114,13 +103,12 @@ const MAX_DISPLAYED_CHARS: usize = 120;
 
 impl ConnectError {
     /// Returns the reason for omitting the node's fields. It is a static string, without the details in `Display`.
-    #[expect(deprecated, reason = "released names stay")]
     pub(crate) fn cause(&self) -> CollectError {
         use CollectError::{Invalid, Unauthenticated, Unavailable};
 
         match self {
             Self::NoCertificates => Unavailable("this system has no root certificates"),
-            Self::VariableWithoutCertificates(_) | Self::CertificatesOutOfBounds => {
+            Self::VariableWithoutCertificates(_) => {
                 Unavailable("SSL_CERT_FILE or SSL_CERT_DIR doesn't point to any usable certificates")
             }
             Self::SystemCertificates(_) => Unavailable("can't load the system's root certificates"),
@@ -140,7 +128,7 @@ impl ConnectError {
             Self::BrokenOff => Unavailable("the node closed the connection before the response was complete"),
             Self::NotHttp => Invalid("the server at the node's URL is not an HTTP server"),
             Self::OtherName { .. } => Unauthenticated("the node's certificate doesn't match its host name"),
-            Self::OtherAuthority { .. } | Self::MissingIssuer { .. } => {
+            Self::OtherAuthority { .. } => {
                 Unauthenticated("the node's certificate is not signed by a CA in the CA file")
             }
             Self::UnknownAuthority => {

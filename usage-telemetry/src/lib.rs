@@ -147,8 +147,6 @@
 mod setup;
 
 pub use setup::Setup;
-#[expect(deprecated, reason = "released programs call it")]
-pub use setup::builder;
 
 // The glob keeps every name of the core available. It is hidden, because rustdoc would also list the core's hidden items.
 #[doc(hidden)]

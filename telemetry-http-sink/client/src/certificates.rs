@@ -22,15 +22,6 @@ pub enum RootsError {
     /// The system has no certificate file.
     #[error("this system has no root certificates")]
     NotInstalled,
-    /// An environment variable refers to too many files.
-    #[deprecated = "`SSL_CERT_DIR` has no file limit"]
-    #[error("{variable} points to {found}")]
-    OutOfBounds {
-        /// `SSL_CERT_FILE` or `SSL_CERT_DIR`.
-        variable: &'static str,
-        /// A description of what the variable points to.
-        found: &'static str,
-    },
     /// An environment variable doesn't point to any usable certificates.
     #[error("{variable} points to {}, which {}", path.display(), cause.problem(path))]
     InVariable {

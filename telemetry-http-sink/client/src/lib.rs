@@ -12,8 +12,6 @@ mod cryptography;
 mod explanations;
 pub mod file;
 mod race;
-#[cfg(feature = "reqwest")]
-mod released;
 mod system_certificates;
 pub mod tcp;
 pub mod text;
@@ -25,9 +23,6 @@ pub use cryptography::install_provider;
 pub use explanations::{
     CLIENT_CERTIFICATE, Explanation, UNKNOWN_AUTHORITY, certificate_names, explain, is_other_authority,
 };
-#[cfg(feature = "reqwest")]
-#[expect(deprecated, reason = "programs written for the first release use them")]
-pub use released::{client, tls};
 pub use system_certificates::roots_of_system;
 pub use tcp::LOOPBACK;
 pub use tls::{Tls, TlsError, check_tls, speaks_tls};

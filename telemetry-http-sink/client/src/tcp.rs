@@ -75,16 +75,6 @@ pub async fn connect(addresses: &[SocketAddr], deadline: Instant) -> io::Result<
     race(addresses, deadline, open).await
 }
 
-/// The same as [`connect`].
-///
-/// # Errors
-///
-/// As for [`connect`].
-#[deprecated = "use `connect`"]
-pub async fn connect_fastest(addresses: &[SocketAddr], deadline: Instant) -> io::Result<TcpStream> {
-    connect(addresses, deadline).await
-}
-
 /// Wraps a stream, so that writing to it after a connection reset is only an error.
 ///
 /// The standard library suppresses SIGPIPE for plain writes to a socket, but not for vectored ones, which TLS and HTTP/2
