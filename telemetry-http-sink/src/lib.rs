@@ -68,7 +68,7 @@ mod response_body;
 mod tests;
 mod transport;
 
-pub use check::{Diagnosis, ReachError, Reached, ReceiverAnswer};
+pub use check::{Diagnosis, Reached, ReceiverAnswer};
 pub use endpoint::{HttpEndpoint, InvalidEndpoint, ParseEndpointError};
 pub use proxy::{HttpProxy, ParseProxyError, UrlError};
 pub use telemetry_http_client::Explanation;

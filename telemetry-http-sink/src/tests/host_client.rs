@@ -68,8 +68,9 @@ fn sink_opens_no_connections_of_its_own_with_a_host_client() {
     let listener = Listener::start().unwrap();
     let endpoint = endpoint(&listener.url().replace("http:", "https:"), client_builder());
 
-    assert_eq!(endpoint.reach().unwrap(), Reached::HostClient);
-    assert_eq!(endpoint.ask().unwrap(), ReceiverAnswer::Unknown);
+    let diagnosis = endpoint.diagnose("Acme").unwrap();
+    assert_eq!(diagnosis.reached, Reached::HostClient);
+    assert_eq!(diagnosis.answer, ReceiverAnswer::Unknown);
 
     let proxied = endpoint.proxy(HttpProxy::parse(&listener.url()).unwrap());
     assert!(report(proxied).outcome.ends_with("the application's HTTP client. Fix: configure them on that client"));

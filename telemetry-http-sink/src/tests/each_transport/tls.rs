@@ -57,7 +57,7 @@ fn recreated_ca_with_the_same_name_is_not_trusted() {
         result.contains("not signed by a trusted authority, but by a different one with the same name. "),
         "{result}"
     );
-    assert!(endpoint.reach().unwrap_err().is_unknown_authority());
+    assert!(result.contains(&endpoint.diagnose("Acme").unwrap_err().cause), "{result}");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn error_explains_that_the_server_requires_a_client_certificate() {
     let collector = Collector::encrypted(certificate).unwrap();
     let endpoint = endpoint(&collector.url()).ca_file(ca.file());
 
-    assert_eq!(endpoint.reach().unwrap(), Reached::WantsCertificate);
+    assert_eq!(endpoint.reach_with(Client::new(&endpoint).unwrap()).unwrap(), Reached::WantsCertificate);
     let result = attempt(&endpoint);
     assert!(result.contains("a client certificate, which telemetry doesn't support"), "{result}");
     assert!(collector.received().is_empty());

@@ -1,28 +1,21 @@
-//! Tests for `HttpEndpoint::reach`, which checks the connection without sending a request.
+//! Tests for `HttpEndpoint::diagnose`, which checks an endpoint without sending a report.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-use std::time::Duration;
-
-use telemetry_http_sink::{HttpEndpoint, HttpProxy, ReachError, Reached};
+use telemetry_http_sink::{HttpEndpoint, HttpProxy, Reached};
 use telemetry_testkit::system_errors::connection_refused;
 use telemetry_testkit::{Authority, Collector, Flaw, Listener, ReservedPort, Step};
 
-fn reach(url: &str) -> Result<Reached, ReachError> {
+const UNKNOWN_AUTHORITY: &str = "the certificate is not signed by a trusted authority";
+
+#[track_caller]
+fn error_of(endpoint: &HttpEndpoint) -> String {
+    endpoint.diagnose("Acme").unwrap_err().to_string()
+}
+
+#[test]
+fn diagnose_reports_connection_dns_and_tls_errors() {
     // Set a CA file, because this machine may have no root certificates.
     let ca = Authority::new().unwrap();
-    HttpEndpoint::parse(url).unwrap().ca_file(ca.file()).reach()
-}
-
-#[test]
-fn reach_connects_without_sending_a_request() {
-    let listener = Listener::start().unwrap();
-    assert_eq!(reach(&listener.url()).unwrap(), Reached::Unencrypted);
-    listener.wait_for(1, Duration::from_secs(30)).unwrap();
-    assert_eq!(listener.first_bytes(), [b""]);
-}
-
-#[test]
-fn reach_reports_connection_dns_and_tls_errors() {
     let closed = ReservedPort::new().unwrap();
     let plain = Step::Send(b"HTTP/1.1 400 Bad Request\r\n\r\n".to_vec());
     let plain = Listener::scripted(vec![Step::ReadSome, plain]).unwrap();
@@ -36,48 +29,43 @@ fn reach_reports_connection_dns_and_tls_errors() {
         (format!("https://{}.invalid/v1", "a".repeat(64)), "can't resolve the host name ("),
         (encrypted(plain.url()), "the server doesn't use TLS on this port"),
     ] {
-        let error = reach(&url).unwrap_err().to_string();
+        let error = error_of(&HttpEndpoint::parse(&url).unwrap().ca_file(ca.file()));
         assert!(error.starts_with(expected), "{url}: {error}");
     }
 }
 
 #[test]
-fn reach_uses_the_configured_ca_and_header_files() {
+fn diagnose_uses_the_configured_ca_and_header_files() {
     let known = Authority::new().unwrap();
     let other = Authority::new().unwrap();
     let collector = Collector::encrypted(known.certificate(Flaw::None).unwrap()).unwrap();
     let endpoint = HttpEndpoint::parse(&collector.url()).unwrap();
 
-    assert_eq!(endpoint.clone().ca_file(known.file()).reach().unwrap(), Reached::Encrypted);
+    assert_eq!(endpoint.clone().ca_file(known.file()).diagnose("Acme").unwrap().reached, Reached::Encrypted);
 
-    let error = endpoint.clone().ca_file(other.file()).reach().unwrap_err();
-    assert!(error.is_unknown_authority(), "{error}");
+    let error = error_of(&endpoint.clone().ca_file(other.file()));
+    assert!(error.starts_with(UNKNOWN_AUTHORITY), "{error}");
 
     let unnamed = Collector::encrypted(known.certificate(Flaw::NoName).unwrap()).unwrap();
-    let error = HttpEndpoint::parse(&unnamed.url()).unwrap().ca_file(known.file()).reach().unwrap_err();
-    assert!(matches!(error, ReachError::Untrusted(_)), "{error}");
-    assert!(!error.is_unknown_authority(), "{error}");
+    let error = error_of(&HttpEndpoint::parse(&unnamed.url()).unwrap().ca_file(known.file()));
+    assert!(error.starts_with("the certificate ") && !error.starts_with(UNKNOWN_AUTHORITY), "{error}");
 
-    let error = endpoint.ca_file(known.file()).header_file("/nowhere").reach().unwrap_err().to_string();
+    let error = error_of(&endpoint.ca_file(known.file()).header_file("/nowhere"));
     assert!(error.starts_with("can't read the header file /nowhere"), "{error}");
 
-    assert!(collector.received().is_empty());
+    let methods: Vec<_> = collector.received().into_iter().map(|request| request.method).collect();
+    assert_eq!(methods, ["GET"]);
 }
 
 #[test]
-fn reach_connects_to_the_proxy_without_opening_a_tunnel() {
+fn diagnose_names_an_unreachable_proxy_without_its_password() {
     let ca = Authority::new().unwrap();
-    let proxy = Listener::start().unwrap();
     let closed = ReservedPort::new().unwrap();
+    let proxy = HttpProxy::parse(&closed.url().replace("//", "//acme:s3cret@")).unwrap();
     let endpoint = HttpEndpoint::parse("https://telemetry.example.com/v1").unwrap().ca_file(ca.file());
-    let through =
-        |url: String| endpoint.clone().proxy(HttpProxy::parse(&url.replace("//", "//acme:s3cret@")).unwrap()).reach();
 
-    assert_eq!(through(proxy.url()).unwrap(), Reached::Proxy);
-    proxy.wait_for(1, Duration::from_secs(30)).unwrap();
-    assert_eq!(proxy.first_bytes(), [b""]);
+    let error = error_of(&endpoint.proxy(proxy));
 
-    let error = through(closed.url()).unwrap_err().to_string();
     let fix = "start the server, open the firewall or correct the URL";
     let refused = connection_refused();
     assert_eq!(error, format!("through the proxy {}: {refused}. Fix: {fix}", closed.url()));
