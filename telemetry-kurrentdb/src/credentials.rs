@@ -43,12 +43,6 @@ impl Credentials {
         Ok(Self { user: user.into(), password: Password::File(path.to_owned()) })
     }
 
-    /// Returns `true` if the password file is world-readable, which your program should warn about.
-    #[must_use]
-    pub fn are_readable_by_others(&self) -> bool {
-        matches!(&self.password, Password::File(path) if file::is_exposed(path))
-    }
-
     /// Returns the value of the `Authorization` header (RFC 7617).
     pub(crate) fn header(&self) -> Result<HeaderValue, PasswordError> {
         let password = match &self.password {
@@ -181,20 +175,5 @@ mod tests {
 
         let lines = "can't read the password file FILE: expected a single line";
         check(b"pass\nword\n", Err(lines));
-    }
-
-    #[test]
-    #[cfg(unix)]
-    fn world_readable_password_file_is_detected() {
-        use std::os::unix::fs::PermissionsExt;
-
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(file.path(), "changeit").unwrap();
-        let credentials = Credentials::of_file("ops", file.path()).unwrap();
-
-        for (mode, expected) in [(0o604, true), (0o640, false)] {
-            fs::set_permissions(file.path(), fs::Permissions::from_mode(mode)).unwrap();
-            assert_eq!(credentials.are_readable_by_others(), expected, "{mode:o}");
-        }
     }
 }

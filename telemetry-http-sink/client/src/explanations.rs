@@ -7,11 +7,7 @@ use std::net::IpAddr;
 use rustls::{AlertDescription, CertificateError, PeerIncompatible};
 
 /// The prefix of every explanation for a certificate from an unknown CA.
-pub const UNKNOWN_AUTHORITY: &str = "the certificate is not signed by a trusted authority";
-
-/// The text of [`Explanation::client_certificate`].
-pub const CLIENT_CERTIFICATE: &str =
-    "the server asks for a client certificate, which telemetry doesn't support. Fix: make client certificates optional";
+const UNKNOWN_AUTHORITY: &str = "the certificate is not signed by a trusted authority";
 
 /// The cause of a failure and its fix, displayed as `cause. Fix: fix`.
 ///
@@ -140,12 +136,6 @@ impl fmt::Display for Explanation {
 
 impl Error for Explanation {}
 
-/// Returns the text of [`Explanation::of_tls`].
-#[must_use]
-pub fn explain(error: &rustls::Error) -> String {
-    Explanation::of_tls(error).to_string()
-}
-
 /// Returns `true` if the certificate's issuer has the name of a trusted CA, but a different key. This happens when a CA
 /// is recreated under the same name.
 #[must_use]
@@ -183,18 +173,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn client_certificate_constant_matches_its_explanation() {
-        assert_eq!(Explanation::client_certificate().to_string(), CLIENT_CERTIFICATE);
-    }
-
-    #[test]
     fn v1_certificate_is_told_to_get_a_subject_alt_name() {
         // The outline of a certificate that starts with its serial number, because v1 has no version field.
         let certificate = b"\x30\x0a\x30\x03\x02\x01\x01\x30\x00\x03\x01\x00".as_slice().into();
         let error = rustls::server::ParsedCertificate::try_from(&certificate).err().unwrap();
 
         assert_eq!(
-            explain(&error),
+            Explanation::of_tls(&error).to_string(),
             "the certificate or one in its chain is X.509 v1, which is not supported. Fix: reissue the certificate \
              with its host in subjectAltName, as DNS:NAME or IP:ADDRESS"
         );

@@ -20,9 +20,7 @@ mod tls;
 pub use certificates::{CertificateFormat, RootsError, roots_of_file};
 pub use connection::{Connection, MOST_HEADERS, Request, Stream};
 pub use cryptography::install_provider;
-pub use explanations::{
-    CLIENT_CERTIFICATE, Explanation, UNKNOWN_AUTHORITY, certificate_names, explain, is_other_authority,
-};
+pub use explanations::{Explanation, certificate_names, is_other_authority};
 pub use system_certificates::roots_of_system;
 pub use tcp::LOOPBACK;
 pub use tls::{Tls, TlsError, check_tls, speaks_tls};
