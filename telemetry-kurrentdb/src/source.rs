@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use telemetry_core::{CollectError, Context, Origin};
+use telemetry_core::{CollectError, Context};
 use telemetry_node_reader::source::{PendingResponse, Request, Response, Source};
 use telemetry_node_reader::{Info, Members, Options};
 use telemetry_provider_labels::NodeState;
@@ -20,7 +20,6 @@ use crate::message::{NodeMessage, Unrecognized};
 use crate::node::Node;
 use crate::optout::OptionsProbe;
 use crate::read_error::ReadError;
-use crate::sections::DISABLED_PROVIDERS;
 
 const INVALID_PATH: CollectError = CollectError::Invalid(
     "the section requested an invalid path; expected a percent-encoded path, such as /streams/%24all",
@@ -59,10 +58,6 @@ impl Source for Node {
 
     fn record_skipped(&self, request: Request, state: NodeState) {
         self.findings.record(request, Found::NotAsked(state));
-    }
-
-    fn serves(&self, section_crate: Origin) -> bool {
-        !DISABLED_PROVIDERS.contains(&section_crate.name())
     }
 
     fn elsewhere(&self) -> Option<CollectError> {

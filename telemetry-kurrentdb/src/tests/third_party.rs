@@ -1,7 +1,7 @@
 //! Tests for third-party sections that query the node alongside the built-in ones.
 
 use telemetry_core::{CollectError, Context, Provider, Section};
-use telemetry_node_reader::NodeReader;
+use telemetry_node_reader::{FromNode, NodeReader};
 use telemetry_providers::cluster::Cluster;
 use telemetry_testkit::CANARIES;
 
@@ -50,6 +50,30 @@ fn third_party_section_can_request_a_custom_path() {
     assert_eq!(finding.path, "/numbers");
     assert_eq!(finding.feeds, ["acme"]);
     assert_eq!(finding.found, Found::Read);
+}
+
+#[test]
+fn shared_path_lists_each_section_once() {
+    let simulated = loaded().answering(SUBSCRIPTIONS, Answer::json("[]")).start().unwrap();
+    let node = Arc::new(as_admin(&simulated));
+
+    report_with(CountNumbersAt(SUBSCRIPTIONS), &node);
+
+    let feeds = |path| node.findings().into_iter().find(|finding| finding.path == path).unwrap().feeds;
+    assert_eq!(feeds(SUBSCRIPTIONS), ["persistentSubscriptions", "acme"]);
+    assert_eq!(feeds("/gossip"), ["cluster", "database.epochNumber", "gossip"]);
+}
+
+#[test]
+fn host_can_supply_a_built_in_section_beside_a_node() {
+    let simulated = loaded().start().unwrap();
+    let own = async |_cx: &Context| Err(CollectError::NotThere("the host has no cluster"));
+    let host = Telemetry::builder(PRODUCT).discover().supply::<Cluster>(own);
+
+    let report = supply(host, &Arc::new(as_admin(&simulated))).preview().unwrap().into_report();
+
+    check(&report, &[("cluster", "absent: the host has no cluster")]);
+    check(&report, &BUILT_IN);
 }
 
 #[test]
@@ -122,7 +146,7 @@ impl Provider for CountLeaders {
     const ASKS_A_SERVER: bool = true;
 
     async fn collect(&self, cx: &Context) -> Result<Acme, CollectError> {
-        let cluster = cx.supplied::<Cluster>().await.ok_or(CollectError::NotSupplied)??;
+        let cluster = Cluster::read(NodeReader::of::<Acme>(cx)?).await?;
         Ok(Acme { count: cluster.leader_id.value().is_some().into() })
     }
 }
