@@ -99,9 +99,8 @@ impl Receiver {
 fn logged_urls(log: &str) -> Option<(String, String)> {
     let url_after = |phrase: &str| Some(log.split_once(phrase)?.1.split_once('\n')?.0.to_owned());
 
-    // Benchmarks also start earlier releases, which word these lines differently.
-    let endpoint = url_after("Accepting reports at ").or_else(|| url_after("Taking reports at "))?;
-    let dashboard = url_after("Serving the dashboard at ").or_else(|| url_after("The dashboard is at "))?;
+    let endpoint = url_after("Accepting reports at ")?;
+    let dashboard = url_after("Serving the dashboard at ")?;
     Some((endpoint, dashboard))
 }
 
