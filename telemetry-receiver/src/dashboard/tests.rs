@@ -239,7 +239,7 @@ async fn requests_get_a_blocking_thread_only_with_a_permit() {
     rollup::run(&store, day(-400)).await.unwrap();
     let visitor = Arc::new(visitor);
 
-    for url in ["/?version=1.0", "/fields/sales", "/api/v1/counts.csv", "/badge.svg"] {
+    for url in ["/?version=1.0", "/fields/sales", "/api/v1/numbers.csv", "/badge.svg"] {
         assert!(starts_a_thread(&visitor, url, Duration::MAX).await, "{url}");
 
         let _permits = shared.permits.acquire_many(MAX_CONCURRENT_REQUESTS as u32).await.unwrap();

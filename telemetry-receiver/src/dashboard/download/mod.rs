@@ -1,6 +1,6 @@
 //! The data behind the pages, as CSV, JSON and Excel files.
 //!
-//! Scripts parse these files, so released columns must keep their names, order and values. Add new columns at the end.
+//! Scripts parse these files, so documented columns must keep their names, order and values. Add new columns at the end.
 
 mod excel;
 mod file_name;
@@ -26,16 +26,13 @@ pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> R
     let path = name.strip_prefix("fields/");
     let field = path.and_then(|path| counted_field(catalogue, path));
 
-    // For backward compatibility, multi-field tables are also served under `fields/`.
-    let (table, charted_field) = match (field, path.unwrap_or(name)) {
+    let (table, charted_field) = match (field, name) {
         (Some(field), _) => (tables::field(query, field).await?, Some(field)),
         (None, "releases") => (tables::releases(query).await?, catalogue.field(catalogue.release())),
         (None, "installations") => (tables::installations(query).await?, None),
         (None, "unused") => (tables::unused(query).await?, None),
         (None, "flags") => (tables::fields(query, &[Kind::Flag]).await?, None),
-        (None, "counts" | "numbers") => {
-            (tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?, None)
-        }
+        (None, "numbers") => (tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?, None),
         _ => return Err(PageError::NOT_FOUND),
     };
 
