@@ -379,22 +379,14 @@ mod directory_lock {
     use std::fs::File;
 
     use rustix::fs::{FlockOperation, flock};
-    use telemetry_core::Schedule;
 
     use super::*;
 
-    /// Locks the directory itself, as some hosts and earlier releases do.
+    /// Locks the directory itself, as some hosts do.
     fn lock(directory: &Path) -> File {
         let file = File::open(directory).unwrap();
         flock(&file, FlockOperation::NonBlockingLockExclusive).unwrap();
         file
-    }
-
-    /// Creates a state directory like that of an earlier release, with a state file but no lock file.
-    fn legacy_state_dir() -> tempfile::TempDir {
-        let directory = tempfile::tempdir().unwrap();
-        fs::write(directory.path().join("telemetry.json"), "{}").unwrap();
-        directory
     }
 
     #[test]
@@ -416,27 +408,14 @@ mod directory_lock {
     }
 
     #[test]
-    fn sending_pauses_while_an_earlier_release_holds_the_directory_lock() {
-        let directory = legacy_state_dir();
-        let earlier_release = lock(directory.path());
-        let telemetry = start(host(&Transcript::to(loopback())).state_dir(directory.path()));
-
-        assert!(!telemetry.report().is_delivered());
-        assert_eq!(state(directory.path()), json!({}));
-
-        // A child process of another test may have a copy of the descriptor, so closing it is not enough.
-        flock(&earlier_release, FlockOperation::Unlock).unwrap();
-        assert!(telemetry.report().is_delivered());
-    }
-
-    #[test]
-    fn directory_lock_is_ignored_once_the_first_report_is_due() {
-        let directory = legacy_state_dir();
-        let _held_by_host = lock(directory.path());
+    fn host_can_lock_a_directory_that_has_state_but_no_lock_file() {
+        let directory = tempfile::tempdir().unwrap();
+        fs::write(directory.path().join("telemetry.json"), "{}").unwrap();
+        let _lock = lock(directory.path());
         let transcript = Transcript::to(loopback());
-        let schedule = Schedule::new(Duration::from_millis(1500), 24 * HOUR).unwrap();
 
-        let _telemetry = start(host(&transcript).schedule(schedule).state_dir(directory.path()));
+        let telemetry = start(host(&transcript).state_dir(directory.path()));
+        telemetry.report();
 
         let written = transcript.after_outcomes(1, TIMEOUT);
         assert_eq!(posted(&written), [ALPHA]);

@@ -7,8 +7,8 @@ fn documented_routes_are_served() {
     let receiver = TestReceiver::start();
     receiver.import(&[], [exported(&report(1, 1, "26.1.0"), 1, 1)]);
     for route in [
-        "/", "/?period=30d&version=26.1", "/fields/environment.os", "/badge.svg",
-        "/icon.svg", "/livez", "/readyz", "/api/v1/installations.xlsx",
+        "/", "/?period=30d&version=26.1", "/fields/environment.os", "/badge.svg", "/icon.svg", "/livez", "/readyz",
+        "/api/v1/installations.xlsx",
     ] {
         assert_eq!(receiver.get(route).status, 200, "{route}");
     }

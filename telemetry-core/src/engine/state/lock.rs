@@ -78,17 +78,3 @@ impl Lock {
         Err(LockError::Unsupported)
     }
 }
-
-/// Checks whether the directory itself is locked, by briefly taking a shared lock on it.
-#[cfg(unix)]
-pub(super) fn is_directory_locked(directory: &Path) -> bool {
-    let Ok(file) = File::open(directory) else { return false };
-    let probe = Lock { file };
-    flock(&probe.file, FlockOperation::NonBlockingLockShared) == Err(rustix::io::Errno::WOULDBLOCK)
-}
-
-/// Always returns `false`, because directories can only be locked on Unix.
-#[cfg(not(unix))]
-pub(super) fn is_directory_locked(_directory: &Path) -> bool {
-    false
-}
