@@ -1,4 +1,4 @@
-//! Backward compatibility tests for the agent's machine-readable output and its state directory.
+//! Tests that the agent's machine-readable output keeps its names, and that old state directories open.
 //!
 //! The snapshots may gain lines. Change an existing line only if it recorded a bug that has been fixed.
 

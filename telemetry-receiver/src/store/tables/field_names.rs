@@ -1,7 +1,7 @@
 //! Converts between a field's path and the `field` column of sets and counts. They differ only for increases.
 //!
-//! Earlier releases skip unknown fields that begin with a dot. They would roll any other field forward, and warn that
-//! their catalogue lacks it. The path itself can't begin with a dot, because proxies often block such URLs.
+//! Existing databases store increases under a name that begins with a dot. The path itself can't begin with a dot,
+//! because proxies often block such URLs.
 
 use crate::catalogue::field::{increase_of, total_of_increase};
 use crate::store::database::statement::Value;
