@@ -1,4 +1,4 @@
-//! The figures for KurrentDB's projections and persistent subscriptions, which only a cluster's leader counts.
+//! The figures for KurrentDB's clusters: their nodes, and the projections and subscriptions that only a leader counts.
 
 use serde_json::{Value, json};
 
@@ -183,4 +183,21 @@ fn heartbeat_without_a_version_keeps_the_release_of_its_node() {
 
     let releases = "SELECT release FROM telemetry_count WHERE field = '.all' AND installations > 0";
     assert_eq!(receiver.query(releases), ["26.1"]);
+}
+
+#[test]
+fn restored_copy_hides_no_node_of_the_original_but_a_restarted_node_counts_once() {
+    let line = |installation, node, version, uptime: &str| {
+        let mut report = report(installation, node, version);
+        report["uptime"] = uptime.into();
+        report["gossip"] = json!({ uuid(node): "Leader" });
+        exported(&report, 1, node)
+    };
+    let original_and_copy = [line(1, 1, "24.10.0", "30.00:00:00"), line(1, 2, "26.1.0", "1.00:00:00")];
+    let upgraded = [line(2, 3, "23.10.0", "30.00:00:00"), line(2, 4, "26.1.0", "23:00:00")];
+    let receiver = with_lines(&json!([]), &[], [original_and_copy, upgraded].concat());
+
+    assert_eq!(receiver.page("/").number("Nodes"), "3");
+    assert_eq!(selected(&receiver, "_oldest=24.10"), "1");
+    assert_eq!(selected(&receiver, "_oldest=23.10"), "0");
 }
