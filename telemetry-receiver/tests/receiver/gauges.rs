@@ -104,6 +104,13 @@ fn reports_without_the_gauge_are_left_out_instead_of_being_zero() {
 }
 
 #[test]
+fn median_of_a_few_installations_says_how_many_report_it() {
+    let receiver = shops(&[], |number, _| Some(("1.0.0", (number <= 3).then_some(8))));
+
+    assert_contains(&receiver.page("/").rows("Shop")[0], "Users reported by 3 |");
+}
+
+#[test]
 fn gauge_that_only_grows_is_not_highlighted() {
     let receiver = shops(&[], |number, days_ago| {
         let age = 23 - days_ago;
