@@ -200,6 +200,23 @@ fn dashboard_warns_when_the_rollup_is_more_than_a_day_behind() {
 }
 
 #[test]
+fn dashboard_warns_when_its_last_report_is_over_a_week_old() {
+    let receiver = TestReceiver::start();
+    let import =
+        |days_ago: u64| receiver.import(&[], [exported(&report(1, 1, "26.1.0"), days_ago, u128::from(days_ago))]);
+
+    for days_ago in [36, 29, 22, 15, 8] {
+        import(days_ago);
+    }
+    let warning = "These figures are 8 days old: no reports have been counted since 14 December 2026.";
+    assert_eq!(receiver.page("/").texts(".warning"), [warning]);
+
+    import(7);
+    assert_eq!(receiver.page("/").texts(".warning"), [""; 0]);
+    assert_eq!(receiver.page("/?_gone=true").texts(".warning"), [""; 0], "this page shows the start of the period");
+}
+
+#[test]
 fn setup_page_warns_when_reports_were_never_rolled_up() {
     let receiver = TestReceiver::start();
     receiver.verify(0);
