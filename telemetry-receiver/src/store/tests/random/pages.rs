@@ -129,7 +129,12 @@ impl Pages<'_> {
         assert_eq!(gone, size(&(&persistent(self.selected(start, None)) - &followed)));
         assert_eq!(on_last_day("_new=true").await.1, size(&(&followed & &self.new_after(start))));
 
-        let with_a = |day| self.selected(day, Some(("os", "a")));
+        let timeline = &self.comparison.timeline;
+        let with_a = |day| {
+            let mut names = timeline.recent(day);
+            names.retain(|name| timeline.values(name, day).contains(&("os".to_owned(), "a".to_owned())));
+            names
+        };
         let had = &followed & &start.through(self.last).flat_map(with_a).collect::<Names>();
         let no_longer = &had - &with_a(self.last);
         assert_eq!(on_last_day("_left=os:a").await.1, size(&no_longer));
