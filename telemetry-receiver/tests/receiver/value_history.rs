@@ -1,6 +1,6 @@
 //! "Ever used", "Stopped using" and "Downgraded", and the filters that their numbers link to.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::fixtures::{shop_lines, with_lines};
 use crate::support::TestReceiver;
@@ -30,4 +30,45 @@ fn first_report_belongs_to_the_history_unless_it_is_the_only_one() {
     assert_eq!(releases.row("Distribution", "2.0"), "0 | 0 | 2 | 2 of 2 | 2 of 2");
     assert!(!releases.text().contains("7.7"));
     assert_eq!(selected(&receiver, "_back=2.0"), "2");
+}
+
+/// Starts a receiver where 10 installations use three features. `last_report(number)` can replace the last report.
+fn with_features(last_report: impl Fn(u128) -> Option<(&'static str, Value)>) -> TestReceiver {
+    let fields = json!([
+        { "path": "shop.backend", "type": "label" },
+        { "path": "shop.plugins", "type": "labels" },
+        { "path": "shop.replicas", "type": "count", "feature": true },
+    ]);
+    let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match last_report(number) {
+        Some(report) if days_ago == 1 => report,
+        _ => ("1.0.0", json!({ "backend": "s3", "plugins": ["ldap"], "replicas": 2 })),
+    });
+    with_lines(&fields, &[], lines)
+}
+
+/// Asserts that the page and the filter of each of the three features agree on how many stopped using it.
+#[track_caller]
+fn assert_stopped(receiver: &TestReceiver, stopped: usize) {
+    for (field, row, value) in [("backend", "s3", "s3"), ("plugins", "ldap", "ldap"), ("replicas", "Any", "1..")] {
+        assert_eq!(receiver.page(&format!("/fields/shop.{field}")).history_of(row), Some([10, stopped]), "{field}");
+        assert_eq!(selected(receiver, &format!("_left=shop.{field}:{value}")), stopped.to_string(), "{field}");
+    }
+}
+
+#[test]
+fn field_that_a_new_release_omits_is_not_stopped() {
+    let receiver = with_features(|number| match number {
+        1..=2 => Some(("1.0.0", json!({ "backend": "disk", "plugins": [], "replicas": 0 }))),
+        3..=7 => Some(("2.0.0", json!({}))),
+        _ => None,
+    });
+
+    assert_stopped(&receiver, 2);
+}
+
+#[test]
+fn field_that_is_omitted_when_off_is_stopped() {
+    let receiver = with_features(|number| (number <= 3).then(|| ("1.0.0", json!({ "backend": null }))));
+
+    assert_stopped(&receiver, 3);
 }
