@@ -72,3 +72,19 @@ fn field_that_is_omitted_when_off_is_stopped() {
 
     assert_stopped(&receiver, 3);
 }
+
+#[test]
+fn counter_and_its_labels_show_use_before_the_last_week() {
+    let fields = json!([
+        { "path": "shop.exports", "type": "counts", "accumulates": true },
+        { "path": "shop.imports", "type": "count", "accumulates": true },
+    ]);
+    let lines = shop_lines(1..=5, 1..=22, |number, days_ago| match (number, days_ago) {
+        (1..=3, 11) => ("1.0.0", json!({ "exports": { "xml": 50 }, "imports": 50 })),
+        _ => ("1.0.0", json!({ "exports": { "csv": 1 }, "imports": 0 })),
+    });
+    let receiver = with_lines(&fields, &[], lines);
+
+    assert_eq!(receiver.page("/fields/shop.exports").counts("Distribution", "xml")[..3], [0, 0, 3]);
+    assert_eq!(receiver.page("/fields/shop.imports").counts("Distribution", "Any"), [0, 0, 3]);
+}
