@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::fixtures::{shop_lines, with_lines};
-use crate::support::TestReceiver;
+use crate::support::{TestReceiver, exported, report};
 
 /// Returns the number of installations that a filter selects.
 fn selected(receiver: &TestReceiver, filter: &str) -> String {
@@ -87,4 +87,31 @@ fn counter_and_its_labels_show_use_before_the_last_week() {
 
     assert_eq!(receiver.page("/fields/shop.exports").counts("Distribution", "xml")[..3], [0, 0, 3]);
     assert_eq!(receiver.page("/fields/shop.imports").counts("Distribution", "Any"), [0, 0, 3]);
+}
+
+#[test]
+fn missed_report_of_the_newest_node_is_no_downgrade_but_its_rollback_is() {
+    let mut lines = Vec::new();
+    let mut add_cluster = |cluster: u128, newest_node: fn(u64) -> Option<&'static str>| {
+        for days_ago in 1..=22 {
+            let versions = [Some("1.0.0"), Some("1.0.0"), newest_node(days_ago)];
+            for (node, version) in (cluster << 8..).zip(versions.into_iter().flatten()) {
+                lines.push(exported(&report(cluster, node, version), days_ago, node << 8 | u128::from(days_ago)));
+            }
+        }
+    };
+
+    // These nodes miss reports for a week, and on the last day.
+    add_cluster(1, |days_ago| (!(4..=10).contains(&days_ago)).then_some("2.1.0"));
+    add_cluster(2, |days_ago| (days_ago != 1).then_some("2.2.0"));
+    // These are rolled back for a day, and after a day without a report.
+    add_cluster(3, |days_ago| Some(if days_ago == 10 { "1.0.0" } else { "2.3.0" }));
+    add_cluster(4, |days_ago| (days_ago != 10).then_some(if days_ago < 10 { "1.0.0" } else { "2.4.0" }));
+    let receiver = with_lines(&json!([]), &[], lines);
+
+    let page = receiver.page("/fields/version");
+    for (release, downgraded) in [("2.1", 0), ("2.2", 0), ("2.3", 1), ("2.4", 1)] {
+        assert_eq!(page.counts("Distribution", release).last(), Some(&downgraded), "{release}");
+        assert_eq!(selected(&receiver, &format!("_back={release}")), downgraded.to_string(), "{release}");
+    }
 }
