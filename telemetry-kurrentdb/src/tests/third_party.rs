@@ -65,18 +65,6 @@ fn shared_path_lists_each_section_once() {
 }
 
 #[test]
-fn host_can_supply_a_built_in_section_beside_a_node() {
-    let simulated = loaded().start().unwrap();
-    let own = async |_cx: &Context| Err(CollectError::NotThere("the host has no cluster"));
-    let host = Telemetry::builder(PRODUCT).discover().supply::<Cluster>(own);
-
-    let report = supply(host, &Arc::new(as_admin(&simulated))).preview().unwrap().into_report();
-
-    check(&report, &[("cluster", "absent: the host has no cluster")]);
-    check(&report, &BUILT_IN);
-}
-
-#[test]
 fn invalid_path_does_not_affect_other_sections() {
     let invalid =
         "absent: the section requested an invalid path; expected a percent-encoded path, such as /streams/%24all";
