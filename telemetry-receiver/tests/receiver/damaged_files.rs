@@ -115,6 +115,27 @@ fn analysts_own_index_is_not_taken_for_damage() {
 }
 
 #[test]
+fn backup_names_the_index_that_needs_an_unknown_function_or_collation() {
+    let receiver = stopped_receiver();
+    let database = receiver.path("telemetry.sqlite");
+    write_database(&database, "CREATE TABLE notes (version TEXT); CREATE INDEX own ON notes (version)");
+
+    // `day` is also the name of a column in the receiver's tables.
+    for definition in ["(day(version))", "(version COLLATE uint)", "(version) WHERE version REGEXP ''^2''"] {
+        let redefine = format!(
+            "PRAGMA writable_schema = ON;
+            UPDATE sqlite_schema SET sql = 'CREATE INDEX own ON notes {definition}' WHERE name = 'own'"
+        );
+        write_database(&database, redefine.leak());
+
+        let error = receiver.fail(&["backup", "backup.sqlite"]);
+
+        assert_contains(&error, "can't copy the index own (");
+        assert_contains(&error, "Fix: drop");
+    }
+}
+
+#[test]
 fn damaged_report_leads_to_the_recovery_procedure() {
     let receiver = stopped_receiver();
     damage(&receiver, |bytes| overwrite(bytes, r#""environment.coreCount":4"#, r#"#environment.coreCount":4"#));
