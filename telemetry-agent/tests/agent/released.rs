@@ -118,6 +118,22 @@ fn folder(node: &str) -> String {
     format!("{:016x}", format!("Some(NodeAddress({node}))").bytes().fold(0xcbf2_9ce4_8422_2325, step))
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+fn check_explains_a_telemetry_json_that_is_not_the_agents() {
+    let node = Node::recorded("specified").start().unwrap();
+    let receiver = Collector::start().unwrap();
+    let state = tempfile::tempdir().unwrap();
+    let folder = state.path().join(folder(&node.url()));
+    fs::create_dir(&folder).unwrap();
+    fs::write(folder.join("telemetry.json"), r#"{"enabled": false}"#).unwrap();
+
+    let agent = crate::agent_for(&node, &receiver).option("--state-dir", state.path().display());
+    let output = String::from_utf8(agent.to_its_end(&["check"]).unwrap().stdout).unwrap();
+
+    assert!(output.contains("since telemetry.json is used for something else. Fix: follow the warning"), "{output}");
+}
+
 /// The README in each `state-*.tar.gz` archive describes its contents.
 #[test]
 #[cfg(target_os = "linux")]
