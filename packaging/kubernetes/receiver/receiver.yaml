@@ -39,7 +39,7 @@ spec:
                 secretKeyRef:
                   name: telemetry-receiver
                   key: database
-            # Custom fields are dropped unless the receiver has your catalogue. Uncomment the four blocks marked as follows.
+            # To pass your catalogue, uncomment the four blocks marked as follows.
             # For custom fields:
             # - name: TELEMETRY_RECEIVER_CATALOGUE
             #   value: /etc/telemetry-catalogue/telemetry.catalogue.json

@@ -45,7 +45,7 @@ impl Shared {
 
     /// Returns `None` if the cached overview is stale.
     async fn render_cached_home(self: Arc<Self>, parameters: Parameters) -> Result<Option<Response>, PageError> {
-        let catalogue = self.dashboard.catalogue.current();
+        let catalogue = self.catalogue().await?;
         let Some(query) = self.query(&catalogue, &parameters).await? else { return Ok(None) };
 
         let page = self.home_pages.get(&query, self.dashboard.catalogue_file.as_deref()).await?;
@@ -78,7 +78,7 @@ impl Shared {
         parameters: Parameters,
         turn: OverviewTurn,
     ) -> Result<(Response, Option<Period>), PageError> {
-        let catalogue = self.dashboard.catalogue.current();
+        let catalogue = self.catalogue().await?;
         let Some(query) = self.query(&catalogue, &parameters).await? else {
             let steps = FirstSteps::read(&self.dashboard, &catalogue).await?;
             return Ok((Html(html::first_steps(&steps).into_string()).into_response(), None));

@@ -23,6 +23,8 @@ mod database;
 mod erase;
 #[path = "../receiver/expired_days.rs"]
 mod expired_days;
+#[path = "../receiver/field_types.rs"]
+mod field_types;
 #[allow(dead_code, reason = "some of it is for SQLite")]
 #[path = "../receiver/fixtures.rs"]
 mod fixtures;
@@ -63,6 +65,8 @@ mod schemas;
 mod sequences;
 #[path = "../receiver/storage.rs"]
 mod storage;
+#[path = "../receiver/stored_catalogue.rs"]
+mod stored_catalogue;
 #[allow(dead_code, reason = "some of it is for SQLite")]
 #[path = "../receiver/support.rs"]
 mod support;

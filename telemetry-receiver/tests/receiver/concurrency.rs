@@ -9,6 +9,7 @@ use serde_json::json;
 use telemetry_testkit::wait_until;
 
 use crate::database;
+use crate::stored_catalogue::reload;
 use crate::support::{TestReceiver, exported, report, time, uuid};
 
 /// Writes an export file with one report per installation and day.
@@ -154,7 +155,7 @@ fn changing_a_field_type_triggers_a_recount() {
         rows.map(|row| row["value"].clone()).collect::<Vec<_>>()
     };
     assert_eq!(drivers(), ["1.10", "1.9"]);
-    fs::write(receiver.path("catalogue"), field("version")).unwrap();
+    reload(&receiver, &field("version"));
     receiver.import(&["--catalogue", "catalogue"], []);
     assert_eq!(drivers(), ["1.10"]);
 }

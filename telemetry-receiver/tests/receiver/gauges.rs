@@ -1,8 +1,14 @@
 //! A gauge's total over time, its "By version" table and its highlights.
 
-use serde_json::{Value, json};
+use std::fs::File;
 
+use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
+
+use crate::catalogue_mistakes::values;
+use crate::expired_days::{self, orders_as};
 use crate::fixtures::{shop_line, with_lines};
+use crate::stored_catalogue::reload;
 use crate::support::{TestReceiver, assert_contains, exported, report, sheets};
 
 const USERS: &str = "/fields/shop.users";
@@ -180,4 +186,18 @@ fn date_in_a_heading_can_break_only_before_its_year() {
     receiver.set_clock("2028-01-02T12:00:00Z");
 
     assert_contains(&receiver.get("/").body, "Median on\u{a0}7\u{a0}Dec 2026");
+}
+
+#[test]
+fn pages_keep_the_old_buckets_until_a_count_has_been_converted_to_a_number() {
+    let receiver = with_lines(&orders_as("count"), &[], expired_days::shops(1..=2, |_| 7));
+    // This keeps the rollup from starting.
+    let lock = File::open(receiver.path("telemetry.sqlite.lock")).unwrap();
+    lock.lock().unwrap();
+
+    reload(&receiver, &orders_as("number").to_string());
+    assert_eq!(values(&receiver, "shop.orders"), ["5 to 8"]);
+
+    drop(lock);
+    wait_until(|| values(&receiver, "shop.orders") == ["5 to 10"]);
 }

@@ -200,7 +200,8 @@ fn country_inside_a_report_is_imported_only_if_the_catalogue_lists_it() {
     assert_contains(&import(&receiver, &[], &rows_with_countries()), "country (1 report)");
     assert_eq!(countries(&receiver), ["LI"]);
 
-    fs::write(receiver.path("catalogue"), r#"[{"path":"country","type":"label"}]"#).unwrap();
+    let with_country = identified_by("server").replace(']', r#",{"path":"country","type":"label"}]"#);
+    fs::write(receiver.path("catalogue"), with_country).unwrap();
     assert_contains(&import(&receiver, &[], &rows_with_countries()), "Imported 0 reports; updated 1");
     assert_eq!(countries(&receiver), ["LI", "Monaco"]);
 }

@@ -174,24 +174,3 @@ fn undoing_a_change_of_type_restores_expired_days_and_keeps_newer_reports() {
     assert_eq!(receiver.table("fields/shop.orders"), before);
     assert_eq!(receiver.export(&["--since", "2026-12-22"]).len(), 1);
 }
-
-#[test]
-fn undoing_a_change_from_label_to_count_restores_the_expired_sets() {
-    let mut receiver = with_lines(&orders_as("label"), &[], shops(1..=20, |_| 7));
-    expire(&mut receiver, 10);
-    let days_with_sets = "SELECT DISTINCT CAST(day AS TEXT) FROM telemetry_set WHERE field = 'shop.orders' ORDER BY 1";
-    let before = receiver.query(days_with_sets);
-    receiver.succeed(&["backup", "backup.sqlite"]);
-
-    change_catalogue(&mut receiver, &orders_as("count"));
-    change_catalogue(&mut receiver, &orders_as("label"));
-    assert_eq!(receiver.post(&[], &report(99, 99, "26.1.0")).status, 202);
-    assert!(!receiver.query(days_with_sets).starts_with(&before));
-
-    stop(&mut receiver);
-    run(&receiver, &steps("Undo a change of type")[0]);
-    receiver.restart();
-
-    assert!(receiver.query(days_with_sets).starts_with(&before));
-    assert_eq!(receiver.export(&["--since", "2026-12-22"]).len(), 1);
-}

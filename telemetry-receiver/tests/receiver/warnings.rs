@@ -1,85 +1,11 @@
-//! Warnings about a lost catalogue and a stalled rollup.
+//! Warnings about a stalled rollup.
 
 use std::fs;
 
 use jiff::Timestamp;
-use rustix::process::Signal;
-use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
-use crate::support::{TestReceiver, assert_contains, exported, report, time};
-
-const CATALOGUE: &str = "telemetry.catalogue.json";
-
-fn fields() -> Value {
-    json!([
-        { "path": "id", "type": "identifier", "installation": true },
-        { "path": "backups", "type": "count" },
-        { "path": "sso", "type": "flag" },
-        { "path": "users", "type": "count" },
-    ])
-}
-
-/// Starts a receiver with a custom catalogue of [`fields`], and rolls up yesterday's reports.
-fn with_custom_fields(options: &[&str]) -> TestReceiver {
-    let mut receiver = TestReceiver::with(options);
-    fs::write(receiver.path(CATALOGUE), fields().to_string()).unwrap();
-
-    let line = |number| json!({ "at": time(1), "id": number, "version": "1.0.0", "backups": 2, "sso": true, "users": 5, "country": "DE" });
-    receiver.import(&["--time", "at"], (1..=20).map(line));
-    receiver.restart();
-    receiver
-}
-
-fn lose_catalogue(receiver: &mut TestReceiver) {
-    fs::remove_file(receiver.path(CATALOGUE)).unwrap();
-    receiver.restart();
-}
-
-#[test]
-fn backup_output_mentions_the_catalogue() {
-    let receiver = with_custom_fields(&[]);
-
-    assert_contains(&receiver.succeed(&["backup", "one.sqlite"]), "the catalogue telemetry.catalogue.json");
-    assert_contains(&String::from_utf8(receiver.run(&["backup", "-"]).stderr).unwrap(), CATALOGUE);
-
-    fs::rename(receiver.path(CATALOGUE), receiver.path("own.json")).unwrap();
-    assert_contains(&receiver.succeed(&["backup", "two.sqlite"]), "--catalogue");
-    assert_contains(
-        &receiver.succeed(&["backup", "three.sqlite", "--catalogue", "own.json"]),
-        "the catalogue own.json",
-    );
-}
-
-#[test]
-fn restore_warns_if_the_catalogue_lacks_fields_from_the_backup() {
-    let mut receiver = with_custom_fields(&[]);
-    receiver.succeed(&["backup", "backup.sqlite"]);
-    receiver.signal(Signal::TERM);
-    receiver.wait();
-
-    let restored = receiver.succeed(&["restore", "backup.sqlite"]);
-    assert_contains(&restored, "the catalogue telemetry.catalogue.json");
-    assert!(!restored.contains("lacks"), "{restored}");
-
-    fs::remove_file(receiver.path(CATALOGUE)).unwrap();
-    let restored = receiver.succeed(&["restore", "backup.sqlite"]);
-    assert_contains(&restored, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
-    assert_contains(&restored, CATALOGUE);
-
-    // The database can be restored before the catalogue file exists.
-    let restored = receiver.succeed(&["restore", "backup.sqlite", "--catalogue", "own.json"]);
-    assert_contains(&restored, "own.json");
-}
-
-#[test]
-fn the_log_warns_of_a_lost_catalogue() {
-    let mut receiver = with_custom_fields(&[]);
-
-    lose_catalogue(&mut receiver);
-
-    wait_until(|| receiver.log().contains("WARN The catalogue lacks 3 fields"));
-}
+use crate::support::{TestReceiver, assert_contains, exported, report};
 
 #[track_caller]
 fn last_counted_day(receiver: &TestReceiver) -> String {
@@ -141,46 +67,6 @@ fn partial_rollup_does_not_advance_the_last_counted_day() {
     receiver.set_clock("2026-12-26T12:00:00Z");
 
     assert_eq!(last_counted_day(&receiver), "2026-12-21T00:00:00Z");
-}
-
-#[test]
-fn every_private_page_warns_of_a_lost_catalogue() {
-    let mut receiver = with_custom_fields(&[]);
-    assert!(!receiver.page("/").text().contains("catalogue lacks 3"));
-
-    lose_catalogue(&mut receiver);
-
-    for page in ["/", "/fields/version"] {
-        let page = receiver.page(page).text();
-        assert_contains(&page, "The catalogue lacks 3 fields that were counted on 2026-12-21: backups, sso, users.");
-    }
-}
-
-#[test]
-fn public_dashboard_hides_the_lost_catalogue_warning() {
-    let mut receiver = with_custom_fields(&["--public"]);
-
-    lose_catalogue(&mut receiver);
-
-    let page = receiver.page("/").text();
-    assert_contains(&page, "21 December 20 ");
-    assert!(!page.contains("catalogue") && !page.contains("sso"), "{page}");
-}
-
-#[test]
-fn fields_that_were_removed_on_purpose_cause_no_warning() {
-    let mut receiver = with_custom_fields(&[]);
-    let without_one = json!(fields().as_array().unwrap()[..3]);
-    let ignoring_all = json!(["backups", "sso", "users"].map(|path| json!({ "path": path, "type": "ignored" })));
-
-    for fields in [without_one, ignoring_all] {
-        fs::write(receiver.path(CATALOGUE), fields.to_string()).unwrap();
-        receiver.restart();
-
-        let page = receiver.page("/").text();
-        assert_contains(&page, "21 December 20 ");
-        assert!(!page.contains("were counted on") && !page.contains("was counted on"), "{page}");
-    }
 }
 
 #[test]

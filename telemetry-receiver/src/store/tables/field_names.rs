@@ -3,11 +3,24 @@
 //! Existing databases store increases under a name that begins with a dot. The path itself can't begin with a dot,
 //! because proxies often block such URLs.
 
+use super::counts::TOTAL;
 use crate::catalogue::field::{increase_of, total_of_increase};
 use crate::store::database::statement::Value;
-use crate::store::sets::is_special;
+use crate::store::sets::{DIGITS, EXACT, NODES, OLDEST, RARE, REPORTS, is_special};
 
 const INCREASE: &str = ".increase.";
+
+/// Returns the path of the reported field whose values a set or count holds, if it holds any.
+pub(in crate::store) fn reported_path<'a>(field: &'a str, value: &'a str) -> Option<&'a str> {
+    let path = match field {
+        RARE => value,
+        _ => [DIGITS, EXACT, TOTAL].iter().find_map(|prefix| field.strip_prefix(prefix)).unwrap_or(field),
+    };
+    let path = total_of_increase(path).unwrap_or(path);
+
+    let is_own = is_special(path) || [REPORTS, NODES, OLDEST].contains(&path);
+    (!is_own).then_some(path)
+}
 
 pub(super) fn to_column(field: &str) -> Value<'_> {
     match total_of_increase(field) {

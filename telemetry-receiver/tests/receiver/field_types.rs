@@ -1,0 +1,158 @@
+//! A field with stored values keeps its type, until `erase --field` deletes them.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
+
+use crate::catalogue_mistakes::values;
+use crate::expired_days::{expire, orders_as, shops};
+use crate::fixtures::{shop_lines, with_lines};
+use crate::stored_catalogue::{fields, forget_catalogue_and_types, reload, serve, serve_beside};
+use crate::support::{TestReceiver, assert_contains, exported};
+
+const REFUSAL: &str = "port stays as it was, because the receiver can't change the type of port from count to label";
+
+fn report() -> Value {
+    json!({ "id": "a", "jobs": 5, "port": 8080, "site": "Aberg" })
+}
+
+/// Starts a receiver that has stored `port` as a count, yesterday.
+fn with_port_as_count() -> TestReceiver {
+    let receiver = serve(&fields(&[("port", "count"), ("site", "label")]));
+    receiver.import(&[], [exported(&report(), 1, 1)]);
+    receiver
+}
+
+fn last_fields(receiver: &TestReceiver) -> Value {
+    receiver.export(&[]).pop().unwrap()["fields"].take()
+}
+
+#[test]
+fn refused_type_is_named_until_it_is_resolved_and_holds_back_no_other_edit() {
+    let mut receiver = with_port_as_count();
+    let edited = fields(&[("port", "label"), ("site", "ignored")]);
+
+    reload(&receiver, &edited);
+    for _ in ["after the reload", "after a restart"] {
+        receiver.post(&[], &json!({ "id": "b", "port": 80, "site": "Aberg" }));
+        assert_eq!(last_fields(&receiver), json!({ "port": 80 }));
+        assert_contains(&receiver.log(), REFUSAL);
+        assert_contains(&receiver.page("/").text(), REFUSAL);
+        receiver.restart();
+    }
+    assert!(!serve_beside(&receiver, &edited, &["--public"]).page("/").text().contains("type"));
+
+    reload(&receiver, &fields(&[("port", "integer")]));
+    assert!(!receiver.page("/").text().contains(REFUSAL));
+}
+
+#[test]
+fn report_that_is_not_counted_yet_keeps_the_type_too() {
+    let receiver = serve(&fields(&[("port", "count"), ("tls", "count")]));
+    receiver.post(&[], &report());
+
+    reload(&receiver, &fields(&[("port", "label"), ("tls", "flag")]));
+
+    assert_contains(&receiver.log(), REFUSAL);
+    assert!(!receiver.log().contains("tls"), "{}", receiver.log());
+}
+
+#[test]
+fn new_type_applies_after_an_erasure_and_an_import_restores_the_values() {
+    let receiver = with_port_as_count();
+    reload(&receiver, &fields(&[("port", "label")]));
+
+    receiver.succeed(&["erase", "--field", "port"]);
+    // The receiver may still read this with the old type.
+    receiver.post(&[], &report());
+    let summary = receiver.import(&["--catalogue", "catalogue"], [exported(&report(), 1, 1)]);
+
+    assert_contains(&summary, "Imported 0 reports; updated 1");
+    assert_eq!(values(&receiver, "port"), ["8080"]);
+    assert_ne!(last_fields(&receiver)["port"], 8080);
+    wait_until(|| !receiver.page("/").text().contains(REFUSAL));
+}
+
+#[test]
+fn values_that_were_stored_after_an_erasure_keep_the_type() {
+    let receiver = with_port_as_count();
+    receiver.succeed(&["erase", "--field", "port"]);
+    receiver.import(&[], [exported(&report(), 1, 1)]);
+
+    reload(&receiver, &fields(&[("port", "label")]));
+
+    assert_contains(&receiver.log(), REFUSAL);
+}
+
+#[test]
+fn erased_field_leaves_no_label_even_on_expired_days() {
+    let listed = json!([{ "path": "shop.owner.name", "type": "label", "labels": ["Aberg"] }]);
+    let catalogue = json!([listed[0], { "path": "shop.owners", "type": "count" }]);
+    let shop = json!({ "owner": { "name": "Aberg" }, "owners": 2 });
+    let mut receiver = with_lines(&catalogue, &[], shop_lines(1..=2, 1..=20, |_, _| ("1.0.0", shop.clone())));
+    expire(&mut receiver, 10);
+    let owners = receiver.table("fields/shop.owners");
+
+    let dry_run = ["erase", "--field", "shop.owner", "--dry-run"];
+    assert_eq!(receiver.succeed(&dry_run), "Would erase shop.owner from 20 reports and the totals for 20 days\n");
+    assert_contains(&receiver.notes(&dry_run), "New reports still store shop.owner. To stop that, start from");
+    assert_eq!(values(&receiver, "shop.owner.name"), ["Aberg"]);
+
+    reload(&receiver, &json!([{ "path": "shop.owner", "type": "ignored" }, catalogue[1]]).to_string());
+    assert_eq!(receiver.notes(&["erase", "--field", "shop.owner"]), "");
+
+    fs::remove_file(receiver.path("export")).unwrap();
+    assert!(!receiver.has_stored("Aberg"));
+    assert_eq!(receiver.table("fields/shop.owners"), owners);
+    assert_contains(&receiver.succeed(&["erase", "--field", "shop.owner"]), "Nothing to erase: shop.owner has no");
+    receiver.verify(20);
+}
+
+#[test]
+fn erased_lifetime_total_leaves_no_set_or_total() {
+    let total = json!([{ "path": "shop.orders", "type": "count", "total": "lifetime" }]);
+    let mut receiver = with_lines(&total, &[], shops(1..=20, |days_ago| 1000 - days_ago));
+    expire(&mut receiver, 10);
+
+    receiver.succeed(&["erase", "--field", "shop.orders"]);
+
+    let left = "SELECT field FROM telemetry_count WHERE field LIKE '%orders%'
+        UNION SELECT field FROM telemetry_set WHERE field LIKE '%orders%'";
+    assert_eq!(receiver.query(left), [""; 0]);
+}
+
+#[test]
+fn erase_refuses_the_release_field_and_derived_ones() {
+    let receiver = with_port_as_count();
+
+    assert_contains(&receiver.fail(&["erase", "--field", "version"]), "all totals are filed under the release field");
+    for path in ["", ".all", "_nodes", "port~increase"] {
+        assert_contains(&receiver.fail(&["erase", "--field", path]), "reports have no such field");
+    }
+}
+
+#[test]
+fn first_serve_after_an_upgrade_wins_over_a_type_that_a_command_may_have_set() {
+    let mut receiver = with_port_as_count();
+    forget_catalogue_and_types(&receiver);
+
+    fs::write(receiver.path("catalogue"), fields(&[("port", "label")])).unwrap();
+    receiver.restart();
+    receiver.post(&[], &report());
+
+    let ports: Vec<_> = receiver.export(&[]).iter().map(|line| line["fields"]["port"].clone()).collect();
+    assert_eq!(ports, [Value::Null, json!("8080")]);
+    assert_contains(&receiver.log(), "Changing the type of port from count to label");
+}
+
+#[test]
+fn first_serve_after_an_upgrade_refuses_a_type_that_misreads_expired_days() {
+    let mut receiver = with_lines(&orders_as("count"), &[], shops(1..=20, |_| 7));
+    expire(&mut receiver, 10);
+    forget_catalogue_and_types(&receiver);
+
+    reload(&receiver, &orders_as("label").to_string());
+
+    assert_contains(&receiver.log(), "shop.orders is not stored, because the receiver can't change the type");
+}
