@@ -27,7 +27,7 @@ CREATE TABLE telemetry_report (
     node TEXT NOT NULL,
     release TEXT NOT NULL,
     -- Whether it had fields that were not stored.
-    dropped BIGINT NOT NULL,
+    has_dropped BIGINT NOT NULL,
     -- An object from path to value.
     fields TEXT NOT NULL
 );

@@ -8,7 +8,7 @@ async fn insert_reports_during_rollup(store: &TestStore, day_no: i64) {
     let trigger = format!(
         "CREATE TRIGGER arrives AFTER UPDATE ON telemetry_day WHEN NEW.counted IS NOT NULL BEGIN
             INSERT INTO telemetry_report
-                (key, content, day, received, installation, cluster, node, release, dropped, fields)
+                (key, content, day, received, installation, cluster, node, release, has_dropped, fields)
             SELECT MAX(number), '', {}, 0, MAX(number), '', MAX(number), '', 0, '{{}}' FROM telemetry_report;
         END",
         day(day_no).0

@@ -199,7 +199,7 @@ async fn write_moved_reports(transaction: &mut Transaction, reports: &[NewReport
         "INSERT INTO telemetry_report ({COLUMNS}) {{rows}}
         ON CONFLICT (key) DO UPDATE SET content = excluded.content, day = excluded.day,
             received = excluded.received, installation = excluded.installation, cluster = excluded.cluster,
-            node = excluded.node, release = excluded.release, dropped = excluded.dropped, fields = excluded.fields"
+            node = excluded.node, release = excluded.release, has_dropped = excluded.has_dropped, fields = excluded.fields"
     );
     transaction.execute_rows(&upsert, reports.iter().map(NewReport::columns)).await.map(drop)
 }
