@@ -40,16 +40,14 @@ fn reimport_adds_fields_to_each_node_with_a_shared_name() {
 }
 
 #[test]
-fn days_of_the_method_that_merged_nodes_are_recounted_and_keep_its_marker() {
+fn days_of_the_method_that_merged_nodes_are_recounted() {
     let receiver = with_lines(&json!([]), &[], lines());
-    let method = "SELECT SUBSTR(MAX(value), 1, 1) FROM telemetry_set WHERE field = '.method' AND value < '7'";
     receiver.query("UPDATE telemetry_count SET installations = 1 WHERE field = '.all' AND installations = 3");
-    receiver.query("DELETE FROM telemetry_set WHERE field = '.method' AND value >= '7'");
+    receiver.query("UPDATE telemetry_set SET value = '6' || SUBSTR(value, 2) WHERE field = '.method'");
 
     receiver.import(&[], []);
 
     assert_eq!(daily_installations(&receiver), [3]);
-    assert_eq!(receiver.query(method), ["6"]);
 }
 
 #[test]

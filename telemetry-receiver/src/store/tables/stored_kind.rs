@@ -1,7 +1,7 @@
-//! A field's *stored kind*, which is all that the database remembers of its type.
+//! A field's *stored kind*, which says how the rollup combines and groups its values.
 //!
-//! It is stored as up to two words, such as `sum integers`: first the combination, and then the buckets. Every release
-//! must write the same text, because it is part of the rules' fingerprint.
+//! It is stored as up to two words, such as `sum integers`: first the combination, and then the buckets. Existing
+//! databases contain that text, also as part of the rules' fingerprint.
 
 use serde::{Deserialize, Serialize};
 
