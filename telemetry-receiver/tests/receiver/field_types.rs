@@ -75,6 +75,18 @@ fn new_type_applies_after_an_erasure_and_an_import_restores_the_values() {
 }
 
 #[test]
+fn outdated_file_does_not_undo_the_type_that_followed_an_erasure() {
+    let receiver = with_port_as_count();
+    fs::copy(receiver.path("catalogue"), receiver.path("outdated")).unwrap();
+    receiver.succeed(&["erase", "--field", "port"]);
+    reload(&receiver, &fields(&[("port", "label")]));
+
+    let refusal = receiver.fail(&["import", "-", "--catalogue", "outdated"]);
+
+    assert_contains(&refusal, "port has the type count instead of label");
+}
+
+#[test]
 fn values_that_were_stored_after_an_erasure_keep_the_type() {
     let receiver = with_port_as_count();
     receiver.succeed(&["erase", "--field", "port"]);
