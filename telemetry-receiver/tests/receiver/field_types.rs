@@ -87,6 +87,18 @@ fn outdated_file_does_not_undo_the_type_that_followed_an_erasure() {
 }
 
 #[test]
+fn command_with_another_type_leaves_an_erased_field_ignored() {
+    let receiver = with_port_as_count();
+    reload(&receiver, &fields(&[("site", "ignored")]));
+    receiver.succeed(&["erase", "--field", "site"]);
+
+    fs::write(receiver.path("draft"), fields(&[("site", "count")])).unwrap();
+    receiver.succeed(&["verify", "--catalogue", "draft"]);
+
+    assert_contains(&receiver.succeed(&["catalogue", "--stored"]), r#""site", "type": "ignored""#);
+}
+
+#[test]
 fn values_that_were_stored_after_an_erasure_keep_the_type() {
     let receiver = with_port_as_count();
     receiver.succeed(&["erase", "--field", "port"]);
