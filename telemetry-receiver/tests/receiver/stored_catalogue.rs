@@ -254,6 +254,25 @@ fn copy_carries_the_catalogue_and_its_later_edits_but_no_field_that_the_destinat
 }
 
 #[test]
+fn copy_from_a_second_database_keeps_the_catalogue_of_the_first() {
+    let receiver = TestReceiver::start();
+    let import = |database, others: &[(&str, &str)]| {
+        fs::write(receiver.path("own"), fields(others)).unwrap();
+        receiver.import(&["--database", database, "--key-file", "telemetry.key", "--catalogue", "own"], []);
+    };
+    import("first.sqlite", &[("site", "ignored")]);
+    import("second.sqlite", &[]);
+    import("second.sqlite", &[("site", "label")]);
+
+    let to = database::location(receiver.directory.path());
+    for from in ["first.sqlite", "second.sqlite"] {
+        receiver.succeed(&["copy", "--from", from, "--to", &to, "--key-file", "telemetry.key"]);
+    }
+
+    assert_contains(&stored(&receiver), r#""site", "type": "ignored""#);
+}
+
+#[test]
 fn upgraded_database_with_custom_fields_warns_until_it_has_a_catalogue() {
     let first = serve(&fields(&[]));
     first.import(&[], [exported(&report(), 1, 1)]);
