@@ -273,6 +273,20 @@ fn copy_from_a_second_database_keeps_the_catalogue_of_the_first() {
 }
 
 #[test]
+fn receiver_without_files_keeps_the_type_that_an_earlier_release_gave_a_built_in_field() {
+    let catalogue = r#"[{"path": "configuration.clusterSize", "type": "label"}]"#;
+    let first = serve(catalogue);
+    first.import(&[], [exported(&json!({ "configuration": { "clusterSize": 5 } }), 1, 1)]);
+    forget_catalogue_and_types(&first);
+
+    let public = serve_beside(&first, "", &["--public"]);
+    let private = serve_beside(&first, catalogue, &[]);
+
+    assert!(!private.log().contains("can't change the type"), "{}", private.log());
+    assert_contains(&public.log(), "The database has custom fields but no catalogue");
+}
+
+#[test]
 fn upgraded_database_with_custom_fields_warns_until_it_has_a_catalogue() {
     let first = serve(&fields(&[]));
     first.import(&[], [exported(&report(), 1, 1)]);
