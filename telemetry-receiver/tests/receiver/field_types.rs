@@ -134,6 +134,21 @@ fn erased_field_leaves_no_label_even_on_expired_days() {
 }
 
 #[test]
+fn erasure_forgets_the_new_fields_below_its_path() {
+    let receiver = serve(&fields(&[]));
+    for id in ["a", "b", "c"] {
+        receiver.post(&[], &json!({ "id": id, "sites": { "Aberg": 1 }, "fresh": true }));
+    }
+    let new_fields = || receiver.query("SELECT value FROM setting WHERE name = 'unknown fields'").concat();
+    wait_until(|| new_fields().contains("Aberg"));
+
+    receiver.succeed(&["erase", "--field", "sites"]);
+
+    assert!(!new_fields().contains("Aberg"));
+    assert_contains(&new_fields(), "fresh");
+}
+
+#[test]
 fn erased_lifetime_total_leaves_no_set_or_total() {
     let total = json!([{ "path": "shop.orders", "type": "count", "total": "lifetime" }]);
     let mut receiver = with_lines(&total, &[], shops(1..=20, |days_ago| 1000 - days_ago));
