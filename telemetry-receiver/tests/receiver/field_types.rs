@@ -149,6 +149,17 @@ fn erasure_forgets_the_new_fields_below_its_path() {
 }
 
 #[test]
+fn erasure_says_what_stops_a_field_that_ignoring_its_path_does_not() {
+    let receiver = serve(&fields(&[("owner.name", "label"), ("owner", "ignored"), ("country", "ignored")]));
+
+    let notes = receiver.notes(&["erase", "--field", "owner", "--field", "country"]);
+
+    assert_contains(&notes, "New reports still store owner.name. To stop that");
+    assert_contains(&notes, "A receiver with --country-header still stores country. To stop that, remove the option");
+    assert!(!notes.contains("New reports still store country"), "{notes}");
+}
+
+#[test]
 fn erased_lifetime_total_leaves_no_set_or_total() {
     let total = json!([{ "path": "shop.orders", "type": "count", "total": "lifetime" }]);
     let mut receiver = with_lines(&total, &[], shops(1..=20, |days_ago| 1000 - days_ago));
