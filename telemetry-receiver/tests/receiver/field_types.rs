@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
 use crate::catalogue_mistakes::values;
+use crate::database;
 use crate::expired_days::{expire, orders_as, shops};
 use crate::fixtures::{shop_lines, with_lines};
 use crate::stored_catalogue::{fields, forget_catalogue_and_types, reload, serve, serve_beside};
@@ -157,6 +158,23 @@ fn erasure_says_what_stops_a_field_that_ignoring_its_path_does_not() {
     assert_contains(&notes, "New reports still store owner.name. To stop that");
     assert_contains(&notes, "A receiver with --country-header still stores country. To stop that, remove the option");
     assert!(!notes.contains("New reports still store country"), "{notes}");
+}
+
+#[test]
+fn copy_of_another_type_names_the_erasure_that_lets_it_through() {
+    let receiver = with_port_as_count();
+    let other = ["--database", "other.sqlite", "--key-file", "telemetry.key", "--catalogue", "other"];
+    fs::write(receiver.path("other"), fields(&[("port", "label")])).unwrap();
+    receiver.import(&other, [exported(&report(), 2, 2)]);
+    let to = database::location(receiver.directory.path());
+    let copy = ["copy", "--from", "other.sqlite", "--to", &to, "--key-file", "telemetry.key"];
+
+    assert_contains(&receiver.fail(&copy), "Fix: on the destination, run `telemetry-receiver erase --field PATH`");
+
+    receiver.succeed(&["erase", "--field", "port"]);
+    reload(&receiver, &fields(&[("port", "label")]));
+    receiver.succeed(&copy);
+    assert_eq!(values(&receiver, "port"), ["8080"]);
 }
 
 #[test]
