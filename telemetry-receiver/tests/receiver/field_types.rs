@@ -161,6 +161,18 @@ fn erasure_says_what_stops_a_field_that_ignoring_its_path_does_not() {
 }
 
 #[test]
+fn erasure_says_that_a_public_receiver_cannot_stop_a_field_of_a_private_one() {
+    let receiver = with_port_as_count();
+    let edited = fields(&[("port", "count"), ("site", "ignored")]);
+    let _public = serve_beside(&receiver, &edited, &["--public"]);
+    fs::write(receiver.path("edited"), edited).unwrap();
+
+    let notes = receiver.notes(&["erase", "--field", "site", "--catalogue", "edited"]);
+
+    assert_contains(&notes, "still stores site. Fix: start `serve` with your catalogue and without --public");
+}
+
+#[test]
 fn copy_of_another_type_names_the_erasure_that_lets_it_through() {
     let receiver = with_port_as_count();
     let other = ["--database", "other.sqlite", "--key-file", "telemetry.key", "--catalogue", "other"];
