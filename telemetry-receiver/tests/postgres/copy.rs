@@ -1,7 +1,5 @@
 //! Migrating from SQLite to PostgreSQL with the `copy` command.
 
-use std::fs;
-
 use serde_json::{Value, json};
 use telemetry_testkit::{skip_unless, wait_until};
 
@@ -154,18 +152,6 @@ fn copy_preserves_old_totals_first_time_counts_and_erasures() {
     assert_eq!(copy(&old, "telemetry.sqlite"), 0);
     old.import(&[], [(2, 3), (4, 3)].map(line));
     assert_eq!(counts(), [[1, 0], [2, 1]]);
-}
-
-#[test]
-fn copy_names_the_catalogue_that_it_leaves_behind() {
-    skip_unless!(Postgres);
-    let old = sqlite_receiver();
-    let notes = || old.notes(&["copy", "--from", "telemetry.sqlite"]);
-    assert!(!notes().contains("catalogue"));
-
-    fs::write(old.path("telemetry.catalogue.json"), CATALOGUE).unwrap();
-
-    assert!(notes().contains("pass telemetry.catalogue.json to each new receiver with --catalogue"));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::support::{TestReceiver, uuid};
 
 /// Adds 15,000 reports to each of the last four days. They are marked as erased, which makes the rollup fastest.
 const FILL: &str = "INSERT INTO telemetry_report
-        (key, content, day, received, installation, cluster, node, release, dropped, fields)
+        (key, content, day, received, installation, cluster, node, release, has_dropped, fields)
     SELECT n, '', DATE '2026-12-18' - DATE '1970-01-01' + n / 15000, 0, '', '', '', '', 0, '{}'
     FROM generate_series(0, 59999) AS n;
     ANALYZE";
