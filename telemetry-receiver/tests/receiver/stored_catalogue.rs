@@ -287,6 +287,20 @@ fn receiver_without_files_keeps_the_type_that_an_earlier_release_gave_a_built_in
 }
 
 #[test]
+fn public_receiver_without_files_keeps_the_totals_of_a_flag_that_an_earlier_release_stored_as_a_label() {
+    let catalogue = r#"[{"path": "configuration.disableTls", "type": "label"}]"#;
+    let first = serve(catalogue);
+    first.import(&[], [exported(&json!({ "configuration": { "disableTls": true } }), 1, 1)]);
+    forget_catalogue_and_types(&first);
+
+    let _public = serve_beside(&first, "", &["--public"]);
+    first.succeed(&["verify"]);
+
+    let totals = first.query("SELECT value FROM telemetry_count WHERE field = 'configuration.disableTls'");
+    assert_contains(&format!("{totals:?}"), "true");
+}
+
+#[test]
 fn upgraded_database_with_custom_fields_warns_until_it_has_a_catalogue() {
     let first = serve(&fields(&[]));
     first.import(&[], [exported(&report(), 1, 1)]);
