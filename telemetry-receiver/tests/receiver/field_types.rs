@@ -190,6 +190,23 @@ fn copy_of_another_type_names_the_erasure_that_lets_it_through() {
 }
 
 #[test]
+fn repeated_copy_of_a_retyped_source_advises_an_erasure_on_the_destination() {
+    let receiver = TestReceiver::start();
+    let other = ["--database", "other.sqlite", "--key-file", "telemetry.key", "--catalogue", "other"];
+    let to = database::location(receiver.directory.path());
+    let copy = ["copy", "--from", "other.sqlite", "--to", &to, "--key-file", "telemetry.key"];
+    fs::write(receiver.path("other"), fields(&[("port", "count")])).unwrap();
+    receiver.import(&other, [exported(&report(), 2, 2)]);
+    receiver.succeed(&copy);
+
+    receiver.succeed(&[&["erase", "--field", "port"], &other[..]].concat());
+    fs::write(receiver.path("other"), fields(&[("port", "label")])).unwrap();
+    receiver.import(&other, [exported(&report(), 2, 2)]);
+
+    assert_contains(&receiver.fail(&copy), "port from count to label. Fix: on the destination, run");
+}
+
+#[test]
 fn erased_lifetime_total_leaves_no_set_or_total() {
     let total = json!([{ "path": "shop.orders", "type": "count", "total": "lifetime" }]);
     let mut receiver = with_lines(&total, &[], shops(1..=20, |days_ago| 1000 - days_ago));
