@@ -121,7 +121,7 @@ fn erased_field_leaves_no_label_even_on_expired_days() {
 
     let dry_run = ["erase", "--field", "shop.owner", "--dry-run"];
     assert_eq!(receiver.succeed(&dry_run), "Would erase shop.owner from 20 reports and the totals for 20 days\n");
-    assert_contains(&receiver.notes(&dry_run), "New reports still store shop.owner. To stop that, start from");
+    assert_contains(&receiver.notes(&dry_run), "New reports still store shop.owner.name. To stop that, start from");
     assert_eq!(values(&receiver, "shop.owner.name"), ["Aberg"]);
 
     reload(&receiver, &json!([{ "path": "shop.owner", "type": "ignored" }, catalogue[1]]).to_string());
@@ -158,6 +158,39 @@ fn erasure_says_what_stops_a_field_that_ignoring_its_path_does_not() {
     assert_contains(&notes, "New reports still store owner.name. To stop that");
     assert_contains(&notes, "A receiver with --country-header still stores country. To stop that, remove the option");
     assert!(!notes.contains("New reports still store country"), "{notes}");
+}
+
+#[test]
+fn erasure_names_the_entries_below_a_path_unless_they_are_built_in() {
+    let receiver = serve(&fields(&[("owner.name", "label"), ("owner.calls.*", "count")]));
+
+    let notes = receiver.notes(&["erase", "--field", "owner", "--field", "environment"]);
+
+    let named: Vec<_> =
+        notes.lines().filter_map(|line| line.split_once(". To stop that")).map(|(note, _)| note).collect();
+    let expected = ["owner.calls.*", "owner.name", "environment"].map(|path| format!("New reports still store {path}"));
+    assert_eq!(named, expected);
+}
+
+#[test]
+fn erasure_says_that_a_receiver_without_files_still_stores_a_built_in_field() {
+    let receiver = TestReceiver::start();
+    fs::write(receiver.path("edited"), r#"[{"path": "environment.os", "type": "ignored"}]"#).unwrap();
+
+    let notes = receiver.notes(&["erase", "--field", "environment.os", "--catalogue", "edited"]);
+
+    assert_contains(&notes, "still stores environment.os. Fix: start `serve` with your catalogue");
+}
+
+#[test]
+fn erasure_of_one_key_advises_erasing_the_field_that_holds_it() {
+    let receiver = serve(&fields(&[("usage", "counts")]));
+    receiver.post(&[], &json!({ "id": "a", "usage": { "acme": 3 } }));
+
+    assert_contains(&receiver.succeed(&["erase", "--field", "usage.acme"]), "erase that whole field");
+
+    receiver.succeed(&["erase", "--field", "usage"]);
+    assert_eq!(last_fields(&receiver), json!({}));
 }
 
 #[test]
