@@ -236,7 +236,9 @@ fn repeated_copy_of_a_retyped_source_advises_an_erasure_on_the_destination() {
     fs::write(receiver.path("other"), fields(&[("port", "label")])).unwrap();
     receiver.import(&other, [exported(&report(), 2, 2)]);
 
-    assert_contains(&receiver.fail(&copy), "port from count to label. Fix: on the destination, run");
+    let error = receiver.fail(&copy);
+    assert_contains(&error, "port from count to label. Fix: on the destination, run");
+    assert_contains(&error, "Only an import restores the erased values");
 }
 
 #[test]
