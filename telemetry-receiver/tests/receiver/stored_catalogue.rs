@@ -301,6 +301,20 @@ fn public_receiver_without_files_keeps_the_totals_of_a_flag_that_an_earlier_rele
 }
 
 #[test]
+fn public_receiver_with_its_own_file_keeps_the_type_that_an_earlier_release_gave_a_built_in_field() {
+    let catalogue = fields(&[("uptime", "count")]);
+    let first = serve(&catalogue);
+    first.import(&[], [exported(&json!({ "id": "a", "uptime": 4 }), 1, 1)]);
+    forget_catalogue_and_types(&first);
+
+    let public = serve_beside(&first, &fields(&[]), &["--public"]);
+    first.succeed(&["verify"]);
+
+    assert_eq!(first.query("SELECT field FROM telemetry_count WHERE field = 'uptime'"), ["uptime"]);
+    assert_contains(&public.log(), "don't fit the built-in type. Fix: start the private receiver");
+}
+
+#[test]
 fn upgraded_database_with_custom_fields_warns_until_it_has_a_catalogue() {
     let first = serve(&fields(&[]));
     first.import(&[], [exported(&report(), 1, 1)]);
