@@ -311,7 +311,8 @@ fn public_receiver_with_its_own_file_keeps_the_type_that_an_earlier_release_gave
     first.succeed(&["verify"]);
 
     assert_eq!(first.query("SELECT field FROM telemetry_count WHERE field = 'uptime'"), ["uptime"]);
-    assert_contains(&public.log(), "don't fit the built-in type. Fix: start the private receiver");
+    assert_contains(&public.log(), "don't fit the built-in type. Fix: start the private receiver with its catalogue");
+    assert_contains(&public.log(), "or publish the field with the type that it had");
 }
 
 #[test]
