@@ -3,10 +3,12 @@
 //! Existing databases store increases under a name that begins with a dot. The path itself can't begin with a dot,
 //! because proxies often block such URLs.
 
-use super::counts::TOTAL;
 use crate::catalogue::field::{increase_of, total_of_increase};
 use crate::store::database::statement::Value;
 use crate::store::sets::{DIGITS, EXACT, NODES, OLDEST, RARE, REPORTS, is_special};
+
+/// The field prefix of the counts that hold a number's total.
+pub(super) const TOTAL: &str = ".total.";
 
 const INCREASE: &str = ".increase.";
 
