@@ -11,6 +11,7 @@ use crate::expired_days::{expire, orders_as, shops};
 use crate::fixtures::{shop_lines, with_lines};
 use crate::stored_catalogue::{fields, forget_catalogue_and_types, reload, serve, serve_beside};
 use crate::support::{TestReceiver, assert_contains, exported};
+use crate::unknown_fields::send_until;
 
 const REFUSAL: &str = "port stays as it was, because the receiver can't change the type of port from count to label";
 
@@ -137,11 +138,9 @@ fn erased_field_leaves_no_label_even_on_expired_days() {
 #[test]
 fn erasure_forgets_the_new_fields_below_its_path() {
     let receiver = serve(&fields(&[]));
-    for id in ["a", "b", "c"] {
-        receiver.post(&[], &json!({ "id": id, "sites": { "Aberg": 1 }, "fresh": true }));
-    }
+    let send = |id: u128| receiver.post(&[], &json!({ "id": id.to_string(), "sites": { "Aberg": 1 }, "fresh": true }));
     let new_fields = || receiver.query("SELECT value FROM setting WHERE name = 'unknown fields'").concat();
-    wait_until(|| new_fields().contains("Aberg"));
+    send_until(send, || new_fields().contains("Aberg"));
 
     receiver.succeed(&["erase", "--field", "sites"]);
 
