@@ -8,10 +8,9 @@ use telemetry_testkit::wait_until;
 use crate::catalogue_mistakes::values;
 use crate::database;
 use crate::expired_days::{expire, orders_as, shops};
-use crate::fixtures::{shop_lines, with_lines};
+use crate::fixtures::{send_until, shop_lines, with_lines};
 use crate::stored_catalogue::{fields, forget_catalogue_and_types, reload, serve, serve_beside};
 use crate::support::{TestReceiver, assert_contains, exported};
-use crate::unknown_fields::send_until;
 
 const REFUSAL: &str = "port stays as it was, because the receiver can't change the type of port from count to label";
 

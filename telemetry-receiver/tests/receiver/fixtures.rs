@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use telemetry_testkit::Fleet;
+use telemetry_testkit::{Fleet, wait_until};
 
 use crate::support::{TestReceiver, exported, report, time};
 
@@ -59,6 +59,18 @@ pub(crate) fn stopped_receiver() -> TestReceiver {
     receiver.wait();
     receiver.import(&[], (1..=20).map(|number| exported(&report(number, number, "26.1.0"), 1, number)));
     receiver
+}
+
+/// Calls `send` for three installations until `is_recorded` returns `true`.
+///
+/// A busy receiver gives up recording a report's new fields after a second, and relies on later reports.
+pub(crate) fn send_until<T>(send: impl Fn(u128) -> T, is_recorded: impl Fn() -> bool) {
+    wait_until(|| {
+        for installation in 1..=3 {
+            send(installation);
+        }
+        is_recorded()
+    });
 }
 
 /// Builds a row as another collector would have stored it.
