@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
 use crate::database;
-use crate::fixtures::date;
+use crate::fixtures::{date, send_until};
 use crate::support::{TestReceiver, assert_contains, exported};
 
 /// Returns a catalogue with the identifier `id`, the counter `jobs`, and these paths and types.
@@ -221,15 +221,13 @@ fn advice_to_add_fields_starts_from_the_stored_catalogue_if_there_are_no_files()
     let second = serve_beside(&first, "", &[]);
 
     let summary = first.import(&[], [exported(&report(), 1, 1)]);
-    for id in ["a", "b", "c"] {
-        second.post(&[], &json!({ "id": id, "jobs": 1, "fresh": true }));
-    }
-
     assert_contains(
         &summary,
         "To include new fields and labels, start from the output of `telemetry-receiver catalogue",
     );
-    wait_until(|| {
+
+    let send = |id: u128| second.post(&[], &json!({ "id": id.to_string(), "jobs": 1, "fresh": true }));
+    send_until(send, || {
         second.page("/").text().contains("To store them, start from the output of telemetry-receiver catalogue")
     });
 }
