@@ -53,7 +53,7 @@ CREATE TABLE telemetry_day (
 -- Which installations have a value, as a compressed bitmap of their numbers. Kept for a week longer than the reports.
 CREATE TABLE telemetry_set (
     day BIGINT NOT NULL,
-    -- A path, or one of the built-in or special fields in `sets/mod.rs`. With `.+` before it, see `tables/deltas.rs`.
+    -- A path, or one of the built-in or special fields in `sets/mod.rs`. With `.+` before it, see `tables/history/deltas.rs`.
     -- With `.increase.` before it, see `tables/field_names.rs`.
     field TEXT NOT NULL,
     value TEXT NOT NULL,

@@ -2,7 +2,7 @@
 //!
 //! | damaged set | remedy |
 //! |---|---|
-//! | one of the [deltas](crate::store::tables::deltas) | they are recomputed from the other sets |
+//! | one of the [deltas](crate::store::tables::history::deltas) | they are recomputed from the other sets |
 //! | any other set of an open day | the day is rolled up again from its reports |
 //! | a closed day's active, new or retained set | it is recomputed from the `.all` sets |
 //! | a closed day's `.all` set or value sets | none: the operator restores a backup or discards the day |

@@ -14,7 +14,7 @@
 //!
 //! An integer overflow is also stored individually, so that a page can exclude it, or keep it for a counter in bytes.
 //!
-//! The sums are stored with the day's [deltas](super::deltas), and are valid whenever those are.
+//! The sums are stored with the day's [deltas](super::history::deltas), and are valid whenever those are.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -26,12 +26,12 @@
 
 use std::collections::BTreeSet;
 
-use super::counter_sums::StoredSum;
-use super::field_rules::FieldRules;
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::label_path_of;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::{DELTAS, NEW, ONE_DAY, RETAINED, Sets};
+use crate::store::tables::counter_sums::StoredSum;
+use crate::store::tables::field_rules::FieldRules;
 use crate::values::day::Day;
 
 /// Part of the validity marker. Increment it when the contents of deltas change, so that all days are recomputed.

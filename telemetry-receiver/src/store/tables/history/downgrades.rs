@@ -19,12 +19,12 @@ use std::ops::RangeInclusive;
 
 use croaring::Bitmap;
 
-use super::day_states::week_before;
 use super::deltas::DeltaReader;
 use crate::catalogue::filter::DOWNGRADED;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{NODES, RELEASE, Sets, digits_of, persistent, union};
+use crate::store::tables::day_states::week_before;
 use crate::values::day::{Day, WEEK};
 use crate::values::ranges::Scale;
 use crate::values::version::{compare_ignoring_commit, is_downgrade, release, without_build_metadata};
