@@ -4,7 +4,6 @@
 
 mod excel;
 mod file_name;
-mod table;
 mod tables;
 mod visible_count;
 

@@ -1,8 +1,8 @@
 //! Decides what a download may reveal of a count. Private downloads hide nothing.
 
-use super::table::SheetCell;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Audience;
+use crate::dashboard::sheet::SheetCell;
 use crate::store::tables::counts::Count;
 
 /// A [`Count`] after it has been rounded and redacted for its audience.
