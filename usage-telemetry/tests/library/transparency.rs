@@ -158,20 +158,16 @@ mod lookalike_variables {
 
     #[test]
     fn lookalike_opt_out_variable_stops_reports_and_suggests_the_real_one() {
-        for (name, value) in LOOKALIKES {
-            let warning = format!(
-                "Telemetry will not be sent: {name}={value} looks like an opt-out. Fix: set ORBIT_TELEMETRY_OPTOUT=true to \
-                 opt out, or set it to false to send reports"
-            );
-            check(|telemetry| telemetry.env_vars([(name, value)].into()), "consent_unknown", &[&warning]);
+        for lookalike in LOOKALIKES {
+            check(|telemetry| telemetry.env_vars([lookalike].into()), "consent_unknown", &[&warning(lookalike)]);
         }
     }
 
     #[test]
-    fn explicit_opt_in_overrides_a_lookalike_variable() {
+    fn false_in_the_real_variable_does_not_override_a_lookalike() {
         for lookalike in LOOKALIKES {
             let variables = [lookalike, ("ORBIT_TELEMETRY_OPTOUT", "false")];
-            check(|telemetry| telemetry.env_vars(variables.into()), "sent", &[]);
+            check(|telemetry| telemetry.env_vars(variables.into()), "consent_unknown", &[&warning(lookalike)]);
         }
     }
 
@@ -198,6 +194,13 @@ mod lookalike_variables {
             telemetry.set_consent(Consent::Granted);
             assert_eq!(telemetry.report_now().wait(TIMEOUT).unwrap().status().name(), "consent_unknown");
         });
+    }
+
+    fn warning((name, value): (&str, &str)) -> String {
+        format!(
+            "Telemetry will not be sent: {name}={value} looks like an opt-out. Fix: set ORBIT_TELEMETRY_OPTOUT=true to \
+             opt out, or unset {name} to send reports"
+        )
     }
 
     /// Checks the status of a server's first report, and its warnings.
