@@ -11,6 +11,7 @@ const SOURCES: &[&str] = &[
     "src/lib.rs",
     "tests/extending.rs",
     "tests/library/transparency.rs",
+    "../telemetry-page/tests/page.rs",
     "../examples/channel/src/lib.rs",
     "../examples/command/src/lib.rs",
     "../examples/host/src/main.rs",
