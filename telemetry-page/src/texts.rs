@@ -100,7 +100,7 @@ impl Texts {
 pub(crate) struct Deletion {
     /// Instructions for having those reports deleted.
     pub(crate) explanation: Cow<'static, str>,
-    /// The label of the button that removes the identifiers from the page.
+    /// The label of the button that deletes the identifiers from this server.
     pub(crate) button: Cow<'static, str>,
 }
 
@@ -112,8 +112,17 @@ impl Deletion {
             company(product).trim_end_matches('.'),
             product.page
         );
-        Self { explanation: explanation.into(), button: "Dismiss".into() }
+        Self {
+            explanation: explanation.into(),
+            button: "Delete this identifier from this server (a deletion request needs it)".into(),
+        }
     }
+}
+
+/// Returns the name for the server that receives the reports, such as "Acme Ltd's server".
+pub(crate) fn receiver(product: &Product) -> String {
+    let owner = if product.company.is_empty() { "the vendor" } else { product.company };
+    format!("{owner}'s server")
 }
 
 /// Returns the company name, or a generic fallback if the product has none.

@@ -15,6 +15,7 @@ pub struct Preview {
     pub(crate) report: Report,
     pub(crate) consent: Consent,
     pub(crate) destinations: Vec<Destination>,
+    pub(crate) is_receiver_gone: bool,
     pub(crate) next_due: Option<Instant>,
 }
 
@@ -42,6 +43,13 @@ impl Preview {
     #[must_use]
     pub fn destinations(&self) -> &[Destination] {
         &self.destinations
+    }
+
+    /// Returns `true` if there are no destinations because the receiver has stopped accepting reports (HTTP 410).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_receiver_gone(&self) -> bool {
+        self.is_receiver_gone
     }
 
     /// Returns when the next report is due, or `None` if telemetry is not running.
