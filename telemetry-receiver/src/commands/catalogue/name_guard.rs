@@ -92,6 +92,17 @@ impl NameGuard {
         unshared
     }
 
+    /// Returns the catalogue paths of the fields that only one sender has. They stay in the draft, because most of them are
+    /// ordinary, such as a plugin's settings.
+    pub(super) fn paths_of_one_sender(&self, fields: &[GuessedField<'_>], root: &SurveyedPath) -> Vec<String> {
+        // A lone sender shares no field at all. Only its nested keys are worth a look, since maps hold the names.
+        let is_alone = self.is_one_sender(root, &root.senders);
+
+        let unshared = fields.iter().filter(|field| self.is_one_sender(root, &field.survey.senders));
+        let notable = unshared.filter(|field| !is_alone || field.path.contains('.'));
+        notable.map(|field| Line::new(&field.path, &field.guess).path().to_owned()).collect()
+    }
+
     /// Returns whether the `senders` of a value in a field are really one.
     fn is_one_sender(&self, field: &SurveyedPath, senders: &SenderSet) -> bool {
         match self {
