@@ -37,6 +37,25 @@ fn major_or_minor_version_selects_release_series() {
 }
 
 #[test]
+fn comparison_sign_is_refused_with_the_range_to_type() {
+    for (name, value, advice) in [
+        ("version", "<25.0", "such as ..25.0, which includes 25.0; _not=version:25.0 excludes it"),
+        ("version", "!25.0", "_not=version:25.0 excludes it"),
+        ("version", ">=24.10,<26.1", "such as 24.10..26.1,"),
+        ("_oldest", ">25.0", "such as 25.0..,"),
+        ("_not", "version:>= v25.0", "such as 25.0..,"),
+        ("_back", "<=25.0", "such as ..25.0, which includes 25.0)"),
+    ] {
+        let error = read(&[(name, value)]).unwrap_err();
+        assert!(error.contains(advice), "{error}");
+    }
+
+    for version in ["1!25.0.0", "25.0.0~rc1"] {
+        assert!(read(&[("version", version)]).is_ok(), "{version}");
+    }
+}
+
+#[test]
 fn full_version_matches_exactly() {
     assert_eq!(matching("version", "26.1.0", &["26.1.0", "26.1.1"]), ["26.1.0"]);
     assert!(!read(&[("version", "26.1.0")]).unwrap().is_by_release());
