@@ -85,8 +85,47 @@ fn counter_and_its_labels_show_use_before_the_last_week() {
     });
     let receiver = with_lines(&fields, &[], lines);
 
-    assert_eq!(receiver.page("/fields/shop.exports").counts("Distribution", "xml")[..3], [0, 0, 3]);
-    assert_eq!(receiver.page("/fields/shop.imports").counts("Distribution", "Any"), [0, 0, 3]);
+    assert_eq!(selected(&receiver, "_left=shop.exports:xml"), "0");
+}
+
+#[test]
+fn counter_stays_stopped_in_the_week_of_a_release() {
+    let fields = json!([{ "path": "shop.imports", "type": "count", "accumulates": true }]);
+    for (days, release_day) in [(Vec::from_iter(1..=22), 1), (vec![25, 18, 11, 4], 4)] {
+        let mut lines = shop_lines(1..=5, days, |number, days_ago| {
+            let version = if days_ago <= release_day { "2.0.0" } else { "1.0.0" };
+            (version, if number <= 3 && days_ago < 12 { json!({}) } else { json!({ "imports": 1 }) })
+        });
+        lines.extend(shop_lines(6..=6, 1..=25, |_, _| ("1.0.0", json!({ "imports": 1 }))));
+        let receiver = with_lines(&fields, &[], lines);
+
+        assert_eq!(selected(&receiver, "_left=shop.imports:1.."), "3", "{release_day}");
+    }
+}
+
+#[test]
+fn rollback_after_a_silence_is_a_downgrade_unless_the_older_node_explains_it() {
+    let on =
+        |number, version, days_ago: &[u64]| shop_lines(number..=number, days_ago.to_vec(), |_, _| (version, json!({})));
+    let older_node = |days_ago: u64| exported(&report(4, 44, "1.0.0"), days_ago, 44 << 16 | u128::from(days_ago));
+    let lines = [
+        on(1, "1.0.0", &[43, 36, 29, 22, 15, 8, 1]),
+        on(2, "2.2.0", &[36, 29, 22]),
+        on(2, "1.0.0", &[8, 1]),
+        // The newer version returns, so these may be two nodes that report rarely.
+        on(3, "2.3.0", &[36, 29, 1]),
+        on(3, "1.0.0", &[15]),
+        // Only the older node of this cluster comes back.
+        on(4, "2.4.0", &[36, 29, 22]),
+        [36, 29, 22, 1].map(older_node).into(),
+    ];
+    let receiver = with_lines(&json!([]), &[], lines.concat());
+
+    let page = receiver.page("/fields/version");
+    for (release, downgraded) in [("2.2", 1), ("2.3", 0), ("2.4", 0)] {
+        assert_eq!(page.counts("Distribution", release).last(), Some(&downgraded), "{release}");
+        assert_eq!(selected(&receiver, &format!("_back={release}")), downgraded.to_string(), "{release}");
+    }
 }
 
 #[test]
@@ -107,10 +146,12 @@ fn missed_report_of_the_newest_node_is_no_downgrade_but_its_rollback_is() {
     // These are rolled back for a day, and after a day without a report.
     add_cluster(3, |days_ago| Some(if days_ago == 10 { "1.0.0" } else { "2.3.0" }));
     add_cluster(4, |days_ago| (days_ago != 10).then_some(if days_ago < 10 { "1.0.0" } else { "2.4.0" }));
+    // This one misses a report, and returns upgraded.
+    add_cluster(5, |days_ago| (days_ago != 10).then_some(if days_ago < 10 { "2.6.0" } else { "2.5.0" }));
     let receiver = with_lines(&json!([]), &[], lines);
 
     let page = receiver.page("/fields/version");
-    for (release, downgraded) in [("2.1", 0), ("2.2", 0), ("2.3", 1), ("2.4", 1)] {
+    for (release, downgraded) in [("2.1", 0), ("2.2", 0), ("2.3", 1), ("2.4", 1), ("2.5", 0)] {
         assert_eq!(page.counts("Distribution", release).last(), Some(&downgraded), "{release}");
         assert_eq!(selected(&receiver, &format!("_back={release}")), downgraded.to_string(), "{release}");
     }

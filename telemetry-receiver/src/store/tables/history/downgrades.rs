@@ -7,11 +7,17 @@
 //! | versions on three days | result |
 //! |---|---|
 //! | 2 1 1, then 1 1, then 2 1 1 | a missed report |
+//! | 2 1 1, then 1 1, then 3 1 1 | a missed report, and an upgrade |
 //! | 2 1 1, then 1 1, then 1 1 1 | a downgrade |
 //! | 2 1 1, then 1 1 1, then 2 1 1 | a downgrade, and a second attempt |
 //!
 //! Doubtful falls can't simply be ignored. If a restart changes a node's identifier, the day of an upgrade or a rollback
-//! has an additional node, so real downgrades are often doubtful too.
+//! has an additional node, so real downgrades are often doubtful too. And since a fix often follows a rollback, a newer
+//! version excuses a fall only on the next day, and only if a node was [clearly missing](MISSING_NODE).
+//!
+//! A silent installation loses its version after a week, so its next one is compared with the version that it
+//! [had then](SILENT). Nothing shows whether the same nodes are back, so such a fall isn't a downgrade if that version or a
+//! newer one ever returns.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -23,7 +29,7 @@ use super::deltas::DeltaReader;
 use crate::catalogue::filter::DOWNGRADED;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::numbers::Numbers;
-use crate::store::sets::{NODES, RELEASE, Sets, digits_of, persistent, union};
+use crate::store::sets::{ACTIVE, NODES, OLDEST, RELEASE, Sets, digits_of, persistent, union};
 use crate::store::tables::day_states::week_before;
 use crate::values::day::{Day, WEEK};
 use crate::values::ranges::Scale;
@@ -32,8 +38,32 @@ use crate::values::version::{compare_ignoring_commit, is_downgrade, release, wit
 /// The special field of the installations whose fall on a day is doubtful.
 const FEWER_NODES: &str = ".fewerNodes";
 
+/// The special field of the doubtful installations that have fewer nodes than on every day of the week before, and whose
+/// oldest version didn't fall.
+const MISSING_NODE: &str = ".missingNode";
+
+/// The special field of the installations that lose their version on a day, by that version. It omits partly upgraded
+/// clusters, which may come back without their newest node.
+const SILENT: &str = ".silent";
+
+/// Follows installations across the days on which they have no version.
+#[derive(Default)]
+struct Silences {
+    /// The installations that are silent now, as the field [`SILENT`].
+    silent: Sets,
+    /// The installations that came back with an older version, as the field [`DOWNGRADED`].
+    falls: Sets,
+}
+
+/// The installations that have fewer nodes on a day than in the week before.
+#[derive(Default)]
+struct FewerNodes {
+    than_some_day: Bitmap,
+    than_every_day: Bitmap,
+}
+
 impl DeltaReader {
-    /// Loads the installations that downgraded between any two consecutive days in the range.
+    /// Loads the installations that downgraded between any two consecutive reports in the range.
     ///
     /// In the result, the version field `path` groups them by former version, and [`RELEASE`] by former release series.
     pub(crate) async fn downgrades(
@@ -43,71 +73,117 @@ impl DeltaReader {
         path: &str,
     ) -> sqlx::Result<Sets> {
         let last = *days.end();
+        let tracked = snapshot.sets(last, &[ACTIVE]).await?.persistent(ACTIVE);
         let mut downgrades = Sets::default();
+        let mut silences = Silences::default();
 
-        // The versions of the week after `day` are needed only for doubtful falls, and each day is loaded once.
+        // Each day needs the versions of the week after it, and each day is loaded once.
         let mut versions_by_day = BTreeMap::new();
         for day in (*days.start() + 1).through(last) {
+            for later in day.through(last.min(day + WEEK)) {
+                if let Entry::Vacant(missing) = versions_by_day.entry(later) {
+                    missing.insert(self.deltas(snapshot, later, &[path]).await?);
+                }
+            }
+            let versions = versions_by_day.remove(&day).unwrap_or_default();
+
             let falls = if self.has_deltas(day) && path == self.rules.release_path {
-                self.deltas(snapshot, day, &[DOWNGRADED, FEWER_NODES]).await?
+                self.deltas(snapshot, day, &[DOWNGRADED, FEWER_NODES, MISSING_NODE, SILENT]).await?
             } else {
                 snapshot.version_falls(day, path).await?
             };
-
-            let doubtful = falls.installations(FEWER_NODES);
-            versions_by_day.remove(&day);
-            if !doubtful.is_empty() {
-                for later in (day + 1).through(last.min(day + WEEK)) {
-                    if let Entry::Vacant(missing) = versions_by_day.entry(later) {
-                        missing.insert(self.deltas(snapshot, later, &[path]).await?);
-                    }
-                }
-            }
-
             for (version, fallen) in falls.values(DOWNGRADED) {
-                let mut missed_report = fallen & &*doubtful;
+                let mut missed_report = fallen & &*falls.installations(FEWER_NODES);
                 // On the last day, the version has had no chance to return.
-                if day < last {
+                if let Some(next_day) = versions_by_day.get(&(day + 1)) {
                     missed_report &= &*union(versions_by_day.values().filter_map(|later| later.get(path, version)));
+                    missed_report |= at_least(version, &(fallen & &*falls.installations(MISSING_NODE)), next_day, path);
                 }
-
-                let downgraded = fallen - &missed_report;
-                downgrades.add(path, version, downgraded.clone());
-                downgrades.add(RELEASE, &release(version), downgraded);
+                downgrades.add(path, version, fallen - &missed_report);
             }
+
+            silences.add_versions(versions, path);
+            silences.add_silent(&falls, &tracked);
         }
-        Ok(downgrades)
+
+        for (version, fallen) in silences.falls.values(DOWNGRADED) {
+            downgrades.add(path, version, fallen.clone());
+        }
+        Ok(with_release_series(downgrades, path))
+    }
+}
+
+impl Silences {
+    /// Compares a day's versions, or their deltas, with those that the installations had before their silence.
+    fn add_versions(&mut self, mut versions: Sets, path: &str) {
+        let followed = &*self.silent.installations(SILENT) | &*self.falls.installations(DOWNGRADED);
+        versions.retain(|_, on_version| {
+            *on_version &= &followed;
+            !on_version.is_empty()
+        });
+
+        let mut falls = falls_between(&self.silent, SILENT, &versions, path);
+        for (version, fallen) in self.falls.values(DOWNGRADED) {
+            falls.add(DOWNGRADED, version, fallen - at_least(version, fallen, &versions, path));
+        }
+        self.falls = falls;
+
+        let reporting = versions.installations(path);
+        self.silent.retain(|_, silent| {
+            *silent -= &*reporting;
+            !silent.is_empty()
+        });
+    }
+
+    /// Adds the `tracked` installations that fall silent on a day. Most others are test systems that never report again.
+    fn add_silent(&mut self, falls: &Sets, tracked: &Bitmap) {
+        for (version, silent) in falls.values(SILENT).filter(|(_, silent)| silent.intersect(tracked)) {
+            self.silent.add(SILENT, version, silent & tracked);
+        }
     }
 }
 
 impl Transaction {
-    /// Loads the installations whose version fell on a day, as the fields [`DOWNGRADED`] and [`FEWER_NODES`].
+    /// Loads the installations whose version fell or vanished on a day, as [`DOWNGRADED`] and this module's special fields.
     pub(in crate::store) async fn version_falls(&mut self, day: Day, path: &str) -> sqlx::Result<Sets> {
-        let day_before = self.sets(day - 1, &[path]).await?;
-        let mut falls = falls_between(&day_before, &self.sets(day, &[path]).await?, path);
+        let day_before = self.sets(day - 1, &[path, OLDEST]).await?;
+        let sets = self.sets(day, &[path, OLDEST]).await?;
+        let mut falls = falls_between(&day_before, path, &sets, path);
 
-        let doubtful = self.with_fewer_nodes(day, &falls.installations(DOWNGRADED)).await?;
-        if !doubtful.is_empty() {
-            falls.add(FEWER_NODES, "", doubtful);
+        let fewer_nodes = self.with_fewer_nodes(day, &falls.installations(DOWNGRADED)).await?;
+        let oldest_falls = falls_between(&day_before, OLDEST, &sets, OLDEST);
+        falls.add(FEWER_NODES, "", fewer_nodes.than_some_day);
+        falls.add(MISSING_NODE, "", fewer_nodes.than_every_day - &*oldest_falls.installations(DOWNGRADED));
+
+        let silent = day_before.persistent(path) - &*sets.installations(path);
+        for (version, on_newest) in day_before.values(path) {
+            if let Some(on_oldest) = day_before.get(OLDEST, version) {
+                falls.add(SILENT, version, on_newest & &silent & on_oldest);
+            }
         }
+
+        falls.retain(|_, installations| !installations.is_empty());
         Ok(falls)
     }
 
-    /// Loads the candidates that have fewer nodes on a day than on some day of the week before.
-    async fn with_fewer_nodes(&mut self, day: Day, candidates: &Bitmap) -> sqlx::Result<Bitmap> {
-        let mut with_fewer = Bitmap::new();
+    /// Loads the candidates that have fewer nodes on a day than in the week before.
+    async fn with_fewer_nodes(&mut self, day: Day, candidates: &Bitmap) -> sqlx::Result<FewerNodes> {
         if candidates.is_empty() {
-            return Ok(with_fewer);
+            return Ok(FewerNodes::default());
         }
 
         let by_nodes = self.group_by_nodes(day, candidates).await?;
+        let mut with_fewer = Bitmap::new();
+        let mut with_as_many = Bitmap::new();
         for earlier in week_before(day) {
             for (earlier_nodes, group) in self.group_by_nodes(earlier, candidates).await? {
                 let smaller = by_nodes.iter().filter(|(nodes, _)| *nodes < earlier_nodes).map(|(_, group)| group);
-                with_fewer |= group & &*union(smaller);
+                let smaller = union(smaller);
+                with_fewer |= &group & &*smaller;
+                with_as_many |= group - &*smaller;
             }
         }
-        Ok(with_fewer)
+        Ok(FewerNodes { than_every_day: &with_fewer - &with_as_many, than_some_day: with_fewer })
     }
 
     /// Groups these installations by the number of their nodes on a day.
@@ -117,14 +193,35 @@ impl Transaction {
     }
 }
 
-/// Returns the installations whose version fell since the day before, by former version, as the field [`DOWNGRADED`].
-fn falls_between(day_before: &Sets, day: &Sets, path: &str) -> Sets {
+/// Adds the field [`RELEASE`], which groups the versions of `path` by their release series.
+fn with_release_series(versions: Sets, path: &str) -> Sets {
+    let mut sets = Sets::default();
+    for (version, on_version) in versions.values(path) {
+        sets.add(RELEASE, &release(version), on_version.clone());
+    }
+    sets.merge(versions);
+    sets
+}
+
+/// Returns the candidates that have this version or a newer one in `sets`.
+fn at_least(version: &str, candidates: &Bitmap, sets: &Sets, path: &str) -> Bitmap {
+    let mut found = Bitmap::new();
+    for (other, on_other) in sets.values(path) {
+        if on_other.intersect(candidates) && compare_ignoring_commit(other, version).is_ge() {
+            found |= on_other & candidates;
+        }
+    }
+    found
+}
+
+/// Returns the installations whose version fell since it was `before`, by former version, as the field [`DOWNGRADED`].
+fn falls_between(before: &Sets, path_before: &str, day: &Sets, path: &str) -> Sets {
     let versions = sorted_versions(day, path);
 
     let mut falls = Sets::default();
     let mut older = 0;
     let mut on_older = Bitmap::new();
-    for (version_before, set_before) in sorted_versions(day_before, path) {
+    for (version_before, set_before) in sorted_versions(before, path_before) {
         while let Some((version, set)) = versions.get(older)
             && compare_ignoring_commit(version, version_before).is_lt()
         {
