@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::fixtures::{shop_lines, with_lines};
-use crate::support::{TestReceiver, exported, report};
+use crate::support::{TestReceiver, assert_contains, exported, report};
 
 /// Returns the number of installations that a filter selects.
 fn selected(receiver: &TestReceiver, filter: &str) -> String {
@@ -74,14 +74,88 @@ fn field_that_is_omitted_when_off_is_stopped() {
 }
 
 #[test]
-fn counter_and_its_labels_show_use_before_the_last_week() {
+fn field_that_is_sent_only_when_on_is_stopped_unless_a_release_drops_it() {
+    let receiver = with_features(|number| match number {
+        1..=2 => Some(("1.0.0", json!({}))),
+        3..=7 => Some(("2.0.0", json!({}))),
+        _ => None,
+    });
+
+    assert_stopped(&receiver, 2);
+}
+
+#[test]
+fn missing_section_stops_nothing_but_a_missing_optional_field_does() {
+    let fields = json!([
+        { "path": "shop.protocols", "type": "labels", "crate": "shop", "optional": false },
+        { "path": "shop.proxy", "type": "label", "crate": "shop", "optional": true },
+        { "path": "shop.theme", "type": "label", "crate": "shop", "optional": true },
+        { "path": "shop.tls", "type": "flag", "crate": "shop", "optional": true, "default": false },
+    ]);
+    let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
+        (1..=4, 1) => ("1.0.0", Value::Null),
+        (5, 1) => ("1.0.0", json!({ "protocols": ["amqp"] })),
+        // Its crate doesn't have the required field yet.
+        (6, 1) => ("1.0.0", json!({ "theme": "dark" })),
+        _ => ("1.0.0", json!({ "protocols": ["amqp", "mqtt"], "proxy": "nginx" })),
+    });
+    let receiver = with_lines(&fields, &[], lines);
+
+    for (field, value, stopped) in [("shop.protocols", "mqtt", 1), ("shop.proxy", "nginx", 2)] {
+        assert_eq!(receiver.page(&format!("/fields/{field}")).history_of(value), Some([10, stopped]), "{field}");
+        assert_eq!(selected(&receiver, &format!("_left={field}:{value}")), stopped.to_string(), "{field}");
+    }
+}
+
+#[test]
+fn label_that_moves_in_and_out_of_other_is_not_stopped() {
+    // The labels of the first 20 become rare when 120 more common ones appear, and the other way round.
+    let customer = |number: u128| {
+        ("1.0.0", json!({ "customer": format!("c{}", if number <= 20 { number } else { number / 2 + 20 }) }))
+    };
+    for (crowded_days, filter) in [(vec![22, 15], "other"), (vec![8, 1], "c1")] {
+        let steady = shop_lines(1..=20, [29, 22, 15, 8, 1], |number, _| customer(number));
+        let crowd = shop_lines(22..=261, crowded_days, |number, _| customer(number));
+        let receiver =
+            with_lines(&json!([{ "path": "shop.customer", "type": "label" }]), &[], [steady, crowd].concat());
+
+        assert_contains(&receiver.page("/fields/shop.customer").text(), "No installation has stopped using a value");
+        assert_eq!(selected(&receiver, &format!("_left=shop.customer:{filter}")), "0");
+    }
+}
+
+#[test]
+fn counter_and_its_labels_are_stopped_after_a_week_without_use() {
     let fields = json!([
         { "path": "shop.exports", "type": "counts", "accumulates": true },
         { "path": "shop.imports", "type": "count", "accumulates": true },
     ]);
-    let lines = shop_lines(1..=5, 1..=22, |number, days_ago| match (number, days_ago) {
-        (1..=3, 11) => ("1.0.0", json!({ "exports": { "xml": 50 }, "imports": 50 })),
+    let report = |number, days_ago| match (number, days_ago) {
+        (1..=3, 11) | (3, 3) | (6, 9) => ("1.0.0", json!({ "exports": { "xml": 50 }, "imports": 50 })),
         _ => ("1.0.0", json!({ "exports": { "csv": 1 }, "imports": 0 })),
+    };
+    // Number 6 is still active, but its last week is unknown.
+    let lines = [shop_lines(1..=5, 1..=22, report), shop_lines(6..=6, 8..=22, report)];
+    let receiver = with_lines(&fields, &[], lines.concat());
+
+    for (field, row, value) in [("shop.exports", "xml", "xml"), ("shop.imports", "Any", "1..")] {
+        let page = receiver.page(&format!("/fields/{field}"));
+        assert_eq!(page.counts("Distribution", row)[..4], [0, 1, 4, 2], "{field}");
+        assert_eq!(selected(&receiver, &format!("_left={field}:{value}")), "2", "{field}");
+        receiver.check_links(&page, 2);
+    }
+}
+
+#[test]
+fn label_of_a_counter_is_not_stopped_if_it_was_merged_during_the_week() {
+    let fields = json!([{ "path": "shop.exports", "type": "counts", "accumulates": true }]);
+    let lines = shop_lines(1..=5, 1..=22, |number, days_ago| {
+        let exports: Value = match (number, days_ago) {
+            (1, 11 | 3) => json!({ "xml": 1 }),
+            (_, 3) => (0..60).map(|label| (format!("f{}x{label}", number % 2), 1)).collect(),
+            _ => json!({ "csv": 1 }),
+        };
+        ("1.0.0", json!({ "exports": exports }))
     });
     let receiver = with_lines(&fields, &[], lines);
 

@@ -33,6 +33,11 @@ pub(crate) fn counted_field<'a>(catalogue: &'a Catalogue, path: &str) -> Option<
     catalogue.field(path).or_else(derived).filter(|field| field.kind != Kind::Identifier)
 }
 
+/// Looks up a counter that reports contain. Nobody can stop using a derived one, such as an increase or `_reports`.
+pub(crate) fn reported_counter<'a>(catalogue: &'a Catalogue, path: &str) -> Option<&'a Field> {
+    catalogue.field(path).filter(|field| field.is_counter())
+}
+
 /// Returns the path of the sets that pages show for a field. Counters use their [weekly special field](week_of).
 pub(crate) fn shown_path(field: &Field) -> String {
     if field.is_counter() { week_of(&field.path) } else { field.path.clone() }
