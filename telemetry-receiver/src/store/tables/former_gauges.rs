@@ -1,0 +1,88 @@
+//! Records the days on which a counter is too low, because it was still a gauge.
+//!
+//! A gauge keeps only a node's last report of the day, so a recount can't restore the others. With four reports a day, a
+//! steady field would seem to rise by 300% when it becomes a counter.
+
+use std::collections::BTreeMap;
+
+use super::field_rules::FieldRules;
+use crate::store::database::driver::Transaction;
+use crate::store::database::settings::FORMER_GAUGES;
+use crate::store::sets::{ALL, NODES, REPORTS};
+use crate::values::day::{Day, WEEK};
+
+impl Transaction {
+    /// Loads the last day on which a counter may have lost most of its values as a gauge, if there is one.
+    pub(crate) async fn last_day_as_gauge(&mut self, path: &str) -> sqlx::Result<Option<Day>> {
+        Ok(self.former_gauges().await?.remove(path))
+    }
+
+    /// Records the gauges that the `new` rules turn into counters, unless most installations lost nothing.
+    pub(in crate::store) async fn record_former_gauges(
+        &mut self,
+        old: &FieldRules,
+        new: &FieldRules,
+    ) -> sqlx::Result<()> {
+        // A field that was a counter until recently has kept all its values.
+        let is_new_counter = |path: &&String| new.is_counter(path) && !old.is_counter(path) && !old.was_counter(path);
+
+        for path in new.kinds.keys().filter(is_new_counter) {
+            let counted_days = self.days_with_counts_of(path).await?;
+            let Some(&last_counted) = counted_days.range(..Day::today()).next_back() else { continue };
+            // Values roll forward, so the last days with counts may have had no reports.
+            let Some(last) = self.newest_day_with_reports(last_counted).await? else { continue };
+
+            if self.most_report_several_times(last).await? {
+                // The reports of the next day have begun to arrive, but aren't counted yet.
+                let mut gauges = self.former_gauges().await?;
+                gauges.insert(path.clone(), last + 1);
+                self.set_json(FORMER_GAUGES, &gauges).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Forgets the former gauges whose values are erased, because they may be imported again in full.
+    pub(in crate::store) async fn forget_former_gauges(
+        &mut self,
+        is_erased: impl Fn(&str) -> bool,
+    ) -> sqlx::Result<()> {
+        let mut gauges = self.former_gauges().await?;
+        if gauges.is_empty() {
+            return Ok(());
+        }
+
+        gauges.retain(|path, _| !is_erased(path));
+        self.set_json(FORMER_GAUGES, &gauges).await
+    }
+
+    /// Adds the former gauges of a database that is being copied.
+    pub(in crate::store) async fn add_former_gauges(&mut self, other: BTreeMap<String, Day>) -> sqlx::Result<()> {
+        let mut gauges = self.former_gauges().await?;
+        gauges.extend(other);
+        self.set_json(FORMER_GAUGES, &gauges).await
+    }
+
+    pub(in crate::store) async fn former_gauges(&mut self) -> sqlx::Result<BTreeMap<String, Day>> {
+        Ok(self.json_setting(FORMER_GAUGES).await?.unwrap_or_default())
+    }
+
+    /// Returns whether over half of the installations sent several reports a day in the week that ends with `last`.
+    async fn most_report_several_times(&mut self, last: Day) -> sqlx::Result<bool> {
+        let counts = self.counts(last - WEEK + 1..=last, &[ALL, REPORTS, NODES]).await?;
+
+        let mut all = 0;
+        let mut with_several = 0;
+        for count in counts {
+            let installations = count.installations.unwrap_or_default();
+            match (count.field.as_str(), count.value.as_str()) {
+                (ALL, _) => all += installations,
+                (_, "1") => {}
+                (REPORTS, _) => with_several += installations,
+                // A cluster sends a report for each node without losing any.
+                _ => with_several -= installations,
+            }
+        }
+        Ok(2 * with_several > all)
+    }
+}
