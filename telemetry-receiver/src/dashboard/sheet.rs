@@ -9,6 +9,7 @@ use crate::values::day::Day;
 /// The significant digits to keep in a sum. Any more would show floating-point error, as in 0.30000000000000004.
 const SUM_DIGITS: usize = 12;
 
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Sheet {
     pub(super) columns: Vec<String>,
     pub(super) rows: Vec<Vec<SheetCell>>,

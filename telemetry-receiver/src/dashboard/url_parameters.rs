@@ -1,9 +1,11 @@
-//! Parses and formats the query string: the period, the filters and the baseline.
+//! Parses and formats the query string: the period, the filters, the baseline and a download's table.
 
 use std::fmt;
 
 use crate::catalogue::Catalogue;
-use crate::catalogue::filter::{AGAINST, DOWNGRADED, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, is_ignored};
+use crate::catalogue::filter::{
+    AGAINST, DOWNGRADED, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, TABLE, is_ignored,
+};
 use crate::values::day::{Day, WEEK};
 
 /// The selectable periods. Pages trim them to whole weeks, but downloads don't.
@@ -14,6 +16,10 @@ pub(super) const PERIODS: [Period; 4] = [
     Period { parameter: "all", title: "All", days: i32::MAX as i64 },
 ];
 pub(super) const DEFAULT_PERIOD: Period = PERIODS[1];
+
+/// The tables of a field's page, from top to bottom.
+pub(super) const FIELD_TABLES: [FieldTable; 4] =
+    [FieldTable::BY_VERSION, FieldTable::DISTRIBUTION, FieldTable::RETENTION, FieldTable::BY_RELEASE];
 
 /// Tracking parameters that other sites add to links. Unlike `utm_*`, they are ignored only if no field has that name.
 const TRACKING: [&str; 5] = ["fbclid", "gclid", "mc_cid", "mc_eid", "ref"];
@@ -30,9 +36,42 @@ pub(super) struct UrlParameters {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Period {
     /// The value of the `period` query parameter.
-    parameter: &'static str,
+    pub(super) parameter: &'static str,
     pub(super) title: &'static str,
     pub(super) days: i64,
+}
+
+/// One of the tables that a field's page can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct FieldTable {
+    /// The value of the `table` query parameter.
+    pub(super) parameter: &'static str,
+    pub(super) title: &'static str,
+}
+
+impl FieldTable {
+    pub(super) const BY_VERSION: Self = Self { parameter: "by-version", title: "By version" };
+    pub(super) const DISTRIBUTION: Self = Self { parameter: "distribution", title: "Distribution" };
+    pub(super) const RETENTION: Self = Self { parameter: "retention", title: "Retention" };
+    pub(super) const BY_RELEASE: Self = Self { parameter: "by-release", title: "By release" };
+
+    /// Removes a download's `table` parameter, and returns the table that it names.
+    ///
+    /// If a field is also called `table`, any other value remains a filter on that field.
+    pub(super) fn extract(
+        parameters: &mut Vec<(String, String)>,
+        catalogue: &Catalogue,
+    ) -> Result<Option<Self>, String> {
+        let find = |value: &str| FIELD_TABLES.into_iter().find(|table| table.parameter == value);
+        let is_filter = |value: &str| value.is_empty() || (catalogue.field(TABLE).is_some() && find(value).is_none());
+
+        let mut table = None;
+        for (_, value) in parameters.extract_if(.., |(name, value)| name == TABLE && !is_filter(value)) {
+            let expected = "Invalid table: expected by-version, distribution, retention or by-release";
+            table = Some(find(&value).ok_or(expected)?);
+        }
+        Ok(table)
+    }
 }
 
 impl Period {

@@ -39,7 +39,7 @@ fn tracking_parameters_are_ignored_unless_a_field_has_their_name() {
 }
 
 #[test]
-fn download_file_name_includes_the_filter() {
+fn download_file_name_includes_the_period_and_the_filter() {
     let receiver = receiver(&json!([{ "path": "site", "type": "label" }]), |_| json!({ "site": "a" }));
     let name = |url: &str| {
         let head = receiver.get(&format!("/api/v1/{url}")).head;
@@ -47,11 +47,19 @@ fn download_file_name_includes_the_filter() {
         header.unwrap_or_default().to_owned()
     };
 
-    assert_eq!(name("installations.csv"), r#"attachment; filename="installations.csv""#);
-    assert_eq!(name("fields/site.xlsx?version=1.0&site=a"), r#"attachment; filename="site_version=1.0_site=a.xlsx""#);
-    assert_eq!(name("releases.json?site=%22a/b%0D%0A"), r#"inline; filename="releases_site=-a-b--.json""#);
+    assert_eq!(name("installations.csv?period=1y"), r#"attachment; filename="installations_period=1y.csv""#);
+    assert_eq!(name("unused.csv"), r#"attachment; filename="unused.csv""#);
+    assert_eq!(
+        name("fields/site.csv?table=distribution"),
+        r#"attachment; filename="site_distribution_period=90d.csv""#
+    );
+    assert_eq!(
+        name("fields/site.xlsx?version=1.0&site=a"),
+        r#"attachment; filename="site_period=90d_version=1.0_site=a.xlsx""#
+    );
+    assert_eq!(name("releases.json?site=%22a/b%0D%0A"), r#"inline; filename="releases_period=90d_site=-a-b--.json""#);
     assert_eq!(
         name("flags.csv?site=K%C3%B6ln"),
-        r#"attachment; filename="flags_site=K-ln.csv"; filename*=UTF-8''flags_site%3DK%C3%B6ln.csv"#
+        r#"attachment; filename="flags_period=90d_site=K-ln.csv"; filename*=UTF-8''flags_period%3D90d_site%3DK%C3%B6ln.csv"#
     );
 }

@@ -13,45 +13,118 @@ use axum::response::{IntoResponse, Response};
 
 use self::excel::ChartSheet;
 use super::error::PageError;
+use super::page::field::FieldPage;
 use super::query::Query;
-use crate::catalogue::field::Kind;
-use crate::catalogue::filter::counted_field;
+use super::query::totals::by_version::ByVersionCache;
+use super::sheet::Sheet;
+use super::url_parameters::FieldTable;
+use crate::catalogue::field::{Field, Kind};
+use crate::catalogue::filter::{PERIOD, counted_field};
 
 const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
-/// Responds with the download called `name`, such as `releases` or `fields/environment.os`.
-pub(super) async fn respond(query: &Query<'_>, name: &str, extension: &str) -> Result<Response, PageError> {
+/// Responds with the download called `name`, such as `releases` or `fields/environment.os`, or with one `table` of the
+/// page that it belongs to.
+pub(super) async fn respond(
+    query: &Query<'_>,
+    cache: &ByVersionCache,
+    name: &str,
+    table: Option<FieldTable>,
+    extension: &str,
+) -> Result<Response, PageError> {
     let catalogue = query.catalogue;
     let path = name.strip_prefix("fields/");
-    let field = path.and_then(|path| counted_field(catalogue, path));
-
-    let (table, charted_field) = match (field, name) {
-        (Some(field), _) => (tables::field(query, field).await?, Some(field)),
-        (None, "releases") => (tables::releases(query).await?, catalogue.field(catalogue.release())),
-        (None, "installations") => (tables::installations(query).await?, None),
-        (None, "unused") => (tables::unused(query).await?, None),
-        (None, "flags") => (tables::fields(query, &[Kind::Flag]).await?, None),
-        (None, "numbers") => (tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?, None),
-        _ => return Err(PageError::NOT_FOUND),
+    let field = match path {
+        Some(path) => Some(counted_field(catalogue, path).ok_or(PageError::NOT_FOUND)?),
+        None if name == "releases" => catalogue.field(catalogue.release()),
+        None => None,
     };
 
-    let disposition = file_name::content_disposition(path.unwrap_or(name), &query.url.selection, extension);
+    let mut stem = path.unwrap_or(name).to_owned();
+    let sheet = match table {
+        Some(table) => {
+            stem += &format!("_{}", table.parameter);
+            page_table(query, cache, field, table).await?
+        }
+        None => own_table(query, name, field).await?,
+    };
+    // Unused features cover a fixed number of days.
+    if name != "unused" {
+        stem += &format!("_{PERIOD}={}", query.url.period.parameter);
+    }
+
+    let disposition = file_name::content_disposition(&stem, &query.url.selection, extension);
     let headers = |content_type| [(CONTENT_TYPE, content_type), (CONTENT_DISPOSITION, disposition.as_str())];
     match extension {
-        "csv" => Ok((headers("text/csv; charset=utf-8"), table.csv()).into_response()),
-        "json" => Ok((headers("application/json"), table.json()).into_response()),
+        "csv" => Ok((headers("text/csv; charset=utf-8"), sheet.csv()).into_response()),
+        "json" => Ok((headers("application/json"), sheet.json()).into_response()),
         "xlsx" => {
-            let chart = match charted_field {
-                Some(field) => ChartSheet::read(query, field).await?,
-                None => None,
-            };
-
-            // Excel has limits, such as a million rows.
-            let file = excel::workbook(table, chart.as_ref()).map_err(|cause| {
-                PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("Can't create the Excel file: {cause}"))
-            })?;
-            Ok((headers(XLSX), file).into_response())
+            let whole_page = if table.is_none() { field } else { None };
+            Ok((headers(XLSX), workbook(query, cache, sheet, whole_page).await?).into_response())
         }
         _ => Err(PageError::NOT_FOUND),
     }
+}
+
+/// Builds the table that a download has without the `table` parameter.
+async fn own_table(query: &Query<'_>, name: &str, field: Option<&Field>) -> Result<Sheet, PageError> {
+    Ok(match (name, field) {
+        ("releases", _) => tables::releases(query).await?,
+        (_, Some(field)) => tables::field(query, field).await?,
+        ("installations", None) => tables::installations(query).await?,
+        ("unused", None) => tables::unused(query).await?,
+        ("flags", None) => tables::fields(query, &[Kind::Flag]).await?,
+        ("numbers", None) => tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?,
+        _ => return Err(PageError::NOT_FOUND),
+    })
+}
+
+/// Builds a field's page and returns one of its tables, so that a download exists exactly if the page shows it.
+async fn page_table(
+    query: &Query<'_>,
+    cache: &ByVersionCache,
+    field: Option<&Field>,
+    wanted: FieldTable,
+) -> Result<Sheet, PageError> {
+    let Some(field) = field else {
+        let text = "Invalid table: only the downloads of fields and releases have tables. Fix: remove the parameter";
+        return Err(PageError::bad_request(text.to_owned()));
+    };
+
+    let page = FieldPage::read(query, cache, field).await?;
+    let sheets = page.sheets();
+    if let Some((_, sheet)) = sheets.iter().find(|(table, _)| *table == wanted) {
+        return Ok(Sheet::clone(sheet));
+    }
+
+    let shown: Vec<_> = sheets.iter().map(|(table, _)| table.parameter).collect();
+    let shown = if shown.is_empty() { "none".to_owned() } else { shown.join(", ") };
+    let text = format!(
+        "Table not found: with this filter and period, the field's page has no “{}” (its tables: {shown})",
+        wanted.title
+    );
+    Err(PageError::new(StatusCode::NOT_FOUND, text))
+}
+
+/// Builds an Excel file of `sheet`, followed by the chart and the tables of the field's page, unless it has no data.
+async fn workbook(
+    query: &Query<'_>,
+    cache: &ByVersionCache,
+    sheet: Sheet,
+    field: Option<&Field>,
+) -> Result<Vec<u8>, PageError> {
+    let mut chart = None;
+    let mut page = None;
+    if let Some(field) = field
+        && let Some(chart_sheet) = ChartSheet::read(query, field).await?
+    {
+        chart = Some(chart_sheet);
+        page = Some(FieldPage::read(query, cache, field).await?);
+    }
+    let page_tables = page.as_ref().map(FieldPage::sheets).unwrap_or_default();
+
+    // Excel has limits, such as a million rows.
+    excel::workbook(sheet, chart.as_ref(), &page_tables).map_err(|cause| {
+        PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("Can't create the Excel file: {cause}"))
+    })
 }
