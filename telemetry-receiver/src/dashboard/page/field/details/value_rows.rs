@@ -13,6 +13,9 @@ use crate::dashboard::query::segment::Distribution;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::values::version::{compare_versions, release};
 
+/// The most series, and versions of a series, that stay visible for their downgrades. Senders can invent hundreds.
+const MAX_PINNED_DOWNGRADES: usize = 12;
+
 /// The figures for one value of a field.
 pub(crate) struct ValueRow {
     pub(crate) name: String,
@@ -53,6 +56,8 @@ impl Details<'_> {
                 values.push(value);
             }
         }
+
+        pin_downgrades(&mut values);
         values
     }
 
@@ -169,6 +174,11 @@ impl ValueRow {
         self.filter.is_prerelease() && !has_users && downgraded.unwrap_or_default() == 0
     }
 
+    /// Returns whether any installation downgraded from this version, or from one of this series' versions.
+    fn has_downgrades(&self) -> bool {
+        self.changes.and_then(|changes| changes.downgraded) > Some(0) || self.parts.iter().any(Self::has_downgrades)
+    }
+
     /// Returns the highest installation count in any of the row's columns.
     fn max_installations(&self) -> u64 {
         let ever_used = self.changes.map_or(0, |changes| changes.ever_used);
@@ -185,6 +195,14 @@ fn collapse_small_versions(versions: &mut [ValueRow]) {
         if !largest.contains(&version.filter) && !matches!(version.colour, Some(Colour::Numbered(_))) {
             version.priority = Priority::Low;
         }
+    }
+}
+
+/// Keeps the newest rows with downgrades visible, because a version that was rolled back has few installations left.
+fn pin_downgrades(rows: &mut [ValueRow]) {
+    for row in rows.iter_mut().filter(|row| row.has_downgrades()).take(MAX_PINNED_DOWNGRADES) {
+        row.priority = Priority::Pinned;
+        pin_downgrades(&mut row.parts);
     }
 }
 
