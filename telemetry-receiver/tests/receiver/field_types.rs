@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use telemetry_testkit::wait_until;
 
@@ -285,4 +286,22 @@ fn first_serve_after_an_upgrade_refuses_a_type_that_misreads_expired_days() {
     reload(&receiver, &orders_as("label").to_string());
 
     assert_contains(&receiver.log(), "shop.orders is not stored, because the receiver can't change the type");
+}
+
+#[test]
+fn damaged_report_holds_back_only_the_type() {
+    let mut receiver = serve(&fields(&[("port", "count"), ("site", "label")]));
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+    receiver.query(
+        r#"INSERT INTO telemetry_report (key, content, day, received, installation, cluster, node, release, has_dropped, fields)
+        VALUES ('a', 'a', 20809, 0, '', '', 'a', '', 0, '{"port":80') RETURNING key"#,
+    );
+
+    fs::write(receiver.path("catalogue"), fields(&[("port", "label"), ("site", "ignored")])).unwrap();
+    receiver.restart();
+
+    assert_eq!(receiver.post(&[], &json!({ "id": "b", "port": 80, "site": "Aberg" })).status, 202);
+    assert_eq!(receiver.query("SELECT key FROM telemetry_report WHERE fields LIKE '%Aberg%'"), [""; 0]);
+    assert_contains(&receiver.log(), &format!("{REFUSAL}: a stored report is damaged. Fix:"));
 }
