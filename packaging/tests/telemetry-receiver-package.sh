@@ -181,3 +181,15 @@ request 8481 'GET /' "Authorization: Basic $(printf user:changeit | base64)\r\n"
 
 # Only root can read the secrets, and the archive that contains them.
 [ "$(stat --format %a /etc/telemetry-receiver/{password,tokens} files.tar | xargs)" = '600 600 600' ]
+
+# A field that is erased as the privacy guide says stays erased when an earlier catalogue comes back.
+catalogue=/var/lib/telemetry-receiver/telemetry.catalogue.json
+cp $catalogue earlier.json
+sed '/"workers"/s/"count"/"ignored"/' earlier.json > edited.json
+install --mode=644 edited.json $catalogue
+systemctl restart telemetry-receiver
+source <(sed s/owner/workers/ guides/privacy.md#erase-a-field-that-held-personal-data) 2>&1 | grep 'workers is banned'
+install --mode=644 earlier.json $catalogue
+systemctl restart telemetry-receiver
+post_workers 26 'Authorization: Bearer secret\r\n' | grep latestVersion
+[ -z "$(stored_workers)" ]

@@ -4,6 +4,8 @@
 
 #[path = "../receiver/bad_input.rs"]
 mod bad_input;
+#[path = "../receiver/bans.rs"]
+mod bans;
 #[path = "../receiver/catalogue_mistakes.rs"]
 mod catalogue_mistakes;
 #[path = "../receiver/clusters.rs"]

@@ -89,15 +89,34 @@ fn outdated_file_does_not_undo_the_type_that_followed_an_erasure() {
 }
 
 #[test]
-fn command_with_another_type_leaves_an_erased_field_ignored() {
+fn command_does_not_retype_an_erased_field_of_a_receiver() {
     let receiver = with_port_as_count();
-    reload(&receiver, &fields(&[("site", "ignored")]));
-    receiver.succeed(&["erase", "--field", "site"]);
+    receiver.succeed(&["erase", "--field", "port"]);
+    fs::write(receiver.path("draft"), fields(&[("port", "label")])).unwrap();
 
-    fs::write(receiver.path("draft"), fields(&[("site", "count")])).unwrap();
     receiver.succeed(&["verify", "--catalogue", "draft"]);
+    let refusal = receiver.fail(&["import", "-", "--catalogue", "draft"]);
 
-    assert_contains(&receiver.succeed(&["catalogue", "--stored"]), r#""site", "type": "ignored""#);
+    assert_contains(&refusal, "port has the type label instead of count");
+    assert_contains(&receiver.succeed(&["catalogue", "--stored"]), r#""port", "type": "count""#);
+}
+
+#[test]
+fn damaged_report_holds_back_only_the_type() {
+    let mut receiver = serve(&fields(&[("port", "count"), ("site", "label")]));
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+    receiver.query(
+        r#"INSERT INTO telemetry_report (key, content, day, received, installation, cluster, node, release, has_dropped, fields)
+        VALUES ('a', 'a', 20809, 0, '', '', 'a', '', 0, '{"port":80') RETURNING key"#,
+    );
+
+    fs::write(receiver.path("catalogue"), fields(&[("port", "label"), ("site", "ignored")])).unwrap();
+    receiver.restart();
+
+    assert_eq!(receiver.post(&[], &json!({ "id": "b", "port": 80, "site": "Aberg" })).status, 202);
+    assert_eq!(receiver.query("SELECT key FROM telemetry_report WHERE fields LIKE '%Aberg%'"), [""; 0]);
+    assert_contains(&receiver.log(), &format!("{REFUSAL}: a stored report is damaged. Fix:"));
 }
 
 #[test]
@@ -122,11 +141,11 @@ fn erased_field_leaves_no_label_even_on_expired_days() {
 
     let dry_run = ["erase", "--field", "shop.owner", "--dry-run"];
     assert_eq!(receiver.succeed(&dry_run), "Would erase shop.owner from 20 reports and the totals for 20 days\n");
-    assert_contains(&receiver.notes(&dry_run), "New reports still store shop.owner.name. To stop that, start from");
+    assert_contains(&receiver.notes(&dry_run), "would not be banned: the catalogue still stores shop.owner.name");
     assert_eq!(values(&receiver, "shop.owner.name"), ["Aberg"]);
 
     reload(&receiver, &json!([{ "path": "shop.owner", "type": "ignored" }, catalogue[1]]).to_string());
-    assert_eq!(receiver.notes(&["erase", "--field", "shop.owner"]), "");
+    assert_contains(&receiver.notes(&["erase", "--field", "shop.owner"]), "shop.owner is banned");
 
     fs::remove_file(receiver.path("export")).unwrap();
     assert!(!receiver.has_stored("Aberg"));
@@ -149,26 +168,13 @@ fn erasure_forgets_the_new_fields_below_its_path() {
 }
 
 #[test]
-fn erasure_says_what_stops_a_field_that_ignoring_its_path_does_not() {
-    let receiver = serve(&fields(&[("owner.name", "label"), ("owner", "ignored"), ("country", "ignored")]));
+fn erasure_says_why_a_path_is_not_banned() {
+    let receiver = serve(&fields(&[("owner.name", "label"), ("owner", "ignored")]));
 
     let notes = receiver.notes(&["erase", "--field", "owner", "--field", "country"]);
 
-    assert_contains(&notes, "New reports still store owner.name. To stop that");
-    assert_contains(&notes, "A receiver with --country-header still stores country. To stop that, remove the option");
-    assert!(!notes.contains("New reports still store country"), "{notes}");
-}
-
-#[test]
-fn erasure_names_the_entries_below_a_path_unless_they_are_built_in() {
-    let receiver = serve(&fields(&[("owner.name", "label"), ("owner.calls.*", "count")]));
-
-    let notes = receiver.notes(&["erase", "--field", "owner", "--field", "environment"]);
-
-    let named: Vec<_> =
-        notes.lines().filter_map(|line| line.split_once(". To stop that")).map(|(note, _)| note).collect();
-    let expected = ["owner.calls.*", "owner.name", "environment"].map(|path| format!("New reports still store {path}"));
-    assert_eq!(named, expected);
+    assert_contains(&notes, "owner is not banned: the catalogue still stores owner.name. If it held personal data");
+    assert_contains(&notes, "country is not banned: a receiver with --country-header still stores it");
 }
 
 #[test]
@@ -278,6 +284,40 @@ fn first_serve_after_an_upgrade_wins_over_a_type_that_a_command_may_have_set() {
 }
 
 #[test]
+fn private_receiver_overrules_the_type_of_a_public_one_after_an_upgrade_but_only_once() {
+    let mut receiver = serve(&fields(&[("ldap", "flag")]));
+    receiver.import(&[], [exported(&json!({ "id": "a", "ldap": true }), 1, 1)]);
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+    forget_catalogue_and_types(&receiver);
+    drop(serve_beside(&receiver, &fields(&[("ldap", "label")]), &["--public"]));
+
+    receiver.restart();
+    receiver.post(&[], &json!({ "id": "a", "ldap": true }));
+    assert_eq!(last_fields(&receiver), json!({ "ldap": true }));
+    assert!(!receiver.log().contains("erase --field"), "{}", receiver.log());
+
+    reload(&receiver, &fields(&[("ldap", "count")]));
+    assert_contains(&receiver.log(), "can't change the type of ldap from flag to count");
+}
+
+#[test]
+fn right_type_after_a_wrong_one_brings_the_totals_back() {
+    let mut receiver = with_port_as_count();
+    receiver.signal(Signal::TERM);
+    receiver.wait();
+    forget_catalogue_and_types(&receiver);
+    let counted = |receiver: &TestReceiver| receiver.query("SELECT field FROM telemetry_count WHERE field = 'port'");
+
+    fs::write(receiver.path("catalogue"), fields(&[("port", "label")])).unwrap();
+    receiver.restart();
+    wait_until(|| counted(&receiver).is_empty());
+
+    reload(&receiver, &fields(&[("port", "count")]));
+    wait_until(|| counted(&receiver) == ["port"]);
+}
+
+#[test]
 fn first_serve_after_an_upgrade_refuses_a_type_that_misreads_expired_days() {
     let mut receiver = with_lines(&orders_as("count"), &[], shops(1..=20, |_| 7));
     expire(&mut receiver, 10);
@@ -286,22 +326,4 @@ fn first_serve_after_an_upgrade_refuses_a_type_that_misreads_expired_days() {
     reload(&receiver, &orders_as("label").to_string());
 
     assert_contains(&receiver.log(), "shop.orders is not stored, because the receiver can't change the type");
-}
-
-#[test]
-fn damaged_report_holds_back_only_the_type() {
-    let mut receiver = serve(&fields(&[("port", "count"), ("site", "label")]));
-    receiver.signal(Signal::TERM);
-    receiver.wait();
-    receiver.query(
-        r#"INSERT INTO telemetry_report (key, content, day, received, installation, cluster, node, release, has_dropped, fields)
-        VALUES ('a', 'a', 20809, 0, '', '', 'a', '', 0, '{"port":80') RETURNING key"#,
-    );
-
-    fs::write(receiver.path("catalogue"), fields(&[("port", "label"), ("site", "ignored")])).unwrap();
-    receiver.restart();
-
-    assert_eq!(receiver.post(&[], &json!({ "id": "b", "port": 80, "site": "Aberg" })).status, 202);
-    assert_eq!(receiver.query("SELECT key FROM telemetry_report WHERE fields LIKE '%Aberg%'"), [""; 0]);
-    assert_contains(&receiver.log(), &format!("{REFUSAL}: a stored report is damaged. Fix:"));
 }

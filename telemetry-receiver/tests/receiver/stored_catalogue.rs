@@ -170,6 +170,31 @@ fn commands_store_their_files_until_serve_has_apart_from_ignored_counters() {
 }
 
 #[test]
+fn verify_and_failed_commands_store_no_catalogue() {
+    let receiver = TestReceiver::start();
+    let other = ["--database", "other.sqlite", "--key-file", "telemetry.key", "--catalogue", "own"];
+    fs::write(receiver.path("own"), fields(&[("site", "ignored"), ("port", "count")])).unwrap();
+    receiver.import(&other[4..], [exported(&json!({ "id": "a", "port": 80 }), 1, 1)]);
+    fs::write(receiver.path("own"), fields(&[("port", "label")])).unwrap();
+    receiver.import(&other, [exported(&json!({ "id": "b", "port": "http" }), 1, 2)]);
+    let before = stored(&receiver);
+
+    fs::write(receiver.path("stale"), fields(&[("site", "label"), ("port", "count")])).unwrap();
+    fs::write(receiver.path("garbage"), "garbage\n").unwrap();
+    let to = database::location(receiver.directory.path());
+    for (command, succeeds) in [
+        (&["verify"][..], true),
+        (&["import", "garbage"], false),
+        (&["copy", "--from", "other.sqlite", "--to", &to, "--key-file", "telemetry.key"], false),
+    ] {
+        let output = receiver.run(&[command, &["--catalogue", "stale"]].concat());
+
+        assert_eq!(output.status.success(), succeeds, "{output:?}");
+        assert_eq!(stored(&receiver), before, "{command:?}");
+    }
+}
+
+#[test]
 fn import_refuses_files_that_disagree_and_names_the_difference() {
     let right = fields(&[("port", "label"), ("load", "number"), ("app", "version")]);
     let receiver = serve(&right);
@@ -309,8 +334,7 @@ fn public_receiver_with_its_own_file_keeps_the_type_that_an_earlier_release_gave
     first.succeed(&["verify"]);
 
     assert_eq!(first.query("SELECT field FROM telemetry_count WHERE field = 'uptime'"), ["uptime"]);
-    assert_contains(&public.log(), "don't fit the built-in type. Fix: start the private receiver with its catalogue");
-    assert_contains(&public.log(), "or publish the field with the type that it had");
+    assert_contains(&public.log(), "Fix: list it as count in this catalogue");
 }
 
 #[test]

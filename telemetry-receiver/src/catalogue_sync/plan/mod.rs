@@ -5,18 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{NO_CATALOGUE, lost_identifier};
+use super::{NO_CATALOGUE, banned_but_listed, lost_identifier, refused_type};
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::sources::CatalogueFiles;
 use crate::store::tables::definitions::{Author, Definitions};
 use crate::store::tables::field_rules::FieldRules;
 use crate::store::tables::field_rules::type_changes::TypeChange;
-
-/// Why a public receiver doesn't apply a built-in type. It advises no erasure, because the values may well be right.
-const UNFIT_BUILT_IN: &str = "its stored values don't fit the built-in type. \
-    Fix: start the private receiver with its catalogue, \
-    or publish the field with the type that it had, by adding it to this receiver's catalogue";
 
 /// The receiver that a plan is for.
 #[derive(Clone, Copy)]
@@ -32,6 +27,8 @@ pub(super) struct Receiver<'f> {
 pub(super) enum Trigger<'r> {
     /// It has just read its files.
     FilesRead,
+    /// A ban has been lifted, so the stored catalogue may ignore a field that the files have.
+    BanLifted,
     /// The definitions or the day have changed since its last plan, which `refused` the types of these paths.
     DatabaseChanged { refused: &'r BTreeSet<String> },
 }
@@ -52,13 +49,26 @@ pub(super) struct Plan {
 impl Receiver<'_> {
     /// Returns the rules that bind this receiver, and those that its catalogue asks for.
     pub(super) fn rules_to_compare(self, known: &Definitions) -> Result<(FieldRules, FieldRules), String> {
-        let binding = known.rules.clone();
+        let binding = self.binding_rules(known);
         let wanted = binding.with_catalogue(&known.catalogue_for(self.files)?);
         Ok((binding, wanted))
     }
 
     pub(super) fn with_country(self, catalogue: Catalogue) -> Result<Catalogue, String> {
         if self.has_country { catalogue.with_country() } else { Ok(catalogue) }
+    }
+
+    fn binding_rules(self, known: &Definitions) -> FieldRules {
+        let mut rules = known.rules.clone();
+        if self.settles_types() {
+            rules.forget_provisional_types();
+        }
+        rules
+    }
+
+    /// Returns whether this receiver decides the types of the fields that a release up to 0.1.21 defined.
+    fn settles_types(self) -> bool {
+        self.author == Author::PrivateReceiver && !self.files.is_empty()
     }
 }
 
@@ -73,11 +83,12 @@ impl Plan {
         let Receiver { files, author, .. } = receiver;
         let mut plan = Self {
             catalogue: known.catalogue_for(files)?,
-            definitions: known.clone(),
+            definitions: Definitions { rules: receiver.binding_rules(known), ..known.clone() },
             refused: BTreeSet::new(),
             forced: Vec::new(),
             stored: known.build_catalogue()?,
         };
+        plan.catalogue.warnings.extend(banned_but_listed(files, known)?);
 
         if files.is_empty() && known.lacks_catalogue()? {
             plan.catalogue.warnings.push(NO_CATALOGUE.to_owned());
@@ -91,6 +102,10 @@ impl Plan {
             plan.redefine_if_due(receiver, changes, trigger);
         }
 
+        // Without files, a type can differ only because a receiver has refused it, and has said so.
+        if files.is_empty() {
+            plan.follow_stored_types();
+        }
         plan.warn_about_differences(author);
         plan.follow_stored_types();
         plan.with_further_fields(receiver)
@@ -115,7 +130,7 @@ impl Plan {
     /// another receiver's.
     fn redefine_if_due(&mut self, receiver: Receiver<'_>, changes: Vec<TypeChange>, trigger: Trigger<'_>) {
         match trigger {
-            Trigger::FilesRead => {
+            Trigger::FilesRead | Trigger::BanLifted => {
                 self.refuse_types(receiver, changes);
                 self.redefine(receiver);
             }
@@ -131,40 +146,38 @@ impl Plan {
 
     fn refuse_types(&mut self, receiver: Receiver<'_>, changes: Vec<TypeChange>) {
         for change in changes {
-            // A public receiver's files often leave fields out, to which the private receiver's give another type.
-            let is_built_in = self.catalogue.field(&change.path).is_some_and(|field| field.is_built_in);
-            let is_guess = is_built_in && receiver.author == Author::PublicReceiver;
-            if change.yields_to_serve && !is_guess {
+            if change.yields_to_serve && receiver.settles_types() {
                 self.forced.push(change);
                 continue;
             }
 
-            let effect =
-                if self.earlier_definition(&change.path).is_some() { "stays as it was" } else { "is not stored" };
-            self.fall_back(&change.path);
-            let cause = if is_guess { UNFIT_BUILT_IN.to_owned() } else { format!("the receiver {}", change.refusal()) };
-            self.catalogue.warnings.push(format!("{} {effect}, because {cause}", change.path));
+            let mut effect = "is not stored";
+            if let Some(earlier) = self.earlier_definition(&change.path) {
+                self.catalogue.set_field(earlier);
+                effect = "stays as it was";
+            }
+
+            let warning = if receiver.files.is_empty() && receiver.author == Author::PublicReceiver {
+                refused_type(&change.path)
+            } else {
+                format!("{} {effect}, because the receiver {}", change.path, change.refusal())
+            };
+            self.catalogue.warnings.push(warning);
             self.refused.insert(change.path);
         }
     }
 
-    fn redefine(&mut self, Receiver { files, author, .. }: Receiver<'_>) {
-        if files.is_empty() {
-            // The rules can lag behind the stored catalogue after a restore, or if built-in fields have changed.
-            let mut rules = self.definitions.rules.with_catalogue(&self.catalogue);
-
-            // In an upgraded database, the private receiver's files may give a built-in field another type.
-            if author == Author::PublicReceiver && self.definitions.catalogue.is_none() {
-                rules.forget_types_unknown_to(&self.definitions.rules);
-            }
-            self.definitions.rules = rules;
-        } else {
-            self.definitions.replace_catalogue(&self.catalogue, author);
+    fn redefine(&mut self, receiver: Receiver<'_>) {
+        // Even without files, the rules can lag behind the stored catalogue after a restore or an upgrade.
+        let rules = self.definitions.rules.with_catalogue(&self.without_refused_types());
+        if !receiver.files.is_empty() {
+            self.definitions.replace_catalogue(&self.catalogue, receiver.author);
         }
+        self.definitions.rules = rules;
     }
 
     fn warn_about_differences(&mut self, author: Author) {
-        let differences = self.definitions.rules.differences(&self.catalogue);
+        let differences = self.definitions.rules.differences(&self.without_refused_types());
         if differences.is_empty() {
             return;
         }
@@ -186,26 +199,32 @@ impl Plan {
         let paths: Vec<_> = fields.map(|field| field.path.clone()).collect();
 
         for path in paths {
-            self.fall_back(&path);
-        }
-    }
-
-    /// Gives a field its stored definition, or ignores it if that doesn't fit its values either.
-    fn fall_back(&mut self, path: &str) {
-        match self.earlier_definition(path) {
-            Some(earlier) => self.catalogue.set_field(earlier),
-            None => self.catalogue.set_kind(path, Kind::Ignored),
+            match self.earlier_definition(&path) {
+                Some(earlier) => self.catalogue.set_field(earlier),
+                None => self.catalogue.set_kind(&path, Kind::Ignored),
+            }
         }
     }
 
     /// Adds the country, which is never stored with the catalogue, and gives each new field its rules.
     fn with_further_fields(mut self, receiver: Receiver<'_>) -> Result<Self, String> {
-        self.catalogue = receiver.with_country(self.catalogue)?;
+        self.catalogue = self.definitions.bans.apply_to(receiver.with_country(self.catalogue)?)?;
 
         // Without a field's rules, another process could roll up this one's reports without knowing what to sum.
         self.definitions.rules = self.definitions.rules.with_further_fields(&self.catalogue);
         self.definitions.rules.keep_values_of_counters(&self.catalogue);
         Ok(self)
+    }
+
+    /// Returns the catalogue without the refused fields that had no earlier definition to keep.
+    fn without_refused_types(&self) -> Catalogue {
+        let mut accepted = self.catalogue.clone();
+        for field in self.catalogue.fields() {
+            if self.refused.contains(&field.path) && self.definitions.rules.has_other_shape(field) {
+                accepted.set_kind(&field.path, Kind::Ignored);
+            }
+        }
+        accepted
     }
 
     /// Returns a field's definition in the stored catalogue, if that fits its values.

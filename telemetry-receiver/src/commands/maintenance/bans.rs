@@ -1,0 +1,98 @@
+//! Says what `erase --field` has banned, and lifts bans for `--store-again`.
+
+use crate::catalogue::COUNTRY;
+use crate::catalogue::field::{Kind, is_inside};
+use crate::catalogue::sources::CatalogueFiles;
+use crate::cli::options::EraseOptions;
+use crate::commands::terminal::{note, print};
+use crate::failure::BoxError;
+use crate::store::database::lock::LockedStore;
+use crate::store::tables::definitions::{Author, Definitions};
+
+const IF_PERSONAL: &str = "If it held personal data, follow \"Erase a field that held personal data\" in the manual";
+
+/// Says for each erased path what is banned, and why the rest isn't. `before` is from before the erasure.
+pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, before: &Definitions) -> Result<(), String> {
+    let mut after = before.clone();
+    for path in &options.field {
+        after.ban_ignored(path, files)?;
+    }
+
+    let (is, is_not) = if options.dry_run { ("would be", "would not be") } else { ("is", "is not") };
+    let note_ban = |path: &str| {
+        note(&format!("{path} {is} banned: no receiver or import will store it, even if a catalogue lists it"));
+    };
+
+    for path in &options.field {
+        if after.bans.cover(path) {
+            note_ban(path);
+            continue;
+        }
+
+        for banned in after.bans.paths().filter(|banned| is_inside(banned, path)) {
+            note_ban(banned);
+        }
+        note(&format!("{path} {is_not} banned: {}", why_not_banned(path, files, &after)?));
+    }
+    Ok(())
+}
+
+/// Lifts the bans on the paths in `--field`. Changes nothing if any of them has no ban of its own.
+pub(super) async fn lift_bans(store: &LockedStore, options: &EraseOptions) -> Result<(), BoxError> {
+    let lift = |known: &mut Definitions| {
+        for path in &options.field {
+            check_is_banned(path, known)?;
+        }
+        for path in &options.field {
+            known.bans.remove(path);
+        }
+        Ok(())
+    };
+
+    let verb = if options.dry_run {
+        store.check_change(lift).await?;
+        "Would lift"
+    } else {
+        store.redefine(lift).await?;
+        "Lifted"
+    };
+    for path in &options.field {
+        print(&format!("{verb} the ban on {path}, so that a catalogue file can store it again"))?;
+    }
+    Ok(())
+}
+
+fn why_not_banned(path: &str, files: &CatalogueFiles, known: &Definitions) -> Result<String, String> {
+    let stored = known.build_catalogue()?;
+    let own = known.catalogue_for(files)?;
+
+    if let Some(field) = stored.matching_field(path).filter(|field| field.kind == Kind::Counts && field.path != path) {
+        return Ok(format!("it is a key of {}, which can be erased and banned only as a whole", field.path));
+    }
+
+    let reason = match (stored.first_stored_at(path), own.first_stored_at(path)) {
+        (Some(_), Some(field)) => format!("the catalogue still stores {}. {IF_PERSONAL}", field.path),
+        (Some(field), None) => {
+            let private = if known.may_be_replaced_by(Author::PublicReceiver) { "" } else { " and without --public" };
+            let fix = format!("start `serve` with your catalogue{private}, and erase it again");
+            format!("the database's catalogue still stores {}. Fix: {fix}", field.path)
+        }
+        (None, Some(field)) => {
+            format!("this command's catalogue ({}) still stores {}. {IF_PERSONAL}", files.paths.join(", "), field.path)
+        }
+        (None, None) if path == COUNTRY => format!("a receiver with --country-header still stores it. {IF_PERSONAL}"),
+        (None, None) => format!("the database's catalogue has no ignored entry with this path. {IF_PERSONAL}"),
+    };
+    Ok(reason)
+}
+
+fn check_is_banned(path: &str, known: &Definitions) -> Result<(), String> {
+    let mut related = known.bans.paths().filter(|banned| is_inside(path, banned) || is_inside(banned, path));
+    match related.next() {
+        Some(banned) if banned == path => Ok(()),
+        Some(banned) => Err(format!("can't store {path} again: the ban is on {banned}. Fix: use --field \"{banned}\"")),
+        None => {
+            Err(format!("can't store {path} again: it isn't banned. Fix: check its path and its type in the catalogue"))
+        }
+    }
+}

@@ -1,0 +1,277 @@
+//! A field that is ignored and erased stays erased. `restore.rs` has the tests of backups.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use telemetry_testkit::wait_until;
+
+use crate::database;
+use crate::stored_catalogue::{fields, forget_catalogue_and_types, reload, serve, serve_beside};
+use crate::support::{TestReceiver, assert_contains, exported};
+
+/// The options for a second database in a receiver's directory.
+pub(crate) const OTHER: [&str; 4] = ["--database", "other.sqlite", "--key-file", "telemetry.key"];
+
+const WAY_BACK: &str = r#"run `telemetry-receiver erase --field "owner" --store-again`"#;
+
+pub(crate) fn owner_as(kind: &str) -> String {
+    fields(&[("owner", kind), ("ownership", "label")])
+}
+
+pub(crate) fn report(id: &str) -> Value {
+    json!({ "id": id, "owner": "Aberg", "ownership": "own" })
+}
+
+/// Ignores and erases `owner`, as the privacy guide says.
+pub(crate) fn ban_owner(receiver: &TestReceiver) {
+    reload(receiver, &owner_as("ignored"));
+    let notes = receiver.notes(&["erase", "--field", "owner", "--catalogue", "catalogue"]);
+    assert_contains(&notes, "owner is banned: no receiver or import will store it");
+}
+
+/// Starts a receiver that has stored `owner` yesterday.
+pub(crate) fn with_owner() -> TestReceiver {
+    let receiver = serve(&owner_as("label"));
+    receiver.import(&[], [exported(&report("a"), 1, 1)]);
+    receiver
+}
+
+pub(crate) fn owners(receiver: &TestReceiver, options: &[&str]) -> usize {
+    receiver.export(options).iter().filter(|line| line["fields"]["owner"] == "Aberg").count()
+}
+
+/// Imports a report into the second database, which takes this catalogue.
+pub(crate) fn import_other(receiver: &TestReceiver, catalogue: &str, id: &str) {
+    fs::write(receiver.path("other"), catalogue).unwrap();
+    let key = id.bytes().map(u128::from).sum();
+    receiver.import(&[&OTHER[..], &["--catalogue", "other"]].concat(), [exported(&report(id), 2, key)]);
+}
+
+fn ban_in_other(receiver: &TestReceiver) {
+    import_other(receiver, &owner_as("ignored"), "other");
+    receiver.succeed(&[&["erase", "--field", "owner"], &OTHER[..]].concat());
+}
+
+fn copy_from_other(receiver: &TestReceiver, options: &[&str]) -> String {
+    let to = database::location(receiver.directory.path());
+    receiver.notes(&[&["copy", "--from", "other.sqlite", "--to", &to, "--key-file", "telemetry.key"], options].concat())
+}
+
+fn is_banned(receiver: &TestReceiver) -> bool {
+    receiver.run(&["erase", "--field", "owner", "--store-again", "--dry-run"]).status.success()
+}
+
+#[test]
+fn no_later_file_stores_a_banned_field() {
+    let receiver = with_owner();
+    ban_owner(&receiver);
+
+    reload(&receiver, &owner_as("label").replace(r#""owner","#, r#""owner","labels":["Aberg"],"#));
+    receiver.post(&[], &report("b"));
+    serve_beside(&receiver, &owner_as("label"), &["--public"]).post(&[], &report("c"));
+    receiver.import(&["--catalogue", "catalogue"], [exported(&report("d"), 1, 4)]);
+
+    let stored: Vec<_> = receiver.export(&[]).into_iter().map(|mut line| line["fields"].take()).collect();
+    assert_eq!(stored, vec![json!({ "ownership": "own" }); 4]);
+    assert_eq!(receiver.query("SELECT name FROM setting WHERE value LIKE '%Aberg%'"), [""; 0]);
+    assert_eq!(receiver.log().matches(WAY_BACK).count(), 1, "{}", receiver.log());
+}
+
+/// The receiver's catalogue still stores the field, because it checks the database only every few seconds.
+#[test]
+fn writer_drops_a_field_whose_ban_the_receiver_has_not_noticed() {
+    let receiver = serve(&owner_as("label"));
+
+    receiver.query(r#"INSERT INTO setting (name, value) VALUES ('banned fields', '["owner"]') RETURNING name"#);
+    receiver.post(&[], &report("a"));
+
+    assert_eq!(receiver.export(&[])[0]["fields"], json!({ "ownership": "own" }));
+}
+
+#[test]
+fn only_store_again_lifts_a_ban() {
+    let receiver = with_owner();
+    ban_owner(&receiver);
+    reload(&receiver, &owner_as("label"));
+
+    assert_contains(&receiver.notes(&["erase", "--field", "owner", "--catalogue", "catalogue"]), "owner is banned");
+    assert_contains(&receiver.fail(&["erase", "--field", "owner.name", "--store-again"]), "the ban is on owner. Fix:");
+    assert_contains(&receiver.fail(&["erase", "--field", "ownership", "--store-again"]), "it isn't banned");
+    assert!(is_banned(&receiver));
+
+    assert_contains(&receiver.succeed(&["erase", "--field", "owner", "--store-again"]), "Lifted the ban on owner");
+    wait_until(|| !receiver.page("/").text().contains("ignored and erased"));
+    receiver.post(&[], &report("b"));
+    receiver.import(&[], [exported(&report("c"), 1, 3)]);
+
+    assert_eq!(owners(&receiver, &[]), 2);
+}
+
+#[test]
+fn names_in_the_paths_of_a_banned_section_leave_the_settings() {
+    let draft = fields(&[("logins.xanthippe", "count"), ("logins.yolanda", "flag")]);
+    let mut receiver = serve(&draft);
+    receiver.import(&[], [exported(&json!({ "id": "a", "logins": { "xanthippe": 2, "yolanda": true } }), 1, 1)]);
+
+    let ignored = ["logins", "logins.xanthippe", "logins.yolanda"].map(|path| (path, "ignored"));
+    reload(&receiver, &fields(&ignored));
+    receiver.succeed(&["erase", "--field", "logins.yolanda"]);
+    receiver.succeed(&["erase", "--field", "logins"]);
+    fs::write(receiver.path("catalogue"), draft).unwrap();
+    receiver.restart();
+
+    assert_eq!(receiver.query("SELECT name FROM setting WHERE value LIKE '%logins.%'"), [""; 0]);
+}
+
+#[test]
+fn erasure_of_a_section_bans_only_its_ignored_entries() {
+    let receiver = serve(&fields(&[("backup.path", "ignored")]));
+
+    let notes = receiver.notes(&["erase", "--field", "backup"]);
+    reload(&receiver, &fields(&[("backup.path", "label"), ("backup.made", "count")]));
+    receiver.post(&[], &json!({ "id": "a", "backup": { "path": "Aberg", "made": 2 } }));
+
+    assert_contains(&notes, "backup.path is banned");
+    assert_contains(&notes, "backup is not banned: the database's catalogue has no ignored entry with this path");
+    assert_eq!(receiver.export(&[])[0]["fields"], json!({ "backup.made": 2 }));
+}
+
+#[test]
+fn erasure_bans_neither_a_mistyped_path_nor_a_key_of_a_counts_field() {
+    let receiver = serve(&fields(&[("owner", "ignored"), ("usage", "counts"), ("usage.ann", "ignored")]));
+
+    let notes = receiver.notes(&["erase", "--field", "owner.nmae", "--field", "usage.ann"]);
+
+    assert_contains(&notes, "owner.nmae is not banned");
+    assert_contains(&notes, "usage.ann is not banned: it is a key of usage");
+}
+
+#[test]
+fn counts_field_keeps_its_keys_beside_the_ignored_wildcard_that_it_replaces() {
+    let receiver = serve(&fields(&[("usage", "counts"), ("usage.*", "ignored")]));
+
+    receiver.post(&[], &json!({ "id": "a", "usage": { "csv": 7 } }));
+
+    assert_eq!(receiver.export(&[])[0]["fields"], json!({ "usage": { "csv": 7 } }));
+}
+
+#[test]
+fn later_counts_field_stores_all_keys_but_a_banned_one() {
+    let receiver = serve(&fields(&[("logins.ann", "ignored")]));
+    receiver.succeed(&["erase", "--field", "logins"]);
+
+    reload(&receiver, &fields(&[("logins", "counts")]));
+    receiver.post(&[], &json!({ "id": "a", "logins": { "ann": 5, "sso": 2 } }));
+
+    assert_eq!(receiver.export(&[])[0]["fields"], json!({ "logins": { "sso": 2 } }));
+}
+
+#[test]
+fn ban_below_an_ignored_section_leaves_the_rest_of_it_ignored() {
+    let receiver = serve(&fields(&[("site.owner", "ignored")]));
+    receiver.succeed(&["erase", "--field", "site.owner"]);
+
+    reload(&receiver, &fields(&[("site", "ignored")]));
+    let response = receiver.post(&[], &json!({ "id": "a", "site": { "town": "Aberg" } })).json();
+
+    assert_eq!(response["dropped"], json!([]));
+}
+
+/// 0.1.22 stored a refused type as `ignored`, and advised an erasure.
+#[test]
+fn erasure_does_not_ban_what_its_own_files_store() {
+    let receiver = serve(&owner_as("ignored"));
+    fs::write(receiver.path("own"), owner_as("count")).unwrap();
+
+    let notes = receiver.notes(&["erase", "--field", "owner", "--catalogue", "own"]);
+
+    assert_contains(&notes, "owner is not banned: this command's catalogue (own) still stores owner");
+    assert!(!is_banned(&receiver));
+}
+
+#[test]
+fn erasure_refuses_an_identifier_and_names_what_removes_it() {
+    let receiver = with_owner();
+
+    let error = receiver.fail(&["erase", "--field", "id"]);
+
+    assert_contains(&error, "it is an identifier, whose hashes stay until `erase --installation`");
+    assert_contains(&receiver.notes(&["erase", "--field", "cluster"]), "The hashes of the identifier cluster.nodeId");
+}
+
+#[test]
+fn receiver_names_the_ignored_fields_that_still_have_values() {
+    let receiver = serve(&fields(&[("owner", "label"), ("fresh", "flag"), ("spare", "label")]));
+    receiver.import(&[], [exported(&json!({ "id": "a", "owner": "Aberg" }), 1, 1)]);
+    receiver.post(&[], &json!({ "id": "a", "fresh": true }));
+
+    reload(&receiver, &fields(&["owner", "fresh", "spare"].map(|path| (path, "ignored"))));
+
+    let log = receiver.log();
+    assert_contains(&log, "owner is ignored, but its earlier values are still stored");
+    assert_contains(&log, "fresh is ignored, but");
+    assert!(!log.contains("spare"), "{log}");
+}
+
+#[test]
+fn move_brings_a_ban_although_the_files_of_copy_list_the_field() {
+    let receiver = TestReceiver::start();
+    ban_in_other(&receiver);
+    fs::write(receiver.path("next"), owner_as("label")).unwrap();
+
+    copy_from_other(&receiver, &["--catalogue", "next"]);
+    serve_beside(&receiver, &owner_as("label"), &[]).post(&[], &report("a"));
+
+    assert_eq!(owners(&receiver, &[]), 0);
+}
+
+#[test]
+fn copy_brings_a_ban_to_a_destination_that_ignores_the_field_and_has_no_values() {
+    let receiver = serve(&owner_as("ignored"));
+    ban_in_other(&receiver);
+
+    assert_contains(&copy_from_other(&receiver, &[]), "owner is now banned in the destination");
+
+    assert_contains(&receiver.query("SELECT value FROM setting WHERE name = 'erased fields'").concat(), "owner");
+    assert!(is_banned(&receiver));
+}
+
+#[test]
+fn copy_bans_no_field_that_the_destination_stores_or_has_values_of() {
+    let receiver = serve(&owner_as("label"));
+    ban_in_other(&receiver);
+    let expected = "owner is banned in the source, but not in the destination";
+
+    assert_contains(&copy_from_other(&receiver, &[]), expected);
+
+    receiver.post(&[], &report("a"));
+    reload(&receiver, &owner_as("ignored"));
+    assert_contains(&copy_from_other(&receiver, &[]), expected);
+    assert!(!is_banned(&receiver));
+    assert_eq!(owners(&receiver, &[]), 1);
+}
+
+#[test]
+fn copy_bans_no_field_of_an_upgraded_destination_without_a_catalogue() {
+    let receiver = TestReceiver::start();
+    fs::write(receiver.path("own"), owner_as("label")).unwrap();
+    receiver.import(&["--catalogue", "own"], []);
+    forget_catalogue_and_types(&receiver);
+    ban_in_other(&receiver);
+
+    copy_from_other(&receiver, &["--catalogue", "own"]);
+
+    assert!(!is_banned(&receiver));
+}
+
+#[test]
+fn copy_names_the_banned_field_that_it_leaves_out() {
+    let receiver = with_owner();
+    ban_owner(&receiver);
+    reload(&receiver, &owner_as("label"));
+    import_other(&receiver, &owner_as("label"), "other");
+
+    assert_contains(&copy_from_other(&receiver, &[]), "Left out owner, because it is banned in the destination");
+
+    assert_eq!((receiver.export(&[]).len(), owners(&receiver, &[])), (2, 0));
+}
