@@ -3,6 +3,9 @@
 //! This module reads and stores nothing. The receiver finds the [type changes](Receiver::rules_to_compare) that don't fit
 //! the stored values, gets a [`Plan`], and carries it out.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use super::{NO_CATALOGUE, banned_but_listed, lost_identifier, refused_type};
