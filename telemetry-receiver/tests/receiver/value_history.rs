@@ -95,13 +95,14 @@ fn missing_section_stops_nothing_but_a_missing_optional_field_does() {
     let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
         (1..=4, 1) => ("1.0.0", Value::Null),
         (5, 1) => ("1.0.0", json!({ "protocols": ["amqp"] })),
-        // Its crate doesn't have the required field yet.
+        // Their crate doesn't have the required field yet.
         (6, 1) => ("1.0.0", json!({ "theme": "dark" })),
+        (7, 1) => ("1.0.0", json!({ "tls": true })),
         _ => ("1.0.0", json!({ "protocols": ["amqp", "mqtt"], "proxy": "nginx" })),
     });
     let receiver = with_lines(&fields, &[], lines);
 
-    for (field, value, stopped) in [("shop.protocols", "mqtt", 1), ("shop.proxy", "nginx", 2)] {
+    for (field, value, stopped) in [("shop.protocols", "mqtt", 1), ("shop.proxy", "nginx", 3)] {
         assert_eq!(receiver.page(&format!("/fields/{field}")).history_of(value), Some([10, stopped]), "{field}");
         assert_eq!(selected(&receiver, &format!("_left={field}:{value}")), stopped.to_string(), "{field}");
     }
