@@ -56,10 +56,13 @@ impl Transaction {
         self.set_json(FORMER_GAUGES, &gauges).await
     }
 
-    /// Adds the former gauges of a database that is being copied.
+    /// Adds the former gauges of a database that is being copied. If both have a counter, the later day applies.
     pub(in crate::store) async fn add_former_gauges(&mut self, other: BTreeMap<String, Day>) -> sqlx::Result<()> {
         let mut gauges = self.former_gauges().await?;
-        gauges.extend(other);
+        for (path, day) in other {
+            let last_day = gauges.entry(path).or_insert(day);
+            *last_day = day.max(*last_day);
+        }
         self.set_json(FORMER_GAUGES, &gauges).await
     }
 
