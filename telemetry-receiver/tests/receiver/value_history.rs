@@ -109,6 +109,35 @@ fn missing_section_stops_nothing_but_a_missing_optional_field_does() {
 }
 
 #[test]
+fn missing_section_does_not_stop_a_field_that_has_a_default() {
+    let fields = json!([
+        { "path": "shop.users", "type": "count", "crate": "shop", "optional": false },
+        { "path": "shop.tls", "type": "flag", "crate": "shop", "optional": true, "default": false },
+    ]);
+    let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
+        (1..=4, 1) => ("1.0.0", Value::Null),
+        (5, 1) => ("1.0.0", json!({ "users": 3 })),
+        _ => ("1.0.0", json!({ "users": 3, "tls": true })),
+    });
+
+    assert_eq!(selected(&with_lines(&fields, &[], lines), "_left=shop.tls:true"), "1");
+}
+
+#[test]
+fn required_field_at_its_default_does_not_hide_a_stop() {
+    let fields = json!([
+        { "path": "shop.tls", "type": "flag", "crate": "shop", "optional": false, "default": false },
+        { "path": "shop.proxy", "type": "label", "crate": "shop", "optional": true },
+    ]);
+    let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
+        (1..=4, 1) => ("1.0.0", json!({ "tls": false })),
+        _ => ("1.0.0", json!({ "tls": false, "proxy": "nginx" })),
+    });
+
+    assert_eq!(selected(&with_lines(&fields, &[], lines), "_left=shop.proxy:nginx"), "4");
+}
+
+#[test]
 fn label_that_moves_in_and_out_of_other_is_not_stopped() {
     // The labels of the first 20 become rare when 120 more common ones appear, and the other way round.
     let customer = |number: u128| {
