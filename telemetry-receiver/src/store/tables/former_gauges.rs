@@ -17,15 +17,17 @@ impl Transaction {
         Ok(self.former_gauges().await?.remove(path))
     }
 
-    /// Records the gauges that the `new` rules turn into counters, unless most installations lost nothing.
-    pub(in crate::store) async fn record_former_gauges(
+    /// Finds the gauges that the `new` rules turn into counters, each with its last day as a gauge. It leaves them out if
+    /// most installations lost nothing.
+    pub(in crate::store) async fn gauges_that_become_counters(
         &mut self,
         old: &FieldRules,
         new: &FieldRules,
-    ) -> sqlx::Result<()> {
+    ) -> sqlx::Result<BTreeMap<String, Day>> {
         // A field that was a counter until recently has kept all its values.
         let is_new_counter = |path: &&String| new.is_counter(path) && !old.is_counter(path) && !old.was_counter(path);
 
+        let mut gauges = BTreeMap::new();
         for path in new.kinds.keys().filter(is_new_counter) {
             let counted_days = self.days_with_counts_of(path).await?;
             let Some(&last_counted) = counted_days.range(..Day::today()).next_back() else { continue };
@@ -34,12 +36,10 @@ impl Transaction {
 
             if self.most_report_several_times(last).await? {
                 // The reports of the next day have begun to arrive, but aren't counted yet.
-                let mut gauges = self.former_gauges().await?;
                 gauges.insert(path.clone(), last + 1);
-                self.set_json(FORMER_GAUGES, &gauges).await?;
             }
         }
-        Ok(())
+        Ok(gauges)
     }
 
     /// Forgets the former gauges whose values are erased, because they may be imported again in full.
@@ -56,8 +56,12 @@ impl Transaction {
         self.set_json(FORMER_GAUGES, &gauges).await
     }
 
-    /// Adds the former gauges of a database that is being copied. If both have a counter, the later day applies.
+    /// Records former gauges. If a counter is already recorded, the later day applies.
     pub(in crate::store) async fn add_former_gauges(&mut self, other: BTreeMap<String, Day>) -> sqlx::Result<()> {
+        if other.is_empty() {
+            return Ok(());
+        }
+
         let mut gauges = self.former_gauges().await?;
         for (path, day) in other {
             let last_day = gauges.entry(path).or_insert(day);
