@@ -37,7 +37,7 @@ fn restore_erases_a_banned_field_again() {
 
     let notes = restore(&mut receiver);
 
-    assert_contains(&notes, "banned fields: owner. To undo one that is newer than the backup, move the database away");
+    assert_contains(&notes, "banned fields: owner. To undo a ban that the backup doesn't have, move the database away");
     assert_eq!(
         receiver.query(r#"SELECT name FROM setting WHERE name = 'field types' AND value LIKE '%"owner"%'"#),
         [""; 0]

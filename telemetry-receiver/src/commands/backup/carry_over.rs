@@ -172,7 +172,7 @@ impl CarryOver<'_> {
 
         self.notes.push(format!(
             "Repeated the erasure of these banned fields: {}. \
-            To undo one that is newer than the backup, move the database away, and restore again",
+            To undo a ban that the backup doesn't have, move the database away, and restore again",
             paths.join(", ")
         ));
         Ok(())
