@@ -147,6 +147,20 @@ fn erasure_bans_neither_a_mistyped_path_nor_a_key_of_a_counts_field() {
 }
 
 #[test]
+fn erasure_of_a_key_says_that_its_values_remain_in_a_wildcard() {
+    let receiver = serve(&fields(&[("settings.*", "label"), ("settings.admin", "ignored"), ("owner", "ignored")]));
+
+    let notes = receiver.notes(&["erase", "--field", "settings.admin", "--field", "owner"]);
+
+    assert_contains(&notes, "owner is banned");
+    assert_contains(&notes, "settings.admin had no entry of its own remain in settings.*");
+    assert!(!notes.contains("settings.admin is banned"), "{notes}");
+
+    let notes = receiver.notes(&["erase", "--field", "settings.admin", "--field", "settings.*"]);
+    assert_contains(&notes, "settings.admin is banned");
+}
+
+#[test]
 fn counts_field_keeps_its_keys_beside_the_ignored_wildcard_that_it_replaces() {
     let receiver = serve(&fields(&[("usage", "counts"), ("usage.*", "ignored")]));
 

@@ -1,7 +1,7 @@
 //! Says what `erase --field` has banned, and lifts bans for `--store-again`.
 
 use crate::catalogue::COUNTRY;
-use crate::catalogue::field::{Kind, is_inside};
+use crate::catalogue::field::{Field, Kind, is_inside};
 use crate::catalogue::sources::CatalogueFiles;
 use crate::cli::options::EraseOptions;
 use crate::commands::terminal::{note, print};
@@ -19,8 +19,21 @@ pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, before: 
     }
 
     let (is, is_not) = if options.dry_run { ("would be", "would not be") } else { ("is", "is not") };
+    let catalogue = after.build_catalogue()?;
+    let is_erased = |field: &&Field| options.field.iter().any(|path| is_inside(&field.path, path));
+
     let note_ban = |path: &str| {
-        note(&format!("{path} {is} banned: no receiver or import will store it, even if a catalogue lists it"));
+        let effect = "no receiver or import will store it, even if a catalogue lists it";
+        let mut remaining = catalogue.fields().iter().filter(|field| !is_erased(field));
+
+        // The privacy guide takes "is banned" to mean that the values are gone.
+        match remaining.find(|field| is_wildcard_for(&field.path, path)) {
+            None => note(&format!("{path} {is} banned: {effect}")),
+            Some(Field { path: wildcard, .. }) => note(&format!(
+                "{path} {is} only partly erased: {effect}, but values from when {path} had no entry of its own remain \
+                in {wildcard}. To delete them, and all other keys' values, also erase --field \"{wildcard}\""
+            )),
+        }
     };
 
     for path in &options.field {
@@ -60,6 +73,12 @@ pub(super) async fn lift_bans(store: &LockedStore, options: &EraseOptions) -> Re
         print(&format!("{verb} the ban on {path}, so that a catalogue file can store it again"))?;
     }
     Ok(())
+}
+
+/// Returns whether the field at `wildcard` would get values at or below `path`, if that had no entry of its own.
+fn is_wildcard_for(wildcard: &str, path: &str) -> bool {
+    let [mut patterns, mut keys] = [wildcard, path].map(|path| path.split('.').map(|key| key.trim_end_matches("[]")));
+    wildcard.contains('*') && keys.all(|key| patterns.next().is_some_and(|pattern| pattern == key || pattern == "*"))
 }
 
 fn why_not_banned(path: &str, files: &CatalogueFiles, known: &Definitions) -> Result<String, String> {
