@@ -228,6 +228,27 @@ fn receiver_names_the_ignored_fields_that_still_have_values() {
 }
 
 #[test]
+fn receiver_advises_no_erasure_that_would_delete_a_stored_field() {
+    let receiver = with_owner();
+
+    reload(&receiver, &fields(&[("owner", "ignored"), ("owner.kind", "label"), ("ownership", "ignored")]));
+
+    assert_contains(&receiver.log(), "ownership is ignored, but");
+    assert!(!receiver.log().contains("owner is ignored, but"), "{}", receiver.log());
+}
+
+#[test]
+fn public_receiver_without_files_advises_no_erasure() {
+    let receiver = with_owner();
+    reload(&receiver, &owner_as("ignored"));
+
+    let public = serve_beside(&receiver, "", &["--public"]);
+    public.post(&[], &report("b"));
+
+    assert!(!public.log().contains("erase --field"), "{}", public.log());
+}
+
+#[test]
 fn move_brings_a_ban_although_the_files_of_copy_list_the_field() {
     let receiver = TestReceiver::start();
     ban_in_other(&receiver);

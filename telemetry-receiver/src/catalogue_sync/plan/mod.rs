@@ -61,6 +61,10 @@ impl Receiver<'_> {
         if self.has_country { catalogue.with_country() } else { Ok(catalogue) }
     }
 
+    pub(super) fn is_public_without_files(self) -> bool {
+        self.author == Author::PublicReceiver && self.files.is_empty()
+    }
+
     fn binding_rules(self, known: &Definitions) -> FieldRules {
         let mut rules = known.rules.clone();
         if self.settles_types() {
@@ -160,7 +164,7 @@ impl Plan {
                 effect = "stays as it was";
             }
 
-            let warning = if receiver.files.is_empty() && receiver.author == Author::PublicReceiver {
+            let warning = if receiver.is_public_without_files() {
                 refused_type(&change.path)
             } else {
                 format!("{} {effect}, because the receiver {}", change.path, change.refusal())
