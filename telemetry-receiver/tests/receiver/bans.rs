@@ -147,17 +147,17 @@ fn erasure_bans_neither_a_mistyped_path_nor_a_key_of_a_counts_field() {
 }
 
 #[test]
-fn erasure_of_a_key_says_that_its_values_remain_in_a_wildcard() {
-    let receiver = serve(&fields(&[("settings.*", "label"), ("settings.admin", "ignored"), ("owner", "ignored")]));
+fn erasure_of_a_key_names_the_wildcard_that_may_still_have_its_values() {
+    let receiver = serve(&fields(&[("settings.*", "label")]));
+    reload(&receiver, &fields(&[("settings.admin", "ignored"), ("owner", "ignored")]));
 
     let notes = receiver.notes(&["erase", "--field", "settings.admin", "--field", "owner"]);
 
-    assert_contains(&notes, "owner is banned");
-    assert_contains(&notes, "settings.admin had no entry of its own remain in settings.*");
-    assert!(!notes.contains("settings.admin is banned"), "{notes}");
+    assert_contains(&notes, "if it was ever sent without an entry of its own, those values may remain in settings.*");
+    assert_eq!(notes.matches("may remain").count(), 1, "{notes}");
 
     let notes = receiver.notes(&["erase", "--field", "settings.admin", "--field", "settings.*"]);
-    assert_contains(&notes, "settings.admin is banned");
+    assert!(!notes.contains("may remain"), "{notes}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Says what `erase --field` has banned, and lifts bans for `--store-again`.
 
 use crate::catalogue::COUNTRY;
-use crate::catalogue::field::{Field, Kind, is_inside};
+use crate::catalogue::field::{Kind, is_inside};
 use crate::catalogue::sources::CatalogueFiles;
 use crate::cli::options::EraseOptions;
 use crate::commands::terminal::{note, print};
@@ -19,21 +19,20 @@ pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, before: 
     }
 
     let (is, is_not) = if options.dry_run { ("would be", "would not be") } else { ("is", "is not") };
-    let catalogue = after.build_catalogue()?;
-    let is_erased = |field: &&Field| options.field.iter().any(|path| is_inside(&field.path, path));
+    let is_erased = |field: &&str| options.field.iter().any(|path| is_inside(field, path));
 
     let note_ban = |path: &str| {
-        let effect = "no receiver or import will store it, even if a catalogue lists it";
-        let mut remaining = catalogue.fields().iter().filter(|field| !is_erased(field));
+        let mut text = format!("{path} {is} banned: no receiver or import will store it, even if a catalogue lists it");
 
-        // The privacy guide takes "is banned" to mean that the values are gone.
-        match remaining.find(|field| is_wildcard_for(&field.path, path)) {
-            None => note(&format!("{path} {is} banned: {effect}")),
-            Some(Field { path: wildcard, .. }) => note(&format!(
-                "{path} {is} only partly erased: {effect}, but values from when {path} had no entry of its own remain \
-                in {wildcard}. To delete them, and all other keys' values, also erase --field \"{wildcard}\""
-            )),
+        // The rules also know the wildcards that the catalogue no longer lists.
+        let mut remaining = before.rules.paths().filter(|field| !is_erased(field));
+        if let Some(wildcard) = remaining.find(|field| is_wildcard_for(field, path)) {
+            text += &format!(
+                ". But if it was ever sent without an entry of its own, those values may remain in {wildcard}, \
+                which can be erased only together with its other keys"
+            );
         }
+        note(&text);
     };
 
     for path in &options.field {
