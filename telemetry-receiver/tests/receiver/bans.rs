@@ -147,13 +147,13 @@ fn erasure_bans_neither_a_mistyped_path_nor_a_key_of_a_counts_field() {
 }
 
 #[test]
-fn erasure_of_a_key_names_the_wildcard_that_may_still_have_its_values() {
-    let receiver = serve(&fields(&[("settings.*", "label")]));
+fn erasure_of_a_key_names_the_wildcards_that_may_still_have_its_values() {
+    let receiver = serve(&fields(&[("settings.*.mail", "label"), ("settings.*.name", "label")]));
     reload(&receiver, &fields(&[("settings.admin", "ignored"), ("owner", "ignored")]));
 
     let notes = receiver.notes(&["erase", "--field", "settings.admin", "--field", "owner"]);
 
-    assert_contains(&notes, "if it was ever sent without an entry of its own, those values may remain in settings.*");
+    assert_contains(&notes, "without an entry of its own, those values may remain in settings.*.mail, settings.*.name");
     assert_eq!(notes.matches("may remain").count(), 1, "{notes}");
 
     let notes = receiver.notes(&["erase", "--field", "settings.admin", "--field", "settings.*"]);

@@ -25,11 +25,13 @@ pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, before: 
         let mut text = format!("{path} {is} banned: no receiver or import will store it, even if a catalogue lists it");
 
         // The rules also know the wildcards that the catalogue no longer lists.
-        let mut remaining = before.rules.paths().filter(|field| !is_erased(field));
-        if let Some(wildcard) = remaining.find(|field| is_wildcard_for(field, path)) {
+        let remaining = before.rules.paths().filter(|field| !is_erased(field));
+        let wildcards: Vec<_> = remaining.filter(|field| is_wildcard_for(field, path)).collect();
+        if !wildcards.is_empty() {
             text += &format!(
-                ". But if it was ever sent without an entry of its own, those values may remain in {wildcard}, \
-                which can be erased only together with its other keys"
+                ". But if it was ever sent without an entry of its own, those values may remain in {}. \
+                A wildcard can be erased only with all its keys",
+                wildcards.join(", ")
             );
         }
         note(&text);
