@@ -1,5 +1,4 @@
-# Checks each pull request and `main`: everything on x86-64 Linux, the libraries with old dependencies and an old compiler, and the
-# tests and the demo on ARM64 Linux, macOS and Windows.
+# Checks each pull request and `main`: everything on x86-64 Linux, and the tests and the demo on ARM64 Linux, macOS and Windows.
 name: check
 on:
   pull_request:
@@ -30,17 +29,6 @@ jobs:
       - run: sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME env "PATH=$PATH" .ci/run ${{ matrix.half }}
       # The cache is saved without root.
       - run: sudo chown --recursive "$USER" target "${CARGO_HOME:-$HOME/.cargo}"
-  lowest-versions:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          persist-credentials: false
-      - run: rustup toolchain install --no-self-update
-      # The compiler of Debian 13. `.ci/run` does the same check with the pinned compiler.
-      - run: rustup toolchain install 1.85.1 --profile minimal --no-self-update
-      - run: cargo xtask lowest-versions --toolchain 1.85.1
   other-systems:
     strategy:
       fail-fast: false

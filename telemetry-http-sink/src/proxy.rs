@@ -177,7 +177,7 @@ pub(crate) fn has_credentials(url: &Url) -> bool {
 pub(crate) fn credentials(proxy: &Url) -> hyper::http::Result<HeaderValue> {
     let user = percent_decode_str(proxy.username());
     let password = percent_decode_str(proxy.password().unwrap_or_default());
-    let credentials: Vec<u8> = user.chain([b':']).chain(password).collect();
+    let credentials: Vec<u8> = user.chain(*b":").chain(password).collect();
 
     let mut header = HeaderValue::from_str(&format!("Basic {}", STANDARD.encode(credentials)))?;
     header.set_sensitive(true);

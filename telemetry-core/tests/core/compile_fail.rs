@@ -32,12 +32,18 @@ fn derives_work_with_a_renamed_core_dependency() {
 fn errors(file: &Path, core: &str) -> String {
     let library = newest_library();
     let output = tempfile::tempdir().unwrap();
+
+    // There are too many directories for a command line on Windows.
+    let search_path = output.path().join("search-path");
+    let options = output_directories().map(|directory| format!("-Ldependency={}\n", directory.display()));
+    fs::write(&search_path, options.collect::<String>()).unwrap();
+
     let compiled = Command::new("rustc")
         // By default, rustc shortens type names to fit the terminal.
         .arg("--diagnostic-width=140")
         .args(["--edition=2024", "--emit=metadata", "--error-format=json", "--out-dir"])
         .args([output.path(), file])
-        .arg(format!("-Ldependency={}", library.parent().unwrap().display()))
+        .arg(format!("@{}", search_path.display()))
         .arg(format!("--extern={core}={}", library.display()))
         .output()
         .unwrap();
@@ -70,8 +76,7 @@ fn errors(file: &Path, core: &str) -> String {
 
 /// Returns the path of the `telemetry-core` rlib that was built for this test binary.
 fn newest_library() -> PathBuf {
-    let directory = env::current_exe().unwrap().parent().unwrap().to_owned();
-    let files = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+    let files = output_directories().flat_map(entries);
     let is_core = |file: &PathBuf| {
         let name = file.file_name().unwrap().to_string_lossy();
         name.starts_with("libtelemetry_core-") && name.ends_with(".rlib")
@@ -81,4 +86,15 @@ fn newest_library() -> PathBuf {
     // Skip libraries newer than this binary, because a concurrent build may still be writing them.
     let test_built_at = written(&env::current_exe().unwrap());
     files.filter(|file| is_core(file) && written(file) <= test_built_at).max_by_key(written).unwrap()
+}
+
+/// Returns the directories of all compiled crates. Like this test binary, each is in `build/PACKAGE/HASH/out`.
+fn output_directories() -> impl Iterator<Item = PathBuf> {
+    let build = env::current_exe().unwrap().ancestors().nth(4).unwrap().to_owned();
+    entries(build).flat_map(entries).map(|unit| unit.join("out"))
+}
+
+/// Returns nothing for a directory that a concurrent build has yet to create.
+fn entries(directory: PathBuf) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().map(|entry| entry.unwrap().path())
 }

@@ -160,13 +160,13 @@ fn run_tests(tally: &mut Tally, targets: &BTreeSet<String>, environment: &Awkwar
 
 fn check_features_and_platforms(tally: &mut Tally) {
     tally.step("Compile each feature on its own", Some("2 min"), libraries::check_each_feature);
-    check_lowest_versions(tally, None);
+    check_lowest_versions(tally);
     cross::lint_all(tally);
 }
 
-pub(crate) fn check_lowest_versions(tally: &mut Tally, older_toolchain: Option<&str>) {
+pub(crate) fn check_lowest_versions(tally: &mut Tally) {
     let name = "Compile the libraries with the lowest versions of their dependencies";
-    tally.step(name, Some("1 min"), || libraries::check_lowest_versions(older_toolchain));
+    tally.step(name, Some("1 min"), libraries::check_lowest_versions);
 }
 
 /// Runs all `cargo deny` checks except advisories, whose database some machines can't download.

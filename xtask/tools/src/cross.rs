@@ -11,7 +11,7 @@ use xshell::cmd;
 
 use crate::checking::Tally;
 use crate::terminal::line;
-use crate::workspace::{self, ALL};
+use crate::workspace::{self, ALL, list_files_recursively};
 
 const TARGETS: [&str; 2] = ["aarch64-apple-darwin", "x86_64-pc-windows-gnu"];
 
@@ -102,9 +102,17 @@ fn compile_standard_library(target: &str) -> Result<PathBuf> {
         .quiet()
         .run()?;
 
+    // Cargo gives each crate its own directory, but a sysroot has one for all.
+    let collected = shell.create_dir(build.path().join("collected"))?;
+    for file in list_files_recursively(&build.path().join(target))? {
+        if file.extension().is_some_and(|extension| extension == "rmeta") {
+            shell.copy_file(file, &collected)?;
+        }
+    }
+
     // The rename is atomic, so an interrupted run can't leave an incomplete sysroot.
     shell.create_dir(libraries.with_file_name(""))?;
-    std::fs::rename(build.path().join(target).join("debug/deps"), &libraries)?;
+    std::fs::rename(collected, &libraries)?;
     Ok(sysroot)
 }
 

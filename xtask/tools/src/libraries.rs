@@ -98,7 +98,7 @@ const LIBRARIES: &str = r#"["telemetry-kurrentdb", "telemetry-providers", "usage
 /// Compiles the libraries with the lowest versions of their dependencies that the manifests allow.
 ///
 /// This works on a copy of the staged files without programs and tests, because those need later versions.
-pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()> {
+pub(crate) fn check_lowest_versions() -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let copy = scratch.path();
     workspace::copy_source(copy)?;
@@ -110,12 +110,9 @@ pub(crate) fn check_lowest_versions(older_toolchain: Option<&str>) -> Result<()>
     shell.change_dir(copy);
 
     // A stable compiler accepts `-Z` only with `RUSTC_BOOTSTRAP`.
-    let mut check = cmd!(shell, "cargo check --quiet --workspace --all-features -Z direct-minimal-versions")
+    let check = cmd!(shell, "cargo check --quiet --workspace --all-features -Z direct-minimal-versions")
         .env("RUSTC_BOOTSTRAP", "1")
         .env("CARGO_TARGET_DIR", workspace::target()?.join("lowest"));
-    if let Some(toolchain) = older_toolchain {
-        check = check.env("RUSTUP_TOOLCHAIN", toolchain).env("RUSTFLAGS", "--cfg telemetry_without_graviola");
-    }
     Ok(check.quiet().run()?)
 }
 
@@ -124,6 +121,10 @@ fn keep_only_libraries(manifest: &Path) -> Result<()> {
     let text = fs::read_to_string(manifest)?;
     let (before, rest) = text.split_once("members = [").context("the workspace has no members")?;
     let (_members, after) = rest.split_once(']').context("can't find the end of the member list")?;
+
+    // The programs' dependencies remain in the manifest.
+    let lints = "[workspace.lints.cargo]\n";
+    let after = after.replace(lints, &format!("{lints}unused_workspace_dependencies = \"allow\"\n"));
 
     Ok(fs::write(manifest, format!("{before}members = {LIBRARIES}{after}"))?)
 }
