@@ -113,7 +113,7 @@ impl OperatingSystem {
 
 /// Returns the OS version on platforms other than Linux.
 pub(crate) fn version() -> Result<Version, CollectError> {
-    let version = System::os_version().ok_or(NO_SYSTEM_VERSION)?;
+    let version = System::os_version().map_err(|_| NO_SYSTEM_VERSION)?;
     if cfg!(windows) { windows_version(&version) } else { parse_version(&version) }
 }
 

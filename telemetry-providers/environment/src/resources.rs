@@ -74,8 +74,7 @@ fn available_parallelism() -> Option<u32> {
 
 /// Returns the machine's memory in bytes.
 pub(crate) fn total_memory() -> Option<u64> {
-    // Never list processes with `sysinfo`: on Linux, that raises this process's open file limit.
-    let mut system = System::new();
+    let mut system = System::new().ok()?;
     system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
     Some(system.total_memory()).filter(|bytes| *bytes > 0)
 }

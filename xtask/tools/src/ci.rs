@@ -14,7 +14,7 @@ use crate::checking::{Background, Skipped, Tally, begin, ensure_installed, requi
 use crate::workspace::{self, ALL};
 use crate::{cross, integration, libraries, package};
 
-const CARGO_DENY_VERSION: &str = "0.20.2";
+const CARGO_DENY_VERSION: &str = "0.22.3";
 
 /// The slowest integration test binaries. Each gets its own parallel `cargo test` run.
 const SLOWEST_TESTS: [&str; 3] = ["agent", "postgres", "receiver"];

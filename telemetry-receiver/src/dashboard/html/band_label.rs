@@ -3,7 +3,7 @@
 //! The same SVG serves every screen, so labels are kept apart for the narrowest one. Positions and sizes are percentages
 //! of the chart's width and height.
 
-use maud::{Markup, Render, html};
+use maud::{Output, ToHtml, html};
 
 use crate::dashboard::page::{Point, RANGE_SEPARATOR, Series};
 
@@ -71,18 +71,18 @@ impl<'a> BandLabel<'a> {
     }
 }
 
-impl Render for BandLabel<'_> {
-    fn render(&self) -> Markup {
+impl ToHtml for BandLabel<'_> {
+    fn append_html_to(&self, output: &mut Output) {
         let x = format!("{:.1}%", self.x);
         let y = format!("{:.1}%", self.y);
-        html! {
+        output.push(html! {
             @if let [first, second] = self.lines[..] {
                 text x=(x) y=(y) dy="-.6em" { (first) }
                 text x=(x) y=(y) dy=".6em" { (second) }
             } @else {
                 text x=(x) y=(y) { (self.lines.concat()) }
             }
-        }
+        });
     }
 }
 

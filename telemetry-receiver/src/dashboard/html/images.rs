@@ -1,11 +1,11 @@
 //! The dashboard's favicon and README badge.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(crate) const ICON: &str = r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><path fill="#3465d1" d="M1 9h4v6H1zM6 1h4v14H6zM11 5h4v10h-4z"/></svg>"##;
 
 /// Renders a badge with a noun such as `installations` on the left, and a count such as `1,190` on the right.
-pub(crate) fn badge(noun: &str, count: &str) -> Markup {
+pub(crate) fn badge(noun: &str, count: &str) -> Html {
     // A character is 7 pixels wide on average.
     let width = |text: &str| text.chars().count() * 7 + 12;
     let left = width(noun);

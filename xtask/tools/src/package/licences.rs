@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use xshell::cmd;
 
-use crate::workspace::{self, list_files_recursively};
+use crate::workspace::{self, Package, list_files_recursively};
 
 /// The file's name, in `/usr/share/doc/PROGRAM`.
 pub(super) const FILE_NAME: &str = "LICENSES.txt";
@@ -50,19 +50,31 @@ fn crate_texts(program: &str, target: &str) -> Result<Texts> {
     texts.add("The Rust standard library", APACHE);
 
     let linked = linked_crates(program, target)?;
-    for package in workspace::packages_with_dependencies(target)? {
+    let packages = workspace::packages_with_dependencies(target)?;
+    for package in &packages {
         let name = format!("{} v{}", package.name, package.version);
         let is_third_party = package.source.is_some();
 
         if is_third_party && linked.contains(&name) {
-            let directory = package.manifest_path.with_file_name("");
-            let licence = package.license.unwrap_or_default();
-            for text in read_texts(&directory, &licence).with_context(|| format!("can't read the licence of {name}"))? {
+            let directory = licence_directory(package, &packages)?;
+            let licence = package.license.as_deref().unwrap_or_default();
+            for text in read_texts(&directory, licence).with_context(|| format!("can't read the licence of {name}"))? {
                 texts.add(&format!("{name} ({licence})"), &text);
             }
         }
     }
     Ok(texts)
+}
+
+/// Returns the directory that holds a crate's licence.
+fn licence_directory(package: &Package, packages: &[Package]) -> Result<PathBuf> {
+    if !["libmimalloc-sys", "mimalloc"].contains(&package.name.as_str()) {
+        return Ok(package.manifest_path.with_file_name(""));
+    }
+
+    // These crates refer to the licence of their repository, which is published only beside its C code.
+    let with_c_code = packages.iter().find(|package| package.name == "libmimalloc-sys");
+    Ok(with_c_code.context("libmimalloc-sys is missing")?.manifest_path.with_file_name("mimalloc"))
 }
 
 /// Each distinct text, with the components that ship it. Most crates share a text with many others.
