@@ -1,5 +1,5 @@
 //! Providers and sinks that can't be used.
-#![allow(unexpected_cfgs, reason = "`inventory` asks for a system that older compilers do not know")]
+
 use telemetry_core::{
     Builder, Channel, CollectError, Context, DeliverError, Delivery, Local, LocalSink, OpenError, Provider, Receipt,
     Remote, RemoteSink, Section, Setting, Sink, SinkContext, Sinks, register_counters, register_provider,
