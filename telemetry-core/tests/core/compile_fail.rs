@@ -94,7 +94,7 @@ fn output_directories() -> impl Iterator<Item = PathBuf> {
     entries(build).flat_map(entries).map(|unit| unit.join("out"))
 }
 
-/// Returns nothing for a directory that a concurrent build has yet to create.
+/// Lists a directory. One that is missing is treated as empty, because a concurrent build may not have created it yet.
 fn entries(directory: PathBuf) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(directory).into_iter().flatten().map(|entry| entry.unwrap().path())
 }

@@ -122,7 +122,7 @@ fn keep_only_libraries(manifest: &Path) -> Result<()> {
     let (before, rest) = text.split_once("members = [").context("the workspace has no members")?;
     let (_members, after) = rest.split_once(']').context("can't find the end of the member list")?;
 
-    // The programs' dependencies remain in the manifest.
+    // Without the programs, Cargo would warn about each dependency that only they use.
     let lints = "[workspace.lints.cargo]\n";
     let after = after.replace(lints, &format!("{lints}unused_workspace_dependencies = \"allow\"\n"));
 
