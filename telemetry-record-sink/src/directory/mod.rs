@@ -117,4 +117,15 @@ mod tests {
         directory.remove(&names[0]).unwrap();
         assert_eq!(directory.names().unwrap(), names[1..]);
     }
+
+    #[test]
+    fn non_unix_lock_excludes_other_handles() {
+        let temp = tempfile::tempdir().unwrap();
+        let directory = Directory::open(temp.path()).unwrap();
+
+        let _lock = directory.lock("lock").unwrap();
+
+        let other = directory.append("lock").unwrap();
+        assert!(matches!(other.try_lock(), Err(std::fs::TryLockError::WouldBlock)));
+    }
 }
