@@ -12,6 +12,8 @@ use crate::support::{TestReceiver, assert_contains, exported};
 /// The options for a second database in a receiver's directory.
 pub(crate) const OTHER: [&str; 4] = ["--database", "other.sqlite", "--key-file", "telemetry.key"];
 
+const COUNTRY_HEADER: [&str; 2] = ["--country-header", "CF-IPCountry"];
+
 const WAY_BACK: &str = r#"run `telemetry-receiver erase --field "owner" --store-again`"#;
 
 pub(crate) fn owner_as(kind: &str) -> String {
@@ -238,14 +240,53 @@ fn receiver_advises_no_erasure_that_would_delete_a_stored_field() {
 }
 
 #[test]
-fn public_receiver_without_files_advises_no_erasure() {
+fn receiver_advises_erasing_a_section_instead_of_the_names_in_its_paths() {
+    let receiver = serve(&fields(&[("logins.xanthippe", "count")]));
+    receiver.import(&[], [exported(&json!({ "id": "a", "logins": { "xanthippe": 2 } }), 1, 1)]);
+
+    reload(&receiver, &fields(&[("logins", "ignored"), ("logins.xanthippe", "ignored")]));
+
+    assert_contains(&receiver.log(), r#"erase --field "logins"`"#);
+    assert!(!receiver.log().contains(r#"erase --field "logins."#), "{}", receiver.log());
+}
+
+#[test]
+fn public_receiver_advises_no_erasure() {
     let receiver = with_owner();
     reload(&receiver, &owner_as("ignored"));
 
-    let public = serve_beside(&receiver, "", &["--public"]);
-    public.post(&[], &report("b"));
+    for catalogue in [String::new(), owner_as("ignored")] {
+        let public = serve_beside(&receiver, &catalogue, &["--public"]);
+        public.post(&[], &report("b"));
 
-    assert!(!public.log().contains("erase --field"), "{}", public.log());
+        assert!(!public.log().contains("erase --field"), "{}", public.log());
+    }
+}
+
+#[test]
+fn receiver_advises_no_erasure_of_the_country_that_it_stores() {
+    let receiver = TestReceiver::with_files(&[("--catalogue", &owner_as("label"))], &COUNTRY_HEADER);
+    receiver.post(&["CF-IPCountry: SE"], &report("a"));
+
+    reload(&receiver, &fields(&[("owner", "ignored"), ("country", "ignored")]));
+
+    assert_contains(&receiver.log(), "owner is ignored, but");
+    assert!(!receiver.log().contains("country is ignored, but"), "{}", receiver.log());
+}
+
+#[test]
+fn receiver_with_a_country_header_says_that_the_country_is_banned() {
+    let receiver = serve(&fields(&[("country", "ignored")]));
+    receiver.succeed(&["erase", "--field", "country"]);
+
+    let with_header = serve_beside(&receiver, "", &COUNTRY_HEADER);
+    with_header.post(&["CF-IPCountry: SE"], &json!({ "id": "a" }));
+
+    assert_eq!(receiver.export(&[])[0]["fields"], json!({}));
+    assert_contains(
+        &with_header.log(),
+        "country is not stored, because it was ignored and erased. Fix: remove --country",
+    );
 }
 
 #[test]
@@ -272,16 +313,30 @@ fn copy_brings_a_ban_to_a_destination_that_ignores_the_field_and_has_no_values()
 }
 
 #[test]
+fn copy_stores_no_names_that_its_files_list_below_a_ban() {
+    let receiver = serve(&owner_as("ignored"));
+    ban_in_other(&receiver);
+    fs::write(receiver.path("stale"), fields(&[("owner.xanthippe", "count")])).unwrap();
+
+    copy_from_other(&receiver, &["--catalogue", "stale"]);
+
+    assert_eq!(receiver.query("SELECT name FROM setting WHERE value LIKE '%xanthippe%'"), [""; 0]);
+}
+
+#[test]
 fn copy_bans_no_field_that_the_destination_stores_or_has_values_of() {
     let receiver = serve(&owner_as("label"));
     ban_in_other(&receiver);
-    let expected = "owner is banned in the source, but not in the destination";
+    let not_banned = "owner is banned in the source, but not in the destination";
 
-    assert_contains(&copy_from_other(&receiver, &[]), expected);
+    assert_contains(&copy_from_other(&receiver, &[]), &format!("{not_banned}, whose catalogue doesn't ignore it"));
 
     receiver.post(&[], &report("a"));
     reload(&receiver, &owner_as("ignored"));
-    assert_contains(&copy_from_other(&receiver, &[]), expected);
+    assert_contains(
+        &copy_from_other(&receiver, &[]),
+        &format!("{not_banned}, which now ignores it, but keeps its own"),
+    );
     assert!(!is_banned(&receiver));
     assert_eq!(owners(&receiver, &[]), 1);
 }

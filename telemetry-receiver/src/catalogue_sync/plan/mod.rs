@@ -8,10 +8,10 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use super::{NO_CATALOGUE, banned_but_listed, lost_identifier, refused_type};
-use crate::catalogue::Catalogue;
+use super::{NO_CATALOGUE, banned, banned_but_listed, lost_identifier, refused_type};
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::sources::CatalogueFiles;
+use crate::catalogue::{COUNTRY, Catalogue};
 use crate::store::tables::definitions::{Author, Definitions};
 use crate::store::tables::field_rules::FieldRules;
 use crate::store::tables::field_rules::type_changes::TypeChange;
@@ -96,6 +96,9 @@ impl Plan {
             stored: known.build_catalogue()?,
         };
         plan.catalogue.warnings.extend(banned_but_listed(files, known)?);
+        if receiver.has_country && known.bans.cover(COUNTRY) {
+            plan.catalogue.warnings.push(banned(COUNTRY, "remove --country-header"));
+        }
 
         if files.is_empty() && known.lacks_catalogue()? {
             plan.catalogue.warnings.push(NO_CATALOGUE.to_owned());
