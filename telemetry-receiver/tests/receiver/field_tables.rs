@@ -145,6 +145,19 @@ fn menu_and_excel_file_offer_each_table_of_the_page() {
 }
 
 #[test]
+fn excel_file_has_the_tables_of_a_page_without_a_chart() {
+    let lines = shop_lines(1..=10, 1..=20, |number, days_ago| match (number, days_ago) {
+        (1..=5, ..=5) => ("2.0.0", json!({})),
+        _ => ("1.0.0", json!({ "theme": "=1+1" })),
+    });
+    let receiver = with_lines(&json!([{ "path": "shop.theme", "type": "label" }]), &[], lines);
+
+    let sheets = sheets(&receiver.get("/api/v1/fields/shop.theme.xlsx?version=2.0").bytes);
+
+    assert_eq!([&sheets[1][0][0], &sheets[1][1][0]], ["value", "=1+1"]);
+}
+
+#[test]
 fn wrong_table_is_explained_and_a_field_called_table_still_filters() {
     let lines = shop_lines(1..=3, [1], |_, _| ("1.0.0", json!({})));
     let receiver = with_lines(&json!([]), &[], lines.clone());

@@ -115,10 +115,8 @@ async fn workbook(
 ) -> Result<Vec<u8>, PageError> {
     let mut chart = None;
     let mut page = None;
-    if let Some(field) = field
-        && let Some(chart_sheet) = ChartSheet::read(query, field).await?
-    {
-        chart = Some(chart_sheet);
+    if let Some(field) = field {
+        chart = ChartSheet::read(query, field).await?;
         page = Some(FieldPage::read(query, cache, field).await?);
     }
     let page_tables = page.as_ref().map(FieldPage::sheets).unwrap_or_default();
