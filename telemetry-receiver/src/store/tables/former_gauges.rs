@@ -42,17 +42,18 @@ impl Transaction {
         Ok(gauges)
     }
 
-    /// Forgets the former gauges whose values are erased, because they may be imported again in full.
+    /// Forgets the former gauges whose values have been erased or imported again. `is_forgotten` gets each one's path and
+    /// last day as a gauge.
     pub(in crate::store) async fn forget_former_gauges(
         &mut self,
-        is_erased: impl Fn(&str) -> bool,
+        is_forgotten: impl Fn(&str, Day) -> bool,
     ) -> sqlx::Result<()> {
         let mut gauges = self.former_gauges().await?;
         if gauges.is_empty() {
             return Ok(());
         }
 
-        gauges.retain(|path, _| !is_erased(path));
+        gauges.retain(|path, last_day| !is_forgotten(path, *last_day));
         self.set_json(FORMER_GAUGES, &gauges).await
     }
 
@@ -70,7 +71,8 @@ impl Transaction {
         self.set_json(FORMER_GAUGES, &gauges).await
     }
 
-    pub(in crate::store) async fn former_gauges(&mut self) -> sqlx::Result<BTreeMap<String, Day>> {
+    /// Loads each former gauge's last day as a gauge, by path.
+    pub(crate) async fn former_gauges(&mut self) -> sqlx::Result<BTreeMap<String, Day>> {
         Ok(self.json_setting(FORMER_GAUGES).await?.unwrap_or_default())
     }
 

@@ -1,6 +1,7 @@
 //! The two segments of installations that a page puts side by side.
 
 use super::Segment;
+use crate::catalogue::filter::counter_of_week;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
 use crate::store::sets::{Sets, is_special};
@@ -108,7 +109,8 @@ async fn why_unknown(query: &Query<'_>) -> sqlx::Result<PageError> {
     Ok(PageError::DELETED)
 }
 
-/// Drops the fields that are still in their [first week](crate::dashboard::query::known_days) at the start.
+/// Drops the fields that are still in their [first week](crate::dashboard::query::known_days) at the start, and the
+/// counters whose week then has [days as a gauge](crate::store::tables::former_gauges).
 async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]) -> sqlx::Result<Vec<&'f str>> {
     let mut comparable = fields.to_vec();
 
@@ -116,6 +118,12 @@ async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]
     if query.days.get(week_before).is_some() && query.timeline.has_reports(week_before) {
         let stored = query.snapshot.lock().await.fields_on(week_before).await?;
         comparable.retain(|field| is_special(field) || stored.contains(*field));
+    }
+
+    if comparable.iter().any(|field| counter_of_week(field).is_some()) {
+        let mut gauges = query.snapshot.lock().await.former_gauges().await?;
+        gauges.retain(|_, last_day| *last_day > week_before);
+        comparable.retain(|field| counter_of_week(field).is_none_or(|counter| !gauges.contains_key(counter)));
     }
     Ok(comparable)
 }
