@@ -75,5 +75,7 @@ mod support;
 mod tls;
 #[path = "../receiver/upgrades.rs"]
 mod upgrades;
+#[path = "../receiver/value_history.rs"]
+mod value_history;
 
 telemetry_core::link!(telemetry_providers);

@@ -84,6 +84,59 @@ fn field_that_is_sent_only_when_on_is_stopped_unless_a_release_drops_it() {
     assert_stopped(&receiver, 2);
 }
 
+/// Starts a receiver with 30 days of 10 installations. `sender(number, days_ago)` returns a report's version, and
+/// whether it has the flag and the counter, which are sent only when in use.
+fn with_omitted_fields(has_defaults: bool, sender: impl Fn(u128, u64) -> (&'static str, bool)) -> TestReceiver {
+    let mut fields = json!([
+        { "path": "shop.beta", "type": "flag" },
+        { "path": "shop.sales", "type": "count", "accumulates": true },
+    ]);
+    if has_defaults {
+        fields[0]["default"] = json!(false);
+        fields[1]["default"] = json!(0);
+    }
+
+    let lines = shop_lines(1..=10, 1..=30, |number, days_ago| match sender(number, days_ago) {
+        (version, true) => (version, json!({ "beta": true, "sales": 2 })),
+        (version, false) => (version, json!({})),
+    });
+    with_lines(&fields, &[], lines)
+}
+
+#[track_caller]
+fn assert_omitted_fields_are_stopped(receiver: &TestReceiver, stopped: usize) {
+    for (field, value) in [("shop.beta", "true"), ("shop.sales", "1..")] {
+        assert_eq!(selected(receiver, &format!("_left={field}:{value}")), stopped.to_string(), "{field}");
+        receiver.check_links(&receiver.page(&format!("/fields/{field}")), 1);
+    }
+}
+
+#[test]
+fn field_that_a_release_drops_is_not_stopped_even_if_it_has_a_default() {
+    for has_defaults in [false, true] {
+        let receiver = with_omitted_fields(has_defaults, |number, days_ago| match (number, days_ago) {
+            (1..=2, ..=15) => ("1.0.0", false),
+            (3..=7, ..=10) => ("2.0.0", false),
+            _ => ("1.0.0", true),
+        });
+
+        assert_omitted_fields_are_stopped(&receiver, 2);
+    }
+}
+
+#[test]
+fn field_stays_stopped_after_a_later_upgrade_to_a_version_without_users() {
+    for has_defaults in [false, true] {
+        let receiver = with_omitted_fields(has_defaults, |number, days_ago| match (number, days_ago) {
+            (1..=4, ..=5) => ("1.0.1", false),
+            (1..=4, ..=20) => ("1.0.0", false),
+            _ => ("1.0.0", true),
+        });
+
+        assert_omitted_fields_are_stopped(&receiver, 4);
+    }
+}
+
 #[test]
 fn missing_section_stops_nothing_but_a_missing_optional_field_does() {
     let fields = json!([

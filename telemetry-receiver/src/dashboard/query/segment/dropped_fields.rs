@@ -1,9 +1,10 @@
 //! Finds the versions that have dropped a field which is sent only while it is on.
 //!
 //! Such a field disappears both when a user turns the feature off, and when a release stops sending it. A version has
-//! *dropped* the field if several former senders run that version, and nobody has sent the field from it during the period.
+//! *dropped* the field if it runs on several installations that lost the field in an upgrade, and nobody has sent the field
+//! from it during the period. Those that had stopped before they upgraded remain stopped.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
@@ -12,6 +13,7 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
 use crate::store::sets::{ACTIVE, ALL, OLDEST, Sets, union};
 use crate::values::day::WEEK;
+use crate::values::fields::each_value;
 
 /// How many former senders show that a version has dropped a field. Fewer may have turned it off, as on a nightly build.
 const MIN_FORMER_SENDERS: u64 = 3;
@@ -19,36 +21,36 @@ const MIN_FORMER_SENDERS: u64 = 3;
 /// The fleet size from which one day of each week is enough to find a sender. Reading every day would be slow.
 const LARGE_FLEET: u64 = 50_000;
 
+/// Returns the installations that are known to have sent a field. Its default is also stored for those that omit it.
+pub(super) fn senders_of(field: &Field, sets: &Sets) -> Bitmap {
+    let mut defaults = BTreeSet::new();
+    if let Some(default) = &field.default {
+        each_value(default, |value, _| {
+            defaults.insert(value);
+        });
+    }
+
+    let sent = sets.values(&field.path).filter(|(value, _)| !defaults.contains(*value));
+    union(sent.map(|(_, senders)| senders)).into_owned()
+}
+
 impl Query<'_> {
-    /// Loads those of a field's former senders whose version has dropped it. The other sets are the last day's.
+    /// Loads those of a field's former senders whose version has dropped it.
     pub(super) async fn on_versions_without(
         &self,
         field: &Field,
         former_senders: &Bitmap,
-        senders: &Bitmap,
-        versions: &Sets,
         last: KnownDay,
     ) -> sqlx::Result<Bitmap> {
         let release = self.catalogue.release();
+        let versions = self.stored_sets(last, &[release]).await?;
 
         let mut by_version = BTreeMap::new();
         for (version, on_version) in versions.values(release) {
             let without_field = on_version & former_senders;
-            if without_field.cardinality() < MIN_FORMER_SENDERS {
-                continue;
+            if without_field.cardinality() >= MIN_FORMER_SENDERS {
+                by_version.insert(version, without_field);
             }
-
-            // The search ignores a counter on the day of an upgrade, but in its first week, a version may have no other.
-            if field.is_counter()
-                && on_version.intersect(senders)
-                && let Some(week_ago) = self.days.get(last.day() - WEEK)
-            {
-                let on_version_before = self.stored_set(week_ago, release, version).await?;
-                if on_version_before.and_cardinality(&without_field) < MIN_FORMER_SENDERS {
-                    continue;
-                }
-            }
-            by_version.insert(version, without_field);
         }
 
         // Most versions still have a sender on the last day, so the search usually ends there.
@@ -60,7 +62,67 @@ impl Query<'_> {
                 by_version.remove(version);
             }
         }
+
+        let stopped = self.stopped_without_upgrade(field, union(by_version.values()).into_owned()).await?;
+        for without_field in by_version.values_mut() {
+            *without_field -= &stopped;
+        }
+        by_version.retain(|_, without_field| without_field.cardinality() >= MIN_FORMER_SENDERS);
         Ok(union(by_version.values()).into_owned())
+    }
+
+    /// Loads those of a field's former senders that stayed on their version when they stopped sending it.
+    async fn stopped_without_upgrade(&self, field: &Field, mut former_senders: Bitmap) -> sqlx::Result<Bitmap> {
+        let mut stopped = Bitmap::new();
+        if former_senders.is_empty() {
+            return Ok(stopped);
+        }
+
+        // An accumulated value may come from the version of the day before. A counter is stopped only after a quiet week.
+        let days_before = if field.accumulates { 1 } else { 0 };
+        let days_after = if field.is_counter() { WEEK } else { 1 };
+
+        let days = self.days_to_search().await?;
+        for &day in &days {
+            let last_senders = senders_of(field, &self.stored_sets(day, &[&field.path]).await?) & &former_senders;
+
+            let before = self.days.get(day.day() - days_before);
+            let after = days.iter().rfind(|later| later.day() >= day.day() + days_after);
+            if let (Some(before), Some(&after)) = (before, after) {
+                stopped |= self.with_same_versions(last_senders.clone(), before, after).await?;
+            }
+
+            former_senders -= last_senders;
+            if former_senders.is_empty() {
+                break;
+            }
+        }
+        Ok(stopped)
+    }
+
+    /// Loads the candidates whose newest and oldest versions are the same on two days.
+    async fn with_same_versions(&self, mut candidates: Bitmap, one: KnownDay, other: KnownDay) -> sqlx::Result<Bitmap> {
+        let mut paths = vec![self.catalogue.release()];
+        if self.has_oldest_versions() {
+            paths.push(OLDEST);
+        }
+
+        for path in paths {
+            if candidates.is_empty() {
+                break;
+            }
+
+            let before = self.stored_sets(one, &[path]).await?;
+            let after = self.stored_sets(other, &[path]).await?;
+            let mut unchanged = Bitmap::new();
+            for (version, on_version) in before.values(path) {
+                if let Some(still_on_version) = after.get(path, version) {
+                    unchanged |= on_version & &candidates & still_on_version;
+                }
+            }
+            candidates = unchanged;
+        }
+        Ok(candidates)
     }
 
     /// Loads those of these versions from which an installation has sent a field on a day.
@@ -71,7 +133,7 @@ impl Query<'_> {
         versions: Vec<&'v str>,
     ) -> sqlx::Result<Vec<&'v str>> {
         let release = self.catalogue.release();
-        let has_oldest = self.catalogue.field(release).is_some_and(|release| release.kind == Kind::Version);
+        let has_oldest = self.has_oldest_versions();
 
         let mut by_version = Vec::new();
         for version in versions {
@@ -83,7 +145,7 @@ impl Query<'_> {
             return Ok(Vec::new());
         }
 
-        let mut senders = self.stored_sets(day, &[&field.path]).await?.installations(&field.path).into_owned();
+        let mut senders = senders_of(field, &self.stored_sets(day, &[&field.path]).await?);
 
         // On the day of an upgrade, an accumulated value may come from the former version. It then rolls forward.
         let day_before = if field.accumulates { self.days.get(day.day() - 1) } else { None };
@@ -112,6 +174,11 @@ impl Query<'_> {
             }
         }
         Ok(with_field)
+    }
+
+    /// Returns `false` if the releases are labels, which have no order.
+    fn has_oldest_versions(&self) -> bool {
+        self.catalogue.field(self.catalogue.release()).is_some_and(|release| release.kind == Kind::Version)
     }
 
     /// Returns the days on which to look for a value's senders, newest first. A [large fleet](LARGE_FLEET) is sampled.
