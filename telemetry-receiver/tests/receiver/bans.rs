@@ -251,6 +251,28 @@ fn receiver_advises_erasing_a_section_instead_of_the_names_in_its_paths() {
 }
 
 #[test]
+fn receiver_advises_no_erasure_of_a_section_with_a_field_that_was_only_removed() {
+    let receiver = serve(&fields(&[("backup.size", "count"), ("backup.path", "label")]));
+    receiver.import(&[], [exported(&json!({ "id": "a", "backup": { "size": 2, "path": "Aberg" } }), 1, 1)]);
+
+    reload(&receiver, &fields(&[("backup", "ignored"), ("backup.path", "ignored")]));
+
+    assert_contains(&receiver.log(), "backup.path is ignored, but");
+    assert!(!receiver.log().contains("backup is ignored, but"), "{}", receiver.log());
+}
+
+#[test]
+fn receiver_does_not_call_a_refused_type_ignored() {
+    let receiver = with_owner();
+    reload(&receiver, &fields(&[]));
+
+    reload(&receiver, &owner_as("count"));
+
+    assert_contains(&receiver.log(), "can't change the type of owner");
+    assert!(!receiver.log().contains("owner is ignored, but"), "{}", receiver.log());
+}
+
+#[test]
 fn public_receiver_advises_no_erasure() {
     let receiver = with_owner();
     reload(&receiver, &owner_as("ignored"));
