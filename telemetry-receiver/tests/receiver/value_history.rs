@@ -138,6 +138,40 @@ fn field_stays_stopped_after_a_later_upgrade_to_a_version_without_users() {
 }
 
 #[test]
+fn counter_stays_stopped_on_nightly_builds() {
+    let lines = shop_lines(1..=6, 1..=30, |number, days_ago| {
+        let shop = if number <= 3 && days_ago < 15 { json!({}) } else { json!({ "sales": 1 }) };
+        (format!("1.0.{}", 50 - days_ago).leak(), shop)
+    });
+    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
+
+    assert_eq!(selected(&receiver, "_left=shop.sales:1.."), "3");
+}
+
+#[test]
+fn dropped_counter_is_not_stopped_if_its_last_value_came_with_the_upgrade() {
+    let lines = shop_lines(1..=6, [36, 29, 22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
+        (1..=4, 22) => ("2.0.0", json!({ "sales": 1 })),
+        (1..=4, ..22) => ("2.0.0", json!({})),
+        _ => ("1.0.0", json!({ "sales": 1 })),
+    });
+    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
+
+    assert_eq!(selected(&receiver, "_left=shop.sales:1.."), "0");
+}
+
+#[test]
+fn return_to_a_default_that_does_not_mean_off_is_a_stop() {
+    let lines = shop_lines(1..=5, [22, 15, 8, 1], |_, days_ago| match days_ago {
+        1 => ("2.0.0", json!({ "plugins": ["core"] })),
+        _ => ("1.0.0", json!({ "plugins": ["core", "ldap"] })),
+    });
+    let receiver = with_lines(&json!([{ "path": "shop.plugins", "type": "labels", "default": ["core"] }]), &[], lines);
+
+    assert_eq!(selected(&receiver, "_left=shop.plugins:ldap"), "5");
+}
+
+#[test]
 fn missing_section_stops_nothing_but_a_missing_optional_field_does() {
     let fields = json!([
         { "path": "shop.protocols", "type": "labels", "crate": "shop", "optional": false },

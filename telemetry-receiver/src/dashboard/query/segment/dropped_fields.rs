@@ -35,22 +35,36 @@ pub(super) fn senders_of(field: &Field, sets: &Sets) -> Bitmap {
 }
 
 impl Query<'_> {
-    /// Loads those of a field's former senders whose version has dropped it.
+    /// Loads those of a field's former senders whose version has dropped it. `sets` are the last day's.
     pub(super) async fn on_versions_without(
         &self,
         field: &Field,
         former_senders: &Bitmap,
+        sets: &Sets,
         last: KnownDay,
     ) -> sqlx::Result<Bitmap> {
         let release = self.catalogue.release();
         let versions = self.stored_sets(last, &[release]).await?;
+        let senders = senders_of(field, sets) & &*sets.installations(ACTIVE);
 
         let mut by_version = BTreeMap::new();
         for (version, on_version) in versions.values(release) {
             let without_field = on_version & former_senders;
-            if without_field.cardinality() >= MIN_FORMER_SENDERS {
-                by_version.insert(version, without_field);
+            if without_field.cardinality() < MIN_FORMER_SENDERS {
+                continue;
             }
+
+            // The search ignores a counter on the day of an upgrade, but in its first week, a version may have no other.
+            if field.is_counter()
+                && on_version.intersect(&senders)
+                && let Some(week_ago) = self.days.get(last.day() - WEEK)
+            {
+                let on_version_before = self.stored_set(week_ago, release, version).await?;
+                if on_version_before.and_cardinality(&without_field) < MIN_FORMER_SENDERS {
+                    continue;
+                }
+            }
+            by_version.insert(version, without_field);
         }
 
         // Most versions still have a sender on the last day, so the search usually ends there.
@@ -78,8 +92,9 @@ impl Query<'_> {
             return Ok(stopped);
         }
 
-        // An accumulated value may come from the version of the day before. A counter is stopped only after a quiet week.
-        let days_before = if field.accumulates { 1 } else { 0 };
+        // An accumulated value rolls forward for a week, and may come from the version of the day before its report.
+        let days_before = if field.accumulates { WEEK + 1 } else { 0 };
+        // A counter is stopped only after a quiet week.
         let days_after = if field.is_counter() { WEEK } else { 1 };
 
         let days = self.days_to_search().await?;
