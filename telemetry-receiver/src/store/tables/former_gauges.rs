@@ -6,10 +6,43 @@
 use std::collections::BTreeMap;
 
 use super::field_rules::FieldRules;
+use crate::store::database::Store;
 use crate::store::database::driver::Transaction;
 use crate::store::database::settings::FORMER_GAUGES;
 use crate::store::sets::{ALL, NODES, REPORTS};
 use crate::values::day::{Day, WEEK};
+
+impl Store {
+    /// Ends these counters' days as a gauge earlier, if an import has restored all reports of the last ones.
+    ///
+    /// `imported` has the number of imported reports by day. Those days must have been rolled up.
+    pub(crate) async fn shorten_days_as_gauge(
+        &self,
+        counters: &[String],
+        imported: &BTreeMap<Day, i64>,
+    ) -> sqlx::Result<()> {
+        let mut transaction = self.begin().await?;
+        let mut gauges = transaction.former_gauges().await?;
+        if gauges.is_empty() {
+            return Ok(());
+        }
+
+        let mut incomplete = transaction.calendar().await?.with_counts;
+        incomplete.retain(|day, counted| *counted > imported.get(day).copied().unwrap_or_default());
+
+        for counter in counters {
+            // As when it was recorded, the last day as a gauge follows the last one that is known to be too low.
+            if let Some(last_day) = gauges.remove(counter)
+                && let Some((&too_low, _)) = incomplete.range(..last_day).next_back()
+            {
+                gauges.insert(counter.clone(), too_low + 1);
+            }
+        }
+
+        transaction.set_json(FORMER_GAUGES, &gauges).await?;
+        transaction.commit().await
+    }
+}
 
 impl Transaction {
     /// Loads the last day on which a counter may have lost most of its values as a gauge, if there is one.
@@ -42,18 +75,17 @@ impl Transaction {
         Ok(gauges)
     }
 
-    /// Forgets the former gauges whose values have been erased or imported again. `is_forgotten` gets each one's path and
-    /// last day as a gauge.
+    /// Forgets the former gauges whose values are erased, because they may be imported again in full.
     pub(in crate::store) async fn forget_former_gauges(
         &mut self,
-        is_forgotten: impl Fn(&str, Day) -> bool,
+        is_erased: impl Fn(&str) -> bool,
     ) -> sqlx::Result<()> {
         let mut gauges = self.former_gauges().await?;
         if gauges.is_empty() {
             return Ok(());
         }
 
-        gauges.retain(|path, last_day| !is_forgotten(path, *last_day));
+        gauges.retain(|path, _| !is_erased(path));
         self.set_json(FORMER_GAUGES, &gauges).await
     }
 
