@@ -149,6 +149,17 @@ fn counter_stays_stopped_on_nightly_builds() {
 }
 
 #[test]
+fn counter_stays_stopped_if_all_users_stop_between_two_upgrades() {
+    let receiver = with_omitted_fields(true, |number, days_ago| match days_ago {
+        ..=5 => ("1.0.2", false),
+        6..=25 => ("1.0.1", number <= 4 && days_ago > 20),
+        _ => ("1.0.0", number <= 4),
+    });
+
+    assert_omitted_fields_are_stopped(&receiver, 4);
+}
+
+#[test]
 fn dropped_counter_is_not_stopped_if_its_last_value_came_with_the_upgrade() {
     let lines = shop_lines(1..=6, [36, 29, 22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
         (1..=4, 22) => ("2.0.0", json!({ "sales": 1 })),

@@ -92,14 +92,16 @@ impl Query<'_> {
             return Ok(stopped);
         }
 
-        // An accumulated value rolls forward for a week, and may come from the version of the day before its report.
-        let days_before = if field.accumulates { WEEK + 1 } else { 0 };
-        // A counter is stopped only after a quiet week.
-        let days_after = if field.is_counter() { WEEK } else { 1 };
+        // An accumulated value may come from the version of the day before its report. It then rolls forward for up to a
+        // week, which is also how long a counter must be quiet to be stopped.
+        let (days_before, days_after) = if field.accumulates { (1, WEEK + 1) } else { (0, 1) };
 
         let days = self.days_to_search().await?;
         for &day in &days {
-            let last_senders = senders_of(field, &self.stored_sets(day, &[&field.path]).await?) & &former_senders;
+            let mut last_senders = senders_of(field, &self.stored_sets(day, &[&field.path]).await?) & &former_senders;
+            if field.accumulates {
+                last_senders &= self.stored_set(day, ALL, "").await?;
+            }
 
             let before = self.days.get(day.day() - days_before);
             let after = days.iter().rfind(|later| later.day() >= day.day() + days_after);
