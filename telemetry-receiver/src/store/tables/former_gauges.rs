@@ -12,8 +12,11 @@ use crate::store::database::settings::FORMER_GAUGES;
 use crate::store::sets::{ALL, NODES, REPORTS};
 use crate::values::day::{Day, WEEK};
 
+/// The share of a day's reports that an import must restore. Some, such as test reports, are in no file.
+const MIN_RESTORED_PERCENT: i64 = 95;
+
 impl Store {
-    /// Ends these counters' days as a gauge earlier, if an import has restored all reports of the last ones.
+    /// Ends these counters' days as a gauge earlier, if an import has restored the reports of the last ones.
     ///
     /// `imported` has the number of imported reports by day. Those days must have been rolled up.
     pub(crate) async fn shorten_days_as_gauge(
@@ -28,7 +31,7 @@ impl Store {
         }
 
         let mut incomplete = transaction.calendar().await?.with_counts;
-        incomplete.retain(|day, counted| *counted > imported.get(day).copied().unwrap_or_default());
+        incomplete.retain(|day, counted| 100 * imported.get(day).unwrap_or(&0) < MIN_RESTORED_PERCENT * *counted);
 
         for counter in counters {
             // As when it was recorded, the last day as a gauge follows the last one that is known to be too low.
