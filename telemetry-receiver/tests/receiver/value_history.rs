@@ -172,6 +172,24 @@ fn dropped_counter_is_not_stopped_if_its_last_value_came_with_the_upgrade() {
 }
 
 #[test]
+fn dropped_counter_is_not_stopped_if_a_clusters_last_value_came_with_its_last_upgrade() {
+    let mut lines = Vec::new();
+    for (node, upgrade_day) in [(1, 16), (2, 14)] {
+        for (cluster, days_ago) in (1..=3).flat_map(|cluster| (1..=25).map(move |days_ago| (cluster, days_ago))) {
+            let node = 10 * cluster + node;
+            let mut report = report(cluster, node, if days_ago <= upgrade_day { "2.0.0" } else { "1.0.0" });
+            if days_ago >= upgrade_day {
+                report["shop"] = json!({ "sales": 1 });
+            }
+            lines.push(exported(&report, days_ago, node << 16 | u128::from(days_ago)));
+        }
+    }
+    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
+
+    assert_eq!(selected(&receiver, "_left=shop.sales:1.."), "0");
+}
+
+#[test]
 fn return_to_a_default_that_does_not_mean_off_is_a_stop() {
     let lines = shop_lines(1..=5, [22, 15, 8, 1], |_, days_ago| match days_ago {
         1 => ("2.0.0", json!({ "plugins": ["core"] })),

@@ -119,12 +119,7 @@ impl Query<'_> {
 
     /// Loads the candidates whose newest and oldest versions are the same on two days.
     async fn with_same_versions(&self, mut candidates: Bitmap, one: KnownDay, other: KnownDay) -> sqlx::Result<Bitmap> {
-        let mut paths = vec![self.catalogue.release()];
-        if self.has_oldest_versions() {
-            paths.push(OLDEST);
-        }
-
-        for path in paths {
+        for path in [self.catalogue.release(), self.oldest_version_field()] {
             if candidates.is_empty() {
                 break;
             }
@@ -150,7 +145,7 @@ impl Query<'_> {
         versions: Vec<&'v str>,
     ) -> sqlx::Result<Vec<&'v str>> {
         let release = self.catalogue.release();
-        let has_oldest = self.has_oldest_versions();
+        let oldest = self.oldest_version_field();
 
         let mut by_version = Vec::new();
         for version in versions {
@@ -177,13 +172,13 @@ impl Query<'_> {
             let mut senders = on_version & &senders;
 
             // In a partly upgraded cluster, the field may come from an older node.
-            if has_oldest && !senders.is_empty() {
-                senders &= self.stored_set(day, OLDEST, version).await?;
+            if !senders.is_empty() {
+                senders &= self.stored_set(day, oldest, version).await?;
             }
             if let Some(day_before) = day_before
                 && !senders.is_empty()
             {
-                senders -= (&senders & &active_before) - self.stored_set(day_before, release, version).await?;
+                senders -= (&senders & &active_before) - self.stored_set(day_before, oldest, version).await?;
             }
 
             if !senders.is_empty() {
@@ -193,9 +188,11 @@ impl Query<'_> {
         Ok(with_field)
     }
 
-    /// Returns `false` if the releases are labels, which have no order.
-    fn has_oldest_versions(&self) -> bool {
-        self.catalogue.field(self.catalogue.release()).is_some_and(|release| release.kind == Kind::Version)
+    /// Returns the field with each installation's oldest version. Labels have no order, so they have only the release.
+    fn oldest_version_field(&self) -> &str {
+        let release = self.catalogue.release();
+        let is_ordered = self.catalogue.field(release).is_some_and(|field| field.kind == Kind::Version);
+        if is_ordered { OLDEST } else { release }
     }
 
     /// Returns the days on which to look for a value's senders, newest first. A [large fleet](LARGE_FLEET) is sampled.
