@@ -110,7 +110,7 @@ async fn why_unknown(query: &Query<'_>) -> sqlx::Result<PageError> {
 }
 
 /// Drops the fields that are still in their [first week](crate::dashboard::query::known_days) at the start, and the
-/// counters whose week then has [days as a gauge](crate::store::tables::former_gauges).
+/// counters whose week then has days as a gauge, on which they are too low.
 async fn comparable_fields<'f>(query: &Query<'_>, start: Day, fields: &[&'f str]) -> sqlx::Result<Vec<&'f str>> {
     let mut comparable = fields.to_vec();
 
