@@ -15,6 +15,7 @@ use self::excel::ChartSheet;
 use super::error::PageError;
 use super::page::field::FieldPage;
 use super::query::Query;
+use super::query::segment::comparison::Comparison;
 use super::query::totals::by_version::ByVersionCache;
 use super::sheet::Sheet;
 use super::url_parameters::FieldTable;
@@ -106,7 +107,7 @@ async fn page_table(
     Err(PageError::new(StatusCode::NOT_FOUND, text))
 }
 
-/// Builds an Excel file of `sheet`, followed by the chart and the tables of the field's page, unless it has no data.
+/// Builds an Excel file of `sheet`, followed by the chart and the tables of the field's page, unless nothing is selected.
 async fn workbook(
     query: &Query<'_>,
     cache: &ByVersionCache,
@@ -117,7 +118,11 @@ async fn workbook(
     let mut page = None;
     if let Some(field) = field {
         chart = ChartSheet::read(query, field).await?;
-        page = Some(FieldPage::read(query, cache, field).await?);
+
+        // The selected installations may have stopped sending the field, which leaves tables, but nothing to draw.
+        if chart.is_some() || Comparison::read(query, &[]).await?.selected.size() > 0 {
+            page = Some(FieldPage::read(query, cache, field).await?);
+        }
     }
     let page_tables = page.as_ref().map(FieldPage::sheets).unwrap_or_default();
 
