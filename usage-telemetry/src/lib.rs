@@ -121,6 +121,7 @@
 //! |---|---|---|
 //! | `environment` | on | the section with the machine's cores, memory, disk and operating system |
 //! | `installation` | on | the section with a random identifier, which lets a receiver count each installation once |
+//! | `ring` | on | HTTPS on every processor, such as a Raspberry Pi's or a virtual server's; needs a C compiler |
 //! | `webpki-roots` | on | Mozilla's root certificates, for systems that have none, such as an image that is built `FROM scratch` |
 //! | `uptime` | off | the field with the time since the server started |
 //! | `cluster` | off | KurrentDB's section with the node's role in its cluster |
@@ -131,7 +132,6 @@
 //! | `projections` | off | KurrentDB's section with the projection counts |
 //! | `page` | off | the `page` module: a settings page where your users can view reports and turn them off |
 //! | `reqwest` | off | a way to send reports with your own `reqwest` client |
-//! | `ring` | off | cryptography for CPUs that the default doesn't support (Raspberry Pi 4, some virtual servers) |
 //!
 //! To report KurrentDB's sections from your server, pass their values to [`Builder::values`].
 //!

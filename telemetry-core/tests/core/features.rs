@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 const AGENT: &str = "telemetry-agent";
 const NO_DEFAULT: &str = "--no-default-features";
 const ALL: &[&str] = &["--all-features"];
+const TLS_LIBRARIES: [&str; 3] = ["telemetry-http-sink", "telemetry-kurrentdb", "usage-telemetry"];
 
 /// Maps each dependency of `package` to its enabled features, given these Cargo options.
 fn crates(package: &str, options: &[&str]) -> BTreeMap<String, String> {
@@ -80,6 +81,41 @@ fn libraries_do_not_enable_a_tls_backend_in_the_host() {
         let crates = crates(package, &["--features=reqwest"]);
         let features = ["reqwest", "rustls", "tokio-rustls"].map(|library| crates[library].as_str());
         assert_eq!(features, ["", "std,tls12", "tls12"], "{package}");
+    }
+
+    for package in TLS_LIBRARIES {
+        assert_eq!(crates(package, ALL)["rustls"], "std,tls12", "{package}");
+    }
+}
+
+#[test]
+fn libraries_have_the_tls_fallback_by_default() {
+    for package in TLS_LIBRARIES {
+        assert_eq!(crates(package, &[])["telemetry-http-client"], "ring", "{package}");
+    }
+}
+
+#[test]
+fn libraries_need_no_c_compiler_without_the_ring_feature() {
+    for package in TLS_LIBRARIES {
+        let c_crates = |options: &[&str]| {
+            let crates = crates(package, &[&["--edges", "build", NO_DEFAULT], options].concat());
+            ["cc", "ring"].map(|name| crates.contains_key(name))
+        };
+
+        assert_eq!(c_crates(&[]), [false, false], "{package}");
+        assert_eq!(c_crates(&["--features=ring"]), [true, true], "{package}");
+    }
+}
+
+/// Plugins rely on the provider that the agent installs, and the libraries' fallback can't load their private keys.
+#[test]
+fn agent_uses_the_ring_provider_of_rustls() {
+    for feature in ["--features=http-sink", "--features=kurrentdb"] {
+        let crates = crates(AGENT, &[NO_DEFAULT, feature]);
+
+        assert_eq!(crates["rustls"], "ring,std,tls12", "{feature}");
+        assert_eq!(crates["telemetry-http-client"], "", "{feature}");
     }
 }
 

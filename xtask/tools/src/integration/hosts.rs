@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use telemetry_testkit::{Collector, Node};
+use telemetry_testkit::{Authority, Collector, Flaw, Node};
 use xshell::cmd;
 use xtask::programs::program;
 
@@ -97,21 +97,35 @@ fn use_page(page: &str) -> Result<()> {
     Ok(())
 }
 
-/// Graviola, the default crypto provider, needs AVX2. In debug builds, an environment variable simulates its absence.
-pub(super) fn server_without_avx2_logs_that_tls_is_unavailable() -> Result<()> {
+pub(super) fn server_without_avx2_needs_the_ring_feature() -> Result<()> {
     ensure!(cfg!(target_arch = "x86_64"), Skipped("it needs an x86-64 processor".to_owned()));
 
-    // With the workspace's features, the server would have `ring` to fall back on.
-    Package::unchanged("examples/host")?.cargo(&["build"])?;
+    // With the workspace's features, `rustls` would have a provider of its own.
+    let package = Package::copied("examples/host")?;
+    let ca = Authority::new()?;
+    let collector = Collector::encrypted(ca.certificate(Flaw::None)?)?;
 
-    let data = tempfile::tempdir()?;
-    let mut host = isolated(&program("acme-host")?);
-    let output = host.arg("https://127.0.0.1:1").arg(data.path()).env("GRAVIOLA_CPU_DISABLE_avx2", "").output()?;
+    let log = report_without_avx2(&package, &collector, &ca)?;
+    ensure!(collector.received().len() == 1, "no report arrived:\n{log}");
 
-    let log = String::from_utf8_lossy(&output.stderr);
+    package.replace_in_manifest(r#""ring", "#, "")?;
+    let log = report_without_avx2(&package, &collector, &ca)?;
     let notice = log.lines().find(|line| line.contains("Telemetry reports will not be sent")).unwrap_or_default();
     ensure!(notice.contains("this build doesn't support TLS on this processor"), "{log}");
     Ok(())
+}
+
+/// Builds the server, lets it report once, and returns its log.
+fn report_without_avx2(package: &Package, collector: &Collector, ca: &Authority) -> Result<String> {
+    package.cargo(&["build"])?;
+
+    let data = tempfile::tempdir()?;
+    let mut host = isolated(&program("acme-host")?);
+    host.arg(collector.url()).arg(data.path()).env("SSL_CERT_FILE", ca.file());
+
+    // Graviola needs AVX2. In debug builds, this variable simulates its absence.
+    let output = host.env("GRAVIOLA_CPU_DISABLE_avx2", "").output()?;
+    Ok(String::from_utf8(output.stderr)?)
 }
 
 /// Returns the report's top-level keys in alphabetical order.

@@ -76,7 +76,7 @@ fn run_case(case: Case) -> Result<()> {
         Case::ThirdPartyNode => hosts::program_reads_node_sections_without_the_agent(),
         Case::ServerPage => hosts::settings_page_turns_reports_off(),
         Case::LightServer => light::server_sends_with_its_own_http_client(),
-        Case::OldProcessor => hosts::server_without_avx2_logs_that_tls_is_unavailable(),
+        Case::OldProcessor => hosts::server_without_avx2_needs_the_ring_feature(),
         Case::CHost => c_host::static_and_shared_libraries_keep_registered_sections(),
         Case::CHostSmallest => c_host::fat_lto_library_keeps_registered_sections(),
         Case::HostRing => tls_host::host_with_ring_builds_without_graviola(),

@@ -25,27 +25,33 @@ impl Package {
         Ok(Self { directory: root()?.join(directory) })
     }
 
+    /// Copies the package, so that a case can change it.
+    pub(super) fn copied(directory: &str) -> Result<Self> {
+        let original = root()?.join(directory);
+        let copy = Self { directory: original.join("target/copy") };
+        workspace::shell()?.remove_path(&copy.directory)?;
+        copy_package(&original, &copy.directory)?;
+
+        // The copy is two directories deeper than the original.
+        copy.replace_in_manifest("path = \"..", "path = \"../../..")?;
+        Ok(copy)
+    }
+
     /// Copies the package and adds `workspace-hack` as a dev-dependency.
     ///
     /// Third-party crates then have the same features as in the workspace, so Cargo doesn't recompile them.
     pub(super) fn sharing_dependencies(directory: &str) -> Result<Self> {
-        let original = root()?.join(directory);
-        let copy = original.join("target/sharing");
-        workspace::shell()?.remove_path(&copy)?;
-        copy_package(&original, &copy)?;
+        let copy = Self::copied(directory)?;
 
-        // The copy is two directories deeper than the original.
-        let manifest = fs::read_to_string(original.join("Cargo.toml"))?.replace("path = \"..", "path = \"../../..");
+        let manifest = copy.directory.join("Cargo.toml");
+        let text = fs::read_to_string(&manifest)?;
         let hack = root()?.join("xtask/workspace-hack");
-        fs::write(
-            copy.join("Cargo.toml"),
-            format!("{manifest}\n[dev-dependencies.workspace-hack]\npath = {hack:?}\n"),
-        )?;
+        fs::write(manifest, format!("{text}\n[dev-dependencies.workspace-hack]\npath = {hack:?}\n"))?;
 
-        Ok(Self { directory: copy })
+        Ok(copy)
     }
 
-    /// Replaces text in the manifest. Call this only on a copy made by `sharing_dependencies`.
+    /// Replaces text in the manifest. Call this only on a copy.
     pub(super) fn replace_in_manifest(&self, old: &str, new: &str) -> Result<()> {
         let manifest = self.directory.join("Cargo.toml");
         Ok(fs::write(&manifest, fs::read_to_string(&manifest)?.replace(old, new))?)

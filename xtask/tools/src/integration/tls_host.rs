@@ -18,6 +18,7 @@ pub(super) fn host_tls_clients_are_unaffected() -> Result<()> {
     ensure!(has_openssl, Skipped("no OpenSSL to build with (package libssl-dev)".to_owned()));
 
     Build { features: "defaults", rustflags: None }.check("rustls with AwsLcRs: HTTP/1.1 200 OK, reqwest: 200 OK")?;
+    Build { features: "both", rustflags: None }.check("rustls with Ring: HTTP/1.1 200 OK")?;
     Build { features: "plain", rustflags: None }.check("native-tls: HTTP/1.1 200 OK, reqwest: 200 OK")
 }
 

@@ -3,27 +3,32 @@
 //! `rustls` ships two providers, each behind a Cargo feature. Its default configurations panic if both are enabled, and
 //! Cargo unifies features across the program. So this crate enables neither, and uses whichever is available.
 
+#[cfg(feature = "ring")]
+mod fallback;
+
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
 
-/// Installs telemetry's crypto provider as the process-wide default, unless one is already installed.
+/// Installs the provider that `rustls` was built with as the process-wide default, unless one is already installed.
 ///
 /// It is for `telemetry-agent` only. A library must leave this choice to its host.
 #[doc(hidden)]
 pub fn install_provider() {
-    if let Some(provider) = provider() {
+    if let Some(provider) = built_in() {
         // An error means that a provider is already installed, which is fine.
-        let _ = CryptoProvider::clone(&provider).install_default();
+        let _ = provider.install_default();
     }
 }
 
-/// Returns the installed provider, falling back to the one built into `rustls`, then to Graviola on supported CPUs.
+/// Returns the first provider that is available: the installed one, the one built into `rustls`, Graviola, or our own.
+///
+/// Graviola precedes ours because it has a post-quantum key exchange, and accepts more certificates.
 pub(crate) fn provider() -> Option<Arc<CryptoProvider>> {
     if let Some(installed) = CryptoProvider::get_default() {
         return Some(Arc::clone(installed));
     }
-    built_in().or_else(graviola).map(Arc::new)
+    built_in().or_else(graviola).or_else(fallback).map(Arc::new)
 }
 
 /// Returns the provider that the program's `rustls` was built with.
@@ -48,12 +53,18 @@ mod none {
     }
 }
 
-#[cfg(all(not(telemetry_without_graviola), any(target_arch = "aarch64", target_arch = "x86_64")))]
 fn graviola() -> Option<CryptoProvider> {
-    graviola::util::is_cpu_supported().then(rustls_graviola::default_provider)
+    cfg_select! {
+        all(not(telemetry_without_graviola), any(target_arch = "aarch64", target_arch = "x86_64")) => {
+            graviola::util::is_cpu_supported().then(rustls_graviola::default_provider)
+        }
+        _ => None,
+    }
 }
 
-#[cfg(not(all(not(telemetry_without_graviola), any(target_arch = "aarch64", target_arch = "x86_64"))))]
-fn graviola() -> Option<CryptoProvider> {
-    None
+fn fallback() -> Option<CryptoProvider> {
+    cfg_select! {
+        feature = "ring" => Some(fallback::provider()),
+        _ => None,
+    }
 }
