@@ -1,7 +1,6 @@
-//! A downloadable table and its CSV and JSON encodings.
+//! A downloadable table, and the CSV and JSON encodings of its cells.
 
-use serde::Serializer;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::dashboard::audience::{Audience, DisplayCount};
 use crate::values::day::Day;
@@ -24,27 +23,6 @@ pub(super) enum SheetCell {
     /// A count that is too small to show on a public dashboard.
     Hidden,
     Unknown,
-}
-
-impl Sheet {
-    /// Encodes the table as RFC 4180 CSV with a header row.
-    pub(super) fn csv(&self) -> String {
-        let rows = self.rows.iter().map(|row| row.iter().map(SheetCell::csv).collect::<Vec<_>>().join(","));
-        [self.columns.join(",")].into_iter().chain(rows).map(|line| line + "\r\n").collect()
-    }
-
-    /// Encodes the table as a JSON array with one object per row.
-    pub(super) fn json(&self) -> String {
-        let object = |row: &Vec<SheetCell>| {
-            self.columns.iter().cloned().zip(row.iter().map(SheetCell::json)).collect::<Map<_, _>>()
-        };
-
-        // Convert one row at a time, because an object takes several times the memory of its text.
-        let mut text = Vec::new();
-        let _ = serde_json::Serializer::pretty(&mut text).collect_seq(self.rows.iter().map(object));
-        text.push(b'\n');
-        String::from_utf8(text).unwrap_or_default()
-    }
 }
 
 impl SheetCell {
@@ -78,7 +56,7 @@ impl SheetCell {
         }
     }
 
-    fn csv(&self) -> String {
+    pub(super) fn csv(&self) -> String {
         match self {
             Self::Day(day) => day.to_string(),
             Self::Text(text) => csv_text(text),
@@ -89,7 +67,7 @@ impl SheetCell {
         }
     }
 
-    fn json(&self) -> Value {
+    pub(super) fn json(&self) -> Value {
         match self {
             Self::Day(day) => day.to_string().into(),
             Self::Text(text) => text.as_str().into(),

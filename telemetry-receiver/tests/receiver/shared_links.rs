@@ -57,6 +57,14 @@ fn download_file_name_includes_the_period_and_the_filter() {
         name("fields/site.xlsx?version=1.0&site=a"),
         r#"attachment; filename="site_period=90d_version=1.0_site=a.xlsx""#
     );
+    assert_eq!(
+        name("fields/site.csv?table=distribution&site=a&vs=start"),
+        r#"attachment; filename="site_distribution_period=90d_vs=start_site=a.csv""#
+    );
+    assert_eq!(
+        name(&format!("flags.xlsx?site={0}a&site={0}b&site={0}c", "x".repeat(60))).len(),
+        r#"attachment; filename="""#.len() + 145
+    );
     assert_eq!(name("releases.json?site=%22a/b%0D%0A"), r#"inline; filename="releases_period=90d_site=-a-b--.json""#);
     assert_eq!(
         name("flags.csv?site=K%C3%B6ln"),

@@ -2,8 +2,8 @@
 
 use crate::catalogue::filter::{Selection, encoded};
 
-/// File systems allow 255 bytes. This leaves room for the suffix that browsers add to duplicate names.
-const MAX_BYTES: usize = 200;
+/// Keeps a name under 150 characters with its extension, because Windows limits the whole path of a workbook.
+const MAX_BYTES: usize = 140;
 
 /// Builds a `Content-Disposition` header whose file name includes the filter, such as `releases_os=Debian.csv`.
 ///

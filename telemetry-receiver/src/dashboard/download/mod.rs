@@ -2,16 +2,21 @@
 //!
 //! Scripts parse these files, so documented columns must keep their names, order and values. Add new columns at the end.
 
+mod compressed_text;
 mod excel;
+mod file;
 mod file_name;
 mod tables;
 mod visible_count;
 
+use axum::body::Body;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 
+use self::compressed_text::CompressedText;
 use self::excel::ChartSheet;
+use self::file::File;
 use super::error::PageError;
 use super::page::field::FieldPage;
 use super::query::Query;
@@ -20,7 +25,7 @@ use super::query::totals::by_version::ByVersionCache;
 use super::sheet::Sheet;
 use super::url_parameters::FieldTable;
 use crate::catalogue::field::{Field, Kind};
-use crate::catalogue::filter::{PERIOD, counted_field};
+use crate::catalogue::filter::{AGAINST, PERIOD, counted_field};
 
 const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
@@ -41,43 +46,64 @@ pub(super) async fn respond(
         None => None,
     };
 
-    let mut stem = path.unwrap_or(name).to_owned();
-    let sheet = match table {
-        Some(table) => {
-            stem += &format!("_{}", table.parameter);
-            page_table(query, cache, field, table).await?
+    let mut file = File::new(extension).ok_or(PageError::NOT_FOUND)?;
+    match table {
+        Some(table) => file.append(page_table(query, cache, field, table).await?)?,
+        None => write_own_table(query, name, field, &mut file).await?,
+    }
+
+    let (content_type, body) = match file {
+        File::Csv(text) => ("text/csv; charset=utf-8", text_body(text)?),
+        File::Json(text) => ("application/json", text_body(file::end_json(text))?),
+        File::Excel(sheet) => {
+            let whole_page = if table.is_none() { field } else { None };
+            (XLSX, workbook(query, cache, sheet, whole_page).await?.into())
         }
-        None => own_table(query, name, field).await?,
     };
+
+    let stem = file_stem(query, name, table);
+    let disposition = file_name::content_disposition(&stem, &query.url.selection, extension);
+    Ok(([(CONTENT_TYPE, content_type), (CONTENT_DISPOSITION, disposition.as_str())], body).into_response())
+}
+
+/// Returns the part of a download's file name that precedes the filter, such as `releases_period=90d`.
+fn file_stem(query: &Query<'_>, name: &str, table: Option<FieldTable>) -> String {
+    let mut stem = name.strip_prefix("fields/").unwrap_or(name).to_owned();
+    if let Some(table) = table {
+        stem += &format!("_{}", table.parameter);
+    }
+
     // Unused features cover a fixed number of days.
     if name != "unused" {
         stem += &format!("_{PERIOD}={}", query.url.period.parameter);
     }
+    if query.url.compares_with_start {
+        stem += &format!("_{AGAINST}=start");
+    }
+    stem
+}
 
-    let disposition = file_name::content_disposition(&stem, &query.url.selection, extension);
-    let headers = |content_type| [(CONTENT_TYPE, content_type), (CONTENT_DISPOSITION, disposition.as_str())];
-    match extension {
-        "csv" => Ok((headers("text/csv; charset=utf-8"), sheet.csv()).into_response()),
-        "json" => Ok((headers("application/json"), sheet.json()).into_response()),
-        "xlsx" => {
-            let whole_page = if table.is_none() { field } else { None };
-            Ok((headers(XLSX), workbook(query, cache, sheet, whole_page).await?).into_response())
-        }
+/// Writes the table that a download has without the `table` parameter.
+async fn write_own_table(
+    query: &Query<'_>,
+    name: &str,
+    field: Option<&Field>,
+    file: &mut File,
+) -> Result<(), PageError> {
+    match (name, field) {
+        ("releases", _) => file.append(tables::releases(query).await?),
+        (_, Some(field)) => tables::write_field(query, field, file).await,
+        ("installations", None) => file.append(tables::installations(query).await?),
+        ("unused", None) => file.append(tables::unused(query).await?),
+        ("flags", None) => tables::write_fields(query, &[Kind::Flag], file).await,
+        ("numbers", None) => tables::write_fields(query, &[Kind::Count, Kind::Integer, Kind::Number], file).await,
         _ => Err(PageError::NOT_FOUND),
     }
 }
 
-/// Builds the table that a download has without the `table` parameter.
-async fn own_table(query: &Query<'_>, name: &str, field: Option<&Field>) -> Result<Sheet, PageError> {
-    Ok(match (name, field) {
-        ("releases", _) => tables::releases(query).await?,
-        (_, Some(field)) => tables::field(query, field).await?,
-        ("installations", None) => tables::installations(query).await?,
-        ("unused", None) => tables::unused(query).await?,
-        ("flags", None) => tables::fields(query, &[Kind::Flag]).await?,
-        ("numbers", None) => tables::fields(query, &[Kind::Count, Kind::Integer, Kind::Number]).await?,
-        _ => return Err(PageError::NOT_FOUND),
-    })
+fn text_body(text: CompressedText) -> Result<Body, PageError> {
+    text.into_body()
+        .map_err(|cause| PageError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("Can't create the file: {cause}")))
 }
 
 /// Builds a field's page and returns one of its tables, so that a download exists exactly if the page shows it.
@@ -126,7 +152,6 @@ async fn workbook(
     }
     let page_tables = page.as_ref().map(FieldPage::sheets).unwrap_or_default();
 
-    // Excel has limits, such as a million rows.
     excel::workbook(sheet, chart.as_ref(), &page_tables).map_err(|cause| {
         PageError::new(StatusCode::UNPROCESSABLE_ENTITY, format!("Can't create the Excel file: {cause}"))
     })
