@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
+use super::attribution::VersionReports;
 use super::highlight::Moves;
 use super::outliers::outliers;
 use super::pairs::Pairs;
-use super::reports::{Reports, VersionReports};
+use super::reports::Reports;
 
 /// The group covers most of the fleet, so it is summed once, and each version then subtracts its own installations.
 pub(super) struct ControlGroup<'r> {
