@@ -79,11 +79,17 @@ impl DashboardPage {
         Some(Figure { number: number?, text })
     }
 
-    /// Returns a value's "Ever used" and "Stopped using" counts, from the last two columns of its row.
-    pub fn history_of(&self, value: &str) -> Option<[usize; 2]> {
+    /// Returns a value's "Ever used", "Stopped using" and "No longer reported" counts. A column that is left out has 0.
+    pub fn history_of(&self, value: &str) -> Option<[usize; 3]> {
         let mut rows = select(self.html.root_element(), "table.history tbody tr").into_iter();
         let row = rows.find(|row| normalized_text(select(*row, "th")[0]).eq_ignore_ascii_case(value))?;
-        Some(select(row, "td").last_chunk()?.map(|cell| leading_number(&normalized_text(cell)).unwrap()))
+
+        let headings = self.texts("table.history thead tr > *");
+        let count = |column: &str| {
+            let index = headings.iter().position(|heading| heading == column)?;
+            Some(leading_number(&normalized_text(row.child_elements().nth(index).unwrap())).unwrap())
+        };
+        Some(["Ever used", "Stopped using", "No longer reported"].map(|column| count(column).unwrap_or(0)))
     }
 
     /// Returns the rows of all cards whose heading starts with `title`, such as `Debian | 12 40%`.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::{
-    AGAINST, DOWNGRADED, GONE, LARGEST, LEFT, NEWCOMERS, PERIOD, Selection, TABLE, is_ignored,
+    AGAINST, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, is_ignored,
 };
 use crate::values::day::{Day, WEEK};
 
@@ -117,8 +117,8 @@ impl UrlParameters {
     /// Returns whether the filter can be evaluated on an installation's first active day, as "Retention" requires. That
     /// rules out filters that depend on later events, on a whole week, or on the sizes of other installations.
     pub(super) fn selects_by_first_values(&self) -> bool {
-        let needs_more = [NEWCOMERS, GONE, LEFT, DOWNGRADED, LARGEST].iter().any(|group| self.selection.has(group));
-        !needs_more && !self.selection.has_week()
+        let mut groups = [NEWCOMERS, GONE, DOWNGRADED, LARGEST].into_iter().chain(HISTORY_GROUPS);
+        !groups.any(|group| self.selection.has(group)) && !self.selection.has_week()
     }
 
     pub(super) fn with(&self, change: impl FnOnce(&mut Self)) -> Self {

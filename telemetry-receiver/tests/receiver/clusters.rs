@@ -89,7 +89,7 @@ fn unknown_count_is_not_stopped_using() {
     });
 
     assert_eq!(selected(&receiver, &format!("_left={SUBSCRIPTIONS}:1..")), "1");
-    assert_eq!(receiver.page(&format!("/fields/{SUBSCRIPTIONS}")).history_of("Any"), Some([3, 1]));
+    assert_eq!(receiver.page(&format!("/fields/{SUBSCRIPTIONS}")).history_of("Any"), Some([3, 1, 1]));
 }
 
 #[test]

@@ -54,7 +54,11 @@ fn distribution_download_has_the_history_under_the_filter() {
     let themes = csv(&receiver, "shop.theme", "table=distribution");
     assert_eq!(
         themes,
-        [columns, r#""dark",,60,100,44,93.6170212766,60,0,0"#, r#""'=1+1",,0,0,3,6.3829787234,3,3,100"#]
+        [
+            &format!("{columns},no_longer_reported,no_longer_reported_percent"),
+            r#""dark",,60,100,44,93.6170212766,60,0,0,0,0"#,
+            r#""'=1+1",,0,0,3,6.3829787234,3,3,100,0,0"#
+        ]
     );
 }
 
@@ -114,7 +118,7 @@ fn public_downloads_have_only_the_numbers_of_the_page() {
         csv(&receiver, "version", "table=distribution")[1],
         r#""2.0",,20,40,0,0,20,fewer than 10,,fewer than 10,"#
     );
-    assert_eq!(csv(&receiver, "shop.theme", "table=distribution")[1..], [r#""dark",,60,100,40,90,,,"#]);
+    assert_eq!(csv(&receiver, "shop.theme", "table=distribution")[1..], [r#""dark",,60,100,40,90,,,,,"#]);
     assert_eq!(csv(&receiver, "shop.theme", "table=retention")[1], r#""dark",10,10,,10,,,,,,"#);
     assert_eq!(csv(&receiver, "shop.theme", "table=by-release")[1], r#""2.0",20,"dark",,100"#);
     assert_eq!(csv(&receiver, "shop.users", "table=by-release")[1], r#""2.0",20,1200,"#);

@@ -1,4 +1,4 @@
-//! "Ever used", "Stopped using" and "Downgraded", and the filters that their numbers link to.
+//! The columns of a value's history, such as "Ever used" and "Downgraded", and the filters that their numbers link to.
 
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ fn first_report_belongs_to_the_history_unless_it_is_the_only_one() {
     let receiver = with_lines(&json!([{ "path": "shop.mode", "type": "label" }]), &[], lines.concat());
 
     let modes = receiver.page("/fields/shop.mode");
-    assert_eq!(modes.history_of("trial"), Some([2, 2]));
+    assert_eq!(modes.history_of("trial"), Some([2, 2, 0]));
     assert_eq!(modes.history_of("passing"), None);
     assert_eq!(selected(&receiver, "_left=shop.mode:trial"), "2");
 
@@ -46,211 +46,59 @@ fn with_features(last_report: impl Fn(u128) -> Option<(&'static str, Value)>) ->
     with_lines(&fields, &[], lines)
 }
 
-/// Asserts that the page and the filter of each of the three features agree on how many stopped using it.
+/// Asserts that the page, its links and its download agree on the history of each of the three features.
 #[track_caller]
-fn assert_stopped(receiver: &TestReceiver, stopped: usize) {
+fn assert_history(receiver: &TestReceiver, stopped: usize, omitted: usize) {
     for (field, row, value) in [("backend", "s3", "s3"), ("plugins", "ldap", "ldap"), ("replicas", "Any", "1..")] {
-        assert_eq!(receiver.page(&format!("/fields/shop.{field}")).history_of(row), Some([10, stopped]), "{field}");
-        assert_eq!(selected(receiver, &format!("_left=shop.{field}:{value}")), stopped.to_string(), "{field}");
-    }
-}
+        let page = receiver.page(&format!("/fields/shop.{field}"));
+        assert_eq!(page.history_of(row), Some([10, stopped, omitted]), "{field}");
+        receiver.check_links(&page, 2);
 
-#[test]
-fn field_that_a_new_release_omits_is_not_stopped() {
-    let receiver = with_features(|number| match number {
-        1..=2 => Some(("1.0.0", json!({ "backend": "disk", "plugins": [], "replicas": 0 }))),
-        3..=7 => Some(("2.0.0", json!({}))),
-        _ => None,
-    });
-
-    assert_stopped(&receiver, 2);
-}
-
-#[test]
-fn field_that_is_omitted_when_off_is_stopped() {
-    let receiver = with_features(|number| (number <= 3).then(|| ("1.0.0", json!({ "backend": null }))));
-
-    assert_stopped(&receiver, 3);
-}
-
-#[test]
-fn field_that_is_sent_only_when_on_is_stopped_unless_a_release_drops_it() {
-    let receiver = with_features(|number| match number {
-        1..=2 => Some(("1.0.0", json!({}))),
-        3..=7 => Some(("2.0.0", json!({}))),
-        _ => None,
-    });
-
-    assert_stopped(&receiver, 2);
-}
-
-/// Starts a receiver with 30 days of 10 installations. `sender(number, days_ago)` returns a report's version, and
-/// whether it has the flag and the counter, which are sent only when in use.
-fn with_omitted_fields(has_defaults: bool, sender: impl Fn(u128, u64) -> (&'static str, bool)) -> TestReceiver {
-    let mut fields = json!([
-        { "path": "shop.beta", "type": "flag" },
-        { "path": "shop.sales", "type": "count", "accumulates": true },
-    ]);
-    if has_defaults {
-        fields[0]["default"] = json!(false);
-        fields[1]["default"] = json!(0);
-    }
-
-    let lines = shop_lines(1..=10, 1..=30, |number, days_ago| match sender(number, days_ago) {
-        (version, true) => (version, json!({ "beta": true, "sales": 2 })),
-        (version, false) => (version, json!({})),
-    });
-    with_lines(&fields, &[], lines)
-}
-
-#[track_caller]
-fn assert_omitted_fields_are_stopped(receiver: &TestReceiver, stopped: usize) {
-    for (field, value) in [("shop.beta", "true"), ("shop.sales", "1..")] {
-        assert_eq!(selected(receiver, &format!("_left={field}:{value}")), stopped.to_string(), "{field}");
-        receiver.check_links(&receiver.page(&format!("/fields/{field}")), 1);
-    }
-}
-
-#[test]
-fn field_that_a_release_drops_is_not_stopped_even_if_it_has_a_default() {
-    for has_defaults in [false, true] {
-        let receiver = with_omitted_fields(has_defaults, |number, days_ago| match (number, days_ago) {
-            (1..=2, ..=15) => ("1.0.0", false),
-            (3..=7, ..=10) => ("2.0.0", false),
-            _ => ("1.0.0", true),
-        });
-
-        assert_omitted_fields_are_stopped(&receiver, 2);
-    }
-}
-
-#[test]
-fn field_stays_stopped_after_a_later_upgrade_to_a_version_without_users() {
-    for has_defaults in [false, true] {
-        let receiver = with_omitted_fields(has_defaults, |number, days_ago| match (number, days_ago) {
-            (1..=4, ..=5) => ("1.0.1", false),
-            (1..=4, ..=20) => ("1.0.0", false),
-            _ => ("1.0.0", true),
-        });
-
-        assert_omitted_fields_are_stopped(&receiver, 4);
-    }
-}
-
-#[test]
-fn counter_stays_stopped_on_nightly_builds() {
-    let lines = shop_lines(1..=6, 1..=30, |number, days_ago| {
-        let shop = if number <= 3 && days_ago < 15 { json!({}) } else { json!({ "sales": 1 }) };
-        (format!("1.0.{}", 50 - days_ago).leak(), shop)
-    });
-    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
-
-    assert_eq!(selected(&receiver, "_left=shop.sales:1.."), "3");
-}
-
-#[test]
-fn counter_stays_stopped_if_all_users_stop_between_two_upgrades() {
-    let receiver = with_omitted_fields(true, |number, days_ago| match days_ago {
-        ..=5 => ("1.0.2", false),
-        6..=25 => ("1.0.1", number <= 4 && days_ago > 20),
-        _ => ("1.0.0", number <= 4),
-    });
-
-    assert_omitted_fields_are_stopped(&receiver, 4);
-}
-
-#[test]
-fn dropped_counter_is_not_stopped_if_its_last_value_came_with_the_upgrade() {
-    let lines = shop_lines(1..=6, [36, 29, 22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
-        (1..=4, 22) => ("2.0.0", json!({ "sales": 1 })),
-        (1..=4, ..22) => ("2.0.0", json!({})),
-        _ => ("1.0.0", json!({ "sales": 1 })),
-    });
-    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
-
-    assert_eq!(selected(&receiver, "_left=shop.sales:1.."), "0");
-}
-
-#[test]
-fn dropped_counter_is_not_stopped_if_a_clusters_last_value_came_with_its_last_upgrade() {
-    let mut lines = Vec::new();
-    for (node, upgrade_day) in [(1, 16), (2, 14)] {
-        for (cluster, days_ago) in (1..=3).flat_map(|cluster| (1..=25).map(move |days_ago| (cluster, days_ago))) {
-            let node = 10 * cluster + node;
-            let mut report = report(cluster, node, if days_ago <= upgrade_day { "2.0.0" } else { "1.0.0" });
-            if days_ago >= upgrade_day {
-                report["shop"] = json!({ "sales": 1 });
-            }
-            lines.push(exported(&report, days_ago, node << 16 | u128::from(days_ago)));
+        let rows = receiver.get(&format!("/api/v1/fields/shop.{field}.json?table=distribution")).json();
+        let numbers = rows.as_array().unwrap().iter().find(|numbers| numbers["value"] == row).unwrap();
+        for (heading, filter, column, count) in [
+            ("Stopped using", "_left", "stopped_using", stopped),
+            ("No longer reported", "_omitted", "no_longer_reported", omitted),
+        ] {
+            assert_eq!(page.text().contains(heading), count > 0, "{field}");
+            assert_eq!(selected(receiver, &format!("{filter}=shop.{field}:{value}")), count.to_string(), "{field}");
+            assert_eq!(numbers[column], count, "{field}");
         }
     }
-    let receiver = with_lines(&json!([{ "path": "shop.sales", "type": "count", "accumulates": true }]), &[], lines);
-
-    assert_eq!(selected(&receiver, "_left=shop.sales:1.."), "0");
 }
 
 #[test]
-fn return_to_a_default_that_does_not_mean_off_is_a_stop() {
-    let lines = shop_lines(1..=5, [22, 15, 8, 1], |_, days_ago| match days_ago {
-        1 => ("2.0.0", json!({ "plugins": ["core"] })),
-        _ => ("1.0.0", json!({ "plugins": ["core", "ldap"] })),
+fn omitted_field_has_its_own_column_on_any_version() {
+    let receiver = with_features(|number| match number {
+        1..=2 => Some(("1.0.0", json!({ "backend": "disk", "plugins": [], "replicas": 0 }))),
+        3..=6 => Some(("2.0.0", json!({}))),
+        7 => Some(("1.0.0", json!({ "backend": null }))),
+        _ => None,
     });
-    let receiver = with_lines(&json!([{ "path": "shop.plugins", "type": "labels", "default": ["core"] }]), &[], lines);
 
-    assert_eq!(selected(&receiver, "_left=shop.plugins:ldap"), "5");
+    assert_history(&receiver, 2, 5);
 }
 
 #[test]
-fn missing_section_stops_nothing_but_a_missing_optional_field_does() {
-    let fields = json!([
-        { "path": "shop.protocols", "type": "labels", "crate": "shop", "optional": false },
-        { "path": "shop.proxy", "type": "label", "crate": "shop", "optional": true },
-        { "path": "shop.theme", "type": "label", "crate": "shop", "optional": true },
-        { "path": "shop.tls", "type": "flag", "crate": "shop", "optional": true, "default": false },
-    ]);
+fn history_outlasts_the_last_user() {
+    assert_history(&with_features(|_| Some(("1.0.0", json!({})))), 0, 10);
+
+    let receiver = with_features(|number| (number <= 3).then(|| ("2.0.0", json!({}))));
+    assert_eq!(receiver.page("/fields/shop.backend?version=2.0").history_of("s3"), Some([3, 0, 3]));
+}
+
+#[test]
+fn default_counts_as_reported() {
+    let fields = json!([{ "path": "shop.tls", "type": "flag", "default": false }]);
     let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
-        (1..=4, 1) => ("1.0.0", Value::Null),
-        (5, 1) => ("1.0.0", json!({ "protocols": ["amqp"] })),
-        // Their crate doesn't have the required field yet.
-        (6, 1) => ("1.0.0", json!({ "theme": "dark" })),
-        (7, 1) => ("1.0.0", json!({ "tls": true })),
-        _ => ("1.0.0", json!({ "protocols": ["amqp", "mqtt"], "proxy": "nginx" })),
+        (1..=4, ..=8) => ("2.0.0", json!({ "tls": false })),
+        (5, ..=8) => ("2.0.0", json!({})),
+        _ => ("1.0.0", json!({ "tls": true })),
     });
     let receiver = with_lines(&fields, &[], lines);
 
-    for (field, value, stopped) in [("shop.protocols", "mqtt", 1), ("shop.proxy", "nginx", 3)] {
-        assert_eq!(receiver.page(&format!("/fields/{field}")).history_of(value), Some([10, stopped]), "{field}");
-        assert_eq!(selected(&receiver, &format!("_left={field}:{value}")), stopped.to_string(), "{field}");
-    }
-}
-
-#[test]
-fn missing_section_does_not_stop_a_field_that_has_a_default() {
-    let fields = json!([
-        { "path": "shop.users", "type": "count", "crate": "shop", "optional": false },
-        { "path": "shop.tls", "type": "flag", "crate": "shop", "optional": true, "default": false },
-    ]);
-    let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
-        (1..=4, 1) => ("1.0.0", Value::Null),
-        (5, 1) => ("1.0.0", json!({ "users": 3 })),
-        _ => ("1.0.0", json!({ "users": 3, "tls": true })),
-    });
-
-    assert_eq!(selected(&with_lines(&fields, &[], lines), "_left=shop.tls:true"), "1");
-}
-
-#[test]
-fn required_field_at_its_default_does_not_hide_a_stop() {
-    let fields = json!([
-        { "path": "shop.tls", "type": "flag", "crate": "shop", "optional": false, "default": false },
-        { "path": "shop.proxy", "type": "label", "crate": "shop", "optional": true },
-    ]);
-    let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
-        (1..=4, 1) => ("1.0.0", json!({ "tls": false })),
-        _ => ("1.0.0", json!({ "tls": false, "proxy": "nginx" })),
-    });
-
-    assert_eq!(selected(&with_lines(&fields, &[], lines), "_left=shop.proxy:nginx"), "4");
+    assert_eq!(receiver.page("/fields/shop.tls").history_of("Yes"), Some([10, 5, 0]));
+    assert_eq!(selected(&receiver, "_left=shop.tls:true"), "5");
 }
 
 #[test]
@@ -265,13 +113,14 @@ fn label_that_moves_in_and_out_of_other_is_not_stopped() {
         let receiver =
             with_lines(&json!([{ "path": "shop.customer", "type": "label" }]), &[], [steady, crowd].concat());
 
-        assert_contains(&receiver.page("/fields/shop.customer").text(), "No installation has stopped using a value");
+        // Neither a column nor a sentence may claim to know who stopped.
+        assert!(!receiver.page("/fields/shop.customer").text().to_lowercase().contains("stopped using"), "{filter}");
         assert_eq!(selected(&receiver, &format!("_left=shop.customer:{filter}")), "0");
     }
 }
 
 #[test]
-fn counter_and_its_labels_are_stopped_after_a_week_without_use() {
+fn counter_and_its_labels_show_who_had_none_in_a_week_with_reports() {
     let fields = json!([
         { "path": "shop.exports", "type": "counts", "accumulates": true },
         { "path": "shop.imports", "type": "count", "accumulates": true },
@@ -288,7 +137,12 @@ fn counter_and_its_labels_are_stopped_after_a_week_without_use() {
         let page = receiver.page(&format!("/fields/{field}"));
         assert_eq!(page.counts("Distribution", row)[..4], [0, 1, 4, 2], "{field}");
         assert_eq!(selected(&receiver, &format!("_left={field}:{value}")), "2", "{field}");
-        receiver.check_links(&page, 2);
+        assert_eq!(selected(&receiver, &format!("_never={field}:{value}")), "2", "{field}");
+        receiver.check_links(&page, 3);
+
+        let filtered = receiver.page(&format!("/fields/{field}?_left={field}:{value}")).text();
+        assert_contains(&page.text(), "None in the last 7 days");
+        assert!(!(page.text() + &filtered).to_lowercase().contains("stopped"), "{field}");
     }
 }
 
@@ -309,17 +163,101 @@ fn label_of_a_counter_is_not_stopped_if_it_was_merged_during_the_week() {
 }
 
 #[test]
-fn counter_stays_stopped_in_the_week_of_a_release() {
-    let fields = json!([{ "path": "shop.imports", "type": "count", "accumulates": true }]);
-    for (days, release_day) in [(Vec::from_iter(1..=22), 1), (vec![25, 18, 11, 4], 4)] {
-        let mut lines = shop_lines(1..=5, days, |number, days_ago| {
-            let version = if days_ago <= release_day { "2.0.0" } else { "1.0.0" };
-            (version, if number <= 3 && days_ago < 12 { json!({}) } else { json!({ "imports": 1 }) })
-        });
-        lines.extend(shop_lines(6..=6, 1..=25, |_, _| ("1.0.0", json!({ "imports": 1 }))));
-        let receiver = with_lines(&fields, &[], lines);
+fn increase_is_judged_by_its_last_week_unless_the_total_is_missing() {
+    let fields = json!([{ "path": "shop.orders", "type": "count", "total": "lifetime" }]);
+    let lines = shop_lines(1..=10, 1..=30, |number, days_ago| {
+        let last_rise = match number {
+            1..=2 => 3,
+            3..=7 => 12,
+            // This rise is in the total's first week, which its page leaves out.
+            8 => 28,
+            _ => 30,
+        };
+        let is_omitted = matches!(number, 7 | 10) && days_ago <= 2;
+        ("1.0.0", if is_omitted { json!({}) } else { json!({ "orders": 100 + u8::from(days_ago <= last_rise) }) })
+    });
+    let receiver = with_lines(&fields, &[], lines);
 
-        assert_eq!(selected(&receiver, "_left=shop.imports:1.."), "3", "{release_day}");
+    let page = receiver.page("/fields/shop.orders~increase");
+    assert_eq!(page.counts("Distribution", "Any").last_chunk(), Some(&[7, 4]));
+    assert_eq!(selected(&receiver, "_left=shop.orders~increase:1.."), "4");
+    assert_eq!(selected(&receiver, "_never=shop.orders~increase:1.."), "2");
+    receiver.check_links(&page, 3);
+}
+
+#[test]
+fn ever_used_is_a_link_that_inverts_to_never_used() {
+    let fields = json!([
+        { "path": "shop.ocr", "type": "flag" },
+        { "path": "shop.pages", "type": "count", "accumulates": true },
+    ]);
+    let lines = shop_lines(1..=10, (1..=64).step_by(7), |number, days_ago| match (number, days_ago) {
+        (1, _) | (2..=3, 15) | (4..=6, 50) => ("1.0.0", json!({ "ocr": true, "pages": 1 })),
+        (..=7, _) => ("1.0.0", json!({ "ocr": true })),
+        (8..=9, _) => ("1.0.0", json!({ "ocr": false })),
+        _ => ("1.0.0", json!({})),
+    });
+    let receiver = with_lines(&fields, &[], lines);
+
+    let follow = |url: &str, filter: &str| {
+        let link = receiver.page(url).links().into_iter().find(|link| link.url.contains(filter)).unwrap();
+        receiver.page(&link.url)
+    };
+    let ever = follow("/fields/shop.pages?period=30d", "_ever=");
+    let never = follow(&ever.url, "_never=");
+    assert_eq!([&ever, &never].map(|page| page.number("Active installations")), ["3", "7"]);
+    assert_contains(&never.texts(".chip")[0], "Never used: Shop › Pages: Any since");
+    assert_eq!(follow(&never.url, "_ever=").url, ever.url);
+
+    assert_eq!(selected(&receiver, "shop.ocr=true&_never=shop.pages:1..&period=30d"), "4");
+    assert_eq!(selected(&receiver, "shop.ocr=true&_never=shop.pages:1.."), "1");
+    // Unlike a counter, an omitted flag is unknown.
+    assert_eq!(selected(&receiver, "_never=shop.ocr:true"), "2");
+}
+
+#[test]
+fn installation_without_a_version_has_left_its_release_but_may_have_had_any_other() {
+    let mut lines = shop_lines(1..=5, [22, 15, 8, 1], |_, _| ("1.0.0", json!({})));
+    let mut without_version = report(5, 5, "");
+    without_version["version"].take();
+    *lines.last_mut().unwrap() = exported(&without_version, 1, 1);
+    let receiver = with_lines(&json!([]), &[], lines);
+
+    assert_eq!(receiver.page("/fields/version").history_of("1.0"), Some([5, 1, 0]));
+    assert_eq!(selected(&receiver, "_never=version:2.0"), "4");
+    assert_eq!(selected(&receiver, "_never=version:2.0.0"), "4");
+}
+
+#[test]
+fn history_has_no_links_that_would_select_other_versions_too() {
+    let lines = shop_lines(1..=6, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
+        (1, _) | (2, 22) => ("7", json!({})),
+        (3, 22) => ("7.1", json!({})),
+        _ => ("7.1.1", json!({})),
+    });
+    let receiver = with_lines(&json!([]), &[], lines);
+
+    receiver.check_links(&receiver.page("/fields/version"), 3);
+}
+
+#[test]
+fn filters_by_history_hide_retention_and_are_not_public() {
+    let lines = [
+        shop_lines(1..=20, [43, 36, 29, 22, 15, 8, 1], |_, _| ("1.0.0", json!({ "tls": true }))),
+        shop_lines(21..=60, [29, 22, 15, 8, 1], |number, days_ago| {
+            ("1.0.0", if number > 40 && days_ago == 1 { json!({}) } else { json!({ "tls": number > 40 }) })
+        }),
+    ]
+    .concat();
+    let fields = json!([{ "path": "shop.tls", "type": "flag" }]);
+    let private = with_lines(&fields, &[], lines.clone());
+    let public = with_lines(&fields, &["--public"], lines);
+
+    assert_contains(&private.page("/?version=1.0").text(), "Retention");
+    for name in ["_ever", "_never", "_omitted"] {
+        let url = format!("/?{name}=shop.tls:true");
+        assert!(!private.page(&url).text().contains("Retention"), "{name}");
+        assert_eq!(public.get(&url).status, 400, "{name}");
     }
 }
 

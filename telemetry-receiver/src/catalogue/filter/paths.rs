@@ -19,10 +19,19 @@ pub(crate) const NEWCOMERS: &str = ".newcomers";
 pub(crate) const GONE: &str = ".goneSinceStart";
 /// The clusters whose nodes have different releases.
 pub(crate) const MIXED: &str = ".mixed";
-/// The installations that reported a value during the period but no longer have it on the last day.
+/// The installations that had a value on any day of the period.
+pub(crate) const EVER: &str = ".ever";
+/// The installations that report a field, but had a value on no day of the period.
+pub(crate) const NEVER: &str = ".never";
+/// The installations that had a value during the period, and report the field without it on the last day.
 pub(crate) const LEFT: &str = ".left";
+/// The installations that had a value during the period, and omit the field on the last day.
+pub(crate) const OMITTED: &str = ".omitted";
 /// The installations that downgraded from a version during the period.
 pub(crate) const DOWNGRADED: &str = ".wentBack";
+
+/// The groups that select by the history of a value, which is given as a [nested filter](super::Selection::nested).
+pub(crate) const HISTORY_GROUPS: [&str; 4] = [EVER, NEVER, LEFT, OMITTED];
 
 /// The prefix of a counter's weekly special field, which holds its values from the last seven days.
 const WEEK_PREFIX: &str = ".week.";
@@ -31,11 +40,6 @@ const WEEK_PREFIX: &str = ".week.";
 pub(crate) fn counted_field<'a>(catalogue: &'a Catalogue, path: &str) -> Option<&'a Field> {
     let derived = || derived_fields().iter().chain(&catalogue.increases).find(|field| field.path == path);
     catalogue.field(path).or_else(derived).filter(|field| field.kind != Kind::Identifier)
-}
-
-/// Looks up a counter that reports contain. Nobody can stop using a derived one, such as an increase or `_reports`.
-pub(crate) fn reported_counter<'a>(catalogue: &'a Catalogue, path: &str) -> Option<&'a Field> {
-    catalogue.field(path).filter(|field| field.is_counter())
 }
 
 /// Returns the path of the sets that pages show for a field. Counters use their [weekly special field](week_of).

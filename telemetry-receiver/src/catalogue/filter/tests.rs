@@ -96,10 +96,10 @@ fn left_parameter_parses_and_validates_its_nested_filter() {
     let catalogue = Catalogue::built_in().unwrap();
     let system = read(&[("environment.os", "Debian"), ("environment.osVersion", "1:12")]).unwrap();
     let mut selection = Selection::default();
-    selection.set(&[Condition::left(system.conditions())]);
+    selection.set(&[Condition::nested(LEFT, system.conditions())]);
 
     assert_eq!(selection.to_string(), "_left=environment.os%3ADebian&_left=environment.osVersion%3A1%3A12");
-    assert_eq!(selection.left(&catalogue), Ok(system));
+    assert_eq!(selection.nested(LEFT, &catalogue), Ok(system));
     assert!(read(&[("_left", "Debian")]).unwrap_err().contains("a field and a value"));
     assert!(read(&[("_left", "environment.isKubernetes:yes")]).unwrap_err().contains("expected one of: true, false"));
 }

@@ -14,6 +14,7 @@ use crate::store::sets::ACTIVE;
 use crate::store::tests::support::DELETE_DELTAS;
 use crate::store::tests::visitor::Visitor;
 use crate::values::day::Day;
+use crate::values::fields::ANY;
 
 /// Pages that read deltas or stored counter sums, either directly or through a filter. The overview comes last,
 /// because it shows the tables that the field pages have cached. `vs=start` bypasses the overview's own cache.
@@ -107,7 +108,7 @@ impl Pages<'_> {
         }
     }
 
-    /// Checks the `_gone`, `_new` and `_left` filters, and the "Ever used" and "Stopped using" columns.
+    /// Checks the `_gone` and `_new` filters, and the filters and columns of a value's history.
     async fn assert_derived_segments(&self) {
         let on_last_day = async |filter| *self.visitor.active_by_day(filter).await.last().unwrap();
 
@@ -130,19 +131,28 @@ impl Pages<'_> {
         assert_eq!(on_last_day("_new=true").await.1, size(&(&followed & &self.new_after(start))));
 
         let timeline = &self.comparison.timeline;
-        let with_a = |day| {
+        let with_value = |value: &str, day| {
             let mut names = timeline.recent(day);
-            names.retain(|name| timeline.values(name, day).contains(&("os".to_owned(), "a".to_owned())));
+            names.retain(|name| timeline.values(name, day).contains(&("os".to_owned(), value.to_owned())));
             names
         };
-        let had = &followed & &start.through(self.last).flat_map(with_a).collect::<Names>();
-        let no_longer = &had - &with_a(self.last);
-        assert_eq!(on_last_day("_left=os:a").await.1, size(&no_longer));
+        let had = &followed & &start.through(self.last).flat_map(|day| with_value("a", day)).collect::<Names>();
+        let reporting = &followed & &with_value(ANY, self.last);
+        let stopped = &(&had & &reporting) - &with_value("a", self.last);
+        let omitting = &had - &reporting;
+        for (filter, expected) in [
+            ("_ever=os:a", &had),
+            ("_never=os:a", &(&reporting - &had)),
+            ("_left=os:a", &stopped),
+            ("_omitted=os:a", &omitting),
+        ] {
+            assert_eq!(on_last_day(filter).await.1, size(expected), "{filter} since {start}");
+        }
 
-        // The page omits these columns if no installation stopped using any value.
+        // The page omits these columns if no installation has given up any value.
         match self.visitor.page("/fields/os").await.history_of("a") {
-            Some(shown) => assert_eq!(shown, [had.len(), no_longer.len()], "since {start}"),
-            None => assert!(no_longer.is_empty() || !self.days_with("os").await.contains(&self.last)),
+            Some(shown) => assert_eq!(shown, [had.len(), stopped.len(), omitting.len()], "since {start}"),
+            None => assert!(stopped.is_empty() || !self.days_with("os").await.contains(&self.last)),
         }
     }
 

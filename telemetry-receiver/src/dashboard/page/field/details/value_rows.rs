@@ -64,10 +64,11 @@ impl Details<'_> {
     /// Computes a row's figures, or returns `None` if the value is too rare to show publicly.
     fn value(&self, context: &Context<'_>, compared: &Distributions<'_>, filter: RowFilter) -> Option<ValueRow> {
         let (selected, baseline) = compared.shares(&filter);
-        let changes = match (&self.history, selected) {
-            (Some(history), Some(_)) => history.changes(&filter, &context.comparison.selected),
-            _ => None,
-        };
+        let changes = self.history.as_ref().and_then(|history| history.changes(&filter, &context.comparison.selected));
+
+        // A row without a share has no history either, unless that is because the field's last user has gone.
+        let is_unreported = compared.selected.is_none() && context.comparison.selected.may_show(compared.path);
+        let changes = changes.filter(|changes| selected.is_some() || (is_unreported && changes.ever_used > 0));
 
         let row = ValueRow {
             name: context.value_name(&filter),
