@@ -103,11 +103,32 @@ fn other_tables_are_downloaded_unrounded_and_leave_unknown_numbers_empty() {
     assert_eq!(csv(&receiver, "shop.theme", "table=retention"), retention);
 
     let by_release = |field| csv(&receiver, field, "table=by-release");
-    assert_eq!(by_release("shop.users")[..2], ["release,installations,median,p90", r#""2.0",21,1248,1248"#]);
+    assert_eq!(
+        by_release("shop.users")[..2],
+        ["release,installations,median,p90,reported_by", r#""2.0",21,1248,1248,21"#]
+    );
     assert_eq!(
         by_release("shop.theme")[..2],
-        ["release,installations,value,using,using_percent", r#""2.0",21,"dark",21,100"#]
+        ["release,installations,value,using,using_percent,reported_by", r#""2.0",21,"dark",21,100,21"#]
     );
+}
+
+#[test]
+fn by_release_shows_how_many_report_the_field() {
+    let fields = json!([{ "path": "shop.cache", "type": "label" }, { "path": "shop.tls", "type": "flag" }]);
+    let lines = shop_lines(1..=104, [1], |number, _| {
+        let shop = if (21..=61).contains(&number) { json!({}) } else { json!({ "cache": "redis", "tls": true }) };
+        (if number <= 60 { "2.0.0" } else { "1.0.0" }, shop)
+    });
+
+    let private = with_lines(&fields, &[], lines.clone());
+    assert_eq!(private.page("/fields/shop.cache").row("By release", "redis"), "100% of 20 | 100% of 43");
+    assert_eq!(private.page("/fields/shop.tls").row("By release", "2.0"), "20 100% | 20 | 60");
+    assert_eq!(csv(&private, "shop.cache", "table=by-release")[1], r#""2.0",60,"redis",20,100,20"#);
+
+    // Nothing may reveal the one installation on 1.0 that omits the field.
+    let public = with_lines(&fields, &["--public"], lines);
+    assert_eq!(public.page("/fields/shop.cache").row("By release", "redis"), "100% of 20 | 100%");
 }
 
 #[test]
@@ -120,9 +141,9 @@ fn public_downloads_have_only_the_numbers_of_the_page() {
     );
     assert_eq!(csv(&receiver, "shop.theme", "table=distribution")[1..], [r#""dark",,60,100,40,90,,,,,"#]);
     assert_eq!(csv(&receiver, "shop.theme", "table=retention")[1], r#""dark",10,10,,10,,,,,,"#);
-    assert_eq!(csv(&receiver, "shop.theme", "table=by-release")[1], r#""2.0",20,"dark",,100"#);
-    assert_eq!(csv(&receiver, "shop.users", "table=by-release")[1], r#""2.0",20,1200,"#);
-    assert_eq!(csv(&receiver, "shop.sales", "table=by-release")[2], r#""1.0",40,40,90"#);
+    assert_eq!(csv(&receiver, "shop.theme", "table=by-release")[1], r#""2.0",20,"dark",,100,20"#);
+    assert_eq!(csv(&receiver, "shop.users", "table=by-release")[1], r#""2.0",20,1200,,20"#);
+    assert_eq!(csv(&receiver, "shop.sales", "table=by-release")[2], r#""1.0",40,40,90,40"#);
 
     assert_eq!(receiver.get("/api/v1/fields/shop.sales.csv?table=by-version").status, 404);
     assert_eq!(receiver.page("/fields/shop.sales").texts(".menu th"), ["Sales by day", "Distribution", "By release"]);
