@@ -29,6 +29,7 @@ mod outages;
 mod owned_runtimes;
 mod previews;
 mod providers;
+mod rates;
 mod retries_and_receipts;
 mod sections;
 mod send_to;
