@@ -241,3 +241,17 @@ fn new_node_identifier_restores_the_values_of_each_node() {
     values.sort_unstable();
     assert_eq!(values, [1, 2, 3]);
 }
+
+/// Up to 0.1.23, `v1.4.0-25-g3fa9c21` was stored as `1.4.0`, like the report that is posted here.
+#[test]
+fn flat_table_matches_a_report_whose_version_was_stored_without_its_suffix() {
+    let receiver = TestReceiver::with_files(&[("--catalogue", r#"[{"path": "backups", "type": "count"}]"#)], &[]);
+    assert_eq!(receiver.post(&[], &json!({ "version": "1.4.0", "backups": 1 })).status, 202);
+    fs::write(receiver.path("table"), format!("at,version,backups\n{},v1.4.0-25-g3fa9c21,1\n", time(0))).unwrap();
+
+    let imported = receiver.succeed(&["import", "--catalogue", "catalogue", "--time", "at", "table"]);
+
+    assert_contains(&imported, "Imported 0 reports");
+    let versions: Vec<_> = receiver.export(&[]).iter().map(|report| report["fields"]["version"].clone()).collect();
+    assert_eq!(versions, ["1.4.0-25-g3fa9c21"]);
+}

@@ -3,6 +3,9 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use serde_json::Value;
+use telemetry_core::Version;
+
 use super::Deduplicator;
 use super::fingerprint::Fingerprint;
 use super::index::near;
@@ -11,6 +14,7 @@ use crate::failure::BoxError;
 use crate::store::maintenance::backfill::reports_with_keys;
 use crate::store::tables::reports::read_fields;
 use crate::values::day::Day;
+use crate::values::version::without_build_metadata;
 
 /// The maximum number of rows whose fields are in memory as text.
 const ROWS_PER_QUERY: usize = 2_000;
@@ -84,7 +88,7 @@ impl Values {
         let fields = read_fields(json)?;
 
         let mut hashed: Box<[_]> =
-            fields.iter().map(|(path, value)| HashedField { path: hash(path), value: hash(value) }).collect();
+            fields.iter().map(|(path, value)| HashedField { path: hash(path), value: hash_value(value) }).collect();
         hashed.sort_unstable_by_key(|field| field.path);
         Ok(Self(hashed))
     }
@@ -127,6 +131,20 @@ fn has_near(times: &BTreeSet<i64>, time: i64) -> bool {
 
 fn paths(values: &HashMap<usize, Values>) -> HashSet<u32> {
     values.values().flat_map(|values| &values.0).map(|field| field.path).collect()
+}
+
+/// Hashes a value, but not the suffix of a version: earlier releases stored `v2.0.0-hotfix1` as `2.0.0`.
+fn hash_value(value: &Value) -> u32 {
+    match value {
+        Value::String(text) if text.parse::<Version>().is_ok() => {
+            hash(without_build_metadata(text).as_ref().unwrap_or(text))
+        }
+        // A list has each text once, so versions that lose their suffixes are merged.
+        Value::Array(items) if items.iter().all(Value::is_string) => {
+            hash(&items.iter().map(hash_value).collect::<BTreeSet<_>>())
+        }
+        _ => hash(value),
+    }
 }
 
 /// 32 bits save memory, and are enough because only the same path's values are compared.
