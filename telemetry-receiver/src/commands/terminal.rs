@@ -24,6 +24,19 @@ pub(crate) fn finish(written: io::Result<()>) -> io::Result<()> {
     }
 }
 
+/// Escapes the control characters in text from a report, which could otherwise forge a line or control the terminal.
+pub(crate) fn escaped(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_control() {
+            escaped.extend(character.escape_debug());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
+
 /// Formats a count with a pluralized noun: `1 report` or `2 reports`.
 pub(crate) fn quantity(count: impl Display, noun: &str) -> String {
     let count = count.to_string();

@@ -1,5 +1,7 @@
 //! Whatever a field's value is, the receiver either drops it or can count and show it.
 
+use std::fs;
+
 use serde_json::{Value, json};
 use telemetry_testkit::Random;
 
@@ -129,4 +131,25 @@ fn version_with_a_nul_from_an_earlier_release_is_counted_as_unknown() {
     assert_eq!(receiver.days(), [("2026-12-20".to_owned(), 3)]);
     let versions: Vec<_> = receiver.table("fields/version").iter().map(|row| row["value"].clone()).collect();
     assert!(versions.iter().all(|version| version == "26.1.0") && !versions.is_empty(), "{versions:?}");
+}
+
+#[test]
+fn commands_escape_the_control_characters_in_a_reports_keys_and_values() {
+    const KEY: &str = "x\u{1b}[2J\nforged";
+    let receiver = TestReceiver::with_files(&[("--catalogue", &fields().to_string())], &[]);
+
+    let body = |id| json!({ "id": id, "counts": { KEY: 1 }, "count": "\u{9b}2J", KEY: 1 });
+    let reports: String = (1..=12).map(|id| format!("{}\n", json!({ "at": time(1), "body": body(id) }))).collect();
+    fs::write(receiver.path("reports"), reports).unwrap();
+    fs::write(receiver.path("no-time"), json!({ KEY: 1 }).to_string()).unwrap();
+    fs::write(receiver.path("table"), format!("\"{KEY}\",count\n1,2\n")).unwrap();
+
+    for (command, file) in [("import", "reports"), ("catalogue", "reports"), ("import", "no-time"), ("import", "table")]
+    {
+        let output = receiver.run(&[command, "--catalogue", "catalogue", "--time", "at", "--report", "body", file]);
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+
+        assert!(!text.contains(['\u{1b}', '\u{9b}']) && !text.contains("\nforged"), "{command} {file}: {text:?}");
+        assert!(command == "catalogue" || text.contains(r"x\u{1b}[2J"), "{file}: {text:?}");
+    }
 }
