@@ -1,12 +1,12 @@
-//! TLS between the receiver and its database.
+//! TCP and TLS between the receiver and its database.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use telemetry_testkit::{Authority, Flaw, Postgres, ReservedPort, skip_unless, wait_until};
+use telemetry_testkit::{Authority, Flaw, Postgres, ReservedPort, skip_unless, succeed, wait_until};
 
-use crate::support::{TestReceiver, report};
+use crate::support::{TestReceiver, fail, report};
 
 const PASSWORD: &str = "g3heim";
 
@@ -123,6 +123,54 @@ fn certificate_errors_explain_the_cause() {
         let text = verify(&receiver, &port, &parameters, &[]);
         assert!(text.contains(expected), "{expected}: {text}");
     }
+}
+
+#[test]
+fn sslmode_allow_uses_tls_if_the_server_requires_it() {
+    skip_unless!(Postgres);
+    let ca = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number().to_string();
+    let server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
+    let receiver = TestReceiver::start();
+
+    for connection_type in ["hostnossl", "hostssl"] {
+        let rules = format!("local all all trust\n{connection_type} all all 127.0.0.1/32 trust\n");
+        fs::write(server.directory.join("data/pg_hba.conf"), rules).unwrap();
+        // Changing any setting reloads the rules, and waits for that.
+        server.set("log_line_prefix", connection_type);
+
+        let text = verify(&receiver, &port, "sslmode=allow", &[]);
+        assert!(text.contains(VERIFIED), "{connection_type}: {text}");
+    }
+}
+
+#[test]
+fn hostaddr_takes_precedence_over_a_socket() {
+    skip_unless!(Postgres);
+    let ca = Authority::new().unwrap();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number().to_string();
+    let _server = Postgres::encrypted(&port, &ca.certificate(Flaw::None).unwrap());
+    let receiver = TestReceiver::start();
+
+    // Nothing listens in this directory.
+    let socket = receiver.directory.path().to_str().unwrap();
+    let encoded = socket.replace('/', "%2F");
+    for (url, address) in [
+        (format!("postgres:///postgres?user=test&port={port}&hostaddr=127.0.0.1"), ""),
+        (format!("postgres:///postgres?user=test&port={port}"), "127.0.0.1"),
+        (format!("postgres://test@/postgres?hostaddr=127.0.0.1&host={socket}&port={port}"), ""),
+        (format!("postgres://test@{encoded}:{port}/postgres"), "127.0.0.1"),
+    ] {
+        let mut command = receiver.command(&["verify", "--database", &url]);
+        command.env("PGHOST", socket).env("PGHOSTADDR", address);
+        assert_eq!(succeed(&mut command), VERIFIED, "{url}");
+    }
+
+    let url = format!("postgres://test@127.0.0.1:{port}/postgres");
+    let error = fail(receiver.command(&["verify", "--database", &url]).env("PGHOSTADDR", "db1"));
+    assert!(error.contains("invalid database URL or PGHOSTADDR"), "{error}");
 }
 
 fn replace_certificate(server: &Postgres, pem: &str) {

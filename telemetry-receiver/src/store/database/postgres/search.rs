@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sqlx::postgres::{PgConnectOptions, PgConnection};
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
 use sqlx::{Connection, Row};
 use tokio::task::JoinHandle;
 use tokio::time;
@@ -56,15 +56,15 @@ pub(super) async fn run(servers: &Servers) -> SearchOutcome {
 
     while let Some((index, mut probe)) = probes.next() {
         match probe.finish().await {
-            Ok(status @ (Status::Writable | Status::Stalled)) => {
+            Ok((status @ (Status::Writable | Status::Stalled), options)) => {
                 let problem =
                     (status == Status::Stalled).then(|| Problem::Outage(format!("{}: {STALLED}", probe.name)));
                 // Check the other servers in the background, so that an unresponsive one doesn't delay ingestion.
                 tokio::spawn(warn_of_other_primaries(probe.name, probes.map(|(_, probe)| probe).collect()));
-                return SearchOutcome { found: Some(FoundServer { index, options: probe.options, status }), problem };
+                return SearchOutcome { found: Some(FoundServer { index, options, status }), problem };
             }
-            Ok(status @ Status::ReadOnly) => {
-                standby.get_or_insert(FoundServer { index, options: probe.options, status });
+            Ok((status @ Status::ReadOnly, options)) => {
+                standby.get_or_insert(FoundServer { index, options, status });
                 problems.push((probe.name, Problem::Outage("the server is read-only".to_owned())));
             }
             Err(problem) => problems.push((probe.name, problem)),
@@ -82,18 +82,17 @@ pub(super) async fn is_writable(connection: &mut PgConnection) -> sqlx::Result<b
 /// An in-flight connection attempt to one server.
 struct Probe {
     name: String,
-    options: PgConnectOptions,
-    task: JoinHandle<Result<sqlx::Result<Status>, time::error::Elapsed>>,
+    task: JoinHandle<Result<sqlx::Result<(Status, PgConnectOptions)>, time::error::Elapsed>>,
 }
 
 impl Probe {
     fn start(server: &Server) -> Self {
-        let options = server.options();
-        let task = tokio::spawn(time::timeout(CONNECT_TIMEOUT, query_status(options.clone())));
-        Self { name: server.name.clone(), options, task }
+        let task = tokio::spawn(time::timeout(CONNECT_TIMEOUT, query_status(server.options())));
+        Self { name: server.name.clone(), task }
     }
 
-    async fn finish(&mut self) -> Result<Status, Problem> {
+    /// Returns the server's status, and the options that it has accepted.
+    async fn finish(&mut self) -> Result<(Status, PgConnectOptions), Problem> {
         match (&mut self.task).await {
             Ok(Ok(status)) => status.map_err(|cause| Problem::new(&cause)),
             _ => Err(Problem::Outage("timed out waiting for the server to respond".to_owned())),
@@ -101,8 +100,15 @@ impl Probe {
     }
 }
 
-async fn query_status(options: PgConnectOptions) -> sqlx::Result<Status> {
-    let mut connection = PgConnection::connect_with(&options).await?;
+async fn query_status(mut options: PgConnectOptions) -> sqlx::Result<(Status, PgConnectOptions)> {
+    let mut connection = match PgConnection::connect_with(&options).await {
+        // With `sslmode=allow`, `psql` tries TLS once the server has rejected an unencrypted connection. `sqlx` never does.
+        Err(sqlx::Error::Database(_)) if matches!(options.get_ssl_mode(), PgSslMode::Allow) => {
+            options = options.ssl_mode(PgSslMode::Prefer);
+            PgConnection::connect_with(&options).await?
+        }
+        result => result?,
+    };
 
     let status = if is_writable(&mut connection).await? {
         // An administrator may have revoked access to the view, which must not stop all writes.
@@ -113,12 +119,12 @@ async fn query_status(options: PgConnectOptions) -> sqlx::Result<Status> {
     };
 
     let _ = connection.close().await;
-    Ok(status)
+    Ok((status, options))
 }
 
 async fn warn_of_other_primaries(first: String, others: Vec<Probe>) {
     for mut other in others {
-        if matches!(other.finish().await, Ok(Status::Writable | Status::Stalled)) {
+        if matches!(other.finish().await, Ok((Status::Writable | Status::Stalled, _))) {
             tracing::warn!(
                 "Two database servers are writable: using {first}, which comes before {} in the URL. \
                 Fix: if one is a former primary, stop it or make it a standby",

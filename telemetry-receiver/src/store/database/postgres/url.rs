@@ -27,6 +27,12 @@ const SYSTEM_CA: &str = "system";
 const INVALID: &str =
     "invalid database URL: expected postgres://USER@HOST/NAME, with special characters percent-encoded";
 
+const INVALID_WITH_ADDRESS: &str = "invalid database URL or PGHOSTADDR: expected postgres://USER@HOST/NAME, with special \
+    characters percent-encoded, and an IP address for each host";
+
+/// Stands where `sqlx` requires a host. A `host` parameter still overrides it.
+const PLACEHOLDER_HOST: &str = "localhost";
+
 /// The servers listed in a URL. Never empty.
 #[derive(Clone)]
 pub(crate) struct Servers {
@@ -57,7 +63,11 @@ impl fmt::Debug for Servers {
 impl Servers {
     pub(crate) fn read(url: &str) -> Result<Self, BoxError> {
         let (base, query) = url.split_once('?').unwrap_or((url, ""));
-        let parameters = known_parameters(query);
+        let default_address = env::var("PGHOSTADDR").unwrap_or_default();
+        let mut parameters = known_parameters(query);
+        if !default_address.is_empty() && parameters.iter().all(|parameter| parameter.name != "hostaddr") {
+            parameters.push(Parameter { name: "hostaddr", value: &default_address });
+        }
 
         for (name, variable) in [("sslcert", "PGSSLCERT"), ("sslkey", "PGSSLKEY")] {
             if let Some(path) = file_parameter(&parameters, name, variable) {
@@ -73,9 +83,10 @@ impl Servers {
         // `sqlx` doesn't expose `hostaddr`, so if it is set, the host name would be misleading.
         let can_show_hosts = !has_stray_at_sign(url) && parameters.iter().all(|parameter| parameter.name != "hostaddr");
 
+        let invalid = if default_address.is_empty() { INVALID } else { INVALID_WITH_ADDRESS };
         let mut all = Vec::new();
-        for url in split_by_server(base, &parameters).ok_or(INVALID)? {
-            let initial = url.parse().map_err(|_| INVALID)?;
+        for url in split_by_server(base, &parameters).ok_or(invalid)? {
+            let initial = url.parse().map_err(|_| invalid)?;
             let name = if can_show_hosts { host_and_port(&initial) } else { format!("server {}", all.len() + 1) };
             all.push(Server { name, url, ca: ca.clone(), initial });
         }
@@ -138,21 +149,59 @@ fn split_by_server(base: &str, parameters: &[Parameter<'_>]) -> Option<Vec<Strin
     let (user_and_hosts, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let (user, hosts) = user_and_hosts.split_at(user_and_hosts.rfind('@').map_or(0, |index| index + 1));
 
-    // `sqlx` requires a host after the user name. A `host` parameter still overrides this placeholder.
-    let hosts = if hosts.is_empty() && !user.is_empty() { "localhost" } else { hosts };
     let hosts: Vec<_> = hosts.split(',').map(ToOwned::to_owned).collect();
     let parameters: Vec<_> = parameters.iter().map(|parameter| (parameter.name, parameter.values())).collect();
     let servers = parameters.iter().map(|(_, values)| values.len()).fold(hosts.len(), usize::max);
 
     let mut urls = Vec::new();
     for server in 0..servers {
+        let mut host = value_for(server, &hosts)?.clone();
         let mut query = Vec::new();
         for (name, values) in &parameters {
-            query.push(format!("{name}={}", value_for(server, values)?));
+            query.push(Parameter { name, value: value_for(server, values)? });
         }
-        urls.push(format!("{scheme}://{user}{}{path}?{}", value_for(server, &hosts)?, query.join("&")));
+
+        if let Some(address) = last_value(&query, "hostaddr") {
+            connect_to_address(address, &mut host, &mut query);
+        }
+        if host.is_empty() && !user.is_empty() {
+            host = PLACEHOLDER_HOST.to_owned();
+        }
+
+        let query: Vec<_> = query.iter().map(|Parameter { name, value }| format!("{name}={value}")).collect();
+        urls.push(format!("{scheme}://{user}{host}{path}?{}", query.join("&")));
     }
     Some(urls)
+}
+
+/// Makes `hostaddr` take precedence over a Unix socket, as it does in `psql`. `sqlx` would use any socket, even a default one.
+///
+/// Without a host name, the address also takes its place for `.pgpass` and for the certificate.
+fn connect_to_address<'a>(address: &'a str, host: &mut String, query: &mut Vec<Parameter<'a>>) {
+    let is_socket = |host: &str| ["/", "%2F", "%2f"].iter().any(|slash| host.starts_with(slash));
+    let is_name = |host: &str| !host.is_empty() && !is_socket(host);
+
+    let has_name = match last_value(query, "host") {
+        Some(parameter) => is_name(parameter),
+        None if host.is_empty() => env::var("PGHOST").is_ok_and(|variable| is_name(&variable)),
+        None => is_name(host),
+    };
+
+    // Once `sqlx` has read a socket, no later host replaces it.
+    query.retain(|parameter| parameter.name != "host" || is_name(parameter.value));
+    if is_socket(host) {
+        let port = host.find(':').map_or("", |colon| &host[colon..]);
+        *host = format!("{PLACEHOLDER_HOST}{port}");
+    }
+
+    if !has_name {
+        query.push(Parameter { name: "host", value: address });
+    }
+}
+
+/// Returns a parameter's value. If it is repeated, the last one applies.
+fn last_value<'a>(parameters: &[Parameter<'a>], name: &str) -> Option<&'a str> {
+    parameters.iter().rfind(|parameter| parameter.name == name).map(|parameter| parameter.value)
 }
 
 impl Parameter<'_> {
@@ -177,8 +226,8 @@ fn value_for(server: usize, values: &[String]) -> Option<&String> {
 
 /// Returns a file path from a URL parameter, falling back to an environment variable.
 fn file_parameter(parameters: &[Parameter<'_>], name: &str, variable: &str) -> Option<String> {
-    let path = match parameters.iter().rfind(|parameter| parameter.name == name) {
-        Some(parameter) => percent_decode_str(parameter.value).decode_utf8_lossy().into_owned(),
+    let path = match last_value(parameters, name) {
+        Some(value) => percent_decode_str(value).decode_utf8_lossy().into_owned(),
         None => env::var_os(variable)?.to_string_lossy().into_owned(),
     };
     Some(path).filter(|path| !path.is_empty())
