@@ -28,6 +28,27 @@ fn check_shows_the_status_of_a_refusing_proxy() {
 }
 
 #[test]
+fn check_fails_like_send_on_a_redirect_that_applies_to_reports() {
+    for status in [307, 308] {
+        let endpoint = Collector::start().unwrap();
+        endpoint.answering_with(vec![Answer::status(status).with_header("location", "/v2?key=s3cret")]);
+        let expected = format!(
+            "HTTP {status}: redirected to the path /v2, but redirects are not followed. \
+            Fix: change the endpoint if you trust that location"
+        );
+
+        for command in ["send", "check"] {
+            let output = agent().option("--endpoint", endpoint.url()).to_its_end(&[command, "--no-node"]).unwrap();
+            assert!(!output.status.success(), "{output:?}");
+
+            let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+            let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(words.contains(&expected), "{text}");
+        }
+    }
+}
+
+#[test]
 fn check_accepts_an_endpoint_that_only_handles_post() {
     for status in [200, 404, 405, 501] {
         let output = check(Answer::status(status));
