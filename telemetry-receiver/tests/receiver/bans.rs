@@ -163,6 +163,15 @@ fn erasure_of_a_key_names_the_wildcards_that_may_still_have_its_values() {
 }
 
 #[test]
+fn erasure_of_a_key_with_a_dot_names_its_wildcard() {
+    let receiver = serve(&fields(&[("settings.*", "label"), ("settings.db.host", "ignored")]));
+
+    let notes = receiver.notes(&["erase", "--field", "settings.db.host"]);
+
+    assert_contains(&notes, "those values may remain in settings.*.");
+}
+
+#[test]
 fn counts_field_keeps_its_keys_beside_the_ignored_wildcard_that_it_replaces() {
     let receiver = serve(&fields(&[("usage", "counts"), ("usage.*", "ignored")]));
 

@@ -3,6 +3,7 @@
 use crate::catalogue::COUNTRY;
 use crate::catalogue::field::{Kind, is_inside};
 use crate::catalogue::sources::CatalogueFiles;
+use crate::catalogue::wildcards::Wildcards;
 use crate::cli::options::EraseOptions;
 use crate::commands::terminal::{note, print};
 use crate::failure::BoxError;
@@ -21,12 +22,13 @@ pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, before: 
     let (is, is_not) = if options.dry_run { ("would be", "would not be") } else { ("is", "is not") };
     let is_erased = |field: &&str| options.field.iter().any(|path| is_inside(field, path));
 
+    // The rules also know the wildcards that the catalogue no longer lists.
+    let remaining = Wildcards::among(before.rules.paths().filter(|field| !is_erased(field)));
+
     let note_ban = |path: &str| {
         let mut text = format!("{path} {is} banned: no receiver or import will store it, even if a catalogue lists it");
 
-        // The rules also know the wildcards that the catalogue no longer lists.
-        let remaining = before.rules.paths().filter(|field| !is_erased(field));
-        let wildcards: Vec<_> = remaining.filter(|field| is_wildcard_for(field, path)).collect();
+        let wildcards = remaining.at_or_below(path);
         if !wildcards.is_empty() {
             text += &format!(
                 ". But if it was ever sent without an entry of its own, those values may remain in {}. \
@@ -74,12 +76,6 @@ pub(super) async fn lift_bans(store: &LockedStore, options: &EraseOptions) -> Re
         print(&format!("{verb} the ban on {path}, so that a catalogue file can store it again"))?;
     }
     Ok(())
-}
-
-/// Returns whether the field at `wildcard` would get values at or below `path`, if that had no entry of its own.
-fn is_wildcard_for(wildcard: &str, path: &str) -> bool {
-    let [mut patterns, mut keys] = [wildcard, path].map(|path| path.split('.').map(|key| key.trim_end_matches("[]")));
-    wildcard.contains('*') && keys.all(|key| patterns.next().is_some_and(|pattern| pattern == key || pattern == "*"))
 }
 
 fn why_not_banned(path: &str, files: &CatalogueFiles, known: &Definitions) -> Result<String, String> {
