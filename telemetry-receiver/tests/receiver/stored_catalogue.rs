@@ -104,6 +104,35 @@ fn restart_logs_the_fields_that_its_files_lose() {
 }
 
 #[test]
+fn private_receiver_without_files_stores_the_built_in_fields_that_a_public_one_hides() {
+    let mut private = TestReceiver::start();
+    private.import(&[], [exported(&report(), 1, 1)]);
+    let note = "although a public receiver's catalogue ignores them: environment.os.";
+
+    let public = serve_beside(&private, &fields(&[("site", "ignored"), ("environment.os", "ignored")]), &["--public"]);
+    wait_until(|| private.log().contains(note));
+    private.restart();
+    private.post(&[], &report());
+
+    assert_eq!(stored_fields(&private)[1], json!({ "jobs": 5, "environment.os": "Debian" }));
+    assert_eq!(private.get("/fields/environment.os").status, 200);
+    assert_eq!(public.get("/fields/environment.os").status, 404);
+    assert!(!private.log().contains("erase --field"), "{}", private.log());
+}
+
+#[test]
+fn private_receiver_without_files_stores_a_hidden_section_except_for_its_bans() {
+    let catalogue = fields(&[("environment", "ignored"), ("environment.os", "ignored")]);
+    let public = TestReceiver::with_files(&[("--catalogue", &catalogue)], &["--public"]);
+    assert_contains(&public.notes(&["erase", "--field", "environment.os"]), "environment.os is banned");
+
+    let private = serve_beside(&public, "", &[]);
+    private.post(&[], &json!({ "id": "a", "environment": { "os": "Debian", "coreCount": 4 } }));
+
+    assert_eq!(stored_fields(&public), [json!({ "environment.coreCount": 4 })]);
+}
+
+#[test]
 fn file_without_the_identifier_only_adds_what_it_ignores_to_the_stored_catalogue() {
     let receiver = serve(&fields(&[("site.name", "label")]));
 

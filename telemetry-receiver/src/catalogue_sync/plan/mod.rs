@@ -47,13 +47,15 @@ pub(super) struct Plan {
     pub(super) forced: Vec<TypeChange>,
     /// The database's catalogue before the plan.
     pub(super) stored: Catalogue,
+    /// The built-in fields that it stores, although a public receiver's catalogue ignores them.
+    pub(super) kept_built_in: Vec<String>,
 }
 
 impl Receiver<'_> {
     /// Returns the rules that bind this receiver, and those that its catalogue asks for.
     pub(super) fn rules_to_compare(self, known: &Definitions) -> Result<(FieldRules, FieldRules), String> {
         let binding = self.binding_rules(known);
-        let wanted = binding.with_catalogue(&known.catalogue_for(self.files)?);
+        let wanted = binding.with_catalogue(&self.catalogue(known)?);
         Ok((binding, wanted))
     }
 
@@ -63,6 +65,33 @@ impl Receiver<'_> {
 
     pub(super) fn is_public_without_files(self) -> bool {
         self.author == Author::PublicReceiver && self.files.is_empty()
+    }
+
+    /// Returns whether a private receiver's files have ignored what this receiver ignores.
+    ///
+    /// Any other process may ignore a field that a private receiver stores, so erasing it could delete wanted values.
+    pub(super) fn may_advise_erasure(self, known: &Definitions) -> bool {
+        let follows_private_files = known.author() == Some(Author::PrivateReceiver);
+        self.author == Author::PrivateReceiver && (!self.files.is_empty() || follows_private_files)
+    }
+
+    fn catalogue(self, known: &Definitions) -> Result<Catalogue, String> {
+        let mut catalogue = known.catalogue_for(self.files)?;
+        catalogue.restore_built_in_fields(self.kept_built_in(known)?)?;
+        Ok(catalogue)
+    }
+
+    /// Returns the built-in fields that a private receiver without files stores, although a public one hides them.
+    fn kept_built_in(self, known: &Definitions) -> Result<Vec<Field>, String> {
+        let follows_public_files = self.files.is_empty() && known.author() == Some(Author::PublicReceiver);
+        if self.author != Author::PrivateReceiver || !follows_public_files {
+            return Ok(Vec::new());
+        }
+
+        // Values of another type belong to a custom field that only shares the path.
+        let mut fields = known.build_catalogue()?.ignored_built_in_fields()?;
+        fields.retain(|field| !known.bans.cover(&field.path) && !known.rules.has_other_buckets(field));
+        Ok(fields)
     }
 
     fn binding_rules(self, known: &Definitions) -> FieldRules {
@@ -89,11 +118,12 @@ impl Plan {
     ) -> Result<Self, String> {
         let Receiver { files, author, .. } = receiver;
         let mut plan = Self {
-            catalogue: known.catalogue_for(files)?,
+            catalogue: receiver.catalogue(known)?,
             definitions: Definitions { rules: receiver.binding_rules(known), ..known.clone() },
             refused: BTreeSet::new(),
             forced: Vec::new(),
             stored: known.build_catalogue()?,
+            kept_built_in: receiver.kept_built_in(known)?.into_iter().map(|field| field.path).collect(),
         };
         plan.catalogue.warnings.extend(banned_but_listed(files, known)?);
         if receiver.has_country && known.bans.cover(COUNTRY) {
