@@ -104,6 +104,19 @@ fn restart_logs_the_fields_that_its_files_lose() {
 }
 
 #[test]
+fn reload_and_import_name_an_ignored_field_that_their_files_store() {
+    let receiver = serve(&fields(&[("site", "ignored")]));
+    let warning = "The database's catalogue ignored these fields, but the files now store them: site. Fix:";
+
+    fs::write(receiver.path("stale"), fields(&[("site", "label")])).unwrap();
+    fs::write(receiver.path("export"), exported(&report(), 1, 1).to_string()).unwrap();
+    assert_contains(&receiver.notes(&["import", "export", "--catalogue", "stale"]), warning);
+
+    reload(&receiver, &fields(&[("site", "label")]));
+    assert_contains(&receiver.log(), warning);
+}
+
+#[test]
 fn private_receiver_without_files_stores_the_built_in_fields_that_a_public_one_hides() {
     let mut private = TestReceiver::start();
     private.import(&[], [exported(&report(), 1, 1)]);
