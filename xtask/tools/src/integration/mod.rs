@@ -14,7 +14,7 @@ use xtask::Case;
 use crate::checking::{Tally, begin};
 
 /// The cases that CI runs for every change.
-const DEFAULT_CASES: [Case; 13] = [
+const DEFAULT_CASES: [Case; 14] = [
     Case::WholeAgent,
     Case::ChosenSections,
     Case::ThirdPartySection,
@@ -26,6 +26,7 @@ const DEFAULT_CASES: [Case; 13] = [
     Case::ThirdPartyNode,
     Case::ServerPage,
     Case::LightServer,
+    Case::CompiledOut,
     Case::CHost,
     Case::OldProcessor,
 ];
@@ -76,6 +77,7 @@ fn run_case(case: Case) -> Result<()> {
         Case::ThirdPartyNode => hosts::program_reads_node_sections_without_the_agent(),
         Case::ServerPage => hosts::settings_page_turns_reports_off(),
         Case::LightServer => light::server_sends_with_its_own_http_client(),
+        Case::CompiledOut => light::server_with_the_full_library_compiles_telemetry_out(),
         Case::OldProcessor => hosts::server_without_avx2_needs_the_ring_feature(),
         Case::CHost => c_host::static_and_shared_libraries_keep_registered_sections(),
         Case::CHostSmallest => c_host::fat_lto_library_keeps_registered_sections(),

@@ -53,8 +53,13 @@ impl Package {
 
     /// Replaces text in the manifest. Call this only on a copy.
     pub(super) fn replace_in_manifest(&self, old: &str, new: &str) -> Result<()> {
-        let manifest = self.directory.join("Cargo.toml");
-        Ok(fs::write(&manifest, fs::read_to_string(&manifest)?.replace(old, new))?)
+        self.replace_in("Cargo.toml", old, new)
+    }
+
+    /// Replaces text in one of the package's files. Call this only on a copy.
+    pub(super) fn replace_in(&self, file: &str, old: &str, new: &str) -> Result<()> {
+        let path = self.directory.join(file);
+        Ok(fs::write(&path, fs::read_to_string(&path)?.replace(old, new))?)
     }
 
     pub(super) fn cargo(&self, arguments: &[&str]) -> Result<()> {
