@@ -1,9 +1,9 @@
-//! The downloads of the tables on a field's page.
+//! The downloads of the tables on a field's page, and of tables with many fields.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::fixtures::{shop_lines, with_lines};
-use crate::support::{TestReceiver, assert_contains, sheets};
+use crate::support::{TestReceiver, assert_contains, exported, report, sheets, time};
 
 /// Starts a receiver with 29 days of 60 installations, of which the last 13 are new.
 ///
@@ -206,4 +206,46 @@ fn daily_buckets_are_in_numeric_order() {
     let rows = shops(&[]).table("fields/shop.users");
 
     assert_eq!([&rows[0]["value"], &rows[1]["value"]], ["2", "1025 to 2048"]);
+}
+
+/// Creates the report of one installation for each of the last `days` days.
+fn daily_lines(days: u64, shop: &Value) -> Vec<Value> {
+    let mut report = report(1, 1, "1.0.0");
+    report["shop"] = shop.clone();
+    (1..=days).map(|days_ago| exported(&report, days_ago, days_ago.into())).collect()
+}
+
+#[test]
+fn batches_yield_each_field_and_day_once_and_in_order() {
+    let names: Vec<_> = (10..40).map(|number| format!("count{number}")).collect();
+    let fields: Value = names.iter().map(|name| json!({ "path": format!("shop.{name}"), "type": "count" })).collect();
+    let shop: Value = names.iter().map(|name| (name.clone(), 1)).collect();
+    let receiver = with_lines(&fields, &[], daily_lines(61, &shop));
+
+    let mut expected = Vec::new();
+    for name in &names {
+        expected.extend((1..=61).rev().map(|days_ago| format!("{},\"shop.{name}\"", &time(days_ago)[..10])));
+    }
+
+    for filter in ["", "shop.count10=1"] {
+        let csv = receiver.get(&format!("/api/v1/numbers.csv?{filter}")).body;
+        let rows: Vec<_> = csv.lines().filter(|row| row.contains("shop.")).map(|row| &row[..25]).collect();
+        assert_eq!(rows, expected, "{filter}");
+    }
+}
+
+#[test]
+fn excel_file_shortens_a_list_of_unused_labels_that_exceeds_a_cell() {
+    let labels: Vec<_> = (100..1000).map(|number| format!("größere-erweiterung-für-den-laden-{number}")).collect();
+    let fields = json!([{ "path": "shop.plugin", "type": "label", "labels": labels }]);
+    let receiver = with_lines(&fields, &[], daily_lines(31, &json!({ "plugin": labels[0] })));
+
+    let file = receiver.get("/api/v1/unused.xlsx");
+
+    assert_eq!(file.status, 200, "{}", file.body);
+    let rows = sheets(&file.bytes).swap_remove(0);
+    let cell = &rows.iter().find(|row| row[0] == "shop.plugin").unwrap()[2];
+    assert!(cell.starts_with(&labels[1]), "{cell}");
+    assert!(cell.ends_with("… (shortened to fit an Excel cell; CSV has no such limit)"), "{cell}");
+    assert!(receiver.get("/api/v1/unused.csv").body.contains(&labels[1..].join(", ")));
 }
