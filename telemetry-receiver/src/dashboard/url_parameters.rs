@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::filter::{
-    AGAINST, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, is_ignored,
+    AGAINST, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, is_comparison, is_ignored,
 };
 use crate::values::day::{Day, WEEK};
 
@@ -87,8 +87,9 @@ impl UrlParameters {
         let mut compares_with_start = false;
         let mut filters = Vec::new();
 
-        for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
+        for (name, value) in parameters {
             match name.as_str() {
+                name if value.is_empty() && !is_comparison(name, catalogue) => {}
                 PERIOD => {
                     let known = PERIODS.into_iter().find(|period| period.parameter == value);
                     period = known.ok_or("Invalid period: expected 30d, 90d, 1y or all")?;

@@ -44,13 +44,21 @@ fn comparison_sign_is_refused_with_the_range_to_type() {
         ("version", ">=24.10,<26.1", "such as 24.10..26.1,"),
         ("_oldest", ">25.0", "such as 25.0..,"),
         ("_not", "version:>= v25.0", "such as 25.0..,"),
+        ("version", "2.4+", "such as 2.4.., which includes 2.4;"),
+        ("version", "2.4.0 ", "such as 2.4.0..,"),
+        ("_not", "version:v2.4+", "such as 2.4..,"),
+        ("environment.osVersion", "22.04+", "such as 22.04..,"),
+        ("version<25.0", "", "such as ..25.0, which includes 25.0; _not=version:25.0 excludes it"),
+        ("version >", "2.4", "such as 2.4..,"),
+        ("version!", "2.4", "_not=version:2.4 excludes it"),
+        ("environment.coreCount>4", "", "a range such as environment.coreCount=1..8"),
         ("_back", "<=25.0", "such as ..25.0, which includes 25.0)"),
     ] {
         let error = read(&[(name, value)]).unwrap_err();
         assert!(error.contains(advice), "{error}");
     }
 
-    for version in ["1!25.0.0", "25.0.0~rc1"] {
+    for version in ["1!25.0.0", "25.0.0~rc1", "25.0.0+build7"] {
         assert!(read(&[("version", version)]).is_ok(), "{version}");
     }
 }
