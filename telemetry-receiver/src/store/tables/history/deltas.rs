@@ -35,7 +35,7 @@ use crate::store::tables::field_rules::FieldRules;
 use crate::values::day::Day;
 
 /// Part of the validity marker. Increment it when the contents of deltas change, so that all days are recomputed.
-const FORMAT: u32 = 6;
+const FORMAT: u32 = 7;
 
 /// Reads deltas. Use it only with the snapshot that created it.
 #[derive(Debug)]
