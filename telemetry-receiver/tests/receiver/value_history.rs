@@ -270,20 +270,63 @@ fn rollback_after_a_silence_is_a_downgrade_unless_the_older_node_explains_it() {
         on(1, "1.0.0", &[43, 36, 29, 22, 15, 8, 1]),
         on(2, "2.2.0", &[36, 29, 22]),
         on(2, "1.0.0", &[8, 1]),
-        // The newer version returns, so these may be two nodes that report rarely.
+        // The same version returns, so these may be two nodes that report rarely.
         on(3, "2.3.0", &[36, 29, 1]),
         on(3, "1.0.0", &[15]),
         // Only the older node of this cluster comes back.
         on(4, "2.4.0", &[36, 29, 22]),
         [36, 29, 22, 1].map(older_node).into(),
+        // A fix follows this rollback.
+        on(5, "2.5.0", &[36, 29]),
+        on(5, "1.0.0", &[15]),
+        on(5, "2.5.1", &[1]),
     ];
     let receiver = with_lines(&json!([]), &[], lines.concat());
 
     let page = receiver.page("/fields/version");
-    for (release, downgraded) in [("2.2", 1), ("2.3", 0), ("2.4", 0)] {
+    for (release, downgraded) in [("2.2", 1), ("2.3", 0), ("2.4", 0), ("2.5", 1)] {
         assert_eq!(page.counts("Distribution", release).last(), Some(&downgraded), "{release}");
         assert_eq!(selected(&receiver, &format!("_back={release}")), downgraded.to_string(), "{release}");
     }
+}
+
+#[test]
+fn rollback_is_a_downgrade_even_if_the_silence_began_before_the_period() {
+    let lines = (1..=78).step_by(7).flat_map(|days_ago| {
+        let on = move |cluster: u128, node: u128, version| {
+            exported(
+                &report(cluster, cluster << 4 | node, version),
+                days_ago,
+                cluster << 16 | node << 8 | u128::from(days_ago),
+            )
+        };
+        let mut lines = vec![on(1, 1, "1.0.0")];
+        lines.extend(match days_ago {
+            71.. => vec![on(2, 1, "2.2.0"), on(3, 1, "2.3.0"), on(4, 1, "2.4.0")],
+            // Number 3 rolls back before the period, and number 4 is partly upgraded when it falls silent again.
+            50 => vec![on(3, 1, "1.0.0"), on(4, 1, "2.4.0"), on(4, 2, "1.0.0")],
+            ..=15 => vec![on(2, 1, "1.0.0"), on(3, 1, "1.0.0"), on(4, 2, "1.0.0")],
+            _ => Vec::new(),
+        });
+        lines
+    });
+    let receiver = with_lines(&json!([]), &[], lines);
+
+    for (release, downgraded) in [("2.2", "1"), ("2.3", "0"), ("2.4", "0")] {
+        assert_eq!(selected(&receiver, &format!("_back={release}&period=30d")), downgraded, "{release}");
+    }
+    assert_eq!(receiver.page("/fields/version?period=30d").row("Distribution", "2.2"), "0 | 0 | 0 | 1 of 1");
+}
+
+#[test]
+fn downgrade_has_its_column_even_if_nothing_else_changed() {
+    let lines = shop_lines(1..=10, [22, 15, 8, 1], |number, days_ago| {
+        (if number <= 3 && days_ago == 8 { "4.0.0-rc.1" } else { "4.0.0" }, json!({}))
+    });
+    let page = with_lines(&json!([]), &[], lines).page("/fields/version");
+
+    assert_eq!(page.texts(".history thead th").last().unwrap(), "Downgraded");
+    assert_eq!(page.counts("Distribution", "4.0").last(), Some(&3));
 }
 
 #[test]

@@ -16,8 +16,8 @@
 //! version excuses a fall only on the next day, and only if a node was [clearly missing](MISSING_NODE).
 //!
 //! A silent installation loses its version after a week, so its next one is compared with the version that it
-//! [had then](SILENT). Nothing shows whether the same nodes are back, so such a fall isn't a downgrade if that version or a
-//! newer one ever returns.
+//! [had then](SILENT). Nothing shows whether the same nodes are back, so such a fall isn't a downgrade if that same version
+//! ever returns. The silence may have begun before the period.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -29,7 +29,7 @@ use super::deltas::DeltaReader;
 use crate::catalogue::filter::DOWNGRADED;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::numbers::Numbers;
-use crate::store::sets::{ACTIVE, NODES, OLDEST, RELEASE, Sets, digits_of, persistent, union};
+use crate::store::sets::{ACTIVE, FIRST, NODES, OLDEST, RELEASE, Sets, digits_of, persistent, union};
 use crate::store::tables::day_states::week_before;
 use crate::values::day::{Day, WEEK};
 use crate::values::ranges::Scale;
@@ -47,7 +47,6 @@ const MISSING_NODE: &str = ".missingNode";
 const SILENT: &str = ".silent";
 
 /// Follows installations across the days on which they have no version.
-#[derive(Default)]
 struct Silences {
     /// The installations that are silent now, as the field [`SILENT`].
     silent: Sets,
@@ -75,7 +74,8 @@ impl DeltaReader {
         let last = *days.end();
         let tracked = snapshot.sets(last, &[ACTIVE]).await?.persistent(ACTIVE);
         let mut downgrades = Sets::default();
-        let mut silences = Silences::default();
+        let silent = self.silent_at_start(snapshot, days.clone(), path, &tracked).await?;
+        let mut silences = Silences { silent, falls: Sets::default() };
 
         // Each day needs the versions of the week after it, and each day is loaded once.
         let mut versions_by_day = BTreeMap::new();
@@ -87,11 +87,7 @@ impl DeltaReader {
             }
             let versions = versions_by_day.remove(&day).unwrap_or_default();
 
-            let falls = if self.has_deltas(day) && path == self.rules.release_path {
-                self.deltas(snapshot, day, &[DOWNGRADED, FEWER_NODES, MISSING_NODE, SILENT]).await?
-            } else {
-                snapshot.version_falls(day, path).await?
-            };
+            let falls = self.falls(snapshot, day, path).await?;
             for (version, fallen) in falls.values(DOWNGRADED) {
                 let mut missed_report = fallen & &*falls.installations(FEWER_NODES);
                 // On the last day, the version has had no chance to return.
@@ -111,6 +107,48 @@ impl DeltaReader {
         }
         Ok(with_release_series(downgrades, path))
     }
+
+    /// Loads the `tracked` installations that are silent on the first of these days, as the field [`SILENT`].
+    async fn silent_at_start(
+        &self,
+        snapshot: &mut Transaction,
+        days: RangeInclusive<Day>,
+        path: &str,
+        tracked: &Bitmap,
+    ) -> sqlx::Result<Sets> {
+        let (start, last) = days.into_inner();
+        let mut sought = tracked - &*snapshot.sets(start, &[path]).await?.installations(path);
+
+        // The search ends when all are found, so leave out those that have no earlier version to find.
+        sought &= &*snapshot.sets(last, &[path]).await?.installations(path);
+        for sets in snapshot.sets_by_day(start + 1..=last, &[FIRST]).await?.values() {
+            sought -= &*sets.installations(FIRST);
+        }
+
+        let mut silent = Sets::default();
+        for day in snapshot.days_with(path).await?.into_iter().rev().filter(|day| *day < start) {
+            if sought.is_empty() {
+                break;
+            }
+            for (version, fell_silent) in self.falls(snapshot, day + 1, path).await?.values(SILENT) {
+                silent.add(SILENT, version, fell_silent & &sought);
+                sought -= fell_silent;
+            }
+
+            // A partly upgraded cluster isn't among those, but its earlier silences have ended.
+            sought -= &*self.deltas(snapshot, day, &[path]).await?.installations(path);
+        }
+        Ok(silent)
+    }
+
+    /// Loads a day's [falls](Transaction::version_falls), from its deltas if they have them.
+    async fn falls(&self, snapshot: &mut Transaction, day: Day, path: &str) -> sqlx::Result<Sets> {
+        if self.has_deltas(day) && path == self.rules.release_path {
+            self.deltas(snapshot, day, &[DOWNGRADED, FEWER_NODES, MISSING_NODE, SILENT]).await
+        } else {
+            snapshot.version_falls(day, path).await
+        }
+    }
 }
 
 impl Silences {
@@ -124,7 +162,7 @@ impl Silences {
 
         let mut falls = falls_between(&self.silent, SILENT, &versions, path);
         for (version, fallen) in self.falls.values(DOWNGRADED) {
-            falls.add(DOWNGRADED, version, fallen - at_least(version, fallen, &versions, path));
+            falls.add(DOWNGRADED, version, fallen - &*union(versions.get(path, version)));
         }
         self.falls = falls;
 

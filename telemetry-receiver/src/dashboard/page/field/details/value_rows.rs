@@ -171,19 +171,22 @@ impl ValueRow {
     /// Returns whether this is a prerelease from which every installation has upgraded.
     fn is_superseded_prerelease(&self) -> bool {
         let has_users = larger(self.selected, self.baseline).is_some_and(|share| share.count > 0);
-        let downgraded = self.changes.and_then(|changes| changes.downgraded);
-        self.filter.is_prerelease() && !has_users && downgraded.unwrap_or_default() == 0
+        self.filter.is_prerelease() && !has_users && self.downgraded() == 0
     }
 
     /// Returns whether any installation downgraded from this version, or from one of this series' versions.
     fn has_downgrades(&self) -> bool {
-        self.changes.and_then(|changes| changes.downgraded) > Some(0) || self.parts.iter().any(Self::has_downgrades)
+        self.downgraded() > 0 || self.parts.iter().any(Self::has_downgrades)
+    }
+
+    fn downgraded(&self) -> u64 {
+        self.changes.and_then(|changes| changes.downgraded).map_or(0, |share| share.count)
     }
 
     /// Returns the highest installation count in any of the row's columns.
     fn max_installations(&self) -> u64 {
         let ever_used = self.changes.map_or(0, |changes| changes.ever_used);
-        larger(self.selected, self.baseline).map_or(0, |share| share.count).max(ever_used)
+        larger(self.selected, self.baseline).map_or(0, |share| share.count).max(ever_used).max(self.downgraded())
     }
 }
 
