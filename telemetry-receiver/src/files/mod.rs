@@ -1,16 +1,19 @@
 //! File helpers: text decoding, archive detection and atomic file creation.
 
 pub(crate) mod live;
+pub(crate) mod temporary;
 
 use std::borrow::Cow;
 use std::ffi::OsString;
 use std::fmt::Display;
+use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use encoding_rs::UTF_8;
 use tempfile::NamedTempFile;
 
+use self::temporary::Temporary;
 use crate::failure::BoxError;
 use crate::system::{TEMPORARY_VARIABLE, temporary_directory};
 
@@ -81,22 +84,21 @@ pub(crate) fn archive_problem(start: &[u8]) -> Option<&'static str> {
 pub(crate) struct NewFile {
     pub(crate) file: NamedTempFile,
     path: PathBuf,
+    _partial: Temporary,
+    _lock: File,
 }
 
 impl NewFile {
     /// Fails if the path exists.
     pub(crate) fn create(path: &Path) -> io::Result<Self> {
+        temporary::delete_abandoned(path);
         if path.symlink_metadata().is_ok() {
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, "the file already exists"));
         }
 
-        // The temporary name looks like `backup.sqlite.Xq3f9a.part`.
-        let prefix = with_suffix(Path::new(path.file_name().unwrap_or_default()), ".");
-        let mut builder = tempfile::Builder::new();
-        builder.prefix(&prefix).suffix(".part");
-
-        let file = builder.make_in(directory(path), telemetry_files::create_private)?;
-        Ok(Self { file, path: path.to_owned() })
+        let (file, lock) = temporary::create_partial(path)?;
+        let partial = Temporary::file(file.path());
+        Ok(Self { file, path: path.to_owned(), _partial: partial, _lock: lock })
     }
 
     /// Syncs the file and moves it to its final path.
