@@ -15,8 +15,8 @@ const GCM_RECORD_LIMIT: u64 = 1 << 24;
 /// The sequence number would wrap before a ChaCha20-Poly1305 key reaches its limit (RFC 8446, section 5.5).
 const CHACHA20_RECORD_LIMIT: u64 = u64::MAX;
 
-/// The suites, in order of preference. ChaCha20 comes first, because most processors that need this provider have no
-/// AES instructions.
+/// The suites, in order of preference. ChaCha20-Poly1305 comes first, because it is faster than AES on the many
+/// processors that have no AES instructions.
 pub(super) static ALL: [SupportedCipherSuite; 9] = [
     // RFC 8446, appendix B.4.
     SupportedCipherSuite::Tls13(&Tls13CipherSuite {
