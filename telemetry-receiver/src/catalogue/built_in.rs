@@ -21,7 +21,7 @@ impl Catalogue {
         let place = |field: &Field| built_in.paths().position(|path| field.is_built_in && path == field.path);
         self.fields.sort_by_cached_key(|field| place(field).unwrap_or(usize::MAX));
         self.rebuild_tree();
-        self.derive_increases();
+        self.derive_counters();
         Ok(())
     }
 }

@@ -16,6 +16,8 @@ mod concurrency;
 mod copy;
 #[path = "../receiver/copy_retention.rs"]
 mod copy_retention;
+#[path = "../receiver/counter_labels.rs"]
+mod counter_labels;
 #[path = "../receiver/damaged_sets.rs"]
 mod damaged_sets;
 #[path = "../receiver/dashboard.rs"]
@@ -59,6 +61,8 @@ mod outages;
 mod passwords;
 mod pooling;
 mod query_plans;
+#[path = "../receiver/rates.rs"]
+mod rates;
 #[allow(dead_code, reason = "some of it is for the tests of single fields")]
 #[path = "../receiver/recount.rs"]
 mod recount;

@@ -39,7 +39,8 @@ const WEEK_PREFIX: &str = ".week.";
 /// Looks up a non-identifier field for a page or filter. Catalogue fields take precedence over derived ones.
 pub(crate) fn counted_field<'a>(catalogue: &'a Catalogue, path: &str) -> Option<&'a Field> {
     let derived = || derived_fields().iter().chain(&catalogue.increases).find(|field| field.path == path);
-    catalogue.field(path).or_else(derived).filter(|field| field.kind != Kind::Identifier)
+    let field = catalogue.field(path).or_else(derived).or_else(|| catalogue.label_counters.get(path));
+    field.filter(|field| field.kind != Kind::Identifier)
 }
 
 /// Returns the path of the sets that pages show for a field. Counters use their [weekly special field](week_of).

@@ -25,7 +25,7 @@ use super::query::totals::by_version::ByVersionCache;
 use super::sheet::Sheet;
 use super::url_parameters::FieldTable;
 use crate::catalogue::field::{Field, Kind};
-use crate::catalogue::filter::{AGAINST, PERIOD, counted_field};
+use crate::catalogue::filter::{AGAINST, PERIOD};
 
 const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
@@ -41,7 +41,7 @@ pub(super) async fn respond(
     let catalogue = query.catalogue;
     let path = name.strip_prefix("fields/");
     let field = match path {
-        Some(path) => Some(counted_field(catalogue, path).ok_or(PageError::NOT_FOUND)?),
+        Some(path) => Some(query.audience.field(catalogue, path).ok_or(PageError::NOT_FOUND)?),
         None if name == "releases" => catalogue.field(catalogue.release()),
         None => None,
     };

@@ -45,8 +45,8 @@ pub(super) static VERSION: StoredKind = StoredKind { combination: Combination::V
 /// The kind of the receiver's own numbers of reports and nodes. With a scale, the nodes would be totalled like a counter.
 pub(super) static SUM: StoredKind = StoredKind { combination: Combination::Sum, buckets: Buckets::None };
 
-/// The kind of a lifetime total's increase.
-pub(super) static INCREASE: StoredKind =
+/// The kind of a lifetime total's increase, and of a label counter.
+pub(super) static DERIVED_COUNTER: StoredKind =
     StoredKind { combination: Combination::Sum, buckets: Buckets::Of(Scale::Whole) };
 
 impl StoredKind {

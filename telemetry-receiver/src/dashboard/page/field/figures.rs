@@ -5,6 +5,7 @@ use crate::catalogue::field::Kind;
 use crate::dashboard::audience::Share;
 use crate::dashboard::format::{DASH, TOTAL_DIGITS, Unit, short_day};
 use crate::dashboard::page::context::Context;
+use crate::dashboard::page::rates::Rate;
 use crate::dashboard::page::{Figure, counters};
 use crate::dashboard::query::segment::Distribution;
 use crate::dashboard::query::segment::comparison::Baseline;
@@ -15,7 +16,8 @@ use crate::values::day::Day;
 /// Builds the headline figures above the chart.
 pub(super) fn figures(context: &Context<'_>, details: &Details<'_>, distribution: &Distribution<'_>) -> Vec<Figure> {
     let field = details.field;
-    let mut figures = Vec::from_iter(total_figure(context, details));
+    let mut figures = Vec::from_iter(Rate::new(context, field).map(|rate| rate.figure(context)));
+    figures.extend(total_figure(context, details));
 
     if details.shape.has_users()
         && let Some(users) = distribution.share(&RowFilter::users(field))

@@ -22,6 +22,14 @@ pub(crate) fn all(catalogue: &Catalogue) -> Vec<&Field> {
     fields
 }
 
+/// Returns what the overview compares by version in a field's place: its label counters, or else the field itself.
+pub(crate) fn compared_by_version<'c>(catalogue: &'c Catalogue, field: &'c Field) -> Vec<&'c Field> {
+    match catalogue.label_sum(&field.path) {
+        Some(sum) => [vec![sum], catalogue.label_counters_of(field)].concat(),
+        None => vec![field],
+    }
+}
+
 /// Returns whether a field on the overview can have a highlight. `all` is the last day's segment.
 pub(crate) fn can_have_highlight(query: &Query<'_>, field: &Field, all: &Segment) -> bool {
     ByVersion::has_highlights(query)
@@ -37,11 +45,12 @@ pub(crate) fn lacks_its_total(field: &Field, all: &Segment) -> bool {
 
 /// Loads the fields on the overview that can have a highlight, counters first.
 pub(crate) async fn read_with_highlights<'c>(query: &Query<'c>) -> sqlx::Result<Vec<&'c Field>> {
-    let mut fields = all(query.catalogue);
+    let fields = all(query.catalogue);
     let gauges = fields.iter().filter(|field| has_total(field) && !field.is_counter());
     let paths: Vec<_> = gauges.map(|field| field.path.as_str()).collect();
     let Some(segment) = query.segment(query.timeline.last, &paths).await? else { return Ok(Vec::new()) };
 
+    let mut fields: Vec<_> = fields.into_iter().flat_map(|field| compared_by_version(query.catalogue, field)).collect();
     fields.retain(|field| can_have_highlight(query, field, &segment) && !lacks_its_total(field, &segment));
     fields.sort_by_key(|field| !field.is_counter());
     Ok(fields)

@@ -63,6 +63,10 @@ impl<'a> CounterDay<'a> {
         Ok(self.sets)
     }
 
+    pub(super) fn overflows(&self) -> &Bitmap {
+        &self.overflows
+    }
+
     pub(in crate::dashboard::query) fn has_overflow(&self, senders: &Bitmap) -> bool {
         senders.intersect(&self.overflows)
     }

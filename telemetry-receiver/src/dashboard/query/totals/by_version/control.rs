@@ -46,7 +46,7 @@ impl<'r> ControlGroup<'r> {
         installations -= before | after;
 
         let pairs = Pairs::new(earlier, later, &installations);
-        let [rose, fell] = if later.field.is_counter() {
+        let [rose, fell] = if later.values.field.is_counter() {
             Default::default()
         } else {
             [later.higher_than(earlier), earlier.higher_than(later)].map(|moved| moved & &installations)

@@ -22,7 +22,7 @@ const MIN_SIGN_TEST: f64 = 5.0;
 /// A gauge *only grows* if the control group moved to a higher bucket this many times as often as to a lower one.
 const ONLY_GROWS_FACTOR: u64 = 10;
 
-/// Running sums over pairs of reports. Each difference is the later daily value minus the earlier one.
+/// Running sums over pairs of reports. Each difference is the later daily value or rate minus the earlier one.
 #[derive(Default)]
 pub(super) struct Differences {
     sum: f64,
@@ -56,16 +56,18 @@ pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, diffe
 impl Differences {
     /// Adds the pairs of reports that these installations sent on two days.
     pub(super) fn add(&mut self, earlier: &Reports<'_>, later: &Reports<'_>, installations: &Bitmap) {
-        let mut pairs = HashMap::<u32, Averages>::new();
-        for (value, senders) in earlier.daily_values(installations) {
-            for installation in senders.iter() {
-                pairs.entry(installation).or_default().before = value;
-            }
+        // Without a denominator in both reports, a pair has no two rates to compare. Its events still count in the sums.
+        let mut installations = installations.clone();
+        for denominator in [earlier, later].into_iter().filter_map(|reports| reports.denominator.as_ref()) {
+            installations &= &denominator.with_any;
         }
-        for (value, senders) in later.daily_values(installations) {
-            for installation in senders.iter() {
-                pairs.entry(installation).or_default().after = value;
-            }
+
+        let mut pairs = HashMap::<u32, Averages>::new();
+        for (installation, value) in earlier.quotients(&installations) {
+            pairs.entry(installation).or_default().before = value;
+        }
+        for (installation, value) in later.quotients(&installations) {
+            pairs.entry(installation).or_default().after = value;
         }
 
         for Averages { before, after } in pairs.into_values() {

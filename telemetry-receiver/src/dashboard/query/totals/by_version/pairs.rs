@@ -14,11 +14,14 @@ pub(super) struct Pairs {
     with_any: Bitmap,
 }
 
-/// A field's sum over a set of reports, and the number of days that they cover.
+/// A field's sum over a set of reports, and what it can be divided by.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Rate {
     sum: f64,
+    /// The number of days that the reports cover.
     days: f64,
+    /// The sum of a rate's denominator. For any other field, it is the number of days.
+    denominator: f64,
     /// The number of reports with a value above 0. This is the sample size, so it is never weighted.
     reports_with_any: u64,
 }
@@ -29,7 +32,7 @@ impl Pairs {
         Self {
             before: Rate::new(earlier, installations),
             after: Rate::new(later, installations),
-            with_any: (installations & &earlier.with_any) | (installations & &later.with_any),
+            with_any: (installations & &earlier.values.with_any) | (installations & &later.values.with_any),
         }
     }
 
@@ -58,22 +61,25 @@ impl Pairs {
         if self.with_any.cardinality() < MIN_INSTALLATIONS || compared_reports < MIN_COMPARED_REPORTS {
             return None;
         }
-        Some(Averages { before: self.before.per_day()?, after: self.after.per_day()? })
+        Some(Averages { before: self.before.quotient()?, after: self.after.quotient()? })
     }
 }
 
 impl Rate {
     pub(super) fn new(reports: &Reports<'_>, installations: &Bitmap) -> Self {
+        let days = reports.days(installations) as f64;
         Self {
-            sum: reports.sum(installations),
-            days: reports.days(installations) as f64,
-            reports_with_any: installations.and_cardinality(&reports.with_any),
+            sum: reports.values.sum(installations),
+            days,
+            denominator: reports.denominator.as_ref().map_or(days, |denominator| denominator.sum(installations)),
+            reports_with_any: installations.and_cardinality(&reports.values.with_any),
         }
     }
 
     pub(super) fn add(&mut self, other: Self) {
         self.sum += other.sum;
         self.days += other.days;
+        self.denominator += other.denominator;
         self.reports_with_any += other.reports_with_any;
     }
 
@@ -81,15 +87,21 @@ impl Rate {
         (self.days > 0.0).then(|| self.sum / self.days)
     }
 
+    /// Returns a rate, or any other field's sum per day.
+    pub(super) fn quotient(self) -> Option<f64> {
+        (self.denominator > 0.0).then(|| self.sum / self.denominator)
+    }
+
     fn without(self, part: Self) -> Self {
         Self {
             sum: self.sum - part.sum,
             days: self.days - part.days,
+            denominator: self.denominator - part.denominator,
             reports_with_any: self.reports_with_any - part.reports_with_any,
         }
     }
 
     fn weighted(self, weight: f64) -> Self {
-        Self { sum: weight * self.sum, days: weight * self.days, ..self }
+        Self { sum: weight * self.sum, days: weight * self.days, denominator: weight * self.denominator, ..self }
     }
 }

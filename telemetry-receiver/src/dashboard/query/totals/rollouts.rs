@@ -1,0 +1,147 @@
+//! Finds the versions that have never sent a counter, which a rate must leave out.
+//!
+//! Products omit a counter that is 0, so a single report doesn't show whether its sender has the counter at all. If
+//! 2.0 adds `failed` and 1.0 counted as 0 failures, the upgrades to 2.0 would look like a rising rate.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use croaring::Bitmap;
+
+use super::versions::{rows, version_path};
+use crate::catalogue::field::Field;
+use crate::dashboard::query::Query;
+use crate::dashboard::query::known_days::KnownDay;
+use crate::store::sets::{ALL, OLDEST, REPORTS, Sets, persistent, union};
+use crate::values::day::WEEK;
+
+/// Stands for the reports without a version, which are treated like one more version.
+const NO_VERSION: &str = "";
+
+/// The versions of the period, and the counters that each has sent. A filter doesn't affect them.
+#[derive(Default)]
+pub(super) struct Rollouts {
+    versions: BTreeSet<String>,
+    /// The versions that have sent a counter, keyed by its path.
+    senders: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Rollouts {
+    /// Reads all counters in one pass, and loads each only on the days with a version that hasn't sent it yet.
+    pub(super) async fn read(query: &Query<'_>, counters: &[&Field]) -> sqlx::Result<Self> {
+        let mut rollouts = Self::default();
+        if counters.is_empty() {
+            return Ok(rollouts);
+        }
+        rollouts.senders.extend(counters.iter().map(|counter| (counter.path.clone(), BTreeSet::new())));
+
+        for day in searched_days(query) {
+            rollouts.add_day(query, day).await?;
+        }
+        Ok(rollouts)
+    }
+
+    /// Returns the versions that have never sent one of these counters.
+    pub(super) fn versions_without(&self, counters: [&Field; 2]) -> BTreeSet<String> {
+        let senders = counters.into_iter().filter_map(|counter| self.senders.get(&counter.path));
+        senders.flat_map(|senders| self.versions.difference(senders)).cloned().collect()
+    }
+
+    async fn add_day(&mut self, query: &Query<'_>, day: KnownDay) -> sqlx::Result<()> {
+        let path = version_path(query);
+        let sets = query.stored_sets(day, &[ALL, path, OLDEST]).await?;
+        let reported = sets.installations(ALL);
+        let [newest, oldest] = [path, OLDEST].map(|path| by_version(&sets, path, &reported));
+        self.versions.extend(newest.keys().chain(oldest.keys()).cloned());
+
+        let is_undecided = |senders: &BTreeSet<String>| newest.keys().any(|version| !senders.contains(version));
+        let undecided: Vec<_> = self.senders.iter_mut().filter(|(_, senders)| is_undecided(senders)).collect();
+        if undecided.is_empty() {
+            return Ok(());
+        }
+
+        let mixed = with_several_versions(query, day, &newest, &oldest).await?;
+        for (counter, senders) in undecided {
+            let with_counter = &*query.stored_sets(day, &[counter]).await?.installations(counter) - &mixed;
+            let versions = newest.iter().filter(|(_, installations)| installations.intersect(&with_counter));
+            senders.extend(versions.map(|(version, _)| version.clone()));
+        }
+        Ok(())
+    }
+}
+
+/// Returns those of a day's `senders` whose newest or oldest node runs one of these versions.
+pub(super) async fn running(
+    query: &Query<'_>,
+    day: KnownDay,
+    senders: &Bitmap,
+    versions: &BTreeSet<String>,
+) -> sqlx::Result<Bitmap> {
+    let mut running = Bitmap::new();
+    if versions.is_empty() {
+        return Ok(running);
+    }
+
+    let path = version_path(query);
+    let sets = query.stored_sets(day, &[path, OLDEST]).await?;
+    for (version, installations) in [path, OLDEST].into_iter().flat_map(|path| by_version(&sets, path, senders)) {
+        if versions.contains(&version) {
+            running |= installations;
+        }
+    }
+    Ok(running)
+}
+
+/// Returns the days that a page's rates can cover: the period and the week before it. For a fleet whose charts are
+/// weekly, that is only the last week and one day of each other week.
+fn searched_days(query: &Query<'_>) -> Vec<KnownDay> {
+    let last = query.timeline.last;
+    let mut days = query.days.among(query.url.period.first_day(last) - WEEK..=last);
+    if query.is_large_fleet() {
+        days.retain(|day| last - day.day() < WEEK || (last - day.day()) % WEEK == 0);
+    }
+    days
+}
+
+/// Returns the installations whose reports of one day may come from several versions. The day of a rollback can have
+/// the newer version's counter, and the older version's number.
+async fn with_several_versions(
+    query: &Query<'_>,
+    day: KnownDay,
+    newest: &BTreeMap<String, Bitmap>,
+    oldest: &BTreeMap<String, Bitmap>,
+) -> sqlx::Result<Bitmap> {
+    let reports = query.stored_sets(day, &[REPORTS]).await?;
+    let several = reports.values(REPORTS).filter(|(count, _)| *count != "1").map(|(_, installations)| installations);
+    let several = &*union(several) & &*union(newest.values());
+    if several.is_empty() {
+        return Ok(several);
+    }
+
+    // Values carry forward between reports, so the previous day holds the version of the previous report.
+    let mut previous = BTreeMap::new();
+    if let Some(day_before) = query.days.get(day.day() - 1) {
+        let path = version_path(query);
+        previous = by_version(&query.stored_sets(day_before, &[path]).await?, path, &persistent(&several));
+    }
+
+    let mut mixed = Bitmap::new();
+    for (version, installations) in oldest.iter().chain(&previous).filter(|(version, _)| *version != NO_VERSION) {
+        mixed |= newest.get(version).map_or_else(|| installations.clone(), |same| installations - same);
+    }
+    Ok(mixed & several)
+}
+
+/// Groups these installations by a version field. Versions without any of them are left out.
+fn by_version(sets: &Sets, path: &str, installations: &Bitmap) -> BTreeMap<String, Bitmap> {
+    let mut groups = BTreeMap::new();
+    for (version, row) in rows(sets, path) {
+        groups.insert(version, &*union(row.into_values()) & installations);
+    }
+
+    // If the releases are labels, no installation has an oldest node.
+    if path != OLDEST {
+        groups.insert(NO_VERSION.to_owned(), installations - &*union(groups.values()));
+    }
+    groups.retain(|_, installations| !installations.is_empty());
+    groups
+}
