@@ -8,8 +8,8 @@ use std::ops::RangeInclusive;
 
 use super::compare::Comparison;
 use super::model::{Names, persistent};
-use super::senders::COUNTERS;
-use super::senders::declared_fields;
+use super::senders::{ALL_SEARCHES, COUNTERS, SEARCHES, SLOW_SEARCHES, declared_fields};
+use crate::catalogue::filter::encoded;
 use crate::store::sets::ACTIVE;
 use crate::store::tests::support::DELETE_DELTAS;
 use crate::store::tests::visitor::Visitor;
@@ -18,10 +18,11 @@ use crate::values::fields::ANY;
 
 /// Pages that read deltas or stored counter sums, either directly or through a filter. The overview comes last,
 /// because it shows the tables that the field pages have cached. `vs=start` bypasses the overview's own cache.
-const PAGES_WITH_DELTAS: [&str; 16] = [
+const PAGES_WITH_DELTAS: [&str; 18] = [
     "/?os=a", "/?_left=os:a", "/?_left=ssl:true", "/?_left=size:1..", "/?_left=size:3..4", "/?_back=25.0",
     "/fields/version", "/fields/os?_mixed=false", "/fields/os?size=3..", "/fields/ssl?_new=true", "/fields/size",
-    "/fields/_oldest", "/fields/calls", "/fields/calls?os=a", "/fields/orders~increase", "/?vs=start",
+    "/fields/_oldest", "/fields/calls", "/fields/calls?os=a", "/fields/orders~increase", "/fields/crashes",
+    "/fields/searches", "/?vs=start",
 ];
 
 /// An optional `(field, value)` filter.
@@ -59,6 +60,10 @@ pub(super) async fn assert_pages(comparison: &Comparison<'_>, today: Day) {
         pages.assert_counter(counter, "_nodes=1..&vs=start", None).await;
     }
     pages.assert_counter("crashes", "ssl=true", Some(("ssl", "true"))).await;
+    for filter in [None, Some(("os", "a"))] {
+        pages.assert_rate(filter).await;
+        pages.assert_share_of_events(filter).await;
+    }
     pages.assert_equal_without_deltas().await;
 }
 
@@ -187,9 +192,73 @@ impl Pages<'_> {
             return;
         }
 
+        let days = self.last_week(first, filter).await;
+        let sum: i64 = days.iter().map(|(day, names)| self.comparison.timeline.sum(counter, *day, names)).sum();
+
+        // Allow 5%: the page may round to two significant digits, and stored values are approximate.
+        let expected = sum as f64 / days.len() as f64;
+        assert!((total.number - expected).abs() <= 0.05 * expected, "{counter}?{query}: {total:?}, not {expected}");
+    }
+
+    /// Checks that the crashes per call leave out the versions that never sent one of the two.
+    async fn assert_rate(&self, filter: Filter) {
+        let timeline = &self.comparison.timeline;
+        let (Some(&first_crash), Some(&first_call)) =
+            (self.days_with("crashes").await.first(), self.days_with("calls").await.first())
+        else {
+            return;
+        };
+        if !self.has_all_sets(self.last - 6..=self.last) || !self.is_model_current(self.last - 6..=self.last) {
+            return;
+        }
+
+        let searched = || self.with_sets.range(self.last - 96..=self.last);
+        let [with_crashes, with_calls] = ["crashes", "calls"]
+            .map(|counter| searched().flat_map(|day| timeline.versions_with(counter, *day)).collect::<Names>());
+        let has_both = |version: &&str| with_crashes.contains(*version) && with_calls.contains(*version);
+
+        let mut days = self.last_week(first_crash.max(first_call), filter).await;
+        for (day, names) in &mut days {
+            names.retain(|name| {
+                timeline.recent(*day).contains(name) && timeline.versions(name, *day).iter().all(has_both)
+            });
+        }
+        self.assert_quotient("crashes", "calls", &days, filter).await;
+    }
+
+    async fn assert_share_of_events(&self, filter: Filter) {
+        let Some(&first) = self.days_with(SEARCHES).await.first() else { return };
+        if self.has_all_sets(self.last - 6..=self.last) && self.is_model_current(self.last - 6..=self.last) {
+            self.assert_quotient(SLOW_SEARCHES, ALL_SEARCHES, &self.last_week(first, filter).await, filter).await;
+        }
+    }
+
+    /// Checks the figure that the page of a rate leads with.
+    async fn assert_quotient(&self, counter: &str, denominator: &str, days: &[(Day, Names)], filter: Filter) {
+        let query = filter.map(|(field, value)| format!("{field}={value}")).unwrap_or_default();
+        let page = self.visitor.page(&format!("/fields/{}?{query}", encoded(counter))).await;
+        if page.find_figure("Daily total").is_none() {
+            return;
+        }
+
+        let sum = |field| days.iter().map(|(day, names)| self.comparison.timeline.sum(field, *day, names)).sum::<i64>();
+        let shown = page.number("");
+        if sum(denominator) == 0 {
+            return assert_eq!(shown, "–", "{counter}?{query}");
+        }
+
+        let expected = sum(counter) as f64 / sum(denominator) as f64;
+        let number: f64 = shown.split(['%', ' ']).next().unwrap().trim_start_matches('>').parse().unwrap();
+        let rate = if shown.ends_with('%') { number / 100.0 } else { number };
+        assert!((rate - expected).abs() <= 0.05 * expected, "{counter}?{query}: {shown}, not {expected}");
+    }
+
+    /// Returns the days of the last week from `first` on, each with the installations whose reports a counter sums.
+    async fn last_week(&self, first: Day, filter: Filter) -> Vec<(Day, Names)> {
         let selected = self.selected(self.last, filter);
         let followed = persistent(selected.clone());
-        let mut days: BTreeSet<_> = self.with_sets.range(week).copied().filter(|day| *day >= first).collect();
+        let week = self.with_sets.range(self.last - 6..=self.last);
+        let mut days: BTreeSet<_> = week.copied().filter(|day| *day >= first).collect();
         if let Some((field, _)) = filter
             && 2 * followed.len() < selected.len()
         {
@@ -198,16 +267,12 @@ impl Pages<'_> {
             days.retain(|day| !lacking.contains(day) || !has_one_day_senders(*day));
         }
 
-        let mut sum = 0;
-        for &day in &days {
+        let senders = |day| {
             let of_day = self.selected(day, filter);
             let for_one_day = &of_day - &persistent(of_day.clone());
-            sum += self.comparison.timeline.sum(counter, day, &(&followed | &for_one_day));
-        }
-
-        // Allow 5%: the page may round to two significant digits, and stored values are approximate.
-        let expected = sum as f64 / days.len() as f64;
-        assert!((total.number - expected).abs() <= 0.05 * expected, "{counter}?{query}: {total:?}, not {expected}");
+            (day, &followed | &for_one_day)
+        };
+        days.into_iter().map(senders).collect()
     }
 
     /// Returns the end of the earliest week with which a counter can be compared. It was first stored on `first`.
