@@ -22,13 +22,16 @@ pub fn install_provider() {
 }
 
 /// Returns the first provider that is available: the installed one, the one built into `rustls`, Graviola, or our own.
-///
-/// Graviola precedes ours because it has a post-quantum key exchange, and accepts more certificates.
 pub(crate) fn provider() -> Option<Arc<CryptoProvider>> {
     if let Some(installed) = CryptoProvider::get_default() {
         return Some(Arc::clone(installed));
     }
-    built_in().or_else(graviola).or_else(fallback).map(Arc::new)
+    built_in().or_else(bundled).map(Arc::new)
+}
+
+/// Graviola precedes our own provider, because it has a post-quantum key exchange, and ECDSA with SHA-512.
+fn bundled() -> Option<CryptoProvider> {
+    graviola().or_else(fallback)
 }
 
 /// Returns the provider that the program's `rustls` was built with.
@@ -66,5 +69,17 @@ fn fallback() -> Option<CryptoProvider> {
     cfg_select! {
         feature = "ring" => Some(fallback::provider()),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fallback_is_used_only_where_graviola_is_unavailable() {
+        let first_group = |provider: Option<CryptoProvider>| Some(provider?.kx_groups[0].name());
+
+        assert_eq!(first_group(bundled()), first_group(graviola()).or_else(|| first_group(fallback())));
     }
 }

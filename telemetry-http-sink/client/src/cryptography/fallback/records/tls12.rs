@@ -111,7 +111,7 @@ impl MessageEncrypter for Protection {
     fn encrypt(&mut self, message: OutboundPlainMessage<'_>, sequence: u64) -> Result<OutboundOpaqueMessage, Error> {
         let content_len = message.payload.len();
         let explicit_nonce: &[u8] = match self.format {
-            // The sender chooses any value that never repeats. RFC 5288, section 3 suggests the sequence number.
+            // The sender chooses any value that never repeats. RFC 5288, section 3 allows the sequence number.
             NonceFormat::Gcm => &sequence.to_be_bytes(),
             NonceFormat::ChaCha20 => &[],
         };

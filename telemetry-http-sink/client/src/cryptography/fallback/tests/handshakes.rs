@@ -82,3 +82,15 @@ fn random_bytes_differ_each_time() {
 
     assert_ne!(random(), random());
 }
+
+#[test]
+fn tls12_suites_accept_only_the_signatures_of_their_key_type() {
+    for suite in super::super::provider().cipher_suites {
+        let rustls::SupportedCipherSuite::Tls12(suite) = suite else { continue };
+        let is_rsa = |name: Option<&str>| name.unwrap().contains("RSA");
+
+        for scheme in suite.sign {
+            assert_eq!(is_rsa(scheme.as_str()), is_rsa(suite.common.suite.as_str()), "{suite:?}: {scheme:?}");
+        }
+    }
+}

@@ -20,7 +20,7 @@ use rustls::{
 
 const SERVER_NAME: &str = "telemetry.example.com";
 
-/// Returns `rustls`' own provider, which shares none of the fallback's code.
+/// Returns `rustls`' own provider, which shares `ring` and the signature verifiers with the fallback, but none of our code.
 #[allow(deprecated, reason = "tests need no post-quantum key exchange, which `ring` lacks")]
 fn reference() -> CryptoProvider {
     rustls::crypto::ring::default_provider()

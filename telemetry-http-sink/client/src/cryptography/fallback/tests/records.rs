@@ -1,5 +1,7 @@
 //! Valid, damaged, truncated and oversized records, for every suite.
 
+use std::collections::HashSet;
+
 use rustls::crypto::cipher::OutboundPlainMessage;
 use rustls::{Connection, ConnectionTrafficSecrets, ContentType, Error, ProtocolVersion, SupportedCipherSuite};
 
@@ -38,10 +40,10 @@ fn equal_content_is_never_encrypted_alike() {
     for suite in reference().cipher_suites {
         let mut client = Setup::with_suite(suite).connect().unwrap().client;
 
-        let first = ciphertext(send(&mut client, &content));
-        let second = ciphertext(send(&mut client, &content));
+        // This many records need a second byte of the sequence number.
+        let distinct: HashSet<_> = (0..300).map(|_| ciphertext(send(&mut client, &content))).collect();
 
-        assert_ne!(first, second, "{suite:?}");
+        assert_eq!(distinct.len(), 300, "{suite:?}");
     }
 }
 
