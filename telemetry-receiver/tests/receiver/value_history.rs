@@ -231,8 +231,8 @@ fn installation_without_a_version_has_left_its_release_but_may_have_had_any_othe
 #[test]
 fn history_has_no_links_that_would_select_other_versions_too() {
     let lines = shop_lines(1..=6, [22, 15, 8, 1], |number, days_ago| match (number, days_ago) {
-        (1, _) | (2, 22) => ("7", json!({})),
-        (3, 22) => ("7.1", json!({})),
+        (1, _) | (2, 8..) => ("7", json!({})),
+        (3, 8..) => ("7.1", json!({})),
         _ => ("7.1.1", json!({})),
     });
     let receiver = with_lines(&json!([]), &[], lines);
