@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::catalogue::Catalogue;
-use crate::catalogue::filter::{
+use crate::filter::{
     AGAINST, DOWNGRADED, GONE, HISTORY_GROUPS, LARGEST, NEWCOMERS, PERIOD, Selection, TABLE, is_comparison, is_ignored,
 };
 use crate::values::day::{Day, WEEK};

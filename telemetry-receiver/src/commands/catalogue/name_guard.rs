@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::samples::Samples;
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::Kind;
-use crate::catalogue::guess::survey::{MIN_SENDERS, SenderSet, SurveyedPath};
-use crate::catalogue::guess::{Guess, GuessedField, Line, Reason, installation};
+use crate::draft::survey::{MIN_SENDERS, SenderSet, SurveyedPath};
+use crate::draft::{Guess, GuessedField, Line, Reason, installation};
 
 /// How to recognize what only one sender has. Each group holds reports that probably come from one sender.
 #[derive(PartialEq)]

@@ -5,8 +5,8 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher;
 
-use crate::catalogue::guess::installation::identify;
 use crate::commands::report_files::{Entry, Object, time};
+use crate::draft::installation::identify;
 use crate::values::day::Day;
 
 /// The hash set is cleared at this size to bound memory use. A retry usually follows soon after the original.

@@ -1,6 +1,6 @@
 //! The name under which a browser saves a download.
 
-use crate::catalogue::filter::{Selection, encoded};
+use crate::filter::{Selection, encoded};
 
 /// Keeps a name under 150 characters with its extension, because Windows limits the whole path of a workbook.
 const MAX_BYTES: usize = 140;

@@ -25,7 +25,7 @@ use super::query::totals::by_version::ByVersionCache;
 use super::sheet::Sheet;
 use super::url_parameters::FieldTable;
 use crate::catalogue::field::{Field, Kind};
-use crate::catalogue::filter::{AGAINST, PERIOD};
+use crate::filter::{AGAINST, PERIOD};
 
 const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 

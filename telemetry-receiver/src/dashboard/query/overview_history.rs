@@ -9,7 +9,7 @@ use super::segment::Segment;
 use super::segment::comparison::Comparison;
 use super::segment::row_filter::RowFilter;
 use super::trend::TrendDay;
-use crate::catalogue::filter::RELEASE;
+use crate::filter::RELEASE;
 use crate::values::day::Day;
 
 pub(crate) struct OverviewHistory {

@@ -1,11 +1,11 @@
 //! The figures beside the headline, which account for the growth over the period.
 
-use crate::catalogue::filter::{Condition, GONE, NEWCOMERS};
 use crate::dashboard::audience::DisplayCount;
 use crate::dashboard::format::{short_day, signed};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Figure, Text};
 use crate::dashboard::query::lifecycle::churn::Churn;
+use crate::filter::{Condition, GONE, NEWCOMERS};
 use crate::values::day::Day;
 
 /// Returns "New", "Returned", "Gone" and any other figures needed to add up to the growth.

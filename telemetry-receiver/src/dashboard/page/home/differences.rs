@@ -1,7 +1,6 @@
 //! The overview's first card: "Largest changes" or, with a filter, "Compared with all installations".
 
 use crate::catalogue::field::Field;
-use crate::catalogue::filter::{RELEASE, field_of_sets};
 use crate::dashboard::audience::MIN_SAMPLE_SIZE;
 use crate::dashboard::format::long_day;
 use crate::dashboard::page::context::Context;
@@ -9,6 +8,7 @@ use crate::dashboard::page::{Card, Name, ONE_OR_MORE, Row, Table, TableKind};
 use crate::dashboard::query::breakdown::differences::{self, Difference};
 use crate::dashboard::query::overview_history::OverviewHistory;
 use crate::dashboard::query::segment::comparison::Baseline;
+use crate::filter::{RELEASE, field_of_sets};
 
 /// Builds the "Largest changes" or "Compared with all installations" card, unless the baseline is too small.
 pub(super) fn card(

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use super::card_fields;
 use crate::catalogue::field::{Field, Kind};
-use crate::catalogue::filter::{Condition, RELEASE, Values};
-use crate::catalogue::guess::names::words;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::segment::comparison::Comparison;
 use crate::dashboard::query::segment::row_filter::RowFilter;
+use crate::draft::names::words;
+use crate::filter::{Condition, RELEASE, Values};
 use crate::store::tables::counts::Count;
 use crate::values::day::Day;
 use crate::values::ranges::{Range, Scale};

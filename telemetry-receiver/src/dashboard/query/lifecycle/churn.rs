@@ -5,11 +5,11 @@
 
 use croaring::Bitmap;
 
-use crate::catalogue::filter::Condition;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::segment::comparison::Comparison;
+use crate::filter::Condition;
 use crate::store::sets::{ACTIVE, Sets, persistent};
 use crate::values::day::Day;
 

@@ -1,9 +1,9 @@
 //! The two segments of installations that a page puts side by side.
 
 use super::Segment;
-use crate::catalogue::filter::counter_of_week;
 use crate::dashboard::error::PageError;
 use crate::dashboard::query::Query;
+use crate::filter::counter_of_week;
 use crate::store::sets::{Sets, is_special};
 use crate::values::day::{Day, WEEK};
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use croaring::Bitmap;
 
 use crate::catalogue::field::Kind;
-use crate::catalogue::filter::RELEASE;
 use crate::dashboard::query::Query;
+use crate::filter::RELEASE;
 use crate::store::sets::Sets;
 use crate::values::fields::ANY;
 use crate::values::version::development_build_of;

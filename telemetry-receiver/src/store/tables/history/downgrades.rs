@@ -26,7 +26,7 @@ use std::ops::RangeInclusive;
 use croaring::Bitmap;
 
 use super::deltas::DeltaReader;
-use crate::catalogue::filter::DOWNGRADED;
+use crate::filter::DOWNGRADED;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{ACTIVE, FIRST, NODES, OLDEST, RELEASE, Sets, digits_of, persistent, union};

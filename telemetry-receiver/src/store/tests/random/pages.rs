@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 use super::compare::Comparison;
 use super::model::{Names, persistent};
 use super::senders::{ALL_SEARCHES, COUNTERS, SEARCHES, SLOW_SEARCHES, declared_fields};
-use crate::catalogue::filter::encoded;
+use crate::filter::encoded;
 use crate::store::sets::ACTIVE;
 use crate::store::tests::support::DELETE_DELTAS;
 use crate::store::tests::visitor::Visitor;

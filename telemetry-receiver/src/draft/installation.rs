@@ -408,7 +408,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::catalogue::guess::tests::{objects, unsure};
+    use crate::draft::tests::{objects, unsure};
 
     fn uuid(number: usize) -> String {
         format!("81e9ca2a-8acc-41ed-b9d0-{number:012x}")

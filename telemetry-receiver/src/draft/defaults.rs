@@ -129,9 +129,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::catalogue::guess::find;
-    use crate::catalogue::guess::survey::SurveyedPath;
-    use crate::catalogue::guess::tests::objects;
+    use crate::draft::find;
+    use crate::draft::survey::SurveyedPath;
+    use crate::draft::tests::objects;
 
     /// Finds the defaults for 12 servers that report daily. `report` is called with the server and day numbers.
     fn defaults(days: usize, report: impl Fn(usize, usize) -> Value) -> Defaults {

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::line::Line;
 use self::names::{CAPACITIES, COMPONENTS, PRIVATE_NUMBERS, PathWords, TIMESTAMPS};
 use self::survey::{MIN_INSTALLATIONS, MIN_SENDERS, SurveyedPath};
-use super::value::MAX_LABEL_LENGTH;
+use crate::catalogue::value::MAX_LABEL_LENGTH;
 
 /// Shorter numbers with thousands separators, such as `3,201`, often all have the same length by chance.
 const MIN_IDENTIFIER_DIGITS: usize = 7;

@@ -63,8 +63,8 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::catalogue::guess::find;
-    use crate::catalogue::guess::tests::objects;
+    use crate::draft::find;
+    use crate::draft::tests::objects;
 
     /// Returns the likely counters when 12 servers each send `reports`.
     fn counters(reports: &[Value]) -> Vec<String> {

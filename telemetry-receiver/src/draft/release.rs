@@ -126,10 +126,10 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::catalogue::guess::find;
-    use crate::catalogue::guess::names::words;
-    use crate::catalogue::guess::survey::SurveyedPath;
-    use crate::catalogue::guess::tests::{objects, unsure};
+    use crate::draft::find;
+    use crate::draft::names::words;
+    use crate::draft::survey::SurveyedPath;
+    use crate::draft::tests::{objects, unsure};
 
     fn release_in(file: &str, reports: impl IntoIterator<Item = Value>) -> Choice<String> {
         let survey = SurveyedPath::new(&objects(reports));

@@ -23,8 +23,8 @@ pub(crate) use self::paths::{
     counted_field, counter_of_week, field_of_sets, shown_path, week_of,
 };
 pub(crate) use self::values::{ShortenedVersion, Values};
-use super::Catalogue;
-use super::field::{Kind, label_path_of};
+use crate::catalogue::Catalogue;
+use crate::catalogue::field::{Kind, label_path_of};
 use crate::values::version::release;
 
 /// A filter that selects the installations matching all of its conditions.
