@@ -41,7 +41,7 @@ CREATE TABLE telemetry_installation (
     erased BIGINT
 );
 
--- The days that have sets. `tables/day_states.rs` explains their stages.
+-- The days that have sets. `tables/days/day_states.rs` explains their stages.
 CREATE TABLE telemetry_day (
     day BIGINT PRIMARY KEY,
     -- The number of the newest report that was rolled up, negated while the day is in progress. NULL if the day is dirty.
@@ -54,7 +54,7 @@ CREATE TABLE telemetry_day (
 CREATE TABLE telemetry_set (
     day BIGINT NOT NULL,
     -- A path, or one of the built-in or special fields in `sets/mod.rs`. With `.+` before it, see `tables/history/deltas.rs`.
-    -- With `.increase.` before it, see `tables/field_names.rs`.
+    -- With `.increase.` before it, see `tables/days/field_names.rs`.
     field TEXT NOT NULL,
     value TEXT NOT NULL,
     installations BLOB NOT NULL,

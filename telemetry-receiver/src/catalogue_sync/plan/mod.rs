@@ -12,9 +12,9 @@ use super::{NO_CATALOGUE, banned, banned_but_listed, lost_identifier, refused_ty
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::sources::CatalogueFiles;
 use crate::catalogue::{COUNTRY, Catalogue};
-use crate::store::tables::definitions::{Author, Definitions};
-use crate::store::tables::field_rules::FieldRules;
-use crate::store::tables::field_rules::type_changes::TypeChange;
+use crate::store::tables::fields::definitions::{Author, Definitions};
+use crate::store::tables::fields::field_rules::FieldRules;
+use crate::store::tables::fields::field_rules::type_changes::TypeChange;
 
 /// The receiver that a plan is for.
 #[derive(Clone, Copy)]

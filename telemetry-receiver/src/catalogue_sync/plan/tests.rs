@@ -2,7 +2,9 @@ use serde_json::json;
 
 use super::*;
 use crate::catalogue::bans::Bans;
-use crate::store::tables::definitions::Author::{Command, PrivateReceiver as Private, PublicReceiver as Public};
+use crate::store::tables::fields::definitions::Author::{
+    Command, PrivateReceiver as Private, PublicReceiver as Public,
+};
 
 /// What the database knows about the field `port`, which its catalogue lists as a count.
 #[derive(Clone, Copy, Debug)]

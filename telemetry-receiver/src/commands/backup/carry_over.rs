@@ -14,7 +14,7 @@ use crate::store::database::lock::LockedStore;
 use crate::store::maintenance::erase_field::delete_values;
 use crate::store::maintenance::{erase, upgrade};
 use crate::store::rollup;
-use crate::store::tables::definitions::{ChangeError, Definitions};
+use crate::store::tables::fields::definitions::{ChangeError, Definitions};
 use crate::values::day::Day;
 use crate::values::identifier::Key;
 

@@ -8,7 +8,7 @@ use crate::failure::BoxError;
 use crate::policy::ACTIVE_DAYS;
 use crate::store::database::lock::LockedStore;
 use crate::store::maintenance::erase::{forget_day, restore_sets_of_empty_day};
-use crate::store::tables::day_states::{Calendar, week_before};
+use crate::store::tables::days::day_states::{Calendar, week_before};
 use crate::values::day::Day;
 
 /// Makes room for the reports of expired days, for `--replace`.

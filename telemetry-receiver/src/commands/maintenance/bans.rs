@@ -8,7 +8,7 @@ use crate::cli::options::EraseOptions;
 use crate::commands::terminal::{note, print};
 use crate::failure::BoxError;
 use crate::store::database::lock::LockedStore;
-use crate::store::tables::definitions::{Author, Definitions};
+use crate::store::tables::fields::definitions::{Author, Definitions};
 
 const IF_PERSONAL: &str = "If it held personal data, follow \"Erase a field that held personal data\" in the manual";
 

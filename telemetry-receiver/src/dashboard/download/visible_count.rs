@@ -3,7 +3,7 @@
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Audience;
 use crate::dashboard::sheet::SheetCell;
-use crate::store::tables::counts::Count;
+use crate::store::tables::days::counts::Count;
 
 /// A [`Count`] after it has been rounded and redacted for its audience.
 pub(super) struct VisibleCount<'a> {

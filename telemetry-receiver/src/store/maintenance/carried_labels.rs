@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use crate::catalogue::field::OTHER;
 use crate::policy::ACTIVE_DAYS;
 use crate::store::database::lock::LockedStore;
-use crate::store::tables::field_names::reported_path;
-use crate::store::tables::field_rules::FieldRules;
+use crate::store::tables::days::field_names::reported_path;
+use crate::store::tables::fields::field_rules::FieldRules;
 use crate::values::day::{Day, Days};
 use crate::values::fields::ANY;
 

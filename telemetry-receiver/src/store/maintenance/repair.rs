@@ -13,7 +13,7 @@ use crate::store::database::Store;
 use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
 use crate::store::sets::{ALL, DELTAS, Sets, is_reported_value};
-use crate::store::tables::sets::StoredSet;
+use crate::store::tables::days::sets::StoredSet;
 use crate::values::day::{Day, Days};
 
 /// The days that had damaged sets.

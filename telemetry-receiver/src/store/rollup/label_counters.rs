@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::node_reports::Node;
 use crate::catalogue::field::OTHER;
 use crate::catalogue::label_counters::{counter_of_label, sum_of_labels};
-use crate::store::tables::field_rules::FieldRules;
+use crate::store::tables::fields::field_rules::FieldRules;
 use crate::values::fields::MAX_INTEGER;
 
 pub(super) fn add_label_counters(node: &mut Node, rules: &FieldRules) {

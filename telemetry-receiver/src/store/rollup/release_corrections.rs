@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use super::node_reports::{BATCH_SIZE, Node, marked_release};
 use crate::store::database::lock::LockedStore;
-use crate::store::tables::field_rules::FieldRules;
+use crate::store::tables::fields::field_rules::FieldRules;
 
 /// The row numbers of the reports with an outdated release, by their correct release.
 #[derive(Default)]

@@ -4,7 +4,7 @@ use croaring::Bitmap;
 
 use super::support::{TestStore, day};
 use crate::store::sets::{ALL, Sets};
-use crate::store::tables::sets::batches;
+use crate::store::tables::days::sets::batches;
 
 /// The set {1, 2} in the portable Roaring bitmap format, which all releases read and write.
 const ONE_AND_TWO: &str = "3A30000001000000000001001000000001000200";

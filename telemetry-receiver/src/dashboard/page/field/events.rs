@@ -4,9 +4,9 @@ use super::details::value_rows::ValueRow;
 use crate::catalogue::field::Field;
 use crate::dashboard::format::{Unit, long_day, short_day};
 use crate::dashboard::page::context::Context;
+use crate::dashboard::page::counters::label_events::{LabelEvents, percent_cell};
+use crate::dashboard::page::counters::rates::{SHARE_OF_EVENTS, change_of_rate};
 use crate::dashboard::page::counters::{DAILY_TOTAL, in_the_last};
-use crate::dashboard::page::label_events::{LabelEvents, percent_cell};
-use crate::dashboard::page::rates::{SHARE_OF_EVENTS, change_of_rate};
 use crate::dashboard::page::{
     Card, Cell, Chart, ChartKind, Colour, Column, Name, Point, Row, Series, Table, TableKind, largest,
 };

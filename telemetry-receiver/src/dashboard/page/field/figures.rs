@@ -5,7 +5,7 @@ use crate::catalogue::field::Kind;
 use crate::dashboard::audience::Share;
 use crate::dashboard::format::{DASH, TOTAL_DIGITS, Unit, short_day};
 use crate::dashboard::page::context::Context;
-use crate::dashboard::page::rates::Rate;
+use crate::dashboard::page::counters::rates::Rate;
 use crate::dashboard::page::{Figure, counters};
 use crate::dashboard::query::segment::Distribution;
 use crate::dashboard::query::segment::comparison::Baseline;

@@ -7,7 +7,7 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::totals::by_version::ByVersion;
 use crate::dashboard::query::totals::has_total;
-use crate::store::tables::sets::batches;
+use crate::store::tables::days::sets::batches;
 
 /// Returns the fields shown on the overview's cards.
 pub(crate) fn all(catalogue: &Catalogue) -> Vec<&Field> {

@@ -10,7 +10,7 @@ use crate::dashboard::query::segment::comparison::Comparison;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::draft::names::words;
 use crate::filter::{Condition, RELEASE, Values};
-use crate::store::tables::counts::Count;
+use crate::store::tables::days::counts::Count;
 use crate::values::day::Day;
 use crate::values::ranges::{Range, Scale};
 use crate::values::version::compare_versions;

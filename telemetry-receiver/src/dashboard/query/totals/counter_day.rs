@@ -1,7 +1,7 @@
 //! Lazily loads one counter's values on one day.
 //!
 //! With a million installations, a counter's buckets and digits take up to 2.4 MB a day, and a page sums two weeks of
-//! each counter. The [stored sum](crate::store::tables::counter_sums) is therefore used wherever possible.
+//! each counter. The [stored sum](crate::store::tables::days::counter_sums) is therefore used wherever possible.
 
 use std::borrow::Cow;
 
@@ -13,7 +13,7 @@ use crate::dashboard::query::known_days::KnownDay;
 use crate::store::sets::integer_overflows::{can_overflow, overflows};
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, digits_of};
-use crate::store::tables::counter_sums::StoredSum;
+use crate::store::tables::days::counter_sums::StoredSum;
 
 /// Lazily loads and caches a counter's sets for one day.
 pub(in crate::dashboard::query) struct CounterDay<'a> {

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use crate::policy::ACTIVE_DAYS;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::ALL;
-use crate::store::tables::day_states::Calendar;
+use crate::store::tables::days::day_states::Calendar;
 use crate::values::day::Day;
 
 /// The target's empty days that need special treatment. The others keep their counts, or are recounted from reports.

@@ -12,8 +12,8 @@ use crate::store::database::driver::Transaction;
 use crate::store::database::lock::LockedStore;
 use crate::store::database::statement::read_by_name;
 use crate::store::sets::{ACTIVE, ALL, FIRST, RELEASE, Sets, is_special};
-use crate::store::tables::day_states::{Calendar, DayState, RolledUp, week_before, with_week_after};
-use crate::store::tables::sets::StoredSet;
+use crate::store::tables::days::day_states::{Calendar, DayState, RolledUp, week_before, with_week_after};
+use crate::store::tables::days::sets::StoredSet;
 use crate::values::day::Day;
 
 /// The maximum number of installations read per query, to stay within the statement timeout.

@@ -10,7 +10,7 @@ use crate::policy::ACTIVE_DAYS;
 use crate::store::database::driver::Transaction;
 use crate::store::database::statement::read_by_name;
 use crate::store::sets::{ALL, NEW, RETAINED};
-use crate::store::tables::counts::DAYS;
+use crate::store::tables::days::counts::DAYS;
 use crate::values::day::{Day, WEEK};
 
 /// The ages, in weeks, at which a cohort's retained installations are counted.

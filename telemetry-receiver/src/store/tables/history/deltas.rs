@@ -14,7 +14,7 @@
 //! Deltas have the same shape as a day's sets, so the same code reads both. `rollup/deltas.rs` defines what counts as a
 //! change for each kind of field. Installations without a persistent identifier can't be tracked, so they are omitted.
 //!
-//! [Counter sums](crate::store::tables::counter_sums) are stored alongside the deltas.
+//! [Counter sums](crate::store::tables::days::counter_sums) are stored alongside the deltas.
 //!
 //! # Validity
 //!
@@ -30,8 +30,8 @@ use crate::catalogue::Catalogue;
 use crate::catalogue::field::label_path_of;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::{DELTAS, NEW, ONE_DAY, RETAINED, Sets};
-use crate::store::tables::counter_sums::StoredSum;
-use crate::store::tables::field_rules::FieldRules;
+use crate::store::tables::days::counter_sums::StoredSum;
+use crate::store::tables::fields::field_rules::FieldRules;
 use crate::values::day::Day;
 
 /// Part of the validity marker. Increment it when the contents of deltas change, so that all days are recomputed.

@@ -30,7 +30,7 @@ use crate::filter::DOWNGRADED;
 use crate::store::database::driver::Transaction;
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{ACTIVE, FIRST, NODES, OLDEST, RELEASE, Sets, digits_of, persistent, union};
-use crate::store::tables::day_states::week_before;
+use crate::store::tables::days::day_states::week_before;
 use crate::values::day::{Day, WEEK};
 use crate::values::ranges::Scale;
 use crate::values::version::{compare_ignoring_commit, is_downgrade, release, without_build_metadata};

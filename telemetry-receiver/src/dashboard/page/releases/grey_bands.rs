@@ -2,8 +2,8 @@
 //!
 //! A year of frequent releases needs more colours than the chart has, so most of it would be a featureless "Other".
 
-use super::RANGE_SEPARATOR;
-use super::context::Context;
+use crate::dashboard::page::RANGE_SEPARATOR;
+use crate::dashboard::page::context::Context;
 use crate::dashboard::query::patch_versions::Band;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 

@@ -9,7 +9,7 @@ use super::FieldRules;
 use super::types::Shape;
 use crate::store::database::driver::Transaction;
 use crate::store::database::error::{Problem, is_damage};
-use crate::store::tables::day_states::Calendar;
+use crate::store::tables::days::day_states::Calendar;
 use crate::values::day::Day;
 
 /// A change of type that doesn't fit a field's stored values.

@@ -1,8 +1,11 @@
 //! Captions and cells for counters, whose figures all cover the last seven days.
 
+pub(super) mod label_events;
+pub(super) mod rates;
+
+use self::label_events::{LabelEvents, percent_cell};
+use self::rates::Rate;
 use super::context::Context;
-use super::label_events::{LabelEvents, percent_cell};
-use super::rates::Rate;
 use super::{Cell, Column, Name, Row, Table, TableKind, Text};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::MIN_SAMPLE_SIZE;

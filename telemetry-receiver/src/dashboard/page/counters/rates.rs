@@ -1,30 +1,30 @@
 //! The figure, the chart and the overview's note of a counter that is divided by another.
 
-use super::context::Context;
-use super::counters::in_the_last;
-use super::{Chart, ChartKind, Colour, Figure, Point, RateNote, Series};
+use super::in_the_last;
 use crate::catalogue::field::Field;
 use crate::dashboard::format::{DASH, change, short_day};
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::{Chart, ChartKind, Colour, Figure, Point, RateNote, Series};
 use crate::dashboard::query::totals::rates::{Rates, Sums};
 use crate::dashboard::query::trend::TrendDay;
 use crate::dashboard::rate_format::RateFormat;
 
 /// Stands for a change that has no percentage.
-pub(super) const FROM_ZERO: &str = "from 0";
+pub(in crate::dashboard::page) const FROM_ZERO: &str = "from 0";
 
-pub(super) const SHARE_OF_EVENTS: &str = "Share of events";
+pub(in crate::dashboard::page) const SHARE_OF_EVENTS: &str = "Share of events";
 
 /// A field's rate on one page.
-pub(super) struct Rate<'a> {
+pub(in crate::dashboard::page) struct Rate<'a> {
     /// The divided counter. For a field with labels, it is their sum.
     counter: &'a Field,
     rates: &'a Rates,
-    pub(super) format: RateFormat,
+    pub(in crate::dashboard::page) format: RateFormat,
 }
 
 impl<'a> Rate<'a> {
     /// Returns `None` if the field isn't a rate, or if the page shows no totals for it.
-    pub(super) fn new(context: &Context<'a>, field: &'a Field) -> Option<Self> {
+    pub(in crate::dashboard::page) fn new(context: &Context<'a>, field: &'a Field) -> Option<Self> {
         let rates = context.counters.rate(field)?;
         let counter = context.summed_counter(field);
 
@@ -35,12 +35,12 @@ impl<'a> Rate<'a> {
     }
 
     /// Returns the heading of a column or an axis, such as `Rate` or `Per upload`.
-    pub(super) fn heading(&self) -> String {
+    pub(in crate::dashboard::page) fn heading(&self) -> String {
         self.format.heading(self.name())
     }
 
     /// Builds the figure that a page leads with.
-    pub(super) fn figure(&self, context: &Context<'_>) -> Figure {
+    pub(in crate::dashboard::page) fn figure(&self, context: &Context<'_>) -> Figure {
         let Rates { denominator, last_week, .. } = self.rates;
         let amount = self.value(last_week).map(|rate| self.format.amount(rate));
 
@@ -75,14 +75,18 @@ impl<'a> Rate<'a> {
     }
 
     /// Builds the overview's note, such as `0.60% of requests (+200%)`. Returns `None` if the denominator is 0.
-    pub(super) fn note(&self) -> Option<RateNote> {
+    pub(in crate::dashboard::page) fn note(&self) -> Option<RateNote> {
         let amount = self.format.amount(self.value(&self.rates.last_week)?);
         let compared = self.compared().map(|compared| format!(" ({compared})")).unwrap_or_default();
         Some(RateNote { amount, words: format!("{}{compared}", self.format.relation()) })
     }
 
     /// Loads the chart of the daily rate, over the days of `trend`.
-    pub(super) async fn chart(&self, context: &Context<'_>, trend: &[TrendDay]) -> sqlx::Result<Chart> {
+    pub(in crate::dashboard::page) async fn chart(
+        &self,
+        context: &Context<'_>,
+        trend: &[TrendDay],
+    ) -> sqlx::Result<Chart> {
         let (unit, factor) = self.format.chart_unit();
         let days = self.rates.daily_sums(context.query).await?;
         let points = days.iter().map(|sums| Some(Point::Amount(factor * self.value(sums.as_ref()?)?)));
@@ -112,6 +116,6 @@ impl<'a> Rate<'a> {
 }
 
 /// Formats a relative change. Returns `None` if the rate has stayed at 0.
-pub(super) fn change_of_rate(before: f64, now: f64) -> Option<String> {
+pub(in crate::dashboard::page) fn change_of_rate(before: f64, now: f64) -> Option<String> {
     if before == 0.0 && now > 0.0 { Some(FROM_ZERO.to_owned()) } else { change(before, now) }
 }

@@ -4,7 +4,7 @@ use super::FieldRules;
 use super::types::{Shape, StoredType};
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::{Field, Kind};
-use crate::store::tables::stored_kind::{Combination, StoredKind};
+use crate::store::tables::fields::stored_kind::{Combination, StoredKind};
 use crate::values::ranges::Scale;
 
 impl FieldRules {

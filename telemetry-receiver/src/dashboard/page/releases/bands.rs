@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::ptr;
 
-use super::context::Context;
 use super::grey_bands::{self, GreyBand};
-use super::{COLOURS, Chart, ChartKind, Colour, largest};
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::{COLOURS, Chart, ChartKind, Colour, largest};
 use crate::dashboard::query::Query;
 use crate::dashboard::query::breakdown::{self, Adoption};
 use crate::dashboard::query::patch_versions::{self, Band};
@@ -17,11 +17,11 @@ use crate::dashboard::query::trend::TrendDay;
 use crate::filter::RELEASE;
 
 /// The releases of the period. They don't depend on the filter, so a series keeps its colour unless the chart is split.
-pub(super) struct Bands {
+pub(in crate::dashboard::page) struct Bands {
     /// The release names, newest first. An empty name represents installations without a version.
-    pub(super) releases: Vec<String>,
+    pub(in crate::dashboard::page) releases: Vec<String>,
     /// The bands that have a colour, newest first. The others share "Other".
-    pub(super) row_filters: Vec<RowFilter>,
+    pub(in crate::dashboard::page) row_filters: Vec<RowFilter>,
     /// The colour of every band, by its [`key`].
     colours: BTreeMap<String, Colour>,
     /// Each series' bands, newest first, if the chart is split into versions.
@@ -31,7 +31,7 @@ pub(super) struct Bands {
 }
 
 impl Bands {
-    pub(super) fn new(query: &Query<'_>) -> Self {
+    pub(in crate::dashboard::page) fn new(query: &Query<'_>) -> Self {
         let releases = breakdown::releases(query);
         let adoption = breakdown::adoption(query);
         let coloured = most_relevant(&releases, |name| adoption[name.as_str()]);
@@ -43,7 +43,11 @@ impl Bands {
 
     /// Adds detail where a few bands would hide most upgrades: it splits one or two dominant series into versions, and
     /// a large "Other" into grey bands. `trend` must have been loaded for [`Self::row_filters`].
-    pub(super) async fn split(&mut self, context: &Context<'_>, trend: &[TrendDay]) -> sqlx::Result<()> {
+    pub(in crate::dashboard::page) async fn split(
+        &mut self,
+        context: &Context<'_>,
+        trend: &[TrendDay],
+    ) -> sqlx::Result<()> {
         self.split_into_versions(context).await?;
 
         if !self.is_split() && trend.iter().any(is_mostly_other) {
@@ -54,12 +58,12 @@ impl Bands {
     }
 
     /// Returns the colour of a series or a version, or `None` if the chart doesn't show it as a whole.
-    pub(super) fn colour(&self, row: &RowFilter) -> Option<Colour> {
+    pub(in crate::dashboard::page) fn colour(&self, row: &RowFilter) -> Option<Colour> {
         self.colours.get(&key(row)).copied()
     }
 
     /// Returns the rows that stay visible in a long table: they explain a colour, are new, or are the most common.
-    pub(super) fn pinned(&self, context: &Context<'_>) -> Vec<RowFilter> {
+    pub(in crate::dashboard::page) fn pinned(&self, context: &Context<'_>) -> Vec<RowFilter> {
         let in_use = context.comparison.selected.distribution(RELEASE).map(|releases| releases.values());
         let most_common = in_use.into_iter().flatten().max_by_key(|(_, count)| *count).map(|(name, _)| name);
         let split = self.split.keys().filter(|series| self.versions_of(series).next().is_some());
@@ -71,7 +75,7 @@ impl Bands {
     }
 
     /// Builds the stacked chart. `trend` must have been loaded for [`Self::row_filters`], before any split.
-    pub(super) fn chart(&self, context: &Context<'_>, trend: &[TrendDay]) -> Chart {
+    pub(in crate::dashboard::page) fn chart(&self, context: &Context<'_>, trend: &[TrendDay]) -> Chart {
         let on_known_days = |counts: &[u64]| -> Vec<_> {
             trend.iter().zip(counts).map(|(day, count)| day.installations.and(Some(*count))).collect()
         };
@@ -101,12 +105,12 @@ impl Bands {
         context.chart(ChartKind::Bands, trend, series.collect())
     }
 
-    pub(super) fn is_split(&self) -> bool {
+    pub(in crate::dashboard::page) fn is_split(&self) -> bool {
         !self.split.is_empty()
     }
 
     /// Returns the bands into which a series is split, newest first.
-    pub(super) fn versions_of(&self, series: &str) -> impl Iterator<Item = &Band> {
+    pub(in crate::dashboard::page) fn versions_of(&self, series: &str) -> impl Iterator<Item = &Band> {
         self.split.get(series).into_iter().flatten().filter(|band| band.version.is_some())
     }
 
@@ -137,7 +141,7 @@ impl Bands {
 
 /// Chooses a release for each colour: the two newest that several installations run, and then the largest. `releases`
 /// and the result are sorted newest first.
-pub(super) fn most_relevant<T>(releases: &[T], adoption: impl Fn(&T) -> Adoption) -> Vec<&T> {
+pub(in crate::dashboard::page) fn most_relevant<T>(releases: &[T], adoption: impl Fn(&T) -> Adoption) -> Vec<&T> {
     // Take two, because the newest may be a nightly build.
     let newest: Vec<_> = releases.iter().filter(|release| adoption(release).last_day > 1).take(2).collect();
 

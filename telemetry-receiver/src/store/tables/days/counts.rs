@@ -17,7 +17,7 @@ use crate::values::day::Day;
 
 /// A CTE, `days`, that lists the days from $1 to $2 that have counts. Joining on it lets the database seek to the
 /// requested fields of each day instead of scanning all fields.
-pub(super) const DAYS: &str = "WITH RECURSIVE days (day) AS (
+pub(in crate::store::tables) const DAYS: &str = "WITH RECURSIVE days (day) AS (
     SELECT MIN(day) FROM telemetry_count WHERE day BETWEEN $1 AND $2
     UNION ALL
     SELECT (SELECT MIN(counts.day) FROM telemetry_count AS counts WHERE counts.day > days.day AND counts.day <= $2)

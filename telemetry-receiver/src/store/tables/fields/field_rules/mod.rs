@@ -157,7 +157,7 @@ impl FieldRules {
     }
 
     /// Returns the fields whose kind differs in this catalogue.
-    pub(super) fn changed_by(&self, catalogue: &Catalogue) -> BTreeSet<String> {
+    pub(in crate::store::tables) fn changed_by(&self, catalogue: &Catalogue) -> BTreeSet<String> {
         let changed = catalogue.fields().iter().filter(|field| *self.kind(&field.path) != StoredKind::of(field));
         changed.map(|field| field.path.clone()).collect()
     }
@@ -419,6 +419,6 @@ impl Default for FieldRules {
     }
 }
 
-pub(super) fn short_hash(value: &Value) -> String {
+pub(in crate::store::tables) fn short_hash(value: &Value) -> String {
     hex::encode(&Sha256::digest(value.to_string())[..8])
 }

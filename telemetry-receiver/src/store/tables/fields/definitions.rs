@@ -308,7 +308,7 @@ impl Transaction {
         if changes.is_empty() { Ok(()) } else { Err(ChangeError::Types(changes)) }
     }
 
-    pub(super) async fn bans(&mut self) -> sqlx::Result<Bans> {
+    pub(in crate::store::tables) async fn bans(&mut self) -> sqlx::Result<Bans> {
         Ok(self.json_setting(settings::BANS).await?.unwrap_or_default())
     }
 }

@@ -1,54 +1,54 @@
 //! The events in one row of a counter with labels, for the overview and the field's page.
 
-use super::context::Context;
-use super::counters::amount_cell;
-use super::{Cell, Text};
+use super::amount_cell;
 use crate::catalogue::field::Field;
+use crate::dashboard::page::context::Context;
+use crate::dashboard::page::{Cell, Text};
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::totals::rates::Rates;
 use crate::dashboard::rate_format::percent;
 
-pub(super) struct LabelEvents<'a> {
+pub(in crate::dashboard::page) struct LabelEvents<'a> {
     /// The row's label counters. It has several if the catalogue gives their labels the same name.
-    pub(super) counters: Vec<&'a Field>,
+    pub(in crate::dashboard::page) counters: Vec<&'a Field>,
     rates: &'a Rates,
 }
 
 impl<'a> LabelEvents<'a> {
     /// Returns `None` if the page shows no events for the field, or if the row has a label that isn't listed.
-    pub(super) fn new(context: &Context<'a>, field: &Field, row: &RowFilter) -> Option<Self> {
+    pub(in crate::dashboard::page) fn new(context: &Context<'a>, field: &Field, row: &RowFilter) -> Option<Self> {
         let rates = context.counters.labels(field)?;
         let counters = row.exact_values().map(|label| context.query.catalogue.label_counter(&field.path, label));
         Some(Self { counters: counters.collect::<Option<_>>()?, rates })
     }
 
     /// Links the row's name to its label's page, unless it has several labels.
-    pub(super) fn link(&self, context: &Context<'_>, name: &str) -> Text {
+    pub(in crate::dashboard::page) fn link(&self, context: &Context<'_>, name: &str) -> Text {
         match self.counters[..] {
             [counter] => context.field_link(counter, name),
             _ => name.into(),
         }
     }
 
-    pub(super) fn daily_total(&self) -> Option<f64> {
+    pub(in crate::dashboard::page) fn daily_total(&self) -> Option<f64> {
         self.rates.last_week.daily_total(&self.counters)
     }
 
     /// Returns the row's fraction of the last week's events, or `None` if there were none.
-    pub(super) fn share(&self) -> Option<f64> {
+    pub(in crate::dashboard::page) fn share(&self) -> Option<f64> {
         self.rates.last_week.rate(&self.counters)
     }
 
-    pub(super) fn baseline_share(&self) -> Option<f64> {
+    pub(in crate::dashboard::page) fn baseline_share(&self) -> Option<f64> {
         self.rates.baseline.as_ref()?.rate(&self.counters)
     }
 
-    pub(super) fn total_cell(&self, field: &Field) -> Cell {
+    pub(in crate::dashboard::page) fn total_cell(&self, field: &Field) -> Cell {
         self.daily_total().map_or(Cell::UnknownNumber, |total| amount_cell(field, total))
     }
 }
 
 /// Formats a [share](LabelEvents::share) of the events.
-pub(super) fn percent_cell(share: Option<f64>) -> Cell {
+pub(in crate::dashboard::page) fn percent_cell(share: Option<f64>) -> Cell {
     Cell::number(share.map(percent))
 }

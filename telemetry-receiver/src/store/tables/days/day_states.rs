@@ -16,11 +16,11 @@ use serde_json::json;
 use sqlx::AssertSqlSafe;
 
 use super::counts::DAYS;
-use super::field_rules::short_hash;
 use crate::policy::ACTIVE_DAYS;
 use crate::store::database::driver::Transaction;
 use crate::store::database::statement::{Value, read_by_name};
 use crate::store::sets::{ALL, METHOD};
+use crate::store::tables::fields::field_rules::short_hash;
 use crate::values::day::{Day, Days};
 
 /// The version of the rollup algorithm, stored in [`METHOD`]. Change it whenever the same reports would produce
@@ -194,7 +194,7 @@ impl Calendar {
     }
 
     /// Returns whether all of a day's reports are rolled up.
-    pub(super) fn is_up_to_date(&self, day: Day, today: Day) -> bool {
+    pub(in crate::store::tables) fn is_up_to_date(&self, day: Day, today: Day) -> bool {
         let newest_stored = self.with_reports.get(&day).copied().unwrap_or_default();
         match self.with_sets.get(&day).and_then(|state| state.rolled_up) {
             Some(RolledUp::Whole { newest_report }) => day != today && newest_report >= newest_stored,

@@ -195,7 +195,7 @@ impl Transaction {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::tables::definitions::Definitions;
+    use crate::store::tables::fields::definitions::Definitions;
     use crate::store::tests::support::TestStore;
 
     const TODAY: Day = Day(20_000);

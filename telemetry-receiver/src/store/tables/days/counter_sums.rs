@@ -14,7 +14,7 @@
 //!
 //! An integer overflow is also stored individually, so that a page can exclude it, or keep it for a counter in bytes.
 //!
-//! The sums are stored with the day's [deltas](super::history::deltas), and are valid whenever those are.
+//! The sums are stored with the day's [deltas](crate::store::tables::history::deltas), and are valid whenever those are.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -53,7 +53,11 @@ impl StoredSum {
 
 impl Transaction {
     /// Loads a counter's stored sum, if any, without checking whether it is stale.
-    pub(super) async fn stored_sum(&mut self, day: Day, path: &str) -> sqlx::Result<Option<StoredSum>> {
+    pub(in crate::store::tables) async fn stored_sum(
+        &mut self,
+        day: Day,
+        path: &str,
+    ) -> sqlx::Result<Option<StoredSum>> {
         let prefix = format!("{DELTAS}{SUMS}");
         let fields = [&amount_field(path), &overflows_field(path), path, &digits_of(path)]
             .map(|field| format!("{prefix}{field}"));

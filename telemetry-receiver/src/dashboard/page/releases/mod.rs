@@ -1,8 +1,11 @@
 //! The overview's "Releases" card.
 
+pub(super) mod bands;
+mod grey_bands;
+
 use std::collections::BTreeSet;
 
-use super::bands::Bands;
+use self::bands::Bands;
 use super::context::Context;
 use super::{Card, Cell, Colour, Column, Name, Priority, Row, Table, TableKind, Text};
 use crate::catalogue::field::OTHER;
