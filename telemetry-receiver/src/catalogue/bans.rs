@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::Catalogue;
-use super::field::is_inside;
+use crate::values::field_path::is_inside;
 
 /// The banned paths. Each covers all paths below it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@
 //! | `searches[other]` | the events whose label wasn't listed |
 //! | `searches[]~sum` | all events. No catalogue can declare this path, and no label results in it |
 //!
-//! Each path is [inside](super::field::is_inside) the field's, so erasing or banning the field covers them all.
+//! Each path is [inside](crate::values::field_path::is_inside) the field's, so erasing or banning the field covers them all.
 
 use std::collections::BTreeMap;
 

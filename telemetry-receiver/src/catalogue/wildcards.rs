@@ -3,8 +3,8 @@
 //! A path doesn't show where its keys end: `settings.*` stores `settings.db.host` if a report has the key `db.host`. So
 //! this tries each way to split the path into keys, and matches them with [`PathNode::named`], as a report is read.
 
-use super::field::is_inside;
-use super::{ANY_KEY, ITEMS, PathNode};
+use super::PathNode;
+use crate::values::field_path::{self, ANY_KEY, has_wildcard, is_inside, without_items};
 
 /// The paths that contain a `*`.
 pub(crate) struct Wildcards<'p> {
@@ -16,12 +16,12 @@ pub(crate) struct Wildcards<'p> {
 impl<'p> Wildcards<'p> {
     /// Selects the wildcards among these paths.
     pub(crate) fn among(paths: impl IntoIterator<Item = &'p str>) -> Self {
-        let paths: Vec<_> = paths.into_iter().filter(|path| path.contains(ANY_KEY)).collect();
+        let paths: Vec<_> = paths.into_iter().filter(|path| has_wildcard(path)).collect();
 
         let mut root = PathNode::default();
         for (index, path) in paths.iter().enumerate() {
             let mut node = &mut root;
-            for key in without_items(path).split('.') {
+            for key in field_path::keys(&without_items(path)) {
                 node = node.child_or_insert(key);
             }
             node.field = Some(index);
@@ -49,14 +49,9 @@ impl<'p> Wildcards<'p> {
 /// Returns the node that a path leads to. Short keys come first, because few keys contain a dot.
 fn find<'n>(node: &'n PathNode, path: &str) -> Option<&'n PathNode> {
     // A `*` in the path stands for a whole key, so it can't be part of one with a dot.
-    let child = |key: &str| if key == ANY_KEY || !key.contains(ANY_KEY) { node.named(key) } else { None };
+    let child = |key: &str| if key == ANY_KEY || !has_wildcard(key) { node.named(key) } else { None };
 
-    let mut splits = path.match_indices('.').map(|(dot, _)| (&path[..dot], &path[dot + 1..]));
-    splits.find_map(|(key, rest)| find(child(key)?, rest)).or_else(|| child(path))
-}
-
-fn without_items(path: &str) -> String {
-    path.replace(ITEMS, "")
+    field_path::splits(path).find_map(|(key, rest)| find(child(key)?, rest)).or_else(|| child(path))
 }
 
 #[cfg(test)]

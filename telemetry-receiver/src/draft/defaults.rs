@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::survey::{MIN_INSTALLATIONS, SenderSet};
 use super::{Guess, GuessedField};
+use crate::values::field_path;
 
 #[derive(Debug, Default)]
 pub(crate) struct Defaults {
@@ -57,7 +58,7 @@ impl Defaults {
 
 /// Returns the item paths, such as `modules[]`, of the lists that some of the `reports` lack and none sends empty.
 pub(crate) fn omitted_lists<'a>(fields: &'a [GuessedField<'_>], reports: usize) -> Vec<&'a str> {
-    let is_single_list = |path: &str| path.strip_suffix("[]").is_some_and(|list| !list.contains(['[', '*']));
+    let is_single_list = |path: &str| field_path::list_of(path).is_some_and(field_path::is_single);
     let omitted = fields.iter().filter(|field| field.survey.senders.len() < reports && !field.survey.has_empty_array);
     omitted.map(|field| field.path.as_str()).filter(|path| is_single_list(path)).collect()
 }

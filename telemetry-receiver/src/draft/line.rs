@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{Guess, Reason, names};
 use crate::catalogue::field::Kind;
+use crate::values::field_path;
 
 /// A catalogue entry, formatted as if written by hand: on one line, with `path` and `type` first.
 #[derive(Clone, Debug)]
@@ -34,7 +35,7 @@ impl Line {
             Guess::TimeSpan => of_type(Kind::TimeSpan),
             Guess::Version => of_type(Kind::Version),
             Guess::Counts(labels) => of_type(Kind::Counts).with_labels(labels),
-            Guess::Label(labels) => match path.strip_suffix("[]") {
+            Guess::Label(labels) => match field_path::list_of(path) {
                 Some(list) => Self::of_type(list, Kind::Labels).with_labels(labels),
                 None => of_type(Kind::Label).with_labels(labels),
             },

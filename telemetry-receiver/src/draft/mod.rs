@@ -23,6 +23,7 @@ pub(crate) use self::line::Line;
 use self::names::{CAPACITIES, COMPONENTS, PRIVATE_NUMBERS, PathWords, TIMESTAMPS};
 use self::survey::{MIN_INSTALLATIONS, MIN_SENDERS, SurveyedPath};
 use crate::catalogue::value::MAX_LABEL_LENGTH;
+use crate::values::field_path;
 
 /// Shorter numbers with thousands separators, such as `3,201`, often all have the same length by chance.
 const MIN_IDENTIFIER_DIGITS: usize = 7;
@@ -101,7 +102,7 @@ pub(crate) struct GuessedField<'a> {
 impl GuessedField<'_> {
     /// Returns `true` if the field occurs at most once per report.
     pub(crate) fn is_single(&self) -> bool {
-        !self.path.contains(['[', '*'])
+        field_path::is_single(&self.path)
     }
 
     /// Returns `true` if the field's name and some of its values are those of a version.
@@ -146,7 +147,7 @@ pub(crate) fn guess(path: &str, survey: &SurveyedPath, senders: usize) -> Option
     let field = Evidence { path, name: PathWords::new(path), survey, has_enough_senders: senders >= MIN_SENDERS };
 
     // A path without a name, such as `*` or `*.*`, would store every unknown field.
-    let has_name = path.contains(|character| !"*.[]".contains(character));
+    let has_name = field_path::has_name(path);
 
     if !has_name && (survey.has_counts() || !survey.values.is_empty()) {
         Some(Guess::LeftOut(Reason::Empty))
@@ -173,8 +174,9 @@ struct Evidence<'a> {
 impl Evidence<'_> {
     /// Guesses the type from the name and the values. The first matching rule wins.
     fn guess(&self) -> Guess {
-        let is_rare =
-            self.has_enough_senders && self.survey.senders.len() < MIN_INSTALLATIONS && !self.path.contains('*');
+        let is_rare = self.has_enough_senders
+            && self.survey.senders.len() < MIN_INSTALLATIONS
+            && !field_path::has_wildcard(self.path);
         let is_named_version = self.name.is_version() && self.survey.has_strings;
         let are_numbers = self.are_numbers();
         // A huge number of bytes or seconds is a sender's mistake, such as an underflow, and not an identifier.
@@ -235,7 +237,8 @@ impl Evidence<'_> {
         let all_numbers = |test: fn(f64) -> bool| self.all(|text| patterns::number(text).is_some_and(test));
 
         // `key` is too common in the names of counts, and identifiers in an array refer to other things.
-        let is_named_identifier = name.is_identifier() && !name.ends_with(&["key"]) && !self.path.contains("[]");
+        let is_named_identifier =
+            name.is_identifier() && !name.ends_with(&["key"]) && !field_path::has_items(self.path);
         let has_leading_zero = self.any(|text| text.len() > 2 && text.starts_with('0') && text.parse::<u64>().is_ok());
         let is_serial_number = self.survey.has_serial_numbers() && !has_unit && !name.ends_with(CAPACITIES);
         let may_be_seconds = !has_unit || names::unit(self.path) == Some("s");

@@ -8,6 +8,7 @@ use heck::ToSnakeCase;
 use regex_lite::{Match, Regex};
 
 use super::patterns::regex;
+use crate::values::field_path;
 
 /// A field's path, split into lowercase words.
 #[derive(Debug)]
@@ -20,7 +21,7 @@ pub(crate) struct PathWords {
 
 impl PathWords {
     pub(crate) fn new(path: &str) -> Self {
-        let own_name = path.rsplit('.').next().unwrap_or_default();
+        let own_name = field_path::last_key(path);
         let all_words = words(path);
         let own_start = all_words.len().saturating_sub(words(own_name).len());
         Self { words: all_words, own_start }
@@ -157,7 +158,7 @@ pub(crate) fn is_since_last_report(path: &str) -> bool {
         regex(r"^(days|hours|minutes|ms|seconds|secs|time) since|\bclock delta|\bdelta (lake|sync|tables?)\b")
     });
 
-    path.split('.').map(|key| words(key).join(" ")).any(|key| DELTA.is_match(&key) && !LOOKALIKE.is_match(&key))
+    field_path::keys(path).map(|key| words(key).join(" ")).any(|key| DELTA.is_match(&key) && !LOOKALIKE.is_match(&key))
 }
 
 /// Returns `true` if `word` or its singular is in `list`. Short words must match exactly, so `oss` doesn't match `os`.
@@ -178,7 +179,7 @@ pub(super) fn unit(path: &str) -> Option<&'static str> {
     let unit = base_unit(path)?;
 
     let before_suffix = &path[..unit_suffix(path)?.start()];
-    let own_words = words(before_suffix.rsplit('.').next().unwrap_or_default());
+    let own_words = words(field_path::last_key(before_suffix));
     let is_scaled = own_words.last().is_some_and(|word| ends_with_prefix(word, unit));
     (!is_scaled).then_some(unit)
 }

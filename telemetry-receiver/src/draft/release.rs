@@ -3,6 +3,7 @@
 use super::names::{COMPONENTS, OTHER_SOFTWARE, PathWords, VERSIONS, is_one_of};
 use super::survey::MIN_SENDERS;
 use super::{Choice, Guess, GuessedField};
+use crate::values::field_path;
 
 /// Generic words for the product itself.
 const PRODUCT: &[&str] = &["app", "application", "product", "software"];
@@ -50,7 +51,7 @@ pub(crate) fn choose(fields: &[GuessedField<'_>], file_name_words: &[String]) ->
 
 /// Returns `true` for a path such as `product.version`, if its object also has a field such as `manufacturer`.
 fn may_describe_hardware(path: &str, fields: &[GuessedField<'_>]) -> bool {
-    let object = path.trim_end_matches(|character| character != '.');
+    let object = field_path::without_last_key(path);
     let mut siblings = fields.iter().filter(|field| field.path.starts_with(object));
 
     PathWords::new(path).path_has(&["product"]) && siblings.any(|field| PathWords::new(&field.path).path_has(HARDWARE))

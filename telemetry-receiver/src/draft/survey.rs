@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value};
 
 use super::{names, patterns};
+use crate::catalogue::PathNode;
 use crate::catalogue::value::MAX_LABEL_LENGTH;
-use crate::catalogue::{PathNode, join};
+use crate::values::field_path::{self, ANY_KEY, ITEMS, join};
 
 /// The minimum number of senders needed to distinguish common values from those unique to one sender.
 pub(crate) const MIN_SENDERS: usize = 10;
@@ -111,7 +112,7 @@ impl SurveyedPath {
         self.values.is_empty()
             && !self.has_known_fields
             && self.inner.keys().any(|key| NameKind::new(key) == NameKind::Label)
-            && self.inner.iter().all(|(key, inner)| key != "*" && key != "[]" && has_count(inner))
+            && self.inner.iter().all(|(key, inner)| key != ANY_KEY && key != ITEMS && has_count(inner))
     }
 
     /// Returns `true` for a numeric column with values like `80,443`, which could also be decimals or lists.
@@ -192,7 +193,7 @@ impl SurveyedPath {
     /// Keeps objects with `known` paths from becoming counts, which would override their entries. Odd keys are skipped.
     fn keep_known_fields(&mut self, known: &PathNode) {
         for (key, inner) in &mut self.inner {
-            let Some(known) = (if key == "[]" { known.item() } else { known.named(key) }) else { continue };
+            let Some(known) = (if key == ITEMS { known.item() } else { known.named(key) }) else { continue };
 
             if known.is_object() && known.field.is_none() && inner.has_counts() {
                 inner.has_known_fields = true;
@@ -215,7 +216,7 @@ impl SurveyedPath {
             }
             Value::Bool(_) | Value::Number(_) => self.add_scalar(value.to_string(), sender),
             Value::Array(items) => {
-                let inner = self.inner.entry("[]".to_owned()).or_default();
+                let inner = self.inner.entry(ITEMS.to_owned()).or_default();
                 inner.has_empty_array |= items.is_empty();
                 for item in items {
                     inner.add(item, sender);
@@ -237,7 +238,7 @@ impl SurveyedPath {
 
         // PHP serializes an empty object as `[]`, so ignore empty arrays if the path also holds objects or scalars.
         if self.inner.len() > 1 || !self.values.is_empty() {
-            self.inner.retain(|key, inner| key != "[]" || !inner.is_empty());
+            self.inner.retain(|key, inner| key != ITEMS || !inner.is_empty());
         }
 
         for (key, inner) in &mut self.inner {
@@ -256,7 +257,7 @@ impl SurveyedPath {
         self.senders.insert(sender);
 
         for (key, value) in object {
-            let key = if NameKind::new(key) == NameKind::Data { "*" } else { key };
+            let key = if NameKind::new(key) == NameKind::Data { ANY_KEY } else { key };
             self.inner.entry(key.to_owned()).or_default().add(value, sender);
         }
     }
@@ -270,7 +271,7 @@ impl SurveyedPath {
         let has_enough_senders = self.senders.len() >= MIN_SENDERS;
         let is_rare = |inner: &Self| if has_enough_senders { inner.senders.len() == 1 } else { inner.occurrences == 1 };
 
-        let named = || self.inner.iter().filter(|(key, _)| *key != "[]" && *key != "*");
+        let named = || self.inner.iter().filter(|(key, _)| *key != ITEMS && *key != ANY_KEY);
         let keys = named().count();
         let rare_keys = named().filter(|(_, inner)| is_rare(inner)).count();
 
@@ -285,11 +286,11 @@ impl SurveyedPath {
     ///
     /// Only objects are merged, since a path such as `*.stars` still names what it stores.
     fn resolve_top_level_keys(&mut self) {
-        let is_object = |inner: &Self| !inner.has_counts() && inner.inner.keys().any(|key| key != "[]");
+        let is_object = |inner: &Self| !inner.has_counts() && inner.inner.keys().any(|key| key != ITEMS);
         self.merge_keys(|key, inner| is_odd(key) && is_object(inner));
 
         for (key, inner) in &mut self.inner {
-            if key != "*" && !fits_in_path(key) {
+            if key != ANY_KEY && !fits_in_path(key) {
                 inner.skip();
             }
         }
@@ -300,7 +301,7 @@ impl SurveyedPath {
     /// For `{"ssl/tls": "on", "mode": "fast"}`, a `*` would also store a `contact` that a later release adds.
     fn resolve_odd_keys(&mut self) {
         let odd_keys = self.inner.keys().filter(|key| is_odd(key)).count();
-        let is_map = self.inner.contains_key("*") || odd_keys * 2 > self.inner.len();
+        let is_map = self.inner.contains_key(ANY_KEY) || odd_keys * 2 > self.inner.len();
         if is_map {
             self.merge_keys(|key, _| is_odd(key));
             return;
@@ -318,7 +319,7 @@ impl SurveyedPath {
 
     /// Returns `true` if this path holds strings, or arrays of strings.
     fn has_text(&self) -> bool {
-        self.has_strings || self.inner.get("[]").is_some_and(Self::has_text)
+        self.has_strings || self.inner.get(ITEMS).is_some_and(Self::has_text)
     }
 
     /// Discards the values. One occurrence remains, so that the path is still listed as skipped.
@@ -329,12 +330,14 @@ impl SurveyedPath {
     /// Merges the children that match `is_data` into `*`.
     fn merge_keys(&mut self, is_data: impl Fn(&str, &Self) -> bool) {
         let mut merged = Self::default();
-        for (_, inner) in self.inner.extract_if(.., |key, inner| key == "*" || (key != "[]" && is_data(key, inner))) {
+        for (_, inner) in
+            self.inner.extract_if(.., |key, inner| key == ANY_KEY || (key != ITEMS && is_data(key, inner)))
+        {
             merged.merge(inner);
         }
 
         if !merged.is_empty() {
-            self.inner.insert("*".to_owned(), merged);
+            self.inner.insert(ANY_KEY.to_owned(), merged);
         }
     }
 
@@ -395,10 +398,10 @@ impl NameKind {
 
 /// Returns `true` for a key like `ssl/tls` or `404`, which could be either a field's name or a label.
 fn is_odd(key: &str) -> bool {
-    key != "[]" && NameKind::new(key) == NameKind::Label
+    key != ITEMS && NameKind::new(key) == NameKind::Label
 }
 
 /// Returns `true` if a catalogue's path can contain this key.
 fn fits_in_path(key: &str) -> bool {
-    key.len() <= MAX_LABEL_LENGTH && !key.split('.').any(str::is_empty) && !key.contains(['[', ']', '*', '@', '\\'])
+    key.len() <= MAX_LABEL_LENGTH && field_path::is_plain_key(key) && !key.contains(['@', '\\'])
 }

@@ -8,6 +8,8 @@ use std::ops::Range;
 use serde_json::{Map, Value};
 use telemetry_files::json::UntrustedValue;
 
+use super::field_path;
+
 /// The initial buffer capacity, which is enough for most serialized reports.
 const INITIAL_CAPACITY: usize = 4096;
 
@@ -31,7 +33,7 @@ pub(crate) fn read(text: &str) -> serde_json::Result<Value> {
 /// Looks up a path such as `body` or `request.body`. Keys may themselves contain dots.
 pub(crate) fn find<'a>(object: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
     object.get(path).or_else(|| {
-        let (first, rest) = path.split_once('.')?;
+        let (first, rest) = field_path::split_first(path)?;
         find(object.get(first)?.as_object()?, rest)
     })
 }

@@ -1,7 +1,8 @@
-//! Parses and normalizes the values in reports: days, versions, numbers, identifiers and JSON.
+//! Parses and normalizes the values in reports: days, versions, numbers, identifiers, JSON and the paths in it.
 
 pub(crate) mod day;
 pub(crate) mod digit_groups;
+pub(crate) mod field_path;
 pub(crate) mod fields;
 pub(crate) mod identifier;
 pub(crate) mod json;

@@ -4,7 +4,6 @@
 use std::mem;
 use std::path::Path;
 
-use crate::catalogue::field::is_inside;
 use crate::catalogue_sync::NO_CATALOGUE;
 use crate::commands::terminal::quantity;
 use crate::policy::DEFAULT_RETENTION_DAYS;
@@ -16,6 +15,7 @@ use crate::store::maintenance::{erase, upgrade};
 use crate::store::rollup;
 use crate::store::tables::fields::definitions::{ChangeError, Definitions};
 use crate::values::day::Day;
+use crate::values::field_path::is_inside;
 use crate::values::identifier::Key;
 
 const REPEAT_ERASURES: &str = "Fix: repeat `telemetry-receiver erase --installation` for each";

@@ -7,6 +7,7 @@ use crate::catalogue::Catalogue;
 use crate::catalogue::field::Kind;
 use crate::draft::survey::{MIN_SENDERS, SenderSet, SurveyedPath};
 use crate::draft::{Guess, GuessedField, Line, Reason, installation};
+use crate::values::field_path;
 
 /// How to recognize what only one sender has. Each group holds reports that probably come from one sender.
 #[derive(PartialEq)]
@@ -99,7 +100,7 @@ impl NameGuard {
         let is_alone = self.is_one_sender(root, &root.senders);
 
         let unshared = fields.iter().filter(|field| self.is_one_sender(root, &field.survey.senders));
-        let notable = unshared.filter(|field| !is_alone || field.path.contains('.'));
+        let notable = unshared.filter(|field| !is_alone || field_path::split_first(&field.path).is_some());
         notable.map(|field| Line::new(&field.path, &field.guess).path().to_owned()).collect()
     }
 

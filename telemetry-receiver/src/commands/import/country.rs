@@ -8,6 +8,7 @@ use crate::catalogue::value::UNKNOWN;
 use crate::catalogue::{COUNTRY, COUNTRY_CATALOGUE, Catalogue};
 use crate::commands::report_files::{Entry, Format, Object};
 use crate::ingest::headers::read_country;
+use crate::values::field_path::is_inside;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CountrySource {
@@ -18,7 +19,7 @@ pub(super) enum CountrySource {
 /// Adds the country to a catalogue that neither defines nor ignores it, and returns where it may come from.
 pub(super) fn add_country(catalogue: &mut Catalogue, format: &Format) -> Result<CountrySource, String> {
     // This includes paths such as `country.code`.
-    let is_listed = catalogue.paths().any(|path| path.split(['.', '[']).next() == Some(COUNTRY));
+    let is_listed = catalogue.paths().any(|path| is_inside(path, COUNTRY));
     if !catalogue.paths().any(|path| path == COUNTRY) {
         catalogue.add(COUNTRY_CATALOGUE)?;
     }

@@ -1,7 +1,7 @@
 //! Says what `erase --field` has banned, and lifts bans for `--store-again`.
 
 use crate::catalogue::COUNTRY;
-use crate::catalogue::field::{Kind, is_inside};
+use crate::catalogue::field::Kind;
 use crate::catalogue::sources::CatalogueFiles;
 use crate::catalogue::wildcards::Wildcards;
 use crate::cli::options::EraseOptions;
@@ -9,6 +9,7 @@ use crate::commands::terminal::{note, print};
 use crate::failure::BoxError;
 use crate::store::database::lock::LockedStore;
 use crate::store::tables::fields::definitions::{Author, Definitions};
+use crate::values::field_path::is_inside;
 
 const IF_PERSONAL: &str = "If it held personal data, follow \"Erase a field that held personal data\" in the manual";
 

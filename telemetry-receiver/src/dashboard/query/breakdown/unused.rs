@@ -12,6 +12,7 @@ use crate::draft::names::words;
 use crate::filter::{Condition, RELEASE, Values};
 use crate::store::tables::days::counts::Count;
 use crate::values::day::Day;
+use crate::values::field_path;
 use crate::values::ranges::{Range, Scale};
 use crate::values::version::compare_versions;
 
@@ -107,7 +108,7 @@ pub(crate) async fn find<'a>(query: &Query<'a>) -> Result<Vec<Unused<'a>>, PageE
 
 /// Returns whether a field is a feature according to the catalogue, or else guesses from its name.
 fn is_chosen_by_users(field: &Field) -> bool {
-    let name = field.path.trim_end_matches(".*").rsplit('.').next().unwrap_or_default();
+    let name = field_path::last_key(field_path::without_final_wildcards(&field.path));
     let is_state = || words(name).iter().any(|word| STATE_WORDS.contains(&word.as_str()));
     field.is_feature.unwrap_or_else(|| !field.is_size && !is_state())
 }

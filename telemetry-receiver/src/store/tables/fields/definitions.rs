@@ -11,11 +11,12 @@ use super::field_rules::storage::warn_about_moved_mark;
 use super::field_rules::type_changes::TypeChange;
 use crate::catalogue::Catalogue;
 use crate::catalogue::bans::Bans;
-use crate::catalogue::field::{Field, Kind, is_inside};
+use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::sources::CatalogueFiles;
 use crate::store::database::driver::Transaction;
 use crate::store::database::error::Problem;
 use crate::store::database::{Store, settings};
+use crate::values::field_path::is_inside;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Definitions {

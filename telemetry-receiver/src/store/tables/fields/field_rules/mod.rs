@@ -17,10 +17,11 @@ use telemetry_core::hex;
 
 use self::types::StoredType;
 use super::stored_kind::{self, Buckets, Combination, StoredKind};
-use crate::catalogue::field::{Field, Kind, is_inside, total_of_increase};
+use crate::catalogue::field::{Field, Kind, total_of_increase};
 use crate::catalogue::{COUNTRY, Catalogue};
 use crate::store::sets::{NODES, OLDEST, REPORTS};
 use crate::values::day::Day;
+use crate::values::field_path::is_inside;
 use crate::values::fields;
 use crate::values::ranges::Scale;
 
