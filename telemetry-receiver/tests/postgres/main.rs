@@ -2,84 +2,83 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-#[path = "../receiver/bad_input.rs"]
+#[path = "../receiver/ingest/bad_input.rs"]
 mod bad_input;
-#[path = "../receiver/bans.rs"]
+#[path = "../receiver/catalogue/bans.rs"]
 mod bans;
-#[path = "../receiver/catalogue_mistakes.rs"]
+#[path = "../receiver/catalogue/mistakes.rs"]
 mod catalogue_mistakes;
-#[path = "../receiver/clusters.rs"]
+#[path = "../receiver/counting/clusters.rs"]
 mod clusters;
 mod commits;
-#[path = "../receiver/concurrency.rs"]
+#[path = "../receiver/resilience/concurrency.rs"]
 mod concurrency;
 mod copy;
-#[path = "../receiver/copy_retention.rs"]
+#[path = "../receiver/maintenance/copy_retention.rs"]
 mod copy_retention;
-#[path = "../receiver/counter_labels.rs"]
+#[path = "../receiver/figures/counter_labels.rs"]
 mod counter_labels;
-#[path = "../receiver/damaged_sets.rs"]
+#[path = "../receiver/resilience/damaged_sets.rs"]
 mod damaged_sets;
-#[path = "../receiver/dashboard.rs"]
+#[path = "../receiver/dashboard/main_features.rs"]
 mod dashboard;
 mod database;
-#[path = "../receiver/erase.rs"]
+#[path = "../receiver/maintenance/erase.rs"]
 mod erase;
-#[path = "../receiver/expired_days.rs"]
+#[path = "../receiver/counting/expired_days.rs"]
 mod expired_days;
-#[path = "../receiver/field_types.rs"]
+#[path = "../receiver/catalogue/field_types.rs"]
 mod field_types;
 #[allow(dead_code, reason = "some of it is for SQLite")]
-#[path = "../receiver/fixtures.rs"]
+#[path = "../receiver/fixtures/mod.rs"]
 mod fixtures;
-#[path = "../receiver/guides.rs"]
+#[path = "../receiver/maintenance/guides.rs"]
 mod guides;
-#[path = "../receiver/highlights.rs"]
+#[path = "../receiver/figures/highlights.rs"]
 mod highlights;
-#[path = "../receiver/import.rs"]
+#[path = "../receiver/import/previous_collector.rs"]
 mod import;
-#[path = "../receiver/import_columns.rs"]
+#[path = "../receiver/import/columns.rs"]
 mod import_columns;
-#[path = "../receiver/import_matching.rs"]
+#[path = "../receiver/import/matching.rs"]
 mod import_matching;
-#[path = "../receiver/ingest.rs"]
+#[path = "../receiver/ingest/endpoint.rs"]
 mod ingest;
-#[path = "../receiver/kills.rs"]
+#[path = "../receiver/resilience/kills.rs"]
 mod kills;
-#[path = "../receiver/latest_count.rs"]
+#[path = "../receiver/counting/latest_count.rs"]
 mod latest_count;
-#[path = "../receiver/long_periods.rs"]
+#[path = "../receiver/dashboard/long_periods.rs"]
 mod long_periods;
 mod manual;
 mod migrations;
 mod multiple_receivers;
-#[path = "../receiver/node_names.rs"]
+#[path = "../receiver/counting/node_names.rs"]
 mod node_names;
-#[path = "../receiver/odd_values.rs"]
+#[path = "../receiver/ingest/odd_values.rs"]
 mod odd_values;
 mod outages;
 mod passwords;
 mod pooling;
 mod query_plans;
-#[path = "../receiver/rates.rs"]
+#[path = "../receiver/figures/rates.rs"]
 mod rates;
-#[allow(dead_code, reason = "some of it is for the tests of single fields")]
-#[path = "../receiver/recount.rs"]
+#[path = "../receiver/counting/recount.rs"]
 mod recount;
 mod roles;
 mod schemas;
 mod sequences;
-#[path = "../receiver/storage.rs"]
+#[path = "../receiver/counting/storage.rs"]
 mod storage;
-#[path = "../receiver/stored_catalogue.rs"]
+#[path = "../receiver/catalogue/stored.rs"]
 mod stored_catalogue;
 #[allow(dead_code, reason = "some of it is for SQLite")]
 #[path = "../receiver/support.rs"]
 mod support;
 mod tls;
-#[path = "../receiver/upgrades.rs"]
+#[path = "../receiver/maintenance/upgrades.rs"]
 mod upgrades;
-#[path = "../receiver/value_history.rs"]
+#[path = "../receiver/dashboard/value_history.rs"]
 mod value_history;
 
 telemetry_core::link!(telemetry_providers);

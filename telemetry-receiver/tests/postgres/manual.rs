@@ -128,7 +128,7 @@ fn run_all() {
     ];
 
     let mut failures = Vec::new();
-    // `receiver/recovery.rs` runs that page, whose procedures need a damaged database.
+    // `receiver/resilience/recovery.rs` runs that page, whose procedures need a damaged database.
     for page in Page::manual().unwrap().into_iter().filter(|page| page.path != "docs/receiver/recovery.md") {
         // Each page begins in a new directory, and its blocks build on each other.
         let _ = fs::remove_dir_all(DIRECTORY);
@@ -148,7 +148,7 @@ fn run_all() {
 
 fn runs_here(block: &CodeBlock) -> bool {
     let is_other_language = SKIPPED_LANGUAGES.iter().any(|language| block.language.starts_with(language));
-    // `receiver/node_logs.rs` runs this block, with a log in place of the node's.
+    // `receiver/import/node_logs.rs` runs this block, with a log in place of the node's.
     let needs_node_logs = block.text.contains("--node-log /var/log/kurrentdb");
     block.place() == Place::Anywhere && !is_other_language && !needs_node_logs
 }

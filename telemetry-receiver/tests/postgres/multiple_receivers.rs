@@ -4,7 +4,7 @@ use std::{fs, thread};
 
 use telemetry_testkit::{Postgres, skip_unless};
 
-use crate::kills::{self, is_long_run};
+use crate::fixtures::kills::{self, is_long_run};
 use crate::support::{TestReceiver, fail, report};
 
 #[test]

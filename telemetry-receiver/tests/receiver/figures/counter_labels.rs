@@ -1,0 +1,284 @@
+//! Counters with labels: the totals and shares of their events, and the counter that is derived from each label.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::database;
+use crate::fixtures::catalogues::change_catalogue;
+use crate::fixtures::fleets::upgrade;
+use crate::fixtures::{expire, shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, assert_contains, query_file};
+
+const PAGE: &str = "/fields/shop.searches";
+const PAGE_OF_SLOW: &str = "/fields/shop.searches%5Bslow%5D";
+const EVENTS: &str = "Events by label";
+
+fn fields_with(labels: &[&str]) -> Value {
+    json!([
+        { "path": "shop.searches", "type": "counts", "accumulates": true, "labels": labels },
+        { "path": "shop.orders", "type": "count", "accumulates": true },
+        { "path": "shop.arm", "type": "flag" },
+    ])
+}
+
+fn fields() -> Value {
+    fields_with(&["fast", "slow"])
+}
+
+fn searches(fast: u64, slow: u64) -> Value {
+    json!({ "searches": { "fast": fast, "slow": slow } })
+}
+
+/// Builds the lines of 30 shops with 100 searches a day. 10 run on ARM, where 7 searches are slow instead of 1.
+fn slower_on_arm(days: u64) -> Vec<Value> {
+    shop_lines(1..=30, 1..=days, |number, _| {
+        let mut shop = if number <= 10 { searches(93, 7) } else { searches(99, 1) };
+        shop["arm"] = json!(number <= 10);
+        ("1.0.0", shop)
+    })
+}
+
+/// Returns the derived counters that have sets or totals.
+fn stored_counters(receiver: &TestReceiver) -> Vec<String> {
+    receiver.query(
+        "SELECT field FROM telemetry_set WHERE field LIKE '%[%' UNION SELECT field FROM telemetry_count WHERE field LIKE '%[%'",
+    )
+}
+
+#[test]
+fn page_shows_the_total_and_the_share_of_each_label() {
+    let page = with_lines(&fields(), &[], slower_on_arm(15)).page(PAGE);
+
+    assert_eq!(page.figure("Daily total"), "3,000 | 0% since 14 Dec | average of the last 7 days");
+    assert_eq!(page.rows(EVENTS), ["fast | 97% | 97% | 0% | 2,910", "slow | 3.0% | 3.0% | 0% | 90"]);
+    assert_contains(&page.tooltips()[0], "fast: 2,910 slow: 90");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 100 | 100% | 30");
+    assert_contains(&page.row("Distribution", "slow"), "30 100%");
+}
+
+#[test]
+fn filtered_shares_stand_beside_those_of_all_installations() {
+    let receiver = with_lines(&fields(), &[], slower_on_arm(15));
+
+    assert_eq!(receiver.page(&format!("{PAGE}?shop.arm=true")).row(EVENTS, "slow"), "3.0% | 7.0% | +133% | 70");
+    assert_eq!(receiver.page("/?shop.arm=true").row("Shop", "slow"), "10 of 10 | 70 | 7.0%");
+
+    let rows = receiver.get("/api/v1/fields/shop.searches.json?table=distribution&shop.arm=true").json();
+    assert_eq!(
+        [&rows[1]["value"], &rows[1]["daily_total"], &rows[1]["events_percent"]],
+        [&json!("slow"), &json!(70), &json!(7)]
+    );
+}
+
+#[test]
+fn totals_exclude_test_systems() {
+    let mut lines = slower_on_arm(15);
+    lines.push(shop_line(31, 3, "1.0.0", searches(0, 700)));
+
+    assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).row(EVENTS, "slow"), "3.0% | 3.0% | 0% | 90");
+}
+
+#[test]
+fn label_links_to_its_own_page_and_keeps_the_filter() {
+    for label in ["slow", "../a?b=[c]#d.csv", "*"] {
+        let lines = shop_lines(1..=30, 1..=15, |number, _| {
+            ("1.0.0", json!({ "arm": number <= 10, "searches": { "fast": 30, label: 10 } }))
+        });
+        let receiver = with_lines(&fields_with(&["fast", label]), &[], lines);
+
+        let links = receiver.page(&format!("{PAGE}?shop.arm=true")).links();
+        let page = receiver.page(&links.iter().find(|link| link.text == label).unwrap().url);
+
+        assert_eq!(page.texts("article.large h2"), [format!("Shop › Searches ({label})")]);
+        assert_eq!(page.figure("Share of events"), "25% | vs. 25% overall | of searches in the last 7 days");
+        assert_eq!(page.number("Daily total"), "100");
+    }
+}
+
+#[test]
+fn labels_that_share_a_name_are_added_up_without_a_link() {
+    let mut fields = fields();
+    fields[0]["names"] = json!({ "fast": "Any speed", "slow": "Any speed" });
+    let page = with_lines(&fields, &[], slower_on_arm(15)).page(PAGE);
+
+    assert_eq!(page.rows(EVENTS), ["Any speed | 100% | 100% | 0% | 3,000"]);
+    assert_eq!(page.texts(".events a"), [""; 0]);
+}
+
+#[test]
+fn more_traffic_highlights_no_label() {
+    let receiver = with_lines(&fields(), &[], upgrade(&searches(45, 5), &searches(90, 10)));
+
+    let page = receiver.page("/");
+    assert_eq!(page.texts(".highlights a"), ["+100% Shop › Searches after upgrading to 2.0.0"]);
+    assert_eq!(page.texts(".remark .high"), ["+100% after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn overview_leads_with_one_highlight_of_a_field_and_lists_all() {
+    let receiver = with_lines(&fields(), &[], upgrade(&searches(45, 5), &searches(60, 40)));
+
+    let page = receiver.page("/");
+    assert_eq!(page.texts(".highlights a"), ["+300% Shop › Searches (slow) after upgrading to 2.0.0"]);
+    assert_eq!(page.texts(".remark .high"), ["+300% after upgrading to 2.0.0", "+100% after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn omitted_label_is_zero_on_versions_that_send_its_field() {
+    let receiver = with_lines(&fields(), &[], upgrade(&json!({ "searches": { "fast": 100 } }), &searches(90, 10)));
+
+    let page = receiver.page(PAGE_OF_SLOW);
+    assert_eq!(page.row("By version", "2.0.0"), "from 0 | – | 10% | 100% | 20");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 0% | 0% | 30");
+    assert_eq!(page.figure("Installations with any"), "20 | 67% | in the last 7 days");
+    assert_eq!(receiver.page("/?shop.searches%5Bslow%5D=0").number("Active installations"), "10");
+}
+
+#[test]
+fn version_without_the_field_has_no_row() {
+    let receiver = with_lines(&fields(), &[], upgrade(&json!({}), &searches(90, 10)));
+
+    assert_eq!(receiver.page(PAGE_OF_SLOW).rows("By version"), ["2.0.0 | – | – | 10% | 100% | 20"]);
+}
+
+#[test]
+fn per_replaces_the_sum_as_the_denominator() {
+    let mut fields = fields();
+    fields[0]["per"] = json!("shop.orders");
+    let shop = json!({ "orders": 100, "searches": { "fast": 15, "slow": 5 } });
+    let receiver = with_lines(&fields, &[], upgrade(&shop, &shop));
+
+    assert_eq!(receiver.page(PAGE_OF_SLOW).number("Rate"), "5.0%");
+    assert_eq!(receiver.page(PAGE).number("Rate"), "20%");
+    assert_eq!(receiver.page(PAGE).row(EVENTS, "slow"), "25% | 25% | 0% | 150");
+}
+
+#[test]
+fn filter_on_any_label_hides_the_versions_of_the_others() {
+    let receiver = with_lines(&fields(), &[], slower_on_arm(15));
+
+    for filter in ["shop.searches=fast", "shop.searches%5Bfast%5D=1.."] {
+        assert_eq!(receiver.page(&format!("{PAGE_OF_SLOW}?{filter}")).rows("By version"), [""; 0], "{filter}");
+    }
+}
+
+#[test]
+fn field_without_a_list_or_with_over_64_labels_gets_no_counters() {
+    let numbers: Vec<_> = (1..=63).map(|number| number.to_string()).collect();
+    let too_many: Vec<_> = numbers.iter().map(String::as_str).chain(["fast", "slow"]).collect();
+
+    for labels in [&[][..], &too_many] {
+        let receiver = with_lines(&fields_with(labels), &[], slower_on_arm(15));
+
+        assert_eq!(stored_counters(&receiver), [""; 0]);
+        assert_eq!(receiver.page(PAGE).rows(EVENTS), [""; 0]);
+        assert!(receiver.page(PAGE).row("Distribution", "slow").ends_with("| 90"));
+    }
+}
+
+#[test]
+fn list_that_is_added_later_gives_stored_days_their_counters() {
+    let mut receiver = with_lines(&fields_with(&[]), &[], slower_on_arm(15));
+
+    change_catalogue(&mut receiver, &fields_with(&["fast"]));
+    assert_eq!(receiver.page(PAGE).row(EVENTS, "fast"), "97% | 97% | 0% | 2,910");
+
+    change_catalogue(&mut receiver, &fields());
+    assert_eq!(receiver.page(PAGE).row(EVENTS, "slow"), "3.0% | 3.0% | 0% | 90");
+    receiver.verify(450);
+}
+
+#[test]
+fn new_label_recounts_no_day() {
+    let mut receiver = with_lines(&fields(), &[], slower_on_arm(15));
+    let marked = "SELECT value FROM telemetry_count WHERE value = 'mark'";
+    receiver
+        .query("UPDATE telemetry_count SET value = 'mark' WHERE field = 'shop.arm' AND value = 'true' RETURNING value");
+
+    change_catalogue(&mut receiver, &fields_with(&["fast", "slow", "stuck"]));
+
+    assert_eq!(receiver.query(marked).len(), 15);
+    assert_eq!(receiver.page("/fields/shop.searches%5Bstuck%5D").number("Share of events"), "0%");
+}
+
+#[test]
+fn chart_keeps_the_totals_of_expired_days() {
+    let mut receiver = with_lines(&fields(), &[], slower_on_arm(50));
+    expire(&mut receiver, 20);
+
+    let tooltips = receiver.page(PAGE).tooltips();
+    assert_eq!(tooltips.iter().filter(|tooltip| tooltip.ends_with("fast: 2,910 slow: 90")).count(), 43);
+}
+
+#[test]
+fn days_that_expired_without_counters_are_unknown_rather_than_zero() {
+    let mut receiver = with_lines(&fields_with(&[]), &[], slower_on_arm(50));
+    expire(&mut receiver, 20);
+    change_catalogue(&mut receiver, &fields());
+
+    let page = receiver.page(PAGE_OF_SLOW);
+    assert!(page.tooltips().iter().all(|tooltip| !tooltip.contains("total") || tooltip.ends_with(": 90")));
+    assert_eq!(page.figure("Share of events"), "3.0% | 0% since 14 Dec | of searches in the last 7 days");
+}
+
+#[test]
+fn label_that_expired_days_lack_is_zero_on_them() {
+    let lines = shop_lines(1..=30, 1..=50, |number, days_ago| {
+        let has_slow = number <= 3 && days_ago <= 38;
+        ("1.0.0", if has_slow { searches(90, 10) } else { json!({ "searches": { "fast": 100 } }) })
+    });
+    let mut receiver = with_lines(&fields(), &[], lines);
+    expire(&mut receiver, 20);
+
+    let figure = receiver.page(PAGE_OF_SLOW).figure("Daily total");
+    assert_eq!(figure, "30 | ≈ +133% since 16 Nov | average of the last 7 days");
+}
+
+#[test]
+fn derived_counters_are_in_no_export_or_download_of_all_numbers() {
+    let receiver = with_lines(&fields(), &[], slower_on_arm(15));
+
+    assert!(!json!(receiver.export(&[])).to_string().contains("searches["));
+    assert!(!json!(receiver.table("numbers")).to_string().contains("searches["));
+}
+
+#[test]
+fn derived_counters_are_erased_with_their_field_and_not_alone() {
+    let mut receiver = with_lines(&fields(), &[], slower_on_arm(50));
+    expire(&mut receiver, 20);
+    assert!(stored_counters(&receiver).contains(&"shop.searches[slow]".to_owned()));
+
+    assert_contains(&receiver.fail(&["erase", "--field", "shop.searches[slow]"]), "reports have no such field");
+    receiver.succeed(&["erase", "--field", "shop.searches"]);
+
+    assert_eq!(stored_counters(&receiver), [""; 0]);
+}
+
+#[test]
+fn copy_leaves_out_the_derived_counters_of_an_ignored_field() {
+    let mut source = with_lines(&fields(), &[], slower_on_arm(50));
+    expire(&mut source, 20);
+    fs::write(source.path("ignoring"), json!([{ "path": "shop.searches", "type": "ignored" }]).to_string()).unwrap();
+
+    fs::write(source.path("copy.sqlite"), "").unwrap();
+    let copy = ["copy", "--from", &database::location(source.directory.path()), "--to", "copy.sqlite"];
+    source.succeed(&[&copy[..], &["--key-file", "telemetry.key", "--catalogue", "ignoring"]].concat());
+
+    let query = "SELECT field FROM telemetry_count WHERE field LIKE '%searches%'";
+    assert_eq!(query_file(&source.path("copy.sqlite"), query), [""; 0]);
+}
+
+#[test]
+fn public_dashboard_shows_no_events_and_has_no_page_for_a_label() {
+    let receiver = with_lines(&fields(), &["--public"], slower_on_arm(15));
+
+    assert_eq!(receiver.page(PAGE).rows(EVENTS), [""; 0]);
+    assert_eq!(receiver.page("/").row("Shop", "slow"), "30 100%");
+    assert_eq!(
+        receiver.get("/api/v1/fields/shop.searches.json?table=distribution").json()[0]["events_percent"],
+        json!(null)
+    );
+    assert_eq!(receiver.get(PAGE_OF_SLOW).status, 404);
+    assert_eq!(receiver.get("/api/v1/fields/shop.searches%5Bslow%5D.csv").status, 404);
+}

@@ -1,0 +1,11 @@
+//! The dashboard's figures for each kind of field, and their comparison between versions.
+
+mod counter_labels;
+mod counters;
+mod field_values;
+mod gauges;
+mod highlights;
+mod lifetime_totals;
+mod patch_versions;
+mod rates;
+mod versions;

@@ -1,0 +1,180 @@
+//! Rates: a counter with `"per"`, divided by another counter.
+
+use serde_json::{Value, json};
+
+use crate::fixtures::catalogues::change_catalogue;
+use crate::fixtures::fleets::upgrade;
+use crate::fixtures::{expire, shop_line, shop_lines, with_lines};
+use crate::support::{TestReceiver, assert_contains, uuid};
+
+const PAGE: &str = "/fields/shop.failures";
+
+fn fields() -> Value {
+    json!([
+        { "path": "shop.orders", "type": "count", "accumulates": true },
+        { "path": "shop.failures", "type": "count", "accumulates": true, "per": "shop.orders" },
+        { "path": "shop.arm", "type": "flag" },
+    ])
+}
+
+fn shop(failures: u64, orders: u64) -> Value {
+    json!({ "failures": failures, "orders": orders })
+}
+
+/// Starts a receiver on which 2.0.0 has a third of the orders, and the same number of failures.
+fn tripled_rate(options: &[&str]) -> TestReceiver {
+    with_lines(&fields(), options, upgrade(&shop(3, 120), &shop(3, 40)))
+}
+
+#[test]
+fn more_traffic_at_the_same_rate_is_not_highlighted() {
+    let receiver = with_lines(&fields(), &[], upgrade(&shop(1, 50), &shop(2, 100)));
+
+    assert_eq!(receiver.page(PAGE).row("By version", "2.0.0"), "0% | 0% | 2.0% | 100% | 20");
+    assert_eq!(receiver.page("/").texts(".highlights a"), ["+100% Shop › Orders after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn higher_rate_is_highlighted_although_the_counter_is_unchanged() {
+    let receiver = tripled_rate(&[]);
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.row("By version", "2.0.0"), "+200% | 0% | 7.5% | 100% | 20");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 2.5% | 100% | 30");
+    assert_eq!(receiver.page("/").texts(".highlights a"), ["+200% Shop › Failures after upgrading to 2.0.0"]);
+}
+
+#[test]
+fn page_and_overview_show_the_rate_of_the_last_seven_days() {
+    let receiver = tripled_rate(&[]);
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.figure("Rate"), "4.5% | +80% since 7 Dec | of orders in the last 7 days");
+    assert_contains(&page.tooltips()[0], "Rate: 2.5%");
+    assert_eq!(receiver.page("/").texts(".remark .rate"), ["4.5% of orders (+80%)"]);
+}
+
+#[test]
+fn download_of_versions_has_the_rate_as_a_quotient() {
+    let response = tripled_rate(&[]).get("/api/v1/fields/shop.failures.json?table=by-version");
+
+    let newest = &response.json()[0];
+    assert_eq!(newest["rate"], 0.075);
+    assert_eq!(newest["average"], 3);
+}
+
+#[test]
+fn filtered_rate_is_compared_with_all_installations() {
+    let lines = shop_lines(1..=30, 1..=15, |number, _| {
+        let is_arm = number <= 10;
+        ("1.0.0", json!({ "arm": is_arm, "orders": 100, "failures": if is_arm { 7 } else { 1 } }))
+    });
+    let receiver = with_lines(&fields(), &[], lines);
+
+    let page = receiver.page(&format!("{PAGE}?shop.arm=true"));
+    assert_eq!(page.figure("Rate"), "7.0% | vs. 3.0% overall | of orders in the last 7 days");
+    assert_eq!(page.row("By version", "1.0.0"), "– | – | 7.0% | 100% | 10");
+}
+
+#[test]
+fn filter_on_the_denominator_hides_the_versions() {
+    let receiver = tripled_rate(&[]);
+
+    assert_eq!(receiver.page(&format!("{PAGE}?shop.orders=1..")).rows("By version"), [""; 0]);
+}
+
+#[test]
+fn rollout_of_either_counter_is_not_a_changing_rate() {
+    for old_section in [json!({ "orders": 100 }), json!({ "failures": 5 })] {
+        let receiver = with_lines(&fields(), &[], upgrade(&old_section, &shop(5, 100)));
+
+        let page = receiver.page(PAGE);
+        assert_eq!(page.number("Rate"), "5.0%");
+        assert_contains(&page.figure("Rate"), "excludes versions that don't send both counters");
+        assert_eq!(page.texts("#by-version tbody th"), ["2.0.0"]);
+        assert!(page.tooltips().iter().all(|tooltip| !tooltip.contains("Rate") || tooltip.ends_with("Rate: 5%")));
+    }
+}
+
+/// The day of a rollback has the counter of the newer version, and the number of the older one.
+#[test]
+fn rollback_does_not_credit_the_old_version_with_a_new_counter() {
+    let mut lines = upgrade(&json!({ "orders": 100 }), &shop(5, 100));
+    let mut rollback = shop_line(1, 1, "1.0.0", json!({ "orders": 100 }));
+    rollback["idempotencyKey"] = json!(uuid(1));
+    lines.push(rollback);
+
+    assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).number("Rate"), "5.0%");
+}
+
+#[test]
+fn failures_count_on_a_day_without_orders() {
+    let lines = shop_lines(1..=30, 1..=15, |_, days_ago| {
+        ("1.0.0", if days_ago % 7 == 3 { json!({ "failures": 60 }) } else { json!({ "orders": 100 }) })
+    });
+
+    assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).number("Rate"), "10%");
+}
+
+#[test]
+fn weekly_reporters_weigh_by_their_orders() {
+    let mut lines = shop_lines(1..=20, 1..=22, |_, _| ("1.0.0", shop(1, 10)));
+    lines.extend(shop_lines(21..=40, [3, 10, 17], |_, _| ("1.0.0", shop(21, 70))));
+
+    assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).number("Rate"), "20%");
+}
+
+#[test]
+fn rate_with_a_unit_is_written_per_event() {
+    let mut fields = fields();
+    fields[1]["unit"] = json!("MB");
+    let receiver = with_lines(&fields, &[], upgrade(&shop(34, 10), &shop(34, 10)));
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.number("Rate"), "3.4 MiB per order");
+    assert_contains(&page.texts("#by-version thead").concat(), "Per order");
+    assert_eq!(page.row("By version", "2.0.0"), "0% | 0% | 3.4 MiB | 100% | 20");
+}
+
+#[test]
+fn per_applies_to_stored_days_and_is_kept_in_the_stored_catalogue() {
+    let mut plain = fields();
+    plain[1].as_object_mut().unwrap().remove("per");
+    let mut receiver = with_lines(&plain, &[], upgrade(&shop(3, 120), &shop(3, 40)));
+    assert!(receiver.page(PAGE).find_figure("Rate").is_none());
+
+    change_catalogue(&mut receiver, &fields());
+
+    assert_eq!(receiver.page(PAGE).number("Rate"), "4.5%");
+    assert_contains(&receiver.succeed(&["catalogue", "--stored"]), r#""per": "shop.orders""#);
+}
+
+#[test]
+fn expired_days_have_a_total_but_no_rate() {
+    let mut receiver = with_lines(&fields(), &[], shop_lines(1..=30, 1..=50, |_, _| ("1.0.0", shop(1, 50))));
+    expire(&mut receiver, 20);
+
+    let page = receiver.page(PAGE);
+    let days_with = |name| page.tooltips().iter().filter(|tooltip| tooltip.contains(name)).count();
+    assert_eq!(days_with("Daily total: 30"), 43);
+    assert_eq!(days_with("Rate: 2%"), 27);
+    assert_eq!(page.figure("Rate"), "2.0% | 0% since 7 Dec | of orders in the last 7 days");
+}
+
+#[test]
+fn invalid_per_is_logged_and_leaves_an_ordinary_counter() {
+    let mut fields = fields();
+    fields[1]["per"] = json!("shop.arm");
+    let receiver = with_lines(&fields, &[], upgrade(&shop(3, 120), &shop(3, 40)));
+
+    assert_contains(&receiver.log(), r#""per" has no effect on shop.failures: shop.arm is not a counter"#);
+    assert_eq!(receiver.page(PAGE).row("By version", "2.0.0"), "0% | 0% | 3 | 100% | 20");
+}
+
+#[test]
+fn public_dashboard_shows_no_rate() {
+    let receiver = tripled_rate(&["--public"]);
+
+    assert!(!receiver.page(PAGE).text().contains("Rate"));
+    assert_eq!(receiver.page("/").texts(".rate"), [""; 0]);
+}
