@@ -13,7 +13,7 @@ use crate::system::Signals;
 pub(crate) struct StopSignals(Signals);
 
 /// How often [`StopSignals::wait`] calls `on_wake`.
-const WAKE_INTERVAL: Duration = Duration::from_secs(15 * 60);
+const WAKE_INTERVAL: Duration = Duration::from_mins(15);
 
 impl StopSignals {
     pub(crate) fn catch() -> Result<Self, String> {

@@ -223,7 +223,7 @@ fn check_outcome(response: Result<Receipt, DeliverError>, mut expected: Value) {
         .sink::<RemoteTranscript>();
     let events = logged(|| {
         let telemetry = without_waits(host).start();
-        telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
+        telemetry.report_now().wait(Duration::from_mins(1)).unwrap();
     });
 
     let of_kind = |kind| events.iter().find(|event| event["kind"] == kind).unwrap();

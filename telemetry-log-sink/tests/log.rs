@@ -83,7 +83,7 @@ fn report(full_from: Option<&'static str>) -> ReportResult {
 
     let transcript = Transcript::to(Destination::new("http", "localhost", 8080));
     let telemetry = host(&transcript).setting(log.errors).start();
-    let outcome = telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
+    let outcome = telemetry.report_now().wait(Duration::from_mins(1)).unwrap();
 
     let sent = transcript.written().into_iter().find_map(|written| match written {
         Written::Delivery { body, .. } => Some(body),

@@ -101,6 +101,7 @@ pub(crate) fn previous(line: &[u8]) -> Option<Sha256> {
 /// Formats a time as RFC 3339, clamped to the supported range.
 pub(crate) fn date_time(time: SystemTime) -> String {
     // 9999-12-30T22:00:00Z, the latest timestamp that `jiff` can parse.
+    #[allow(clippy::duration_suboptimal_units, reason = "Unix time is in seconds")]
     const LATEST: Duration = Duration::from_secs(253_402_207_200);
 
     let time = time.clamp(SystemTime::UNIX_EPOCH, SystemTime::UNIX_EPOCH + LATEST);
@@ -166,6 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[allow(clippy::duration_suboptimal_units, reason = "Unix time is in seconds")]
     fn line_ends_with_the_previous_hash_and_its_seal() {
         let before = Sha256::of(b"before");
         let noon = Duration::from_secs(1_795_867_200);

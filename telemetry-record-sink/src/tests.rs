@@ -17,9 +17,10 @@ use crate::line::{Draft, LineKind};
 use crate::writer::Writer;
 use crate::{Record, RecordDirectory, RecordError, RecordSink, Sha256};
 
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+const DAY: Duration = Duration::from_hours(24);
 
 /// 2026-01-01T00:00:00Z, as time since the Unix epoch.
+#[allow(clippy::duration_suboptimal_units, reason = "Unix time is in seconds")]
 const START: Duration = Duration::from_secs(1_767_225_600);
 
 const NO_DAMAGE: [&str; 0] = [];

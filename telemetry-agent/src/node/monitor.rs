@@ -18,10 +18,10 @@ use crate::sending::SendSettings;
 use crate::status::StatusFiles;
 use crate::threads;
 
-const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
+const WEEK: Duration = Duration::from_hours(7 * 24);
 
 /// How long to wait before warning about an unreachable node, which may start later than the agent after a boot.
-const GRACE_PERIOD: Duration = Duration::from_secs(60);
+const GRACE_PERIOD: Duration = Duration::from_mins(1);
 
 /// The minimum delay between probes of an unresponsive node.
 const MIN_PAUSE: Duration = Duration::from_secs(2);

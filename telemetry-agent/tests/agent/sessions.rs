@@ -199,7 +199,7 @@ fn node_state_and_problems_are_logged() {
 
 #[test]
 fn notice_mentions_undetectable_opt_out_on_23_10_and_24_2() {
-    let hiding = Node::recorded("23.10/optout-other-spelling").started_ago(Duration::from_secs(7200)).start().unwrap();
+    let hiding = Node::recorded("23.10/optout-other-spelling").started_ago(Duration::from_hours(2)).start().unwrap();
     let opted_out = with_optout("true").start().unwrap();
     let [last_hiding, newer] = ["24.2.0", "24.6.0"].map(|version| {
         let info = Answer::json(format!(r#"{{"esVersion": "{version}", "state": "leader"}}"#));
@@ -296,7 +296,7 @@ fn reports_reach_the_endpoint_through_a_proxy() {
 #[test]
 fn compare_lists_differences_from_the_built_in_report() {
     // The recorded log predates the node's simulated start time.
-    let node = Node::recorded("23.10/single-loaded").started_ago(Duration::from_secs(60)).start().unwrap();
+    let node = Node::recorded("23.10/single-loaded").started_ago(Duration::from_mins(1)).start().unwrap();
     let defaults = Node::recorded("25.0/defaults").start().unwrap();
 
     Session::new().set("NODE", node.url()).set("DEFAULTS", defaults.url()).set("RECORDED", RECORDED).check("compare");

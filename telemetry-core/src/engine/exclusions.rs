@@ -160,7 +160,7 @@ mod tests {
 
     use super::*;
 
-    const MINUTE: Duration = Duration::from_secs(60);
+    const MINUTE: Duration = Duration::from_mins(1);
 
     /// Returns whether a ten-minute hold-back is still in effect. Both arguments are in minutes since startup.
     fn is_held_back(now: u32, notice: u32) -> bool {

@@ -12,7 +12,7 @@ const MAX_FIRST_WAIT: Duration = Duration::from_secs(8);
 const MAX_LATER_WAIT: Duration = Duration::from_secs(30);
 
 /// The engine gives up if a receiver's `Retry-After` exceeds this.
-const MAX_RETRY_AFTER: Duration = Duration::from_secs(300);
+const MAX_RETRY_AFTER: Duration = Duration::from_mins(5);
 
 /// Returns the delay before the next attempt, or `None` to give up. Attempts are numbered from 1.
 pub(crate) fn retry_wait(error: &DeliverError, attempt: u32, key: Identifier) -> Option<Duration> {

@@ -12,7 +12,7 @@ use std::time::Duration;
 /// use std::time::Duration;
 /// use telemetry_core::value::TimeSpan;
 ///
-/// assert_eq!(TimeSpan::from(Duration::from_secs(3600)).to_string(), "01:00:00");
+/// assert_eq!(TimeSpan::from(Duration::from_hours(1)).to_string(), "01:00:00");
 /// assert_eq!(TimeSpan::from(Duration::new(90_000, 12_345_678)).to_string(), "1.01:00:00.0123456");
 /// ```
 #[doc(alias = "duration")]

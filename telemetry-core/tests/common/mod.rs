@@ -24,8 +24,8 @@ use telemetry_core::{
 };
 
 /// The timeout for waits in tests. A single report can run into two 10 s deadlines.
-pub const TIMEOUT: Duration = Duration::from_secs(60);
-pub const HOUR: Duration = Duration::from_secs(3600);
+pub const TIMEOUT: Duration = Duration::from_mins(1);
+pub const HOUR: Duration = Duration::from_hours(1);
 
 /// A section with one required field.
 #[derive(Debug, PartialEq, Section)]

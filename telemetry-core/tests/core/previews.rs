@@ -134,7 +134,7 @@ fn once(to: Destination, since_last: Option<Duration>, stop: impl Future<Output 
 
 #[test]
 fn report_once_sends_immediately_unless_rate_limited() {
-    let minutes = |minutes: u64| Some(Duration::from_secs(60 * minutes));
+    let minutes = |minutes: u64| Some(Duration::from_mins(minutes));
     for (to, since_last) in
         [(loopback(), None), (loopback(), minutes(0)), (non_loopback(), None), (non_loopback(), minutes(61))]
     {

@@ -103,7 +103,7 @@ fn callback_is_not_called_without_consent_or_a_working_log() {
 fn short_intervals_are_only_for_loopback() {
     let errors = |destination| {
         let (host, _) = sending_to(destination, || Ok(()));
-        let minute = Duration::from_secs(60);
+        let minute = Duration::from_mins(1);
         with_log(host).schedule(Schedule::new(minute, minute).unwrap()).check().err()
     };
 

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 /// The environment variable that passes the receiver's address to the child process.
 const RECEIVER: &str = "TELEMETRY_TEST_RECEIVER";
 
-const TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_mins(1);
 
 #[tokio::test]
 async fn connection_reset_does_not_raise_sigpipe() {

@@ -16,7 +16,7 @@ struct Sales {
 }
 
 /// Generous, so that tests pass on a busy machine.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
+const REPORT_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(super) fn host(endpoint: HttpEndpoint, transcript: &Transcript) -> Builder {
     Telemetry::builder(PRODUCT)

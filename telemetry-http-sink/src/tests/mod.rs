@@ -158,7 +158,7 @@ pub(crate) fn with_frozen_clock(test: impl Future<Output = ()>) {
         // A blocking task keeps the paused clock from skipping ahead while the test waits for a socket.
         tokio::time::pause();
         let (_running, ended) = std::sync::mpsc::channel::<()>();
-        tokio::task::spawn_blocking(move || ended.recv_timeout(Duration::from_secs(120)));
+        tokio::task::spawn_blocking(move || ended.recv_timeout(Duration::from_mins(2)));
 
         test.await;
     });

@@ -112,6 +112,6 @@ mod tests {
 
         let (done, waiting) = std::sync::mpsc::channel();
         std::thread::Builder::new().spawn(move || done.send(read(&pipe, 9))).unwrap();
-        assert_eq!(waiting.recv_timeout(std::time::Duration::from_secs(60)), Ok(Some(Vec::new())));
+        assert_eq!(waiting.recv_timeout(std::time::Duration::from_mins(1)), Ok(Some(Vec::new())));
     }
 }

@@ -11,7 +11,7 @@ use crate::file;
 const START_TOLERANCE: Duration = Duration::from_millis(100);
 
 /// .NET computes its start time once, so that time is off by every later step of the clock.
-const MAX_CLOCK_STEP: Duration = Duration::from_secs(60);
+const MAX_CLOCK_STEP: Duration = Duration::from_mins(1);
 
 /// The node's executables in the images and the packages. Linux truncates `EventStore.ClusterNode` to 15 bytes.
 const NODE_NAMES: [&str; 4] = ["KurrentDB", "EventStore.Clus", "kurrentd", "eventstored"];

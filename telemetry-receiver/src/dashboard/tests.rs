@@ -116,7 +116,7 @@ async fn overview_waits_two_seconds_for_a_busy_task_without_holding_a_permit() {
     rollup::run(&store, day(-400)).await.unwrap();
 
     let (page, free_permits) = tokio::join!(visitor.get("/"), async {
-        time::timeout(Duration::from_secs(120), task.requests.recv()).await.unwrap();
+        time::timeout(Duration::from_mins(2), task.requests.recv()).await.unwrap();
         task.shared.permits.available_permits()
     });
     assert!(page.contains("Still comparing versions"));
@@ -161,7 +161,7 @@ async fn overviews_wait_for_the_lock_without_a_permit_unless_they_are_cached() {
     let _ = time::timeout(Duration::ZERO, &mut filtered).await;
     assert_eq!(shared.permits.available_permits(), MAX_CONCURRENT_REQUESTS);
 
-    time::timeout(Duration::from_secs(120), visitor.get("/")).await.expect("the cached overview waits");
+    time::timeout(Duration::from_mins(2), visitor.get("/")).await.expect("the cached overview waits");
 }
 
 #[tokio::test]

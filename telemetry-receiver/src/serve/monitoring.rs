@@ -13,7 +13,7 @@ use tokio::time;
 use crate::ingest::statistics::Statistics;
 use crate::ingest::writer::{Writer, with_deadline};
 
-const LOG_INTERVAL: Duration = Duration::from_secs(60);
+const LOG_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Builds the routes for `/livez`, which always succeeds, and `/readyz`, which succeeds if reports can be stored.
 pub(super) fn probes(writer: Writer) -> Router {

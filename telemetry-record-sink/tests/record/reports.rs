@@ -37,7 +37,7 @@ fn host(directory: &Path, variables: EnvVars, transcript: &Transcript) -> Builde
 fn report(directory: &Path, variables: EnvVars, responses: &[Result<Receipt, DeliverError>]) -> (Outcome, Vec<String>) {
     let transcript = transcript().answering(responses.to_vec());
     let telemetry = host(directory, variables, &transcript).start();
-    let outcome = telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
+    let outcome = telemetry.report_now().wait(Duration::from_mins(1)).unwrap();
 
     let sent = transcript.written().into_iter().filter_map(|written| match written {
         Written::Delivery { body, .. } => Some(body),
@@ -93,7 +93,7 @@ fn request_body_history_and_export_have_the_same_hash() {
     assert!(export.starts_with(&start), "{export}");
     assert!(export.ends_with(&end), "{export}");
 
-    assert_eq!(record.export(SystemTime::now() + Duration::from_secs(60)).lines().count(), 1);
+    assert_eq!(record.export(SystemTime::now() + Duration::from_mins(1)).lines().count(), 1);
 }
 
 #[test]
@@ -129,11 +129,11 @@ fn unsent_report_is_recorded_with_the_reason() {
 
 /// Starts and stops a server without a report, as in a crash loop. A new field is held back for `hours` more.
 fn start_and_stop(directory: &Path, variables: EnvVars, hours: u64) {
-    let until = SystemTime::now() + Duration::from_secs(hours * 3600);
+    let until = SystemTime::now() + Duration::from_hours(hours);
     let telemetry = host(directory, variables, &transcript()).hold_back("sales", until).start();
 
     // The engine returns a preview only after it has logged the notice.
-    telemetry.preview().wait(Duration::from_secs(60)).unwrap().unwrap();
+    telemetry.preview().wait(Duration::from_mins(1)).unwrap().unwrap();
 }
 
 #[test]

@@ -14,7 +14,7 @@ use tempfile::NamedTempFile;
 use crate::{Running, required_variables};
 
 /// How long to wait for the agent. It is generous to allow for busy machines.
-pub const AGENT_TIMEOUT: Duration = Duration::from_secs(60);
+pub const AGENT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A builder for the agent's command line.
 #[derive(Clone, Debug)]

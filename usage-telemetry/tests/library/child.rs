@@ -10,7 +10,7 @@ use usage_telemetry::{Product, Setup, Telemetry};
 /// The environment variable that passes an empty directory to the child process.
 const DIRECTORY: &str = "TELEMETRY_TEST_DIRECTORY";
 
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
 pub(crate) const HOW_TO_OPT_OUT: &str = "You can opt out of sending telemetry by setting the ORBIT_TELEMETRY_OPTOUT ";
 
 pub(crate) fn orbit() -> Setup {

@@ -14,7 +14,7 @@ fn logged(telemetry: Builder) -> Builder {
 }
 
 fn report(telemetry: Builder) -> Outcome {
-    logged(telemetry).start().report_now().wait(Duration::from_secs(60)).unwrap()
+    logged(telemetry).start().report_now().wait(Duration::from_mins(1)).unwrap()
 }
 
 /// Asserts that both crates react identically to two consecutive responses with these statuses and this header.

@@ -101,6 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[allow(clippy::duration_suboptimal_units, reason = "Unix time is in seconds")]
     fn parses_common_timestamp_formats() {
         let expected = SystemTime::UNIX_EPOCH + Duration::from_secs(1_736_496_000);
         for value in [
@@ -124,7 +125,7 @@ mod tests {
             assert_eq!(read(&value), Some(expected), "{value}");
         }
 
-        assert_eq!(read(&json!("2025-01-10")), Some(expected - Duration::from_secs(8 * 3600)));
+        assert_eq!(read(&json!("2025-01-10")), Some(expected - Duration::from_hours(8)));
     }
 
     /// `10/01` could be in October or January, and 45667 is a spreadsheet serial date.

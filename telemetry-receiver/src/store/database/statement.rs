@@ -18,7 +18,7 @@ const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Statements slower than this trigger a warning, at most once per [`WARNING_INTERVAL`].
 const SLOW_THRESHOLD: Duration = Duration::from_secs(1);
-const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
+const WARNING_INTERVAL: Duration = Duration::from_hours(1);
 
 /// Expands `$code` for both the `Sqlite` and `Postgres` variants of an enum, whose payloads have different types.
 macro_rules! with_backend {

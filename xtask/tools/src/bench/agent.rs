@@ -17,7 +17,7 @@ use crate::workspace::Running;
 const STARTS: usize = 21;
 
 /// How long to observe the idle agent.
-const IDLE_TIME: Duration = Duration::from_secs(60);
+const IDLE_TIME: Duration = Duration::from_mins(1);
 
 /// The number of reports to average the CPU time over, at one report per second.
 const REPORTS: u32 = 20;

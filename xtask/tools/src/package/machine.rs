@@ -12,7 +12,7 @@ use super::sysroot::sysroot;
 use crate::checking::{Skipped, require_programs};
 use crate::system::{enter_network_of, is_root, terminate};
 
-const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
+const BOOT_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// A running container. Changes to its files are discarded on shutdown.
 pub(super) struct Machine {
