@@ -20,7 +20,7 @@ pub(crate) fn program() -> String {
     let Some(name) = Path::new(&path).file_name() else { return AGENT.to_owned() };
 
     let name = name.to_string_lossy();
-    name.strip_suffix(env::consts::EXE_SUFFIX).unwrap_or(&name).to_owned()
+    name.trim_suffix(env::consts::EXE_SUFFIX).to_owned()
 }
 
 /// Returns the version string, such as `telemetry-agent 1.0.0` or `acme-agent (telemetry-agent 1.0.0)`.

@@ -10,7 +10,7 @@ const DETAILS: [&str; 4] = ["; omitted: ", "; history hash ", "; absent: ", "; r
 
 /// Returns only the result, such as `sent to http://127.0.0.1:8480: HTTP 202`.
 pub(crate) fn brief(outcome: &str) -> &str {
-    let outcome = outcome.strip_prefix(OUTCOME_PREFIX).unwrap_or(outcome);
+    let outcome = outcome.trim_prefix(OUTCOME_PREFIX);
     let details_start = DETAILS.iter().filter_map(|detail| outcome.find(detail)).min();
 
     details_start.and_then(|start| outcome.get(..start)).unwrap_or(outcome)

@@ -66,13 +66,15 @@ fn explain(error: PasswordError) -> NodeError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn a_password_is_not_sent_unencrypted_to_another_machine() {
         let check = |url| check_encryption(&NodeAddress::parse(url).unwrap(), Some(Credentials::new("ops", "s3cret")));
 
-        assert!(matches!(check("http://192.0.2.7:2113"), Err(NodeError::Unencrypted)));
+        assert_matches!(check("http://192.0.2.7:2113"), Err(NodeError::Unencrypted));
         assert!(NodeError::Unencrypted.to_string().contains("If the node has no TLS"));
         assert!(check("https://192.0.2.7:2113").is_ok());
         assert!(check("http://127.0.0.1:2113").is_ok());

@@ -2,7 +2,6 @@
 
 #![expect(clippy::doc_markdown, reason = "these doc comments are what --help prints")]
 
-use std::convert::Infallible;
 use std::env;
 use std::path::PathBuf;
 
@@ -46,7 +45,7 @@ pub(crate) struct NodeOptions {
     pub(crate) user: Option<String>,
 
     #[arg(long, hide = true, value_parser = no_password)]
-    password: Option<Infallible>,
+    password: Option<!>,
 
     /// A file containing the password; for the systemd service, use the password.conf drop-in instead. A trailing
     /// newline is ignored. Defaults to the service's `password` credential, if there is one.
@@ -205,7 +204,7 @@ fn user(value: &str) -> Result<String, TextError> {
     text::value(value.as_bytes()).map(str::to_owned)
 }
 
-fn no_password(_: &str) -> Result<Infallible, &'static str> {
+fn no_password(_: &str) -> Result<!, &'static str> {
     Err("command lines are visible to other users. Fix: use --password-file or TELEMETRY_AGENT_PASSWORD instead")
 }
 

@@ -61,7 +61,7 @@ impl Version {
     /// never shortened, because the result would be a different release.
     pub fn parse_lossy(text: &str) -> Result<Self, ParseVersionError> {
         let first_word = text.split_whitespace().next().unwrap_or_default().to_ascii_lowercase();
-        let mut candidate = first_word.strip_prefix('v').unwrap_or(&first_word);
+        let mut candidate = first_word.trim_prefix('v');
         let suffix_start = candidate.find(['-', '+', '~']).unwrap_or(candidate.len());
 
         loop {
@@ -169,7 +169,7 @@ impl<P: Label> FromStr for Tag<P> {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let version = without_prefix(text, Self::PREFIXES);
-        let version = version.strip_prefix('v').unwrap_or(version);
+        let version = version.trim_prefix('v');
 
         if text.len() > MAX_TAG_LENGTH || !is_version(version) {
             return Err(ParseTagError { prefixes: Self::PREFIXES });
@@ -291,7 +291,7 @@ fn is_part(part: &str) -> bool {
 
 /// Matches a full or abbreviated Git commit hash.
 fn is_hash(part: &str) -> bool {
-    let digits = part.strip_prefix('g').unwrap_or(part);
+    let digits = part.trim_prefix('g');
     matches!(digits.len(), 7..=12 | 40) && digits.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 

@@ -1,5 +1,6 @@
 //! `Builder::send_to`, which sends reports through a callback, and `Builder::version`.
 
+use std::assert_matches;
 use std::error::Error;
 use std::io;
 use std::sync::{Arc, Mutex, mpsc};
@@ -109,7 +110,7 @@ fn short_intervals_are_only_for_loopback() {
 
     assert_eq!(errors(loopback()), None);
     let errors = errors(non_loopback()).unwrap();
-    assert!(matches!(errors.iter().next(), Some(ConfigError::TooFrequent { .. })), "{errors}");
+    assert_matches!(errors.iter().next(), Some(ConfigError::TooFrequent { .. }), "{errors}");
 }
 
 #[test]

@@ -175,7 +175,7 @@ const OTHER_CONTENTS: [(&str, &str); 4] = [
 /// Tolerates non-UTF-8 text around them, and two on one line (from `cat` of files without a trailing newline).
 pub(crate) fn certificates(file: &[u8]) -> Vec<Option<CertificateDer<'static>>> {
     let text = String::from_utf8_lossy(file);
-    let is_certificate = |block: &&str| block.strip_prefix("X509 ").unwrap_or(block).starts_with("CERTIFICATE-----");
+    let is_certificate = |block: &&str| block.trim_prefix("X509 ").starts_with("CERTIFICATE-----");
     let blocks = text.split(BEGIN).skip(1).filter(is_certificate);
 
     blocks.map(|block| parse_certificate(&format!("{BEGIN}{block}"))).collect()

@@ -262,7 +262,7 @@ mod tests {
 
         fs::write(readme, "hello").unwrap();
         std::os::unix::fs::symlink("/no/such.crt", link).unwrap();
-        assert!(matches!(load(), Err(RootsError::NotInstalled)));
+        std::assert_matches!(load(), Err(RootsError::NotInstalled));
 
         fs::write(&bundle, "").unwrap();
         assert!(is_reported(), "the operator has removed all authorities");

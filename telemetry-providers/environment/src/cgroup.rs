@@ -56,7 +56,7 @@ impl Cgroups {
 
         // Every process belongs to a cgroup, so treat an empty file as unreadable.
         let listed = bytes.filter(|bytes| !bytes.is_empty());
-        Self { root: root.to_owned(), listed: listed.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()) }
+        Self { root: root.to_owned(), listed: listed.map(String::from_utf8_lossy_owned) }
     }
 
     /// Returns the memory limits of the process's group and all its parents, in bytes.

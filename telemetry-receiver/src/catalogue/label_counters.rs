@@ -48,7 +48,7 @@ impl Field {
 
     /// Returns the label that this field counts, or `None` for a sum of labels and for any other field.
     pub(crate) fn counted_label(&self) -> Option<&str> {
-        self.path.strip_prefix(self.derived_from.as_deref()?)?.strip_prefix('[')?.strip_suffix(']')
+        self.path.strip_prefix(self.derived_from.as_deref()?)?.strip_circumfix('[', ']')
     }
 }
 

@@ -3,7 +3,6 @@
 //! Requests take turns, so that one overview is computed at a time. A cached overview doesn't wait for a turn. A small
 //! fleet's filtered overview hands its turn on if the spare permit is free, so two of those can run side by side.
 
-use std::convert::Infallible;
 use std::future;
 use std::sync::Arc;
 
@@ -66,7 +65,7 @@ impl Shared {
     }
 
     /// Passes the turn on as soon as the spare permit is free, and then holds that permit until the future is dropped.
-    async fn switch_to_spare_permit(&self, turn: OverviewTurn) -> Infallible {
+    async fn switch_to_spare_permit(&self, turn: OverviewTurn) -> ! {
         let _permit = self.spare_permit.acquire().await;
         drop(turn);
         future::pending().await

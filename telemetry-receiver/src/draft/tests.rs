@@ -1,5 +1,7 @@
 //! Tests the types that are inferred from sample reports.
 
+use std::assert_matches;
+
 use serde_json::{Map, Value, json};
 
 use super::*;
@@ -164,8 +166,8 @@ fn repeated_hex_values_are_left_out() {
 
     assert_eq!(type_of("instance", week(20, 12).chain(["unknown".to_owned()])), Guess::LeftOut(Reason::Address));
     assert_eq!(type_of("host_sha", week(11, 12)), Guess::LeftOut(Reason::Address));
-    assert!(matches!(type_of("instance", week(10, 12)), Guess::Label(_)));
-    assert!(matches!(type_of("instance", week(51, 11)), Guess::Label(_)));
+    assert_matches!(type_of("instance", week(10, 12)), Guess::Label(_));
+    assert_matches!(type_of("instance", week(51, 11)), Guess::Label(_));
 }
 
 #[test]
@@ -175,9 +177,9 @@ fn commits_and_build_stamps_are_not_hex_identifiers() {
     let channels = commits().take(60).chain((0..540).map(|_| "stable".to_owned()));
 
     for name in ["commit", "git_sha", "rev", "sha"] {
-        assert!(matches!(type_of(name, commits()), Guess::Label(_)), "{name}");
+        assert_matches!(type_of(name, commits()), Guess::Label(_), "{name}");
     }
-    assert!(matches!(type_of("image", stamps), Guess::Label(_)));
+    assert_matches!(type_of("image", stamps), Guess::Label(_));
     assert_eq!(type_of("channel", channels), label(&["stable"]));
 }
 

@@ -2,7 +2,6 @@
 //!
 //! If `/livez` didn't respond, Kubernetes would keep killing the process and the migration would never finish.
 
-use std::convert::Infallible;
 use std::future;
 use std::time::Duration;
 
@@ -24,11 +23,7 @@ const NORMAL_START: Duration = Duration::from_secs(2);
 const NOT_READY: &str = "the receiver is still opening its database, which takes longer after an upgrade; retry later";
 
 /// Responds with 200 on `/livez` and 503 on every other route, until the future is dropped.
-pub(super) async fn respond(
-    for_reports: &Server,
-    for_dashboard: &Server,
-    stopped: watch::Receiver<bool>,
-) -> Infallible {
+pub(super) async fn respond(for_reports: &Server, for_dashboard: &Server, stopped: watch::Receiver<bool>) -> ! {
     time::sleep(NORMAL_START).await;
 
     let router = monitoring::liveness()

@@ -126,6 +126,6 @@ mod tests {
         let _lock = directory.lock("lock").unwrap();
 
         let other = directory.append("lock").unwrap();
-        assert!(matches!(other.try_lock(), Err(std::fs::TryLockError::WouldBlock)));
+        std::assert_matches!(other.try_lock(), Err(std::fs::TryLockError::WouldBlock));
     }
 }

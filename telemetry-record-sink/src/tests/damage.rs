@@ -1,5 +1,6 @@
 //! Tamper detection, and recovery from lines that a crash truncated.
 
+use std::assert_matches;
 use std::fs;
 use std::path::PathBuf;
 
@@ -121,7 +122,7 @@ fn verify_head_detects_a_truncated_or_rewritten_history() {
     assert_eq!(rewritten.record().verify_head(first), Err(HeadError::NotFound(first)));
 
     fs::write(&path, &bytes[..end - 2]).unwrap();
-    assert!(matches!(fixture.record().verify_head(Sha256::of(b"")), Err(HeadError::Damaged(_))));
+    assert_matches!(fixture.record().verify_head(Sha256::of(b"")), Err(HeadError::Damaged(_)));
 }
 
 #[test]

@@ -85,7 +85,7 @@ fn full_disk_leaves_no_partial_line() {
     if let Some(directory) = child_directory() {
         let recorded = std::iter::from_fn(|| record(&directory).ok()).take(100).count();
         assert!((1..100).contains(&recorded), "{recorded}");
-        assert!(matches!(record(&directory), Err(DeliverError::Unreachable(_))));
+        std::assert_matches!(record(&directory), Err(DeliverError::Unreachable(_)));
         return;
     }
 

@@ -35,7 +35,7 @@ fn check(steps: Vec<Step>, deadlines: Deadlines, expected: &str) {
     assert_eq!(collector.connections(), 0, "{expected}");
 
     // Compare only the `CONNECT` request. Anything after it is TLS traffic for the endpoint.
-    let request = String::from_utf8_lossy(&proxy.first_bytes().concat()).into_owned();
+    let request = String::from_utf8_lossy_owned(proxy.first_bytes().concat());
     let expected_request = format!(
         "CONNECT {collector_address} HTTP/1.1\r\nhost: {collector_address}\r\n{USER_AGENT}\r\n{PROXY_AUTHORIZATION}\r\n\r\n"
     );

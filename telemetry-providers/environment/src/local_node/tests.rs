@@ -1,5 +1,6 @@
 //! Tests a local node's values against a fake Ubuntu host with 64 cores.
 
+use std::assert_matches;
 use std::fs;
 use std::time::Duration;
 
@@ -88,7 +89,7 @@ fn environment_of(node: FakeProcess, host: &TempDir) -> Environment {
 /// Asserts that a value is omitted for a reason that causes no warning.
 #[track_caller]
 fn assert_omitted<T: std::fmt::Debug>(reading: &Reading<T>) {
-    assert!(matches!(reading, Reading::Absent(CollectError::NotThere(_))), "{reading:?}");
+    assert_matches!(reading, Reading::Absent(CollectError::NotThere(_)));
 }
 
 #[test]

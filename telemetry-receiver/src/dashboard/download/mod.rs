@@ -68,7 +68,7 @@ pub(super) async fn respond(
 
 /// Returns the part of a download's file name that precedes the filter, such as `releases_period=90d`.
 fn file_stem(query: &Query<'_>, name: &str, table: Option<FieldTable>) -> String {
-    let mut stem = name.strip_prefix("fields/").unwrap_or(name).to_owned();
+    let mut stem = name.trim_prefix("fields/").to_owned();
     if let Some(table) = table {
         stem += &format!("_{}", table.parameter);
     }

@@ -34,7 +34,7 @@ fn mutated_report(random: &mut Random) -> String {
     report["load"] = json!(0.5);
     report["jobs"] = json!(7);
 
-    String::from_utf8_lossy(&bad_json::mutate(&report, random)).into_owned()
+    String::from_utf8_lossy_owned(bad_json::mutate(&report, random))
 }
 
 /// Asserts that yesterday's reports can be counted, shown, exported and erased.

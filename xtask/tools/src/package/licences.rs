@@ -123,7 +123,7 @@ fn read_texts(directory: &Path, expression: &str) -> Result<Vec<String>> {
         let is_code = path.extension().is_some_and(|extension| extension == "rs");
 
         if !is_code && names.iter().any(|name| is_licence(name) || is_notice(name)) {
-            texts.push(String::from_utf8_lossy(&fs::read(&file)?).into_owned());
+            texts.push(String::from_utf8_lossy_owned(fs::read(&file)?));
             has_own_licence |= names.first().is_some_and(is_licence);
         }
     }

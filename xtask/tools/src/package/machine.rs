@@ -33,7 +33,7 @@ impl Machine {
         // Nothing reads the console after the boot, so a pipe would fill up and block the container.
         let console = tempfile::NamedTempFile::new()?;
         boot.stdout(console.as_file().try_clone()?).stderr(console.as_file().try_clone()?);
-        let output = || fs::read(&console).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let output = || fs::read(&console).map(String::from_utf8_lossy_owned);
         let mut container = Container(boot.spawn()?);
 
         let start = Instant::now();

@@ -46,6 +46,8 @@ async fn try_copy_all_pages(writing: &SqlitePool) -> sqlx::Result<bool> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use tempfile::TempDir;
     use tokio::sync::oneshot;
 
@@ -95,6 +97,6 @@ mod tests {
 
         let result = run(&own, RETRY_INTERVAL, || {}).await;
 
-        assert!(matches!(result, Err(StoreError::StillInWal)), "{result:?}");
+        assert_matches!(result, Err(StoreError::StillInWal));
     }
 }

@@ -76,7 +76,7 @@ impl DeltaReader {
         let stored_names: Vec<_> = fields.iter().map(stored_name).collect();
         let stored = snapshot.sets(day, &stored_names.iter().map(String::as_str).collect::<Vec<_>>()).await?;
 
-        Ok(stored.renamed(|field| field.strip_prefix(DELTAS).unwrap_or(field).to_owned()))
+        Ok(stored.renamed(|field| field.trim_prefix(DELTAS).to_owned()))
     }
 
     /// Loads the stored sum of a counter, or `None` if the day has no valid one.
