@@ -63,7 +63,7 @@ impl fmt::Debug for Servers {
 impl Servers {
     pub(crate) fn read(url: &str) -> Result<Self, BoxError> {
         let (base, query) = url.split_once('?').unwrap_or((url, ""));
-        let default_address = env::var("PGHOSTADDR").unwrap_or_default();
+        let default_address = env::var_os("PGHOSTADDR").and_then(|value| value.into_string().ok()).unwrap_or_default();
         let mut parameters = known_parameters(query);
         if !default_address.is_empty() && parameters.iter().all(|parameter| parameter.name != "hostaddr") {
             parameters.push(Parameter { name: "hostaddr", value: &default_address });
@@ -183,7 +183,7 @@ fn connect_to_address<'a>(address: &'a str, host: &mut String, query: &mut Vec<P
 
     let has_name = match last_value(query, "host") {
         Some(parameter) => is_name(parameter),
-        None if host.is_empty() => env::var("PGHOST").is_ok_and(|variable| is_name(&variable)),
+        None if host.is_empty() => env::var_os("PGHOST").is_some_and(|variable| variable.to_str().is_some_and(is_name)),
         None => is_name(host),
     };
 
