@@ -85,8 +85,8 @@ fn random_bytes_differ_each_time() {
 
 #[test]
 fn tls12_suites_accept_only_the_signatures_of_their_key_type() {
-    for suite in super::super::provider().cipher_suites {
-        let rustls::SupportedCipherSuite::Tls12(suite) = suite else { continue };
+    for suite in provider().cipher_suites {
+        let SupportedCipherSuite::Tls12(suite) = suite else { continue };
         let is_rsa = |name: Option<&str>| name.unwrap().contains("RSA");
 
         for scheme in suite.sign {
