@@ -219,11 +219,12 @@ fn erase_refuses_filters_that_reports_cannot_answer() {
 }
 
 #[test]
-fn only_highlight_of_the_demo_is_the_elections_of_its_faulty_version() {
+fn demo_highlights_only_the_elections_and_failed_backups_of_its_faulty_version() {
     let (receiver, _) = with_fleet(&fleet(200, 91).with_backup_plugin(), &[]);
     let overview = receiver.page("/");
 
-    assert_eq!(overview.texts(".high").len(), 1);
+    assert_eq!(overview.texts(".high").len(), 2);
     assert_contains(&overview.row("Counters", "Restarts and elections"), "after upgrading to 25.9.0");
+    assert_contains(&overview.row("Counters", "Failed backups"), "after upgrading to 25.9.0");
     assert_contains(&overview.row("Counters", "Data written"), "GiB");
 }

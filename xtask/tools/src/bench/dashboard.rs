@@ -62,6 +62,16 @@ const PAGES_WITH_COUNTERS: [&str; 7] = [
     "/fields/usage.crashes",
 ];
 
+/// The pages that are timed with a fleet that has a rate, and a counter with six labels.
+const PAGES_WITH_RATES: [&str; 6] = [
+    FIRST_OVERVIEW,
+    "/?environment.isKubernetes=true",
+    "/fields/requests.failed",
+    "/fields/requests.failed?environment.isKubernetes=true",
+    "/fields/requests.milliseconds",
+    "/fields/requests.milliseconds?environment.isKubernetes=true",
+];
+
 pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> Result<()> {
     let program = build("telemetry-receiver", &["--bins", "--example", "million"])?;
     let fleet = Fleet::until_yesterday(SEED_INSTALLATIONS, SEED_DAYS);
@@ -71,7 +81,10 @@ pub(super) fn measure(other_receiver: Option<&Path>, budgets: &mut Budgets) -> R
     measure_installations(&program, other_receiver, &fleet, &PAGES, budgets)?;
 
     headline("The same data with six counters");
-    measure_installations(&program, other_receiver, &fleet.with_counters(), &PAGES_WITH_COUNTERS, budgets)
+    measure_installations(&program, other_receiver, &fleet.clone().with_counters(), &PAGES_WITH_COUNTERS, budgets)?;
+
+    headline("The same data with a rate, and a counter with six labels");
+    measure_installations(&program, other_receiver, &fleet.with_requests(), &PAGES_WITH_RATES, budgets)
 }
 
 fn measure_installations(
