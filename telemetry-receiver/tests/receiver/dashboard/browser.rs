@@ -3,13 +3,10 @@
 use std::{env, fs, path::Path};
 
 use serde_json::json;
-use telemetry_testkit::{Browser, Fleet, Key};
+use telemetry_testkit::{Browser, Key};
 
 use crate::fixtures::{shop_line, shop_lines, with_fleet, with_lines};
 use crate::support::{assert_contains, fleet, report};
-
-/// The last day of data in the README's screenshot.
-const LAST_DAY: &str = "2026-11-26T00:00:00Z";
 
 /// A script that measures the overview's row for the gauge "Uptime".
 const UPTIME_LAYOUT: &str = "(() => {
@@ -34,9 +31,8 @@ const UPTIME_LAYOUT: &str = "(() => {
 #[ignore = "needs Chromium"]
 fn dashboard_renders_at_all_widths_and_supports_keyboard_navigation() {
     let is_update = env::var_os("UPDATE_EXPECT").is_some();
-    // The screenshot shows the demo fleet. Fixed dates keep it reproducible.
-    let last_day = LAST_DAY.parse::<jiff::Timestamp>().unwrap().try_into().unwrap();
-    let fleet = Fleet::new(if is_update { 200 } else { 60 }, 91, last_day).with_backup_plugin();
+    // The screenshot shows the demo fleet. The frozen clock keeps it reproducible.
+    let fleet = fleet(if is_update { 200 } else { 60 }, 91).with_backup_plugin();
     let (receiver, _) = with_fleet(&fleet, &["--product", "Simulated KurrentDB"]);
     assert_eq!(receiver.post(&[], &report(1, 1, "26.1.0")).status, 202);
 
@@ -45,12 +41,14 @@ fn dashboard_renders_at_all_widths_and_supports_keyboard_navigation() {
     let field = format!("{url}fields/environment.os?environment.isKubernetes=true&vs=start");
     let releases = format!("{url}fields/version");
     let size = format!("{url}fields/environment.totalMemory");
+    let rate = format!("{url}fields/acmeBackup.failed");
+    let duration = format!("{url}fields/acmeBackup.seconds?environment.processorArchitecture=Arm64");
 
     let mut browser = Browser::start().unwrap();
     for width in [320, 390, 768, 1280, 1920] {
         for theme in ["dark", "light"] {
             browser.set_screen(width, theme).unwrap();
-            for url in [&url, &filtered, &field, &size, &releases] {
+            for url in [&url, &filtered, &field, &size, &rate, &duration, &releases] {
                 browser.open(url).unwrap();
                 browser.check().unwrap();
                 // At 200% text size, the page must still fit without horizontal scrolling.
@@ -83,7 +81,7 @@ fn dashboard_renders_at_all_widths_and_supports_keyboard_navigation() {
     let tooltip = "getComputedStyle(document.querySelector('.days i:last-child'), '::after').content";
     assert_eq!(browser.evaluate(tooltip).unwrap(), "none");
     browser.hover(".days i:last-child").unwrap();
-    assert_contains(browser.evaluate(tooltip).unwrap().as_str().unwrap(), "26 Nov");
+    assert_contains(browser.evaluate(tooltip).unwrap().as_str().unwrap(), "21 Dec");
 
     // Links work from the keyboard. `follow` returns the filters that are active afterwards.
     let filters = "[...document.querySelectorAll('.chip')].map(chip => chip.textContent).join()";
