@@ -291,6 +291,19 @@ fn rollback_after_a_silence_is_a_downgrade_unless_the_older_node_explains_it() {
 }
 
 #[test]
+fn cluster_whose_older_node_returns_first_and_then_upgrades_has_no_downgrade() {
+    let node = |node: u8, version, days_ago: u64| {
+        exported(&report(2, node.into(), version), days_ago, u128::from(node) << 16 | u128::from(days_ago))
+    };
+    let mut lines = shop_lines(1..=1, 1..=30, |_, _| ("1.0.0", json!({})));
+    lines.extend((20..=28).map(|days_ago| node(21, "4.0.0", days_ago)));
+    lines.extend((21..=28).chain([9]).map(|days_ago| node(22, "1.0.0", days_ago)));
+    lines.extend((1..=8).flat_map(|days_ago| [21, 22].map(|number| node(number, "4.1.0", days_ago))));
+
+    assert_eq!(selected(&with_lines(&json!([]), &[], lines), "_back=4.0"), "0");
+}
+
+#[test]
 fn rollback_is_a_downgrade_even_if_the_silence_began_before_the_period() {
     let lines = (1..=78).step_by(7).flat_map(|days_ago| {
         let on = move |cluster: u128, node: u128, version| {

@@ -17,7 +17,7 @@
 //!
 //! A silent installation loses its version after a week, so its next one is compared with the version that it
 //! [had then](SILENT). Nothing shows whether the same nodes are back, so such a fall isn't a downgrade if that same version
-//! ever returns. The silence may have begun before the period.
+//! ever returns, or if a cluster gets a newer one. The silence may have begun before the period.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -52,6 +52,8 @@ struct Silences {
     silent: Sets,
     /// The installations that came back with an older version, as the field [`DOWNGRADED`].
     falls: Sets,
+    /// The installations that have several nodes on the last day.
+    clusters: Bitmap,
 }
 
 /// The installations that have fewer nodes on a day than in the week before.
@@ -75,7 +77,9 @@ impl DeltaReader {
         let tracked = snapshot.sets(last, &[ACTIVE]).await?.persistent(ACTIVE);
         let mut downgrades = Sets::default();
         let silent = self.silent_at_start(snapshot, days.clone(), path, &tracked).await?;
-        let mut silences = Silences { silent, falls: Sets::default() };
+        let by_nodes = snapshot.group_by_nodes(last, &tracked).await?;
+        let clusters = union(by_nodes.iter().filter(|(nodes, _)| *nodes > 1.0).map(|(_, group)| group)).into_owned();
+        let mut silences = Silences { silent, falls: Sets::default(), clusters };
 
         // Each day needs the versions of the week after it, and each day is loaded once.
         let mut versions_by_day = BTreeMap::new();
@@ -162,7 +166,9 @@ impl Silences {
 
         let mut falls = falls_between(&self.silent, SILENT, &versions, path);
         for (version, fallen) in self.falls.values(DOWNGRADED) {
-            falls.add(DOWNGRADED, version, fallen - &*union(versions.get(path, version)));
+            let mut excused = at_least(version, &(fallen & &self.clusters), &versions, path);
+            excused |= &*union(versions.get(path, version));
+            falls.add(DOWNGRADED, version, fallen - &excused);
         }
         self.falls = falls;
 
