@@ -255,3 +255,15 @@ fn flat_table_matches_a_report_whose_version_was_stored_without_its_suffix() {
     let versions: Vec<_> = receiver.export(&[]).iter().map(|report| report["fields"]["version"].clone()).collect();
     assert_eq!(versions, ["1.4.0-25-g3fa9c21"]);
 }
+
+#[test]
+fn rows_that_differ_only_in_the_suffix_of_a_version_are_different_reports() {
+    let receiver = TestReceiver::start();
+
+    for version in ["2.0.0-build.1", "2.0.0-build.2"] {
+        fs::write(receiver.path("table"), format!("at,version\n{},{version}\n", time(1))).unwrap();
+        receiver.succeed(&["import", "--time", "at", "table"]);
+    }
+
+    assert_eq!(receiver.export(&[]).len(), 2);
+}

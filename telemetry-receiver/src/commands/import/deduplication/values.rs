@@ -64,7 +64,12 @@ impl DayValues {
 
     /// Hashes the values at the shared paths. A report usually has its row's digest, unless the row was compacted.
     pub(super) fn digest(&self, values: &Values) -> u32 {
-        let shared: Vec<_> = values.0.iter().filter(|field| self.shared_paths.contains(&field.path)).collect();
+        let shared: Vec<_> = values
+            .0
+            .iter()
+            .filter(|field| self.shared_paths.contains(&field.path))
+            .map(|field| (field.path, field.value))
+            .collect();
         hash(&shared)
     }
 }
@@ -72,23 +77,29 @@ impl DayValues {
 /// The fields of a report or a row, sorted by the hash of their path.
 pub(super) struct Values(Box<[HashedField]>);
 
-#[derive(Hash)]
 struct HashedField {
     path: u32,
     value: u32,
+    /// The hash of the value [without its suffixes](without_suffixes).
+    shortened: u32,
 }
 
 impl Values {
-    /// Returns `true` if both have a value for some path, and it isn't the same.
-    pub(super) fn differ_from(&self, other: &Self) -> bool {
-        self.0.iter().any(|own| other.get(own.path).is_some_and(|value| value != own.value))
+    /// Returns `true` if a stored row has another value for one of this report's paths. The row may lack the suffix of
+    /// a version, because earlier releases stored `v2.0.0-hotfix1` as `2.0.0`.
+    pub(super) fn differ_from(&self, row: &Self) -> bool {
+        self.0.iter().any(|own| row.get(own.path).is_some_and(|value| value != own.value && value != own.shortened))
     }
 
     fn read(json: &str) -> sqlx::Result<Self> {
         let fields = read_fields(json)?;
 
-        let mut hashed: Box<[_]> =
-            fields.iter().map(|(path, value)| HashedField { path: hash(path), value: hash_value(value) }).collect();
+        let field = |(path, value)| HashedField {
+            path: hash(path),
+            value: hash(value),
+            shortened: hash(&without_suffixes(value)),
+        };
+        let mut hashed: Box<[_]> = fields.iter().map(field).collect();
         hashed.sort_unstable_by_key(|field| field.path);
         Ok(Self(hashed))
     }
@@ -133,17 +144,18 @@ fn paths(values: &HashMap<usize, Values>) -> HashSet<u32> {
     values.values().flat_map(|values| &values.0).map(|field| field.path).collect()
 }
 
-/// Hashes a value, but not the suffix of a version: earlier releases stored `v2.0.0-hotfix1` as `2.0.0`.
-fn hash_value(value: &Value) -> u32 {
+/// Removes the suffix from a version, or from each version in a list.
+fn without_suffixes(value: &Value) -> Value {
     match value {
         Value::String(text) if text.parse::<Version>().is_ok() => {
-            hash(without_build_metadata(text).as_ref().unwrap_or(text))
+            without_build_metadata(text).map_or_else(|| value.clone(), Value::from)
         }
-        // A list has each text once, so versions that lose their suffixes are merged.
-        Value::Array(items) if items.iter().all(Value::is_string) => {
-            hash(&items.iter().map(hash_value).collect::<BTreeSet<_>>())
+        Value::Array(items) => {
+            // A list has each text once, so versions that lose their suffixes are merged.
+            let mut seen = HashSet::new();
+            items.iter().map(without_suffixes).filter(|item| seen.insert(item.clone())).collect()
         }
-        _ => hash(value),
+        _ => value.clone(),
     }
 }
 
