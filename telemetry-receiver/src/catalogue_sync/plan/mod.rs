@@ -83,15 +83,10 @@ impl Receiver<'_> {
 
     /// Returns the built-in fields that a private receiver without files stores, although a public one hides them.
     fn kept_built_in(self, known: &Definitions) -> Result<Vec<Field>, String> {
-        let follows_public_files = self.files.is_empty() && known.author() == Some(Author::PublicReceiver);
-        if self.author != Author::PrivateReceiver || !follows_public_files {
+        if self.author != Author::PrivateReceiver || !self.files.is_empty() {
             return Ok(Vec::new());
         }
-
-        // Values of another type belong to a custom field that only shares the path.
-        let mut fields = known.build_catalogue()?.ignored_built_in_fields()?;
-        fields.retain(|field| !known.bans.cover(&field.path) && !known.rules.has_other_buckets(field));
-        Ok(fields)
+        known.hidden_built_in_fields()
     }
 
     fn binding_rules(self, known: &Definitions) -> FieldRules {

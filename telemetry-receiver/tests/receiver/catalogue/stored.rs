@@ -8,7 +8,7 @@ use telemetry_testkit::wait_until;
 use crate::database;
 use crate::fixtures::catalogues::{fields, forget_catalogue_and_types, reload, serve, serve_beside};
 use crate::fixtures::{date, send_until};
-use crate::support::{TestReceiver, assert_contains, exported};
+use crate::support::{TestReceiver, assert_contains, exported, query_file};
 
 fn report() -> Value {
     json!({ "id": "a", "jobs": 5, "site": "Aberg", "environment": { "os": "Debian" } })
@@ -92,6 +92,22 @@ fn private_receiver_without_files_stores_the_built_in_fields_that_a_public_one_h
     assert_eq!(private.get("/fields/environment.os").status, 200);
     assert_eq!(public.get("/fields/environment.os").status, 404);
     assert!(!private.log().contains("erase --field"), "{}", private.log());
+}
+
+#[test]
+fn repeated_copy_brings_the_built_in_fields_that_a_public_receiver_hides() {
+    let public = TestReceiver::with_files(&[("--catalogue", &fields(&[("environment.os", "ignored")]))], &["--public"]);
+    let private = serve_beside(&public, "", &[]);
+    let from = database::location(public.directory.path());
+    fs::write(public.path("moved.sqlite"), "").unwrap();
+
+    for id in ["a", "b"] {
+        private.post(&[], &json!({ "id": id, "environment": { "os": "Debian" } }));
+        public.succeed(&["copy", "--from", &from, "--to", "moved.sqlite", "--key-file", "telemetry.key"]);
+    }
+
+    let moved = query_file(&public.path("moved.sqlite"), "SELECT fields FROM telemetry_report");
+    assert_eq!(moved, [r#"{"environment.os":"Debian"}"#; 2]);
 }
 
 #[test]

@@ -143,6 +143,23 @@ impl Definitions {
         self.catalogue.as_ref().map(|stored| stored.author)
     }
 
+    /// Returns whether `copy` brought the catalogue, and no process has stored its own since.
+    pub(crate) fn has_copied_catalogue(&self) -> bool {
+        self.catalogue.as_ref().is_some_and(|stored| stored.is_copied)
+    }
+
+    /// Returns the built-in fields that a public receiver's catalogue ignores, perhaps only to hide them.
+    pub(crate) fn hidden_built_in_fields(&self) -> Result<Vec<Field>, String> {
+        if self.author() != Some(Author::PublicReceiver) {
+            return Ok(Vec::new());
+        }
+
+        // Values of another type belong to a custom field that only shares the path.
+        let mut fields = self.build_catalogue()?.ignored_built_in_fields()?;
+        fields.retain(|field| !self.bans.cover(&field.path) && !self.rules.has_other_buckets(field));
+        Ok(fields)
+    }
+
     pub(crate) fn may_be_replaced_by(&self, author: Author) -> bool {
         self.catalogue.as_ref().is_none_or(|stored| stored.author <= author)
     }
