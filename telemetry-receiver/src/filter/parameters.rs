@@ -142,8 +142,8 @@ pub(super) fn read(name: &str, value: &str, catalogue: &Catalogue) -> Result<(St
         let is_label =
             !has_versions && catalogue.field(catalogue.release()).is_some_and(|field| field.kind == Kind::Label);
 
-        // `2.4+` means `>=2.4`. An unescaped plus arrives as a space.
-        let has_plus = !is_label && value.ends_with(['+', ' ']);
+        // `2.4+` means `>=2.4`. An unescaped plus arrives as a space, but no plus would follow a range.
+        let has_plus = !is_label && !value.contains("..") && value.ends_with(['+', ' ']);
         let signed = if has_plus { &format!(">={}", value.trim_end_matches(['+', ' '])) } else { value };
         check_no_signs(name, signed).map_err(invalid)?;
     }

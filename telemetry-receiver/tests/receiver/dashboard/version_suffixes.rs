@@ -199,3 +199,10 @@ fn dashboard_refuses_a_plus_or_a_comparison_with_the_range_to_type() {
     }
     assert_eq!(receiver.page("/?version=&1797940800").number("Active"), "3");
 }
+
+#[test]
+fn space_after_a_range_of_versions_is_not_taken_for_a_plus() {
+    let receiver = with_versions(&["2.4.0", "2.6.1", "2.7.0"]);
+
+    assert_eq!(receiver.page("/?version=2.4..2.6%20").number("Active"), "2");
+}
