@@ -96,11 +96,10 @@ pub(crate) fn delete_abandoned(path: &Path) {
     for file in files.flatten() {
         let Some(part) = partial_file_of(path, &file.file_name()) else { continue };
 
-        match telemetry_files::open_path(&with_suffix(&part, LOCK), Access::Read) {
-            Ok(lock) if lock.try_lock_shared().is_ok() => delete_file(&part),
-            // Releases up to 0.1.23 had no lock.
-            Err(cause) if cause.kind() == io::ErrorKind::NotFound => delete_file(&part),
-            _ => {}
+        // Without a lock file, this may be a user's file, such as `backup.sqlite.upload.part`.
+        let lock = telemetry_files::open_path(&with_suffix(&part, LOCK), Access::Read);
+        if lock.is_ok_and(|lock| lock.try_lock_shared().is_ok()) {
+            delete_file(&part);
         }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::os::unix::fs::symlink;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 
@@ -289,8 +290,9 @@ fn restore_deletes_its_input_if_it_is_interrupted_while_waiting_for_more() {
     input.write_all(&vec![0; 1 << 21]).unwrap();
     assert_eq!(files_named(&receiver, "telemetry-receiver-backup.").len(), 1);
     kill_process(Pid::from_child(&process), Signal::TERM).unwrap();
-    process.wait().unwrap();
 
+    // A shell ends its script only if the command died of the signal.
+    assert_eq!(process.wait().unwrap().signal(), Some(Signal::TERM.as_raw()));
     assert_eq!(files_named(&receiver, "telemetry-receiver-backup."), [""; 0]);
 }
 
@@ -300,7 +302,7 @@ fn backup_deletes_the_partial_file_of_a_killed_backup_but_not_of_a_running_one()
     let receiver = killed_receiver(3);
     let running = stop_before_renaming(&receiver, &["backup", "new.sqlite"]);
     let partial = files_named(&receiver, ".part").remove(0);
-    fs::write(receiver.path("new.sqlite.mine.part"), "a user's file").unwrap();
+    fs::write(receiver.path("new.sqlite.upload.part"), "a user's file").unwrap();
 
     receiver.succeed(&["backup", "new.sqlite"]);
     assert!(receiver.path(&partial).exists());
@@ -308,7 +310,7 @@ fn backup_deletes_the_partial_file_of_a_killed_backup_but_not_of_a_running_one()
     drop(running);
     fs::remove_file(receiver.path("new.sqlite")).unwrap();
     receiver.succeed(&["backup", "new.sqlite"]);
-    assert_eq!(files_named(&receiver, ".part"), ["new.sqlite.mine.part"]);
+    assert_eq!(files_named(&receiver, ".part"), ["new.sqlite.upload.part"]);
 }
 
 /// Runs a command until it is about to rename a file, and suspends it. If it is resumed, the renaming fails.

@@ -397,6 +397,7 @@ fn each_upgrade_replaces_the_rollback_backup() {
     fs::copy(file("telemetry.sqlite.before-update"), file("telemetry.sqlite")).unwrap();
     write_database(&file("telemetry.sqlite"), "INSERT INTO receipt (key, day) VALUES ('after the way back', 20000)");
     fs::write(file("telemetry.sqlite.before-update.x7Gq2a.part"), "unfinished").unwrap();
+    fs::write(file("telemetry.sqlite.before-update.x7Gq2a.part-lock"), "").unwrap();
     fs::write(file("telemetry.sqlite.before-update.mine"), "the operator's own file").unwrap();
     run(directory.path(), "verify");
 
