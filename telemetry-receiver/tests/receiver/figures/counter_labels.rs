@@ -190,6 +190,26 @@ fn list_that_is_added_later_gives_stored_days_their_counters() {
 }
 
 #[test]
+fn label_that_is_no_longer_listed_keeps_its_events() {
+    let mut receiver = with_lines(&fields(), &[], slower_on_arm(15));
+
+    change_catalogue(&mut receiver, &fields_with(&["fast"]));
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.row(EVENTS, "Remaining labels"), "3.0% | 3.0% | 0% | 90");
+    assert_contains(&page.tooltips()[0], "fast: 2,910 Remaining labels: 90");
+    let rows = receiver.get("/api/v1/fields/shop.searches.json?table=distribution").json();
+    assert_eq!([&rows[1]["value"], &rows[1]["daily_total"]], [&json!("slow"), &json!(90)]);
+}
+
+#[test]
+fn rounding_of_large_values_leaves_no_remaining_labels() {
+    let lines = shop_lines(1..=30, 1..=15, |_, _| ("1.0.0", searches(987_654_321_987, 123_456_789_123)));
+
+    assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).rows(EVENTS).len(), 2);
+}
+
+#[test]
 fn new_label_recounts_no_day() {
     let mut receiver = with_lines(&fields(), &[], slower_on_arm(15));
     let marked = "SELECT value FROM telemetry_count WHERE value = 'mark'";

@@ -372,6 +372,33 @@ fn late_counter_says_from_which_day_its_versions_are_compared() {
 }
 
 #[test]
+fn rate_omits_the_days_on_which_its_denominator_was_a_gauge() {
+    let fields = |mut sales: Value, per: Option<&str>| {
+        let refunds = json!({ "path": "shop.refunds", "type": "count", "accumulates": true, "per": per });
+        sales.as_array_mut().unwrap().push(refunds);
+        sales
+    };
+    let with_refunds = |days_ago| {
+        let mut lines = four_a_day(days_ago);
+        for (index, line) in lines.iter_mut().enumerate() {
+            let mut report: Value = serde_json::from_str(line["text"].as_str().unwrap()).unwrap();
+            report["shop"] =
+                if index % 2 == 0 { json!({ "refunds": 1 }) } else { json!({ "refunds": 1, "sales": 100 }) };
+            line["text"] = json!(report.to_string());
+        }
+        lines
+    };
+    let mut receiver = with_lines(&fields(sales(false), None), &[], with_refunds(5..=22));
+
+    change_catalogue(&mut receiver, &fields(sales(true), Some("shop.sales")));
+    receiver.import(&["--catalogue", "catalogue"], with_refunds(1..=4));
+
+    let page = receiver.page("/fields/shop.refunds");
+    assert_eq!(page.figure("Rate"), "2.0% | of sales in the last 4 days");
+    assert_contains(&page.texts("#by-version").concat(), "because the field or its denominator lacked");
+}
+
+#[test]
 fn repeated_import_restores_the_comparison_with_the_days_that_it_has_in_full() {
     let mut receiver = with_lines(&sales(false), &[], four_a_day(18..=36));
     change_catalogue(&mut receiver, &sales(true));

@@ -128,7 +128,8 @@ pub(super) fn label_counter_table<'a>(
 
 /// Returns `None` if label totals are unavailable on this page.
 pub(super) fn label_total_cell(context: &Context<'_>, field: &Field, label: &RowFilter) -> Option<Cell> {
-    context.counters.label_total(field, label).map(|total| amount_cell(field, total))
+    let total = context.counters.label_total(field, label).filter(|_| context.counters.has_label_totals(field));
+    total.map(|total| amount_cell(field, total))
 }
 
 pub(super) fn in_the_last(days: u64) -> String {

@@ -6,13 +6,15 @@ use crate::dashboard::format::{Unit, long_day, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::counters::label_events::{LabelEvents, percent_cell};
 use crate::dashboard::page::counters::rates::{SHARE_OF_EVENTS, change_of_rate};
-use crate::dashboard::page::counters::{DAILY_TOTAL, in_the_last};
+use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last};
 use crate::dashboard::page::{
     Card, Cell, Chart, ChartKind, Colour, Column, Name, Point, Row, Series, Table, TableKind, largest,
 };
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::totals::rates::Sums;
 use crate::dashboard::query::trend::TrendDay;
+
+const REMAINING: &str = "Remaining labels";
 
 /// Chooses the rows that get their own band: those with the most events on these days.
 pub(super) fn bands(context: &Context<'_>, field: &Field, rows: &[RowFilter], days: &[Option<Sums>]) -> Vec<RowFilter> {
@@ -31,8 +33,8 @@ pub(super) fn chart(
     days: &[Option<Sums>],
     trend: &[TrendDay],
 ) -> Chart {
-    let band = |name, colour, counters: &[&Field]| {
-        let points = days.iter().map(|sums| Some(Point::Amount(sums.as_ref()?.total(counters))));
+    let band = |name, colour, amount: &dyn Fn(&Sums) -> f64| {
+        let points = days.iter().map(|sums| sums.as_ref().map(amount).map(Point::Amount));
         Series { name, colour, points: points.collect() }
     };
 
@@ -40,11 +42,13 @@ pub(super) fn chart(
     let mut remaining = context.query.catalogue.label_counters_of(field);
     for (index, row) in bands.iter().enumerate() {
         let Some(events) = LabelEvents::new(context, field, row) else { continue };
-        series.push(band(context.value_name(row), Colour::Numbered(index), &events.counters));
+        series.push(band(context.value_name(row), Colour::Numbered(index), &|sums| sums.total(&events.counters)));
         remaining.retain(|counter| events.counters.iter().all(|own| own.path != counter.path));
     }
-    if days.iter().flatten().any(|sums| sums.total(&remaining) > 0.0) {
-        series.push(band("Remaining labels".to_owned(), Colour::Grey, &remaining));
+
+    let rest = |sums: &Sums| sums.total(&remaining) + sums.unlisted();
+    if days.iter().flatten().any(|sums| rest(sums) > 0.0) {
+        series.push(band(REMAINING.to_owned(), Colour::Grey, &rest));
     }
 
     let chart = context.chart(ChartKind::Bands, trend, series);
@@ -70,11 +74,7 @@ pub(super) fn card(context: &Context<'_>, field: &Field, values: &[ValueRow]) ->
     }
     columns.push(Column::named(DAILY_TOTAL));
 
-    let row = |value: &ValueRow| {
-        let events = LabelEvents::new(context, field, &value.filter)?;
-        let share = events.share();
-        let baseline = events.baseline_share();
-
+    let cells = |baseline: Option<f64>, share: Option<f64>, total: Cell| {
         let mark = baseline.filter(|share| *share > 0.0).map(|share| 100.0 * share);
         let mut cells = vec![Cell::Bar { length: share.map(|share| 100.0 * share), mark }];
         if has_baseline {
@@ -84,11 +84,23 @@ pub(super) fn card(context: &Context<'_>, field: &Field, values: &[ValueRow]) ->
         } else {
             cells.push(percent_cell(share));
         }
-        cells.push(events.total_cell(field));
+        cells.push(total);
+        cells
+    };
 
+    let row = |value: &ValueRow| {
+        let events = LabelEvents::new(context, field, &value.filter)?;
+        let cells = cells(events.baseline_share(), events.share(), events.total_cell(field));
         let name = Name { colour: value.colour, ..Name::new(events.link(context, &value.name)) };
         Some(Row { priority: value.priority, ..Row::new(name, cells) })
     };
-    let rows = values.iter().filter_map(row).collect();
+    let mut rows: Vec<_> = values.iter().filter_map(row).collect();
+
+    if let Some(total) = rates.last_week.per_day(rates.last_week.unlisted()).filter(|total| *total > 0.0) {
+        let share = |sums: &Sums| sums.per_denominator(sums.unlisted());
+        let cells = cells(rates.baseline.as_ref().and_then(share), share(&rates.last_week), amount_cell(field, total));
+        rows.push(Row::new(Name::new(REMAINING), cells));
+    }
+
     Card::with_table("Events by label", note, Table::new(TableKind::Events, columns, rows))
 }

@@ -25,13 +25,14 @@ use crate::dashboard::query::known_days::{KnownDay, KnownDays, week_until};
 use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::segment::comparison::Baseline;
 use crate::store::sets::{ALL, Sets};
-use crate::values::day::{Day, WEEK};
+use crate::values::day::Day;
+use crate::values::fields::DIGITS;
 
 /// The rates of counters that have the same denominator.
 pub(crate) struct Rates {
     counters: Vec<Field>,
     pub(crate) denominator: Field,
-    /// The days on which both the counters and the denominator were stored.
+    /// The days on which both the counters and the denominator have all their values.
     known: KnownDays,
     /// The versions that have never sent the counters, or never the denominator.
     left_out: BTreeSet<String>,
@@ -62,9 +63,9 @@ impl Rates {
         left_out: BTreeSet<String>,
         last_week: &[Senders],
     ) -> sqlx::Result<Self> {
-        let mut known = query.days_of(&denominator.path).await?;
+        let mut known = complete_days(query, denominator).await?;
         if let Some(counter) = counters.first() {
-            known.intersect(&query.days_of(&counter.path).await?);
+            known.intersect(&complete_days(query, counter).await?);
         }
 
         let mut rates = Self {
@@ -91,7 +92,8 @@ impl Rates {
     ) -> sqlx::Result<()> {
         let (sums, installations) = match *baseline {
             Baseline::Start(start, _) => {
-                self.baseline_day = self.first_complete_week(query, start).await?;
+                let is_complete = |last| last >= start && self.known.are_known(week_until(last));
+                self.baseline_day = query.timeline.start(query.url.period, is_complete);
                 let Some(day) = self.baseline_day else { return Ok(()) };
                 self.sum_week(query, &Senders::of_earlier_week(query, day).await?, |senders| &senders.selected).await?
             }
@@ -130,17 +132,6 @@ impl Rates {
             }
         }
         Ok(())
-    }
-
-    /// Returns the last day of the first week that ends on `start` or whole weeks later, and has all values.
-    async fn first_complete_week(&self, query: &Query<'_>, start: Day) -> sqlx::Result<Option<Day>> {
-        let mut first = query.first_day_as_counter(&self.denominator).await?;
-        if let Some(counter) = self.counters.first() {
-            first = first.max(query.first_day_as_counter(counter).await?);
-        }
-
-        let is_complete = |last| last - WEEK + 1 >= first && self.known.are_known(week_until(last));
-        Ok(query.timeline.start(query.url.period, |day| day >= start && is_complete(day)))
     }
 
     /// Sums the senders that `segment` picks on each day. Also returns how many installations that includes.
@@ -214,13 +205,34 @@ impl Sums {
         sums.fold(0.0, |total, sum| total + sum)
     }
 
+    /// Returns the events that are in the sum of all labels but in no label's counter, because their labels were stored
+    /// under an earlier list. Sets hold rounded values, so a difference within that rounding is 0.
+    pub(crate) fn unlisted(&self) -> f64 {
+        let difference = self.denominator - self.counters.values().sum::<f64>();
+        let rounding = self.denominator / f64::from(1 << DIGITS);
+        if difference > rounding { difference } else { 0.0 }
+    }
+
     /// Returns the average [total](Self::total) of a day, or `None` without a day.
     pub(crate) fn daily_total(&self, counters: &[&Field]) -> Option<f64> {
-        (self.days > 0).then(|| self.total(counters) / self.days as f64)
+        self.per_day(self.total(counters))
     }
 
     /// Divides the [total](Self::total) by the denominator. Returns `None` unless that is above 0.
     pub(crate) fn rate(&self, counters: &[&Field]) -> Option<f64> {
-        (self.denominator > 0.0).then(|| self.total(counters) / self.denominator)
+        self.per_denominator(self.total(counters))
     }
+
+    pub(crate) fn per_day(&self, amount: f64) -> Option<f64> {
+        (self.days > 0).then(|| amount / self.days as f64)
+    }
+
+    pub(crate) fn per_denominator(&self, amount: f64) -> Option<f64> {
+        (self.denominator > 0.0).then(|| amount / self.denominator)
+    }
+}
+
+/// Returns a counter's known days, without those on which it was a gauge and so lost values.
+async fn complete_days(query: &Query<'_>, counter: &Field) -> sqlx::Result<KnownDays> {
+    Ok(query.days_of(&counter.path).await?.since(query.first_day_as_counter(counter).await?))
 }
