@@ -54,6 +54,7 @@ fn page_shows_the_total_and_the_share_of_each_label() {
     assert_eq!(page.rows(EVENTS), ["fast | 97% | 97% | 0% | 2,910", "slow | 3.0% | 3.0% | 0% | 90"]);
     assert_contains(&page.tooltips()[0], "fast: 2,910 slow: 90");
     assert_eq!(page.row("By version", "1.0.0"), "– | – | 100 | 100% | 30");
+    assert_contains(&page.texts("#by-version").concat(), "the events of all labels together");
     assert_contains(&page.row("Distribution", "slow"), "30 100%");
 }
 
