@@ -257,6 +257,19 @@ fn flat_table_matches_a_report_whose_version_was_stored_without_its_suffix() {
 }
 
 #[test]
+fn shortened_versions_are_matched_in_a_crowded_second() {
+    let receiver = TestReceiver::with_files(&[("--catalogue", r#"[{"path": "backups", "type": "count"}]"#)], &[]);
+
+    for (version, order) in [("2.0.0", 1), ("v2.0.0-hotfix1", 7)] {
+        let rows = (0..1_000).map(|number| format!("{},{version},{}\n", time(1), number * order % 1_000));
+        fs::write(receiver.path("table"), format!("at,version,backups\n{}", rows.collect::<String>())).unwrap();
+        receiver.succeed(&["import", "--catalogue", "catalogue", "--time", "at", "table"]);
+    }
+
+    assert_eq!(receiver.export(&[]).len(), 1_000);
+}
+
+#[test]
 fn rows_that_differ_only_in_the_suffix_of_a_version_are_different_reports() {
     let receiver = TestReceiver::start();
 

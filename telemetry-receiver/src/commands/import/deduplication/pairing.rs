@@ -53,9 +53,11 @@ impl<'a> Pairing<'a> {
     pub(super) fn pair_by_values(&mut self, values: &DayValues) {
         // A search tests a limited number of rows, so start with narrow groups, which find the partner in a crowded second.
         self.pair_similar(values, |sender, own| (sender, values.digest(own)));
+        self.pair_similar(values, |sender, own| (sender, values.shortened_digest(own)));
         self.pair_similar(values, |sender, _| sender);
         self.pair_similar(values, |sender, _| sender.installation);
         self.pair_similar(values, |_, own| values.digest(own));
+        self.pair_similar(values, |_, own| values.shortened_digest(own));
         self.pair_similar(values, |_, _| ());
     }
 

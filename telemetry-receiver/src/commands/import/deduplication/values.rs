@@ -64,13 +64,17 @@ impl DayValues {
 
     /// Hashes the values at the shared paths. A report usually has its row's digest, unless the row was compacted.
     pub(super) fn digest(&self, values: &Values) -> u32 {
-        let shared: Vec<_> = values
-            .0
-            .iter()
-            .filter(|field| self.shared_paths.contains(&field.path))
-            .map(|field| (field.path, field.value))
-            .collect();
-        hash(&shared)
+        self.hash_shared(values, |field| field.value)
+    }
+
+    /// Like [`Self::digest`], but also equal for a row that [lacks the suffix](Values::differ_from) of a version.
+    pub(super) fn shortened_digest(&self, values: &Values) -> u32 {
+        self.hash_shared(values, |field| field.shortened)
+    }
+
+    fn hash_shared(&self, values: &Values, value: fn(&HashedField) -> u32) -> u32 {
+        let shared = values.0.iter().filter(|field| self.shared_paths.contains(&field.path));
+        hash(&shared.map(|field| (field.path, value(field))).collect::<Vec<_>>())
     }
 }
 
