@@ -204,6 +204,25 @@ fn label_that_is_no_longer_listed_keeps_its_events() {
 }
 
 #[test]
+fn labels_keep_their_shares_on_the_days_on_which_their_field_was_a_gauge() {
+    let mut as_gauge = fields();
+    as_gauge[0]["accumulates"] = json!(false);
+    let mut lines = slower_on_arm(15);
+    for mut heartbeat in shop_lines(1..=30, 1..=15, |_, _| ("1.0.0", json!({}))) {
+        heartbeat.as_object_mut().unwrap().remove("idempotencyKey");
+        heartbeat["time"] = json!(format!("{}T00:00:01Z", &heartbeat["time"].as_str().unwrap()[..10]));
+        lines.push(heartbeat);
+    }
+    let mut receiver = with_lines(&as_gauge, &[], lines);
+
+    change_catalogue(&mut receiver, &fields());
+
+    let page = receiver.page(PAGE);
+    assert_contains(&page.texts("#by-version").concat(), "lacked “accumulates”");
+    assert_eq!(page.row(EVENTS, "slow"), "3.0% | 90");
+}
+
+#[test]
 fn rounding_of_large_values_leaves_no_remaining_labels() {
     let lines = shop_lines(1..=30, 1..=15, |_, _| ("1.0.0", searches(987_654_321_987, 123_456_789_123)));
 

@@ -45,6 +45,7 @@ impl<'a> Rate<'a> {
         let amount = self.value(last_week).map(|rate| self.format.amount(rate));
 
         let mut figure = match (&self.format, amount) {
+            (_, None) if last_week.days == 0 => Figure::new(self.name(), DASH),
             (_, None) => {
                 let name = context.field_link(denominator, &context.field_name(denominator).plain());
                 let mut figure = Figure::new(self.name(), DASH);

@@ -25,15 +25,17 @@ use crate::dashboard::query::known_days::{KnownDay, KnownDays, week_until};
 use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::segment::comparison::Baseline;
 use crate::store::sets::{ALL, Sets};
-use crate::values::day::Day;
+use crate::values::day::{Day, WEEK};
 use crate::values::fields::DIGITS;
 
 /// The rates of counters that have the same denominator.
 pub(crate) struct Rates {
     counters: Vec<Field>,
     pub(crate) denominator: Field,
-    /// The days on which both the counters and the denominator have all their values.
+    /// The days on which the counters can be divided by the denominator.
     known: KnownDays,
+    /// The first day after all those on which either was a gauge.
+    first_complete: Day,
     /// The versions that have never sent the counters, or never the denominator.
     left_out: BTreeSet<String>,
     pub(crate) last_week: Sums,
@@ -63,15 +65,23 @@ impl Rates {
         left_out: BTreeSet<String>,
         last_week: &[Senders],
     ) -> sqlx::Result<Self> {
-        let mut known = complete_days(query, denominator).await?;
+        let mut known = query.days_of(&denominator.path).await?;
+        let mut first_complete = query.first_day_as_counter(denominator).await?;
         if let Some(counter) = counters.first() {
-            known.intersect(&complete_days(query, counter).await?);
+            known.intersect(&query.days_of(&counter.path).await?);
+            first_complete = first_complete.max(query.first_day_as_counter(counter).await?);
+
+            // A gauge has lost values. That distorts a rate, unless both sides come from one field and so lost the same.
+            if counter.reported_path() != denominator.reported_path() {
+                known = known.since(first_complete);
+            }
         }
 
         let mut rates = Self {
             counters: counters.iter().copied().cloned().collect(),
             denominator: denominator.clone(),
             known,
+            first_complete,
             left_out,
             last_week: Sums::default(),
             baseline: None,
@@ -92,8 +102,9 @@ impl Rates {
     ) -> sqlx::Result<()> {
         let (sums, installations) = match *baseline {
             Baseline::Start(start, _) => {
-                let is_complete = |last| last >= start && self.known.are_known(week_until(last));
-                self.baseline_day = query.timeline.start(query.url.period, is_complete);
+                let is_complete =
+                    |last| last - WEEK + 1 >= self.first_complete && self.known.are_known(week_until(last));
+                self.baseline_day = query.timeline.start(query.url.period, |day| day >= start && is_complete(day));
                 let Some(day) = self.baseline_day else { return Ok(()) };
                 self.sum_week(query, &Senders::of_earlier_week(query, day).await?, |senders| &senders.selected).await?
             }
@@ -230,9 +241,4 @@ impl Sums {
     pub(crate) fn per_denominator(&self, amount: f64) -> Option<f64> {
         (self.denominator > 0.0).then(|| amount / self.denominator)
     }
-}
-
-/// Returns a counter's known days, without those on which it was a gauge and so lost values.
-async fn complete_days(query: &Query<'_>, counter: &Field) -> sqlx::Result<KnownDays> {
-    Ok(query.days_of(&counter.path).await?.since(query.first_day_as_counter(counter).await?))
 }
