@@ -41,7 +41,7 @@ fn counter_usage_share_covers_the_last_seven_days() {
 
     let field = receiver.page("/fields/shop.sales");
     assert_eq!(field.figure("Installations with any"), "21 | 70% | in the last 7 days");
-    assert_eq!(field.rows("Distribution"), ["Any | 21 70% | 21 70% | 21 | 0"]);
+    assert_eq!(field.rows("Distribution"), ["Any | 21 70% | 21 70% | 21"]);
     assert_eq!(field.rows("Retention"), [""; 0]);
 
     let users = receiver.page("/?_week=shop.sales:1..");
@@ -143,7 +143,7 @@ fn labelled_counter_shows_weekly_share_and_total_per_label() {
     assert_eq!(page.rows("Shop"), ["cash | 14 47% | 10", "card | 10 33% | 30"]);
     assert!(page.text().contains("These totals cover all reports"));
     receiver.check_links(&page, 4);
-    assert_eq!(receiver.page("/fields/shop.sales").row("Distribution", "card"), "10 33% | 10 33% | 10 | 0 | 30");
+    assert_eq!(receiver.page("/fields/shop.sales").row("Distribution", "card"), "10 33% | 10 33% | 10 | 30");
 
     // Daily totals are broken down only by release, so other filters show no total.
     assert_eq!(receiver.page("/?version=1.0").rows("Shop"), ["cash | 14 70% | 10"]);
@@ -394,7 +394,7 @@ fn rate_omits_the_days_on_which_its_denominator_was_a_gauge() {
     receiver.import(&["--catalogue", "catalogue"], with_refunds(1..=4));
 
     let page = receiver.page("/fields/shop.refunds");
-    assert_eq!(page.figure("Rate"), "2.0% | of sales in the last 4 days");
+    assert_eq!(page.figure("Rate"), "2.0% | of sales in the last 3 days");
     assert_contains(&page.texts("#by-version").concat(), "because the field or its denominator lacked");
 }
 
