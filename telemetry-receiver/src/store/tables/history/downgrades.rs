@@ -19,8 +19,7 @@
 //! [had then](SILENT). Nothing shows whether the same nodes are back, so such a fall isn't a downgrade if that same version
 //! ever returns, or if a cluster gets a newer one. The silence may have begun before the period.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
 use croaring::Bitmap;
@@ -48,12 +47,14 @@ const SILENT: &str = ".silent";
 
 /// Follows installations across the days on which they have no version.
 struct Silences {
+    /// The installations that are active on the last day. Most others are test systems that never report again.
+    tracked: Bitmap,
+    /// The installations that have several nodes on the last day.
+    clusters: Bitmap,
     /// The installations that are silent now, as the field [`SILENT`].
     silent: Sets,
     /// The installations that came back with an older version, as the field [`DOWNGRADED`].
     falls: Sets,
-    /// The installations that have several nodes on the last day.
-    clusters: Bitmap,
 }
 
 /// The installations that have fewer nodes on a day than in the week before.
@@ -74,42 +75,42 @@ impl DeltaReader {
         path: &str,
     ) -> sqlx::Result<Sets> {
         let last = *days.end();
-        let tracked = snapshot.sets(last, &[ACTIVE]).await?.persistent(ACTIVE);
         let mut downgrades = Sets::default();
-        let silent = self.silent_at_start(snapshot, days.clone(), path, &tracked).await?;
-        let by_nodes = snapshot.group_by_nodes(last, &tracked).await?;
-        let clusters = union(by_nodes.iter().filter(|(nodes, _)| *nodes > 1.0).map(|(_, group)| group)).into_owned();
-        let mut silences = Silences { silent, falls: Sets::default(), clusters };
+        let mut silences = self.silences_at_start(snapshot, days.clone(), path).await?;
 
-        // Each day needs the versions of the week after it, and each day is loaded once.
-        let mut versions_by_day = BTreeMap::new();
+        // A day's falls are judged by the week after it. That window slides along, so that each day is loaded once.
+        let mut window = VecDeque::new();
         for day in (*days.start() + 1).through(last) {
-            for later in day.through(last.min(day + WEEK)) {
-                if let Entry::Vacant(missing) = versions_by_day.entry(later) {
-                    missing.insert(self.deltas(snapshot, later, &[path]).await?);
-                }
+            for later in day.through(last.min(day + WEEK)).skip(window.len()) {
+                window.push_back(self.deltas(snapshot, later, &[path]).await?);
             }
-            let versions = versions_by_day.remove(&day).unwrap_or_default();
-
+            let versions = window.pop_front().unwrap_or_default();
             let falls = self.falls(snapshot, day, path).await?;
-            for (version, fallen) in falls.values(DOWNGRADED) {
-                let mut missed_report = fallen & &*falls.installations(FEWER_NODES);
-                // On the last day, the version has had no chance to return.
-                if let Some(next_day) = versions_by_day.get(&(day + 1)) {
-                    missed_report &= &*union(versions_by_day.values().filter_map(|later| later.get(path, version)));
-                    missed_report |= at_least(version, &(fallen & &*falls.installations(MISSING_NODE)), next_day, path);
-                }
-                downgrades.add(path, version, fallen - &missed_report);
-            }
 
+            downgrades.merge(without_missed_reports(&falls, &window, path));
             silences.add_versions(versions, path);
-            silences.add_silent(&falls, &tracked);
+            silences.add_silent(&falls);
         }
 
         for (version, fallen) in silences.falls.values(DOWNGRADED) {
             downgrades.add(path, version, fallen.clone());
         }
         Ok(with_release_series(downgrades, path))
+    }
+
+    async fn silences_at_start(
+        &self,
+        snapshot: &mut Transaction,
+        days: RangeInclusive<Day>,
+        path: &str,
+    ) -> sqlx::Result<Silences> {
+        let last = *days.end();
+        let tracked = snapshot.sets(last, &[ACTIVE]).await?.persistent(ACTIVE);
+        let silent = self.silent_at_start(snapshot, days, path, &tracked).await?;
+
+        let by_nodes = snapshot.group_by_nodes(last, &tracked).await?;
+        let clusters = union(by_nodes.iter().filter(|(nodes, _)| *nodes > 1.0).map(|(_, group)| group)).into_owned();
+        Ok(Silences { tracked, clusters, silent, falls: Sets::default() })
     }
 
     /// Loads the `tracked` installations that are silent on the first of these days, as the field [`SILENT`].
@@ -179,10 +180,10 @@ impl Silences {
         });
     }
 
-    /// Adds the `tracked` installations that fall silent on a day. Most others are test systems that never report again.
-    fn add_silent(&mut self, falls: &Sets, tracked: &Bitmap) {
-        for (version, silent) in falls.values(SILENT).filter(|(_, silent)| silent.intersect(tracked)) {
-            self.silent.add(SILENT, version, silent & tracked);
+    /// Adds the tracked installations that fall silent on a day.
+    fn add_silent(&mut self, falls: &Sets) {
+        for (version, silent) in falls.values(SILENT).filter(|(_, silent)| silent.intersect(&self.tracked)) {
+            self.silent.add(SILENT, version, silent & &self.tracked);
         }
     }
 }
@@ -235,6 +236,26 @@ impl Transaction {
         let sets = self.sets(day, &[NODES, &digits_of(NODES)]).await?;
         Ok(Numbers::new(&sets, NODES, Scale::Whole).nonzero(installations).collect())
     }
+}
+
+/// Returns a day's falls as the field `path`, apart from the doubtful ones that the versions of `week_after` excuse.
+fn without_missed_reports(falls: &Sets, week_after: &VecDeque<Sets>, path: &str) -> Sets {
+    let mut downgrades = Sets::default();
+    for (version, fallen) in falls.values(DOWNGRADED) {
+        let doubtful = fallen & &*falls.installations(FEWER_NODES);
+
+        let missed_report = match week_after.front() {
+            // On the last day, the version has had no chance to return.
+            None => doubtful,
+            Some(next_day) => {
+                let returned = union(week_after.iter().filter_map(|later| later.get(path, version)));
+                let lacked_node = fallen & &*falls.installations(MISSING_NODE);
+                (&doubtful & &*returned) | at_least(version, &lacked_node, next_day, path)
+            }
+        };
+        downgrades.add(path, version, fallen - &missed_report);
+    }
+    downgrades
 }
 
 /// Adds the field [`RELEASE`], which groups the versions of `path` by their release series.
