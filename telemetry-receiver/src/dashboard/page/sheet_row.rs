@@ -3,11 +3,10 @@
 //! Each method matches a kind of cell. A private dashboard gets the cell's numbers unrounded, and a public one gets
 //! only those that the cell shows, rounded and hidden in the same way.
 
-use super::Cell;
-use super::context::Context;
+use super::context::{Context, TintedFigure};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::{Audience, Share};
-use crate::dashboard::format::{PERCENTILE_DIGITS, imprecise_span, reported_amount};
+use crate::dashboard::format::{PERCENTILE_DIGITS, Unit, imprecise_span, reported_amount, significant};
 use crate::dashboard::sheet::{Sheet, SheetCell};
 
 /// A row under construction. Each method appends one or two columns, and leaves unknown numbers empty.
@@ -46,33 +45,32 @@ impl<'a> SheetRow<'a> {
 
     /// Appends the count and the percentage of a [tinted cell](Context::tinted_cell), which shows only one of them.
     pub(super) fn tinted(self, column: &str, share: Share) -> Self {
-        if !self.context.has_tinted_figure(share) {
-            return self.share(column, None);
-        }
-
-        match (self.context.audience(), self.context.tinted_cell(share)) {
-            (Audience::Private, _) => self.share(column, Some(share)),
-            (_, Cell::Tinted { percent: Some(_), .. }) => self.count(column, None).percent(column, Some(share)),
-            _ => self.count(column, Some(share.count)).percent(column, None),
+        match (self.context.tinted_figure(share), self.context.audience()) {
+            (TintedFigure::Dash, _) => self.share(column, None),
+            (_, Audience::Private) => self.share(column, Some(share)),
+            (TintedFigure::Count, Audience::Public) => self.count(column, Some(share.count)).percent(column, None),
+            (TintedFigure::Percent, Audience::Public) => self.count(column, None).percent(column, Some(share)),
         }
     }
 
     /// Appends a percentile. It is the page's text, such as `16 GiB` or `>1 year`, if a number would claim more.
     pub(super) fn percentile(self, column: &str, field: &Field, number: Option<f64>) -> Self {
         let Some(number) = number else { return self.amount(column, None) };
-        if self.context.audience() == Audience::Private && imprecise_span(field, number).is_none() {
-            return self.amount(column, Some(number));
-        }
 
-        let text = reported_amount(field, number, PERCENTILE_DIGITS);
-        let rounded = text.replace(',', "").parse();
-        self.cell(column, rounded.map_or(SheetCell::Text(text), SheetCell::sum))
+        let cell = if self.context.audience() == Audience::Private && imprecise_span(field, number).is_none() {
+            SheetCell::sum(number)
+        } else if Unit::of(field).shows_bare(number) {
+            SheetCell::sum(significant(number, PERCENTILE_DIGITS))
+        } else {
+            SheetCell::Text(reported_amount(field, number, PERCENTILE_DIGITS))
+        };
+        self.cell(column, cell)
     }
 
     fn percent(self, column: &str, share: Option<Share>) -> Self {
         let audience = self.context.audience();
         let cell = match share {
-            Some(share) if share.of == 0 || audience.share_text(share).is_empty() => SheetCell::Unknown,
+            Some(share) if share.of == 0 || audience.hides_share(share) => SheetCell::Unknown,
             // A public page says "<10%", because 0 would mean that there are none.
             Some(share) if share.count > 0 && audience.percent(share) == 0.0 => {
                 SheetCell::Text(audience.share_text(share))
