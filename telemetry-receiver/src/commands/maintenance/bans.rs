@@ -1,30 +1,25 @@
 //! Says what `erase --field` has banned, and lifts bans for `--store-again`.
 
-use crate::catalogue::COUNTRY;
-use crate::catalogue::field::Kind;
 use crate::catalogue::sources::CatalogueFiles;
 use crate::catalogue::wildcards::Wildcards;
 use crate::cli::options::EraseOptions;
 use crate::commands::terminal::{note, print};
 use crate::failure::BoxError;
 use crate::store::database::lock::LockedStore;
+use crate::store::maintenance::ban::{BanOutcome, NotBanned};
 use crate::store::tables::fields::definitions::{Author, Definitions};
+use crate::store::tables::fields::field_rules::FieldRules;
 use crate::values::field_path::is_inside;
 
 const IF_PERSONAL: &str = "If it held personal data, follow \"Erase a field that held personal data\" in the manual";
 
-/// Says for each erased path what is banned, and why the rest isn't. `before` is from before the erasure.
-pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, before: &Definitions) -> Result<(), String> {
-    let mut after = before.clone();
-    for path in &options.field {
-        after.ban_ignored(path, files)?;
-    }
-
+/// Says for each erased path what is banned, and why the rest isn't. `rules` are from before the erasure.
+pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, rules: &FieldRules, outcomes: &[BanOutcome]) {
     let (is, is_not) = if options.dry_run { ("would be", "would not be") } else { ("is", "is not") };
     let is_erased = |field: &&str| options.field.iter().any(|path| is_inside(field, path));
 
     // The rules also know the wildcards that the catalogue no longer lists.
-    let remaining = Wildcards::among(before.rules.paths().filter(|field| !is_erased(field)));
+    let remaining = Wildcards::among(rules.paths().filter(|field| !is_erased(field)));
 
     let note_ban = |path: &str| {
         let mut text = format!("{path} {is} banned: no receiver or import will store it, even if a catalogue lists it");
@@ -40,18 +35,17 @@ pub(super) fn note_bans(options: &EraseOptions, files: &CatalogueFiles, before: 
         note(&text);
     };
 
-    for path in &options.field {
-        if after.bans.cover(path) {
-            note_ban(path);
-            continue;
+    for (path, outcome) in options.field.iter().zip(outcomes) {
+        match outcome {
+            BanOutcome::Banned => note_ban(path),
+            BanOutcome::NotBanned { reason, banned_below } => {
+                for banned in banned_below {
+                    note_ban(banned);
+                }
+                note(&format!("{path} {is_not} banned: {}", describe(reason, files)));
+            }
         }
-
-        for banned in after.bans.paths().filter(|banned| is_inside(banned, path)) {
-            note_ban(banned);
-        }
-        note(&format!("{path} {is_not} banned: {}", why_not_banned(path, files, &after)?));
     }
-    Ok(())
 }
 
 /// Lifts the bans on the paths in `--field`. Changes nothing if any of them has no ban of its own.
@@ -79,28 +73,25 @@ pub(super) async fn lift_bans(store: &LockedStore, options: &EraseOptions) -> Re
     Ok(())
 }
 
-fn why_not_banned(path: &str, files: &CatalogueFiles, known: &Definitions) -> Result<String, String> {
-    let stored = known.build_catalogue()?;
-    let own = known.catalogue_for(files)?;
-
-    if let Some(field) = stored.matching_field(path).filter(|field| field.kind == Kind::Counts && field.path != path) {
-        return Ok(format!("it is a key of {}, which can be erased and banned only as a whole", field.path));
-    }
-
-    let reason = match (stored.first_stored_at(path), own.first_stored_at(path)) {
-        (Some(_), Some(field)) => format!("the catalogue still stores {}. {IF_PERSONAL}", field.path),
-        (Some(field), None) => {
-            let private = if known.may_be_replaced_by(Author::PublicReceiver) { "" } else { " and without --public" };
+fn describe(reason: &NotBanned, files: &CatalogueFiles) -> String {
+    match reason {
+        NotBanned::KeyOfCounts { field } => {
+            format!("it is a key of {field}, which can be erased and banned only as a whole")
+        }
+        NotBanned::StoredByBoth { field } => format!("the catalogue still stores {field}. {IF_PERSONAL}"),
+        NotBanned::StoredByDatabase { field, author } => {
+            let private = if *author == Some(Author::PrivateReceiver) { " and without --public" } else { "" };
             let fix = format!("start `serve` with your catalogue{private}, and erase it again");
-            format!("the database's catalogue still stores {}. Fix: {fix}", field.path)
+            format!("the database's catalogue still stores {field}. Fix: {fix}")
         }
-        (None, Some(field)) => {
-            format!("this command's catalogue ({}) still stores {}. {IF_PERSONAL}", files.paths.join(", "), field.path)
+        NotBanned::StoredByFiles { field } => {
+            format!("this command's catalogue ({}) still stores {field}. {IF_PERSONAL}", files.paths.join(", "))
         }
-        (None, None) if path == COUNTRY => format!("a receiver with --country-header still stores it. {IF_PERSONAL}"),
-        (None, None) => format!("the database's catalogue has no ignored entry with this path. {IF_PERSONAL}"),
-    };
-    Ok(reason)
+        NotBanned::AddedByCountryHeader => format!("a receiver with --country-header still stores it. {IF_PERSONAL}"),
+        NotBanned::NoIgnoredEntry => {
+            format!("the database's catalogue has no ignored entry with this path. {IF_PERSONAL}")
+        }
+    }
 }
 
 fn check_is_banned(path: &str, known: &Definitions) -> Result<(), String> {

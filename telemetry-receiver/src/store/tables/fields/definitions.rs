@@ -16,7 +16,6 @@ use crate::catalogue::sources::CatalogueFiles;
 use crate::store::database::driver::Transaction;
 use crate::store::database::error::Problem;
 use crate::store::database::{Store, settings};
-use crate::values::field_path::is_inside;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Definitions {
@@ -109,20 +108,6 @@ impl Definitions {
             }
         }
         Ok(catalogue)
-    }
-
-    /// Bans the stored catalogue's ignored entries at and below a path, unless a command's `files` store them.
-    pub(crate) fn ban_ignored(&mut self, path: &str, files: &CatalogueFiles) -> Result<(), String> {
-        let stored = self.build_catalogue()?;
-        // 0.1.22 stored a refused type as ignored, and advised an erasure to apply it. Only the files show that.
-        let own = self.catalogue_for(files)?;
-
-        for entry in stored.ignored_fields().iter().map(|field| &field.path).filter(|entry| is_inside(entry, path)) {
-            if stored.ignores_all(entry) && own.first_stored_at(entry).is_none() {
-                self.bans.insert(entry);
-            }
-        }
-        Ok(())
     }
 
     /// Takes over another database's ban, if the stored catalogue ignores its path.
