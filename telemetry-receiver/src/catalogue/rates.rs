@@ -57,6 +57,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::catalogue::stored::StoredFile;
 
     /// Adds each field as a file of its own, after some that it can name.
     fn catalogue(fields: &[Value]) -> Catalogue {
@@ -121,7 +122,7 @@ mod tests {
         let catalogue = catalogue(&[failed_per("served"), titled]);
 
         assert_eq!(denominator_of_failed(&catalogue), Some("served"));
-        assert!(catalogue.to_file().contains(r#""per": "served""#));
+        assert!(StoredFile::new(&catalogue).text().contains(r#""per": "served""#));
     }
 
     #[test]

@@ -120,7 +120,7 @@ impl Plan {
             stored: known.build_catalogue()?,
             kept_built_in: receiver.kept_built_in(known)?.into_iter().map(|field| field.path).collect(),
         };
-        plan.catalogue.warnings.extend(banned_but_listed(files, known)?);
+        plan.catalogue.warnings.extend(banned_but_listed(files, known));
         if receiver.has_country && known.bans.cover(COUNTRY) {
             plan.catalogue.warnings.push(banned(COUNTRY, "remove --country-header"));
         }

@@ -20,12 +20,15 @@ enum Port {
 
 /// Returns a catalogue file with only `port`, or no files if its type is empty.
 fn files(kind: &str) -> CatalogueFiles {
-    let text = json!([{ "path": "port", "type": kind }]).to_string();
-    CatalogueFiles { paths: Vec::new(), texts: if kind.is_empty() { Vec::new() } else { vec![text] } }
+    let mut files = CatalogueFiles::none().unwrap();
+    if !kind.is_empty() {
+        files.add("fields.json".to_owned(), &json!([{ "path": "port", "type": kind }]).to_string()).unwrap();
+    }
+    files
 }
 
 fn definitions(author: Author, port: Port) -> Definitions {
-    let as_count = files("count").build().unwrap();
+    let as_count = files("count").catalogue;
     let mut known = Definitions { catalogue: None, bans: Bans::default(), rules: FieldRules::default() };
     known.replace_catalogue(&as_count, author);
 

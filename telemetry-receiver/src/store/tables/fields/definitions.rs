@@ -13,6 +13,7 @@ use crate::catalogue::Catalogue;
 use crate::catalogue::bans::Bans;
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::sources::CatalogueFiles;
+use crate::catalogue::stored::StoredFile;
 use crate::store::database::driver::Transaction;
 use crate::store::database::error::Problem;
 use crate::store::database::{Store, settings};
@@ -27,8 +28,8 @@ pub(crate) struct Definitions {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredCatalogue {
-    /// A catalogue file.
-    pub(crate) text: String,
+    #[serde(rename = "text")]
+    pub(crate) file: StoredFile,
     author: Author,
     /// A random number, which tells a later revision from another database's catalogue.
     id: u64,
@@ -77,14 +78,16 @@ impl ChangeError {
 impl Definitions {
     /// Adds the stored catalogue, if there is one, to the built-in one, and applies the bans.
     pub(crate) fn build_catalogue(&self) -> Result<Catalogue, String> {
-        let mut catalogue = Catalogue::from_texts(self.catalogue.iter().map(|stored| &stored.text))?;
-        catalogue.is_from_database = self.catalogue.is_some();
+        let catalogue = match &self.catalogue {
+            Some(stored) => stored.file.catalogue()?,
+            None => Catalogue::built_in()?,
+        };
         self.bans.apply_to(catalogue)
     }
 
     /// Returns the catalogue of a process with these files.
     pub(crate) fn catalogue_for(&self, files: &CatalogueFiles) -> Result<Catalogue, String> {
-        if files.is_empty() { self.build_catalogue() } else { self.bans.apply_to(files.build()?) }
+        if files.is_empty() { self.build_catalogue() } else { self.bans.apply_to(files.catalogue.clone()) }
     }
 
     /// Returns the fields to which the stored catalogue gives a type that no receiver could apply.
@@ -189,13 +192,13 @@ impl Definitions {
 
 impl StoredCatalogue {
     fn new(author: Author) -> Self {
-        Self { text: String::new(), author, id: RandomState::new().hash_one(()), revision: 0, is_copied: false }
+        Self { file: StoredFile::default(), author, id: RandomState::new().hash_one(()), revision: 0, is_copied: false }
     }
 
     fn set_text(&mut self, catalogue: &Catalogue) {
-        let text = catalogue.to_file();
-        if text != self.text {
-            self.text = text;
+        let file = StoredFile::new(catalogue);
+        if file != self.file {
+            self.file = file;
             // A copy must not get ahead of its source, or it would miss the source's next edit.
             self.revision += u64::from(!self.is_copied);
         }
