@@ -253,13 +253,8 @@ impl Plan {
 
     /// Returns the catalogue without the refused fields that had no earlier definition to keep.
     fn without_refused_types(&self) -> Catalogue {
-        let mut accepted = self.catalogue.clone();
-        for field in self.catalogue.fields() {
-            if self.refused.contains(&field.path) && self.definitions.rules.has_other_shape(field) {
-                accepted.set_kind(&field.path, Kind::Ignored);
-            }
-        }
-        accepted
+        self.catalogue
+            .ignoring(|field| self.refused.contains(&field.path) && self.definitions.rules.has_other_shape(field))
     }
 
     /// Returns a field's definition in the stored catalogue, if that fits its values.

@@ -11,7 +11,7 @@ use super::field_rules::storage::warn_about_moved_mark;
 use super::field_rules::type_changes::TypeChange;
 use crate::catalogue::Catalogue;
 use crate::catalogue::bans::Bans;
-use crate::catalogue::field::{Field, Kind};
+use crate::catalogue::field::Field;
 use crate::catalogue::sources::CatalogueFiles;
 use crate::catalogue::stored::StoredFile;
 use crate::store::database::driver::Transaction;
@@ -104,13 +104,9 @@ impl Definitions {
     }
 
     /// Makes a catalogue ignore the [refused paths](Self::refused_paths), unless it has the types of their values.
-    pub(crate) fn without_refused(&self, mut catalogue: Catalogue) -> Result<Catalogue, String> {
-        for path in self.refused_paths()? {
-            if catalogue.field(&path).is_some_and(|field| self.rules.has_other_shape(field)) {
-                catalogue.set_kind(&path, Kind::Ignored);
-            }
-        }
-        Ok(catalogue)
+    pub(crate) fn without_refused(&self, catalogue: &Catalogue) -> Result<Catalogue, String> {
+        let refused = self.refused_paths()?;
+        Ok(catalogue.ignoring(|field| refused.contains(&field.path) && self.rules.has_other_shape(field)))
     }
 
     /// Takes over another database's ban, if the stored catalogue ignores its path.
