@@ -2,13 +2,16 @@
 //!
 //! This module reads and stores nothing. The receiver finds the [type changes](Receiver::rules_to_compare) that don't fit
 //! the stored values, gets a [`Plan`], and carries it out.
+//!
+//! A plan is made in three steps. The [`Proposal`] holds what the receiver wants and what binds it. The [`Decision`] says how
+//! much of that it gets. The plan adds what follows from any decision, such as ignoring the fields that can't be counted.
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
 
-use super::{NO_CATALOGUE, banned, banned_but_listed, lost_identifier, refused_type};
+use super::warning::{Warning, banned_but_listed};
 use crate::catalogue::field::{Field, Kind};
 use crate::catalogue::sources::CatalogueFiles;
 use crate::catalogue::{COUNTRY, Catalogue};
@@ -37,6 +40,7 @@ pub(super) enum Trigger<'r> {
 }
 
 /// What a receiver will use and store.
+#[derive(Debug)]
 pub(super) struct Plan {
     /// The catalogue with which it reads reports.
     pub(super) catalogue: Catalogue,
@@ -49,6 +53,7 @@ pub(super) struct Plan {
     pub(super) stored: Catalogue,
     /// The built-in fields that it stores, although a public receiver's catalogue ignores them.
     pub(super) kept_built_in: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
 }
 
 impl Receiver<'_> {
@@ -89,6 +94,14 @@ impl Receiver<'_> {
         known.hidden_built_in_fields()
     }
 
+    fn warnings_about_bans(self, known: &Definitions) -> Vec<Warning> {
+        let mut warnings = banned_but_listed(self.files, known);
+        if self.has_country && known.bans.cover(COUNTRY) {
+            warnings.push(Warning::BannedCountry);
+        }
+        warnings
+    }
+
     fn binding_rules(self, known: &Definitions) -> FieldRules {
         let mut rules = known.rules.clone();
         if self.settles_types() {
@@ -111,158 +124,196 @@ impl Plan {
         changes: Vec<TypeChange>,
         trigger: Trigger<'_>,
     ) -> Result<Self, String> {
-        let Receiver { files, author, .. } = receiver;
-        let mut plan = Self {
-            catalogue: receiver.catalogue(known)?,
-            definitions: Definitions { rules: receiver.binding_rules(known), ..known.clone() },
+        let proposal = Proposal::new(receiver, known)?;
+
+        let decision = if receiver.files.is_empty() && known.lacks_catalogue()? {
+            Decision { warnings: vec![Warning::NoCatalogue], ..proposal.unchanged() }
+        } else {
+            let mut decision = proposal.decide(changes, trigger)?;
+            decision.warnings.extend(proposal.disagreement(&decision));
+            decision
+        };
+        let Decision { catalogue, mut definitions, refused, forced, warnings } = decision;
+
+        // The country comes last, because it is never stored with the catalogue.
+        let countable = with_stored_types(&catalogue, &proposal.stored, &definitions.rules);
+        let catalogue = definitions.bans.apply_to(receiver.with_country(countable)?)?;
+
+        // Without a field's rules, another process could roll up this one's reports without knowing what to sum.
+        definitions.rules = definitions.rules.with_further_fields(&catalogue);
+        definitions.rules.keep_values_of_counters(&catalogue);
+
+        Ok(Self {
+            catalogue,
+            definitions,
+            refused,
+            forced,
+            stored: proposal.stored,
+            kept_built_in: receiver.kept_built_in(known)?.into_iter().map(|field| field.path).collect(),
+            warnings: [receiver.warnings_about_bans(known), warnings].concat(),
+        })
+    }
+}
+
+/// What a receiver wants, and what the database has.
+struct Proposal<'f> {
+    receiver: Receiver<'f>,
+    wanted: Catalogue,
+    stored: Catalogue,
+    /// The database's definitions, with only the rules that bind this receiver.
+    binding: Definitions,
+}
+
+/// How much of a proposal applies.
+struct Decision {
+    /// The wanted catalogue, with the stored entries that the receiver must keep.
+    catalogue: Catalogue,
+    definitions: Definitions,
+    refused: BTreeSet<String>,
+    forced: Vec<TypeChange>,
+    warnings: Vec<Warning>,
+}
+
+impl<'f> Proposal<'f> {
+    fn new(receiver: Receiver<'f>, known: &Definitions) -> Result<Self, String> {
+        Ok(Self {
+            receiver,
+            wanted: receiver.catalogue(known)?,
+            stored: known.build_catalogue()?,
+            binding: Definitions { rules: receiver.binding_rules(known), ..known.clone() },
+        })
+    }
+
+    /// After a change in the database, a receiver stores its catalogue only if more of it can apply than before. Doing so
+    /// at every chance would take turns with another receiver's.
+    fn decide(&self, changes: Vec<TypeChange>, trigger: Trigger<'_>) -> Result<Decision, String> {
+        if let Some(identifier) = self.wanted.lost_identifier(&self.stored) {
+            return self.keep_identifier(identifier);
+        }
+        if !self.receiver.files.is_empty() && !self.binding.may_be_replaced_by(self.receiver.author) {
+            return Ok(self.unchanged());
+        }
+
+        Ok(match trigger {
+            Trigger::FilesRead | Trigger::BanLifted => self.redefine(self.check_types(changes)),
+            Trigger::DatabaseChanged { refused } if refused.is_empty() => self.unchanged(),
+            Trigger::DatabaseChanged { refused } => {
+                let checked = self.check_types(changes);
+                if refused.is_subset(&checked.refused) { checked } else { self.redefine(checked) }
+            }
+        })
+    }
+
+    /// Leaves the database's definitions as they are.
+    fn unchanged(&self) -> Decision {
+        Decision {
+            catalogue: self.wanted.clone(),
+            definitions: self.binding.clone(),
             refused: BTreeSet::new(),
             forced: Vec::new(),
-            stored: known.build_catalogue()?,
-            kept_built_in: receiver.kept_built_in(known)?.into_iter().map(|field| field.path).collect(),
-        };
-        plan.catalogue.warnings.extend(banned_but_listed(files, known));
-        if receiver.has_country && known.bans.cover(COUNTRY) {
-            plan.catalogue.warnings.push(banned(COUNTRY, "remove --country-header"));
+            warnings: Vec::new(),
         }
-
-        if files.is_empty() && known.lacks_catalogue()? {
-            plan.catalogue.warnings.push(NO_CATALOGUE.to_owned());
-            plan.follow_stored_types();
-            return plan.with_further_fields(receiver);
-        }
-
-        if let Some(identifier) = plan.catalogue.lost_identifier(&plan.stored).cloned() {
-            plan.keep_identifier(identifier, author)?;
-        } else if files.is_empty() || known.may_be_replaced_by(author) {
-            plan.redefine_if_due(receiver, changes, trigger);
-        }
-
-        // Without files, a type can differ only because a receiver has refused it, and has said so.
-        if files.is_empty() {
-            plan.follow_stored_types();
-        }
-        plan.warn_about_differences(author);
-        plan.follow_stored_types();
-        plan.with_further_fields(receiver)
     }
 
     /// Keeps using the identifier that the files have lost, because each report would count as an installation.
-    fn keep_identifier(&mut self, identifier: Field, author: Author) -> Result<(), String> {
+    fn keep_identifier(&self, identifier: &Field) -> Result<Decision, String> {
+        let mut decision = self.unchanged();
+        decision.catalogue.set_field(identifier.clone());
+        decision.warnings.push(Warning::LostIdentifier(identifier.path.clone()));
+
         // The files aren't stored, but a receiver that follows the database must not go on storing what they ignore.
-        if self.definitions.may_be_replaced_by(author) {
-            let below_ignored = self.stored.fields().iter().filter(|field| self.catalogue.ignores(&field.path));
-            let ignored = self.catalogue.ignored_fields().iter().chain(below_ignored);
-            self.definitions.amend_catalogue(ignored.map(|field| Field { kind: Kind::Ignored, ..field.clone() }))?;
+        if self.binding.may_be_replaced_by(self.receiver.author) {
+            let below_ignored = self.stored.fields().iter().filter(|field| self.wanted.ignores(&field.path));
+            let ignored = self.wanted.ignored_fields().iter().chain(below_ignored);
+            decision
+                .definitions
+                .amend_catalogue(ignored.map(|field| Field { kind: Kind::Ignored, ..field.clone() }))?;
         }
-
-        let path = &identifier.path;
-        self.catalogue.warnings.push(format!("Still using {path}, although {}", lost_identifier(path)));
-        self.catalogue.set_field(identifier);
-        Ok(())
+        Ok(decision)
     }
 
-    /// Stores the catalogue only if more of it can apply than before. Doing so at every chance would take turns with
-    /// another receiver's.
-    fn redefine_if_due(&mut self, receiver: Receiver<'_>, changes: Vec<TypeChange>, trigger: Trigger<'_>) {
-        match trigger {
-            Trigger::FilesRead | Trigger::BanLifted => {
-                self.refuse_types(receiver, changes);
-                self.redefine(receiver);
-            }
-            Trigger::DatabaseChanged { refused } if refused.is_empty() => {}
-            Trigger::DatabaseChanged { refused } => {
-                self.refuse_types(receiver, changes);
-                if !refused.is_subset(&self.refused) {
-                    self.redefine(receiver);
-                }
-            }
-        }
-    }
-
-    fn refuse_types(&mut self, receiver: Receiver<'_>, changes: Vec<TypeChange>) {
+    /// Forces or refuses each change of type. A refused field keeps its earlier definition, if it has one.
+    fn check_types(&self, changes: Vec<TypeChange>) -> Decision {
+        let mut decision = self.unchanged();
         for change in changes {
-            if change.yields_to_serve && receiver.settles_types() {
-                self.forced.push(change);
+            if change.yields_to_serve && self.receiver.settles_types() {
+                decision.forced.push(change);
                 continue;
             }
+            decision.refused.insert(change.path.clone());
 
-            let mut effect = "is not stored";
-            if let Some(earlier) = self.earlier_definition(&change.path) {
-                self.catalogue.set_field(earlier);
-                effect = "stays as it was";
+            let earlier = earlier_definition(&change.path, &decision.catalogue, &self.stored, &self.binding.rules);
+            decision.warnings.push(match earlier {
+                _ if self.receiver.is_public_without_files() => Warning::RefusedElsewhere(change.path),
+                Some(_) => Warning::KeptType(change),
+                None => Warning::UnstoredType(change),
+            });
+            if let Some(earlier) = earlier {
+                decision.catalogue.set_field(earlier);
             }
-
-            let warning = if receiver.is_public_without_files() {
-                refused_type(&change.path)
-            } else {
-                format!("{} {effect}, because the receiver {}", change.path, change.refusal())
-            };
-            self.catalogue.warnings.push(warning);
-            self.refused.insert(change.path);
         }
+        decision
     }
 
-    fn redefine(&mut self, receiver: Receiver<'_>) {
+    /// Makes a catalogue whose types have been checked the database's.
+    fn redefine(&self, checked: Decision) -> Decision {
+        let mut definitions = checked.definitions.clone();
+        if !self.receiver.files.is_empty() {
+            definitions.replace_catalogue(&checked.catalogue, self.receiver.author);
+        }
+
         // Even without files, the rules can lag behind the stored catalogue after a restore or an upgrade.
-        let rules = self.definitions.rules.with_catalogue(&self.without_refused_types());
-        if !receiver.files.is_empty() {
-            self.definitions.replace_catalogue(&self.catalogue, receiver.author);
-        }
-        self.definitions.rules = rules;
+        definitions.rules = checked.definitions.rules.with_catalogue(&checked.without_refused_types());
+        Decision { definitions, ..checked }
     }
 
-    fn warn_about_differences(&mut self, author: Author) {
-        let differences = self.definitions.rules.differences(&self.without_refused_types());
-        if differences.is_empty() {
-            return;
-        }
+    /// Warns if the database counts any fields differently than the receiver's catalogue says.
+    fn disagreement(&self, decision: &Decision) -> Option<Warning> {
+        let rules = &decision.definitions.rules;
 
-        let fix = if self.definitions.may_be_replaced_by(author) {
-            "give every receiver the same catalogue"
+        // Without files, a type can differ only because a receiver has refused it, and has said so.
+        let compared = if self.receiver.files.is_empty() {
+            with_stored_types(&decision.catalogue, &self.stored, rules)
         } else {
-            "use the private receiver's catalogue, or start `serve` with this one once without --public"
+            decision.without_refused_types()
         };
-        self.catalogue.warnings.push(format!(
-            "The catalogue disagrees with the database, whose types and keys apply: {}. Fix: {fix}",
-            differences.join("; ")
-        ));
-    }
 
-    /// Stops reading any field under a type that the rollup would skip.
-    fn follow_stored_types(&mut self) {
-        let fields = self.catalogue.fields().iter().filter(|field| self.definitions.rules.has_other_shape(field));
-        let paths: Vec<_> = fields.map(|field| field.path.clone()).collect();
-
-        for path in paths {
-            match self.earlier_definition(&path) {
-                Some(earlier) => self.catalogue.set_field(earlier),
-                None => self.catalogue.set_kind(&path, Kind::Ignored),
-            }
+        let differences = rules.differences(&compared);
+        if differences.is_empty() {
+            None
+        } else if decision.definitions.may_be_replaced_by(self.receiver.author) {
+            Some(Warning::Disagreement(differences))
+        } else {
+            Some(Warning::DisagreementWithPrivate(differences))
         }
     }
+}
 
-    /// Adds the country, which is never stored with the catalogue, and gives each new field its rules.
-    fn with_further_fields(mut self, receiver: Receiver<'_>) -> Result<Self, String> {
-        self.catalogue = self.definitions.bans.apply_to(receiver.with_country(self.catalogue)?)?;
-
-        // Without a field's rules, another process could roll up this one's reports without knowing what to sum.
-        self.definitions.rules = self.definitions.rules.with_further_fields(&self.catalogue);
-        self.definitions.rules.keep_values_of_counters(&self.catalogue);
-        Ok(self)
-    }
-
+impl Decision {
     /// Returns the catalogue without the refused fields that had no earlier definition to keep.
     fn without_refused_types(&self) -> Catalogue {
-        self.catalogue
-            .ignoring(|field| self.refused.contains(&field.path) && self.definitions.rules.has_other_shape(field))
+        let rules = &self.definitions.rules;
+        self.catalogue.ignoring(|field| self.refused.contains(&field.path) && rules.has_other_shape(field))
     }
+}
 
-    /// Returns a field's definition in the stored catalogue, if that fits its values.
-    fn earlier_definition(&self, path: &str) -> Option<Field> {
-        let earlier = self.stored.field(path).filter(|field| !self.definitions.rules.has_other_shape(field))?;
-
-        // The files may have moved the release mark in the same edit.
-        let is_release = earlier.is_release && self.catalogue.marked_release().is_none_or(|mark| mark == path);
-        Some(Field { is_release, ..earlier.clone() })
+/// Returns a catalogue that reads no field under a type that the rollup would skip.
+fn with_stored_types(catalogue: &Catalogue, stored: &Catalogue, rules: &FieldRules) -> Catalogue {
+    let mut countable = catalogue.clone();
+    for field in catalogue.fields().iter().filter(|field| rules.has_other_shape(field)) {
+        match earlier_definition(&field.path, &countable, stored, rules) {
+            Some(earlier) => countable.set_field(earlier),
+            None => countable.set_kind(&field.path, Kind::Ignored),
+        }
     }
+    countable
+}
+
+/// Returns the `stored` definition of a field, for use in `catalogue`, if it fits the field's values.
+fn earlier_definition(path: &str, catalogue: &Catalogue, stored: &Catalogue, rules: &FieldRules) -> Option<Field> {
+    let earlier = stored.field(path).filter(|field| !rules.has_other_shape(field))?;
+
+    // The files may have moved the release mark in the same edit.
+    let is_release = earlier.is_release && catalogue.marked_release().is_none_or(|mark| mark == path);
+    Some(Field { is_release, ..earlier.clone() })
 }

@@ -59,7 +59,7 @@ fn outcome(receiver: Receiver<'_>, known: &Definitions, port: Port, trigger: Tri
 
     let stored = plan.definitions.build_catalogue().unwrap();
     let kind = |catalogue: &Catalogue| catalogue.matching_field("port").unwrap().kind.name().to_string();
-    ([kind(&plan.catalogue), kind(&stored)], plan.catalogue.warnings.concat())
+    ([kind(&plan.catalogue), kind(&stored)], plan.warnings.iter().map(Warning::to_string).collect())
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use std::mem;
 use std::path::Path;
 
-use crate::catalogue_sync::NO_CATALOGUE;
+use crate::catalogue_sync::warning::Warning;
 use crate::commands::terminal::quantity;
 use crate::policy::DEFAULT_RETENTION_DAYS;
 use crate::store::database::Store;
@@ -90,7 +90,7 @@ impl CarryOver<'_> {
         };
 
         if restored.lacks_catalogue()? {
-            self.notes.push(NO_CATALOGUE.to_owned());
+            self.notes.push(Warning::NoCatalogue.to_string());
         }
         Ok(())
     }

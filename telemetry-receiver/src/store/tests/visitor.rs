@@ -29,6 +29,7 @@ impl Visitor {
     pub(crate) fn with_task(store: &Store, catalogue: Arc<Live<Catalogue>>) -> (Self, HighlightTask) {
         let (router, task) = dashboard::router(Dashboard {
             catalogue,
+            catalogue_warnings: Arc::new(Live::new(Vec::new())),
             store: store.clone(),
             catalogue_file: None,
             audience: Audience::Private,

@@ -13,7 +13,7 @@ use crate::store::tables::days::day_states::Calendar;
 use crate::values::day::Day;
 
 /// A change of type that doesn't fit a field's stored values.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TypeChange {
     pub(crate) path: String,
     pub(crate) from: String,
