@@ -1,6 +1,5 @@
 //! Stubs the `node` module in builds without the `kurrentdb` feature, which behave as if `--no-node` were set.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use telemetry_core::Builder;
@@ -19,16 +18,16 @@ pub(crate) fn add(
     _sending: &SendSettings,
     _reports: Reports,
     _status: &Arc<StatusFiles>,
-) -> Result<Builder, Infallible> {
+) -> Result<Builder, !> {
     Ok(builder)
 }
 
-pub(crate) fn inspect(builder: Builder, _options: &NodeOptions) -> Result<(Builder, InspectedNode), Infallible> {
+pub(crate) fn inspect(builder: Builder, _options: &NodeOptions) -> Result<(Builder, InspectedNode), !> {
     Ok((builder, InspectedNode))
 }
 
 impl InspectedNode {
-    pub(crate) fn unreadable(&self) -> Option<Infallible> {
+    pub(crate) fn unreadable(&self) -> Option<!> {
         None
     }
 

@@ -15,10 +15,10 @@ pub(crate) enum ClientChoice {
 }
 
 impl ClientChoice {
-    #[cfg(feature = "own-reqwest")]
-    pub(crate) const DEFAULT: Self = Self::OwnReqwest;
-    #[cfg(not(feature = "own-reqwest"))]
-    pub(crate) const DEFAULT: Self = Self::Hyper;
+    pub(crate) const DEFAULT: Self = cfg_select! {
+        feature = "own-reqwest" => Self::OwnReqwest,
+        _ => Self::Hyper,
+    };
 
     /// Whether this is the host's client, which has its own TLS, proxy and resolver.
     pub(crate) fn is_host_supplied(&self) -> bool {

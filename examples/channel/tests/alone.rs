@@ -1,7 +1,7 @@
 //! Runs the sink without a server.
 
-use std::fs;
 use std::path::Path;
+use std::{assert_matches, fs};
 
 use acme_journal::{Journal, JournalFile};
 use telemetry_core::Telemetry;
@@ -47,5 +47,5 @@ fn file_that_cannot_be_opened_is_an_error() {
 fn full_disk_is_an_error() {
     let host = Telemetry::builder(PRODUCT).setting(JournalFile("/dev/full".into()));
 
-    assert!(matches!(deliver::<Journal>(host), Err(telemetry_core::DeliverError::Unreachable(_))));
+    assert_matches!(deliver::<Journal>(host), Err(telemetry_core::DeliverError::Unreachable(_)));
 }

@@ -35,7 +35,7 @@ async fn run(program: &str, arguments: &[&str]) -> Result<String, CollectError> 
     if !output.status.success() {
         return Err(CollectError::Invalid("the command failed"));
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(output.stdout))
 }
 
 #[cfg(all(test, unix))]

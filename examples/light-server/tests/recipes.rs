@@ -117,7 +117,7 @@ fn runtime_that_has_shut_down_causes_an_error_and_no_panic() {
     let telemetry = runtime.block_on(async { start(with_reqwest, &receiver.url()) });
     drop(runtime);
 
-    let outcome = telemetry.report_now().wait(Duration::from_secs(60)).unwrap();
+    let outcome = telemetry.report_now().wait(Duration::from_mins(1)).unwrap();
     assert!(outcome.to_string().contains("cancelled"), "{outcome}");
 }
 

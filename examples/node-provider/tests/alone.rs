@@ -1,5 +1,7 @@
 //! Reads the section without a server.
 
+use std::assert_matches;
+
 use acme_load::AcmeLoad;
 use telemetry_core::testing::{PRODUCT, collect_in};
 use telemetry_core::{CollectError, Telemetry};
@@ -18,5 +20,5 @@ fn thread_count_is_read_from_node_stats() {
 
 #[test]
 fn missing_thread_count_is_an_error() {
-    assert!(matches!(read("{}"), Err(CollectError::Invalid(_))));
+    assert_matches!(read("{}"), Err(CollectError::Invalid(_)));
 }

@@ -99,7 +99,7 @@ mod tests {
         let running = telemetry(directory.path(), Some(&url)).env_vars(not_opted_out).start();
         let _pending = running.report_now();
 
-        let head = receiver.recv_timeout(Duration::from_secs(60)).expect("no report was posted");
+        let head = receiver.recv_timeout(Duration::from_mins(1)).expect("no report was posted");
         assert!(head.iter().any(|header| header == "from: support@orbit.example"), "{head:?}");
     }
 

@@ -1,11 +1,12 @@
 //! Platform-specific code. Both modules export the same items, which are documented in `unix.rs`.
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub(crate) use self::unix::*;
-#[cfg(windows)]
-pub(crate) use self::windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub(crate) use self::unix::*;
+    }
+    windows => {
+        mod windows;
+        pub(crate) use self::windows::*;
+    }
+}

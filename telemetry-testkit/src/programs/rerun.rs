@@ -77,8 +77,8 @@ impl Rerun {
     #[track_caller]
     pub fn run(mut self) -> RerunOutput {
         let output = self.0.output().unwrap();
-        let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
-        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        let stdout = String::from_utf8_lossy_owned(output.stdout);
+        let stderr = String::from_utf8_lossy_owned(output.stderr);
 
         assert!(output.status.success(), "the rerun failed ({}):\n{stdout}{stderr}", output.status);
         assert!(stdout.contains("test result: ok. 1 passed;"), "the rerun ran no test:\n{stdout}{stderr}");

@@ -75,7 +75,7 @@ impl Package {
     /// Builds the package and returns Cargo's stderr, including the warnings that `--quiet` would hide.
     pub(super) fn build_with_warnings(&self) -> Result<String> {
         let output = self.command(BUILD)?.args(["--color", "never"]).output()?;
-        let printed = String::from_utf8_lossy(&output.stderr).into_owned();
+        let printed = String::from_utf8_lossy_owned(output.stderr);
         ensure!(output.status.success(), "{printed}");
         Ok(printed)
     }
