@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use super::Catalogue;
 use super::field::{Field, Kind, OTHER};
+use crate::values::field_path;
 
 /// A field with more labels gets no counters, because each costs as much as a reported one.
 const MAX_LABELS: usize = 64;
@@ -48,12 +49,12 @@ impl Field {
 
     /// Returns the label that this field counts, or `None` for a sum of labels and for any other field.
     pub(crate) fn counted_label(&self) -> Option<&str> {
-        self.path.strip_prefix(self.derived_from.as_deref()?)?.strip_circumfix('[', ']')
+        field_path::label(&self.path, self.derived_from.as_deref()?)
     }
 }
 
 pub(crate) fn counter_of_label(field: &str, label: &str) -> String {
-    format!("{field}[{label}]")
+    field_path::with_label(field, label)
 }
 
 pub(crate) fn sum_of_labels(field: &str) -> String {

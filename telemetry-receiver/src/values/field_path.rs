@@ -2,6 +2,8 @@
 //!
 //! A dot separates the keys of nested objects, `[]` stands for the items of a list, and `*` for any key. A key can
 //! contain dots itself, so a path doesn't always show where its keys end.
+//!
+//! The counter that the receiver derives from a label has that label in brackets, as in `searches[slow]`.
 
 /// The segment for the items of a list.
 pub(crate) const ITEMS: &str = "[]";
@@ -64,6 +66,21 @@ pub(crate) fn has_name(path: &str) -> bool {
 pub(crate) fn join(path: &str, key: &str) -> String {
     let separator = if path.is_empty() || key == ITEMS { "" } else { "." };
     format!("{path}{separator}{key}")
+}
+
+/// Returns `searches[slow]` for `searches` and `slow`.
+pub(crate) fn with_label(path: &str, label: &str) -> String {
+    format!("{path}[{label}]")
+}
+
+/// Returns `slow` for `searches[slow]` and its field `searches`.
+pub(crate) fn label<'p>(path: &'p str, field: &str) -> Option<&'p str> {
+    path.strip_prefix(field)?.strip_circumfix('[', ']')
+}
+
+/// Returns each start of a path that a bracket follows, beginning with the shortest.
+pub(crate) fn before_brackets(path: &str) -> impl Iterator<Item = &str> {
+    path.match_indices('[').map(|(bracket, _)| &path[..bracket])
 }
 
 /// Splits a path into segments: `addons[].slug` becomes `addons`, `[]` and `slug`.

@@ -21,7 +21,7 @@ use crate::catalogue::field::{Field, Kind, total_of_increase};
 use crate::catalogue::{COUNTRY, Catalogue};
 use crate::store::sets::{NODES, OLDEST, REPORTS};
 use crate::values::day::Day;
-use crate::values::field_path::is_inside;
+use crate::values::field_path::{self, is_inside};
 use crate::values::fields;
 use crate::values::ranges::Scale;
 
@@ -141,7 +141,7 @@ impl FieldRules {
     /// Paths and labels can both contain brackets, and a field keeps its counters on expired days if it loses its list.
     pub(crate) fn field_of_label_counter<'p>(&self, path: &'p str) -> Option<&'p str> {
         let has_counts = |field: &&str| self.types.get(*field).is_some_and(|stored| stored.kind == Kind::Counts);
-        let field = path.match_indices('[').map(|(bracket, _)| &path[..bracket]).find(has_counts)?;
+        let field = field_path::before_brackets(path).find(has_counts)?;
         (!self.is_defined(path)).then_some(field)
     }
 
