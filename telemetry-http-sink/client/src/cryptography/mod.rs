@@ -17,7 +17,7 @@ use rustls::crypto::CryptoProvider;
 pub fn install_provider() {
     if let Some(provider) = built_in() {
         // An error means that a provider is already installed, which is fine.
-        let _ = provider.install_default();
+        let _ = Arc::unwrap_or_clone(provider).install_default();
     }
 }
 
@@ -26,7 +26,7 @@ pub(crate) fn provider() -> Option<Arc<CryptoProvider>> {
     if let Some(installed) = CryptoProvider::get_default() {
         return Some(Arc::clone(installed));
     }
-    built_in().or_else(bundled).map(Arc::new)
+    built_in().or_else(|| bundled().map(Arc::new))
 }
 
 /// Graviola precedes our own provider, because it has a post-quantum key exchange, and ECDSA with SHA-512.
@@ -37,13 +37,12 @@ fn bundled() -> Option<CryptoProvider> {
 /// Returns the provider that the program's `rustls` was built with.
 ///
 /// A crate can't query another crate's features. But `rustls::crypto` has the `aws_lc_rs` and `ring` modules only if
-/// their features are enabled, and the glob import then shadows the stubs below, which return `None`.
-#[allow(unused_imports, deprecated, clippy::useless_conversion, reason = "depends on the features of `rustls`")]
-fn built_in() -> Option<CryptoProvider> {
+/// their features are enabled, and the glob import then shadows the stubs below, which return no provider.
+#[allow(unused_imports, deprecated, reason = "depends on the features of `rustls`")]
+fn built_in() -> Option<Arc<CryptoProvider>> {
     use rustls::crypto::*;
 
-    let aws_lc: Option<CryptoProvider> = aws_lc_rs::default_provider().into();
-    aws_lc.or_else(|| ring::default_provider().into())
+    aws_lc_rs::default_provider().into_shared().or_else(|| ring::default_provider().into_shared())
 }
 
 #[allow(unused_imports, reason = "depends on the features of `rustls`")]
@@ -51,7 +50,23 @@ use {none as aws_lc_rs, none as ring};
 
 mod none {
     #[allow(dead_code, reason = "depends on the features of `rustls`")]
-    pub(super) fn default_provider() -> Option<rustls::crypto::CryptoProvider> {
+    pub(super) fn default_provider() {}
+}
+
+/// What a `default_provider` function returns. Its type shows the compiler whether there is a provider, so that it can
+/// leave out the bundled ones, which take over 1 MB. With a plain `Option<CryptoProvider>`, that would depend on inlining.
+trait MaybeProvider {
+    fn into_shared(self) -> Option<Arc<CryptoProvider>>;
+}
+
+impl MaybeProvider for CryptoProvider {
+    fn into_shared(self) -> Option<Arc<CryptoProvider>> {
+        Some(Arc::new(self))
+    }
+}
+
+impl MaybeProvider for () {
+    fn into_shared(self) -> Option<Arc<CryptoProvider>> {
         None
     }
 }
