@@ -48,9 +48,13 @@ fn built_in() -> Option<Arc<CryptoProvider>> {
 #[allow(unused_imports, reason = "depends on the features of `rustls`")]
 use {none as aws_lc_rs, none as ring};
 
+#[allow(dead_code, reason = "depends on the features of `rustls`")]
 mod none {
-    #[allow(dead_code, reason = "depends on the features of `rustls`")]
-    pub(super) fn default_provider() {}
+    pub(super) struct NoProvider;
+
+    pub(super) fn default_provider() -> NoProvider {
+        NoProvider
+    }
 }
 
 /// What a `default_provider` function returns. Its type shows the compiler whether there is a provider, so that it can
@@ -65,7 +69,7 @@ impl MaybeProvider for CryptoProvider {
     }
 }
 
-impl MaybeProvider for () {
+impl MaybeProvider for none::NoProvider {
     fn into_shared(self) -> Option<Arc<CryptoProvider>> {
         None
     }
