@@ -184,8 +184,6 @@ impl<'f> Proposal<'f> {
         })
     }
 
-    /// After a change in the database, a receiver stores its catalogue only if more of it can apply than before. Doing so
-    /// at every chance would take turns with another receiver's.
     fn decide(&self, changes: Vec<TypeChange>, trigger: Trigger<'_>) -> Result<Decision, String> {
         if let Some(identifier) = self.wanted.lost_identifier(&self.stored) {
             return self.keep_identifier(identifier);
@@ -194,6 +192,8 @@ impl<'f> Proposal<'f> {
             return Ok(self.unchanged());
         }
 
+        // After a change in the database, a receiver stores its catalogue only if more of it can apply than before. Doing
+        // so at every chance would take turns with another receiver's.
         Ok(match trigger {
             Trigger::FilesRead | Trigger::BanLifted => self.redefine(self.check_types(changes)),
             Trigger::DatabaseChanged { refused } if refused.is_empty() => self.unchanged(),
@@ -243,11 +243,15 @@ impl<'f> Proposal<'f> {
             decision.refused.insert(change.path.clone());
 
             let earlier = earlier_definition(&change.path, &decision.catalogue, &self.stored, &self.binding.rules);
-            decision.warnings.push(match earlier {
-                _ if self.receiver.is_public_without_files() => Warning::RefusedElsewhere(change.path),
-                Some(_) => Warning::KeptType(change),
-                None => Warning::UnstoredType(change),
-            });
+            let warning = if self.receiver.is_public_without_files() {
+                Warning::RefusedElsewhere(change.path)
+            } else if earlier.is_some() {
+                Warning::KeptType(change)
+            } else {
+                Warning::UnstoredType(change)
+            };
+            decision.warnings.push(warning);
+
             if let Some(earlier) = earlier {
                 decision.catalogue.set_field(earlier);
             }

@@ -6,7 +6,7 @@ use crate::cli::options::EraseOptions;
 use crate::commands::terminal::{note, print};
 use crate::failure::BoxError;
 use crate::store::database::lock::LockedStore;
-use crate::store::maintenance::ban::{BanOutcome, NotBanned};
+use crate::store::maintenance::ban::{BanOutcome, Reason};
 use crate::store::tables::fields::definitions::{Author, Definitions};
 use crate::store::tables::fields::field_rules::FieldRules;
 use crate::values::field_path::is_inside;
@@ -73,22 +73,22 @@ pub(super) async fn lift_bans(store: &LockedStore, options: &EraseOptions) -> Re
     Ok(())
 }
 
-fn describe(reason: &NotBanned, files: &CatalogueFiles) -> String {
+fn describe(reason: &Reason, files: &CatalogueFiles) -> String {
     match reason {
-        NotBanned::KeyOfCounts { field } => {
+        Reason::KeyOfCounts { field } => {
             format!("it is a key of {field}, which can be erased and banned only as a whole")
         }
-        NotBanned::StoredByBoth { field } => format!("the catalogue still stores {field}. {IF_PERSONAL}"),
-        NotBanned::StoredByDatabase { field, author } => {
+        Reason::StoredByBoth { field } => format!("the catalogue still stores {field}. {IF_PERSONAL}"),
+        Reason::StoredByDatabase { field, author } => {
             let private = if *author == Some(Author::PrivateReceiver) { " and without --public" } else { "" };
             let fix = format!("start `serve` with your catalogue{private}, and erase it again");
             format!("the database's catalogue still stores {field}. Fix: {fix}")
         }
-        NotBanned::StoredByFiles { field } => {
+        Reason::StoredByFiles { field } => {
             format!("this command's catalogue ({}) still stores {field}. {IF_PERSONAL}", files.paths.join(", "))
         }
-        NotBanned::AddedByCountryHeader => format!("a receiver with --country-header still stores it. {IF_PERSONAL}"),
-        NotBanned::NoIgnoredEntry => {
+        Reason::AddedByCountryHeader => format!("a receiver with --country-header still stores it. {IF_PERSONAL}"),
+        Reason::NoIgnoredEntry => {
             format!("the database's catalogue has no ignored entry with this path. {IF_PERSONAL}")
         }
     }

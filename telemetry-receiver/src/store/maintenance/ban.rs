@@ -10,14 +10,14 @@ use crate::values::field_path::is_inside;
 pub(crate) enum BanOutcome {
     Banned,
     NotBanned {
-        reason: NotBanned,
+        reason: Reason,
         /// The bans on parts of the path.
         banned_below: Vec<String>,
     },
 }
 
 /// Why a path isn't banned. Each `field` is at, below or around that path.
-pub(crate) enum NotBanned {
+pub(crate) enum Reason {
     KeyOfCounts {
         field: String,
     },
@@ -67,12 +67,12 @@ fn outcome(path: &str, known: &Definitions, stored: &Catalogue, own: &Catalogue)
 
     let around = stored.matching_field(path).filter(|field| field.kind == Kind::Counts && field.path != path);
     let reason = match (around, stored.first_stored_at(path), own.first_stored_at(path)) {
-        (Some(field), _, _) => NotBanned::KeyOfCounts { field: field.path.clone() },
-        (None, Some(_), Some(field)) => NotBanned::StoredByBoth { field: field.path.clone() },
-        (None, Some(field), None) => NotBanned::StoredByDatabase { field: field.path.clone(), author: known.author() },
-        (None, None, Some(field)) => NotBanned::StoredByFiles { field: field.path.clone() },
-        (None, None, None) if path == COUNTRY => NotBanned::AddedByCountryHeader,
-        (None, None, None) => NotBanned::NoIgnoredEntry,
+        (Some(field), _, _) => Reason::KeyOfCounts { field: field.path.clone() },
+        (None, Some(_), Some(field)) => Reason::StoredByBoth { field: field.path.clone() },
+        (None, Some(field), None) => Reason::StoredByDatabase { field: field.path.clone(), author: known.author() },
+        (None, None, Some(field)) => Reason::StoredByFiles { field: field.path.clone() },
+        (None, None, None) if path == COUNTRY => Reason::AddedByCountryHeader,
+        (None, None, None) => Reason::NoIgnoredEntry,
     };
 
     let banned_below = known.bans.paths().filter(|banned| is_inside(banned, path)).map(str::to_owned).collect();
