@@ -60,6 +60,25 @@ fn reports_are_refused_after_the_database_was_replaced_by_a_copy() {
     assert_eq!(post(&receiver, 2), 503);
 }
 
+/// Reading the other file could crash the receiver, which would lose the files that it still has open.
+#[test]
+fn dashboard_reads_nothing_until_a_replaced_database_is_moved_back() {
+    let receiver = TestReceiver::start();
+    assert_eq!(post(&receiver, 1), 202);
+
+    fs::copy(receiver.path("telemetry.sqlite"), receiver.path("copy")).unwrap();
+    fs::hard_link(receiver.path("telemetry.sqlite"), receiver.path("original")).unwrap();
+    fs::rename(receiver.path("copy"), receiver.path("telemetry.sqlite")).unwrap();
+
+    assert_eq!(receiver.get("/badge.svg").status, 503);
+
+    fs::rename(receiver.path("original"), receiver.path("telemetry.sqlite")).unwrap();
+
+    assert_eq!(post(&receiver, 2), 202);
+    assert_eq!(receiver.get("/badge.svg").status, 200);
+    receiver.verify(2);
+}
+
 #[test]
 fn command_is_refused_if_the_index_is_deleted_while_it_waits_for_the_lock() {
     let receiver = TestReceiver::start();
