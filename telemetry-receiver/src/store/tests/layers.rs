@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use regex_lite::Regex;
 
 /// Paths in `src`, each with the modules that it must not import.
-const FORBIDDEN: [(&str, &str); 17] = [
+const FORBIDDEN: [(&str, &str); 19] = [
     ("ingest", "dashboard|maintenance|rollup"),
     ("dashboard", "ingest|maintenance"),
     ("store", "ingest|dashboard"),
@@ -19,13 +19,21 @@ const FORBIDDEN: [(&str, &str); 17] = [
     ("dashboard/query/patch_versions.rs", "overview_history|daily"),
     ("dashboard/query/trend.rs", "overview_history|daily|patch_versions"),
     ("dashboard/query/breakdown", "overview_history|daily|patch_versions"),
-    ("dashboard/query/totals", "overview_history|daily|patch_versions|trend|breakdown"),
-    ("dashboard/query/lifecycle", "overview_history|daily|patch_versions|trend|breakdown"),
-    ("dashboard/query/segment", "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle"),
-    ("dashboard/query/known_days.rs", "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle|segment"),
+    ("dashboard/query/by_version", "overview_history|daily|patch_versions|trend|breakdown"),
+    ("dashboard/query/counters", "overview_history|daily|patch_versions|trend|breakdown|by_version"),
+    ("dashboard/query/totals", "overview_history|daily|patch_versions|trend|breakdown|by_version|counters"),
+    ("dashboard/query/lifecycle", "overview_history|daily|patch_versions|trend|breakdown|by_version|counters"),
+    (
+        "dashboard/query/segment",
+        "overview_history|daily|patch_versions|trend|breakdown|by_version|counters|totals|lifecycle",
+    ),
+    (
+        "dashboard/query/known_days.rs",
+        "overview_history|daily|patch_versions|trend|breakdown|by_version|counters|totals|lifecycle|segment",
+    ),
     (
         "dashboard/query/timeline.rs",
-        "overview_history|daily|patch_versions|trend|breakdown|totals|lifecycle|segment|known_days",
+        "overview_history|daily|patch_versions|trend|breakdown|by_version|counters|totals|lifecycle|segment|known_days",
     ),
 ];
 

@@ -4,8 +4,8 @@ use super::amount_cell;
 use crate::catalogue::field::Field;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Cell, Text};
+use crate::dashboard::query::counters::sums::Rates;
 use crate::dashboard::query::segment::row_filter::RowFilter;
-use crate::dashboard::query::totals::rates::Rates;
 use crate::dashboard::rate_format::percent;
 
 pub(in crate::dashboard::page) struct LabelEvents<'a> {

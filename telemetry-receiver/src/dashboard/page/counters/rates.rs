@@ -5,7 +5,7 @@ use crate::catalogue::field::Field;
 use crate::dashboard::format::{DASH, change, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Chart, ChartKind, Colour, Figure, Point, RateNote, Series};
-use crate::dashboard::query::totals::rates::{Rates, Sums};
+use crate::dashboard::query::counters::sums::{Rates, Sums};
 use crate::dashboard::query::trend::TrendDay;
 use crate::dashboard::rate_format::RateFormat;
 

@@ -10,8 +10,8 @@ use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last};
 use crate::dashboard::page::{
     Card, Cell, Chart, ChartKind, Colour, Column, Name, Point, Row, Series, Table, TableKind, largest,
 };
+use crate::dashboard::query::counters::sums::Sums;
 use crate::dashboard::query::segment::row_filter::RowFilter;
-use crate::dashboard::query::totals::rates::Sums;
 use crate::dashboard::query::trend::TrendDay;
 
 const REMAINING: &str = "Remaining labels";

@@ -4,8 +4,8 @@ use super::{Shape, sets_of, version_of};
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::{Field, Kind, label_path_of, total_of_increase};
 use crate::dashboard::query::Query;
+use crate::dashboard::query::by_version::ByVersion;
 use crate::dashboard::query::segment::Segment;
-use crate::dashboard::query::totals::by_version::ByVersion;
 use crate::dashboard::query::totals::has_total;
 use crate::store::tables::days::sets::batches;
 

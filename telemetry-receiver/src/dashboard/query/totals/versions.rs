@@ -18,7 +18,10 @@ pub(crate) fn version_path<'a>(query: &Query<'a>) -> &'a str {
 }
 
 /// Groups a field's versions and their installations into table rows, by [`sort_key`].
-pub(super) fn rows<'s>(sets: &'s Sets, path: &str) -> BTreeMap<String, BTreeMap<&'s str, &'s Bitmap>> {
+pub(in crate::dashboard::query) fn rows<'s>(
+    sets: &'s Sets,
+    path: &str,
+) -> BTreeMap<String, BTreeMap<&'s str, &'s Bitmap>> {
     let mut rows = BTreeMap::<_, BTreeMap<_, _>>::new();
     for (version, with_value) in sets.values(path).filter(|(version, _)| *version != ANY) {
         rows.entry(sort_key(version)).or_default().insert(version, with_value);

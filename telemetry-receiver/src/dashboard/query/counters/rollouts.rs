@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
-use super::versions::{rows, version_path};
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
+use crate::dashboard::query::totals::versions::{rows, version_path};
 use crate::store::sets::{ALL, OLDEST, REPORTS, Sets, persistent, union};
 use crate::values::day::WEEK;
 

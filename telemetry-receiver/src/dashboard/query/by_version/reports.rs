@@ -9,7 +9,7 @@ use super::attribution::{AttributedDay, Gaps, VersionReports};
 use super::outliers::{Subset, isolated_outliers};
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
-use crate::dashboard::query::totals::counter_day::CounterDay;
+use crate::dashboard::query::counters::day::CounterDay;
 use crate::filter::{Condition, Values};
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, digits_of, union};

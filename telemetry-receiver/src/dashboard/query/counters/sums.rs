@@ -14,16 +14,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use croaring::Bitmap;
 
-use super::counter_day::CounterDay;
-use super::counter_week::Senders;
-use super::expired::ExpiredTotals;
+use super::day::CounterDay;
 use super::rollouts;
+use super::week::Senders;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::MIN_SAMPLE_SIZE;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::{KnownDay, KnownDays, week_until};
 use crate::dashboard::query::segment::Segment;
 use crate::dashboard::query::segment::comparison::Baseline;
+use crate::dashboard::query::totals::expired::ExpiredTotals;
 use crate::store::sets::{ALL, Sets};
 use crate::values::day::{Day, WEEK};
 use crate::values::fields::DIGITS;

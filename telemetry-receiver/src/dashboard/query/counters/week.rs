@@ -9,14 +9,16 @@ use std::sync::{Arc, OnceLock};
 
 use croaring::Bitmap;
 
-use super::counter_day::CounterDay;
-use super::coverage::CoverageChange;
-use super::{EarlierOutliers, INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, OutlierGroup, Outliers, Summands, Total};
+use super::day::CounterDay;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::{MIN_SAMPLE_SIZE, Share};
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::{KnownDay, KnownDays, week_until};
 use crate::dashboard::query::segment::{Segment, weekly_values};
+use crate::dashboard::query::totals::coverage::CoverageChange;
+use crate::dashboard::query::totals::{
+    EarlierOutliers, INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, OutlierGroup, Outliers, Summands, Total,
+};
 use crate::store::sets::{ACTIVE, ALL, ONE_DAY, Sets, persistent};
 use crate::values::day::Day;
 
@@ -161,7 +163,7 @@ impl<'a> CounterWeek<'a> {
         Ok((change.is_large() && change.is_significant()).then_some(change))
     }
 
-    /// Returns the [coverage](super::coverage) among the selected installations in the week's first `days` days.
+    /// Returns the [coverage](crate::dashboard::query::totals::coverage) among the selected installations in the week's first `days` days.
     pub(super) async fn coverage(&mut self, days: u64) -> sqlx::Result<Share> {
         let mut coverage = Share::default();
         for (senders, day) in self.days.iter_mut().take(days as usize) {

@@ -1,13 +1,20 @@
-//! The figures for a page's counters, which all cover the same seven days.
+//! The figures for a page's counters, which all cover the same seven days. Uses `totals`.
+
+pub(super) mod day;
+pub(crate) mod outages;
+mod rollouts;
+pub(crate) mod sparklines;
+pub(crate) mod sums;
+mod week;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::counter_week::{CounterWeek, Senders};
-use super::expired::{ExpiredTotals, began_before};
-use super::rates::Rates;
-use super::rollouts::Rollouts;
-use super::{Total, has_total};
+use self::rollouts::Rollouts;
+use self::sums::Rates;
+use self::week::{CounterWeek, Senders};
+use super::totals::expired::{ExpiredTotals, began_before};
+use super::totals::{Total, has_total};
 use crate::catalogue::field::{Field, Kind};
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::{KnownDays, week_until};

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use super::counter_day::CounterDay;
-use super::counters::Counters;
-use super::{gaps, has_total};
+use super::Counters;
+use super::day::CounterDay;
+use super::outages;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
+use crate::dashboard::query::totals::has_total;
 use crate::store::sets::integer_overflows::can_overflow;
 use crate::store::sets::{ACTIVE, ALL, Sets};
 use crate::values::day::Day;
@@ -73,7 +74,7 @@ async fn daily_totals(
 
     // Whether any other counter carries over after an outage depends on its sender.
     if counter.is_increase() {
-        gaps::correct(&query.timeline, &mut totals);
+        outages::correct(&query.timeline, &mut totals);
     }
     Ok(totals)
 }

@@ -63,7 +63,7 @@ pub(crate) use self::cache::{ByVersionCache, Source, Tables};
 pub(crate) use self::highlight::HIGHLIGHT_FACTOR;
 use self::reports::{FieldValues, Reports};
 use self::tally::Tally;
-use super::versions::version_path;
+use super::totals::versions::version_path;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;

@@ -58,12 +58,12 @@ impl<'a> CounterDay<'a> {
     }
 
     /// Loads the counter's values in full, for a caller that needs the sums of many segments.
-    pub(super) async fn into_numbers(mut self) -> sqlx::Result<Sets> {
+    pub(in crate::dashboard::query) async fn into_numbers(mut self) -> sqlx::Result<Sets> {
         self.numbers().await?;
         Ok(self.sets)
     }
 
-    pub(super) fn overflows(&self) -> &Bitmap {
+    pub(in crate::dashboard::query) fn overflows(&self) -> &Bitmap {
         &self.overflows
     }
 
@@ -71,7 +71,7 @@ impl<'a> CounterDay<'a> {
         senders.intersect(&self.overflows)
     }
 
-    pub(super) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
+    pub(in crate::dashboard::query) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
         if self.has_overflow(senders) { Cow::Owned(senders - &self.overflows) } else { Cow::Borrowed(senders) }
     }
 
