@@ -229,6 +229,23 @@ fn rounding_of_large_values_leaves_no_remaining_labels() {
     assert_eq!(with_lines(&fields(), &[], lines).page(PAGE).rows(EVENTS).len(), 2);
 }
 
+/// Builds the lines of 25 shops. One has so many fast searches that the sum of all labels shows no overflow.
+fn with_overflow(days: u64, day_of_overflow: u64) -> Vec<Value> {
+    shop_lines(1..=25, 1..=days, |number, days_ago| match number {
+        1 => ("1.0.0", searches(3_000_000, 10)),
+        2 if days_ago == day_of_overflow => ("1.0.0", searches(100, 4_294_967_277)),
+        _ => ("1.0.0", searches(100, 10)),
+    })
+}
+
+#[test]
+fn overflow_of_one_label_is_excluded_from_the_total_of_all() {
+    let page = with_lines(&fields(), &[], with_overflow(15, 2)).page(PAGE);
+
+    assert_eq!(page.number("Daily total"), "3M");
+    assert_contains(&page.text(), "exclude integer overflows, which occurred on 1 day");
+}
+
 #[test]
 fn new_label_recounts_no_day() {
     let mut receiver = with_lines(&fields(), &[], slower_on_arm(15));

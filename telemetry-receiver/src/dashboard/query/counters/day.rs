@@ -38,6 +38,25 @@ impl<'a> CounterDay<'a> {
         reported: &'a Bitmap,
         sets: Sets,
     ) -> sqlx::Result<Self> {
+        let mut opened = Self::open_alone(query, counter, day, reported, sets).await?;
+
+        // The labels of a field and their sum must cover the same reports, so an overflow in one applies to all.
+        if let Some(field) = counter.derived_from.as_deref().and_then(|path| query.catalogue.field(path)) {
+            let labels = query.catalogue.label_counters_of(field);
+            for related in labels.into_iter().chain(query.catalogue.label_sum(&field.path)) {
+                opened.overflows |= Self::open_alone(query, related, day, reported, Sets::default()).await?.overflows;
+            }
+        }
+        Ok(opened)
+    }
+
+    async fn open_alone(
+        query: &'a Query<'a>,
+        counter: &'a Field,
+        day: KnownDay,
+        reported: &'a Bitmap,
+        sets: Sets,
+    ) -> sqlx::Result<Self> {
         let mut opened = Self { query, counter, day, reported, overflows: Bitmap::new(), stored_sum: None, sets };
         let Some(scale) = counter.kind.scale() else { return Ok(opened) };
 
