@@ -4,18 +4,9 @@ use super::Catalogue;
 use super::field::{Field, Kind};
 
 impl Catalogue {
-    /// Returns the counter by which a rate is divided, or `None` if the field isn't a rate.
-    ///
-    /// Without `per`, a label is divided by the sum of all labels, which gives its share of the events.
+    /// Returns the counter that a field's `per` names, or `None` if it has no valid one.
     pub(crate) fn denominator(&self, counter: &Field) -> Option<&Field> {
-        if let Some(per) = &counter.per
-            && let Ok(denominator) = self.check_denominator(counter, per)
-        {
-            return Some(denominator);
-        }
-
-        counter.counted_label()?;
-        self.label_sum(counter.reported_path())
+        self.check_denominator(counter, counter.per.as_deref()?).ok()
     }
 
     /// Describes each `per` that has no effect. Call this after the last file, because any may have the denominator.

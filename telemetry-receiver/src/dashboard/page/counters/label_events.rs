@@ -4,22 +4,23 @@ use super::amount_cell;
 use crate::catalogue::field::Field;
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Cell, Text};
-use crate::dashboard::query::counters::sums::Rates;
+use crate::dashboard::query::counters::Compared;
+use crate::dashboard::query::counters::labels::LabelSums;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::rate_format::percent;
 
 pub(in crate::dashboard::page) struct LabelEvents<'a> {
     /// The row's label counters. It has several if the catalogue gives their labels the same name.
     pub(in crate::dashboard::page) counters: Vec<&'a Field>,
-    rates: &'a Rates,
+    sums: &'a Compared<LabelSums>,
 }
 
 impl<'a> LabelEvents<'a> {
     /// Returns `None` if the page shows no events for the field, or if the row has a label that isn't listed.
     pub(in crate::dashboard::page) fn new(context: &Context<'a>, field: &Field, row: &RowFilter) -> Option<Self> {
-        let rates = context.counters.labels(field)?;
+        let sums = context.counters.labels(field)?;
         let counters = row.exact_values().map(|label| context.query.catalogue.label_counter(&field.path, label));
-        Some(Self { counters: counters.collect::<Option<_>>()?, rates })
+        Some(Self { counters: counters.collect::<Option<_>>()?, sums })
     }
 
     /// Links the row's name to its label's page, unless it has several labels.
@@ -31,16 +32,21 @@ impl<'a> LabelEvents<'a> {
     }
 
     pub(in crate::dashboard::page) fn daily_total(&self) -> Option<f64> {
-        self.rates.last_week.daily_total(&self.counters)
+        let last_week = &self.sums.last_week;
+        last_week.per_day(last_week.total(&self.counters))
     }
 
     /// Returns the row's fraction of the last week's events, or `None` if there were none.
     pub(in crate::dashboard::page) fn share(&self) -> Option<f64> {
-        self.rates.last_week.rate(&self.counters)
+        self.share_in(&self.sums.last_week)
     }
 
     pub(in crate::dashboard::page) fn baseline_share(&self) -> Option<f64> {
-        self.rates.baseline.as_ref()?.rate(&self.counters)
+        self.share_in(self.sums.baseline.as_ref()?)
+    }
+
+    pub(in crate::dashboard::page) fn share_in(&self, sums: &LabelSums) -> Option<f64> {
+        sums.share(sums.total(&self.counters))
     }
 
     pub(in crate::dashboard::page) fn total_cell(&self, field: &Field) -> Cell {

@@ -5,7 +5,8 @@ use crate::catalogue::field::Field;
 use crate::dashboard::format::{DASH, change, short_day};
 use crate::dashboard::page::context::Context;
 use crate::dashboard::page::{Chart, ChartKind, Colour, Figure, Point, RateNote, Series};
-use crate::dashboard::query::counters::sums::{Rates, Sums};
+use crate::dashboard::query::counters::Compared;
+use crate::dashboard::query::counters::rates::RateSums;
 use crate::dashboard::query::trend::TrendDay;
 use crate::dashboard::rate_format::RateFormat;
 
@@ -16,22 +17,21 @@ pub(in crate::dashboard::page) const SHARE_OF_EVENTS: &str = "Share of events";
 
 /// A field's rate on one page.
 pub(in crate::dashboard::page) struct Rate<'a> {
-    /// The divided counter. For a field with labels, it is their sum.
-    counter: &'a Field,
-    rates: &'a Rates,
+    denominator: &'a Field,
+    sums: &'a Compared<RateSums>,
     pub(in crate::dashboard::page) format: RateFormat,
 }
 
 impl<'a> Rate<'a> {
     /// Returns `None` if the field isn't a rate, or if the page shows no totals for it.
     pub(in crate::dashboard::page) fn new(context: &Context<'a>, field: &'a Field) -> Option<Self> {
-        let rates = context.counters.rate(field)?;
-        let counter = context.summed_counter(field);
+        let sums = context.counters.rate(field)?;
+        let denominator = context.counters.measure(field)?.denominator(field)?;
 
-        let weeks = rates.baseline.iter().chain([&rates.last_week]);
-        let highest = weeks.filter_map(|sums| sums.rate(&[counter])).fold(0.0, f64::max);
-        let format = RateFormat::new(counter, &rates.denominator, highest, context.query.catalogue);
-        Some(Self { counter, rates, format })
+        let weeks = sums.baseline.iter().chain([&sums.last_week]);
+        let highest = weeks.filter_map(RateSums::rate).fold(0.0, f64::max);
+        let format = RateFormat::new(field, denominator, highest, context.query.catalogue);
+        Some(Self { denominator, sums, format })
     }
 
     /// Returns the heading of a column or an axis, such as `Rate` or `Per upload`.
@@ -41,8 +41,9 @@ impl<'a> Rate<'a> {
 
     /// Builds the figure that a page leads with.
     pub(in crate::dashboard::page) fn figure(&self, context: &Context<'_>) -> Figure {
-        let Rates { denominator, last_week, .. } = self.rates;
-        let amount = self.value(last_week).map(|rate| self.format.amount(rate));
+        let denominator = self.denominator;
+        let last_week = &self.sums.last_week;
+        let amount = last_week.rate().map(|rate| self.format.amount(rate));
 
         let mut figure = match (&self.format, amount) {
             (_, None) if last_week.days == 0 => Figure::new(self.name(), DASH),
@@ -64,7 +65,7 @@ impl<'a> Rate<'a> {
             }
         };
 
-        figure.beside = match (self.compared(), self.rates.baseline_day) {
+        figure.beside = match (self.compared(), self.sums.baseline_day) {
             (Some(change), Some(day)) => format!("{change} since {}", short_day(day)),
             (Some(overall), None) => format!("vs. {overall}"),
             (None, _) => String::new(),
@@ -77,39 +78,30 @@ impl<'a> Rate<'a> {
 
     /// Builds the overview's note, such as `0.60% of requests (+200%)`. Returns `None` if the denominator is 0.
     pub(in crate::dashboard::page) fn note(&self) -> Option<RateNote> {
-        let amount = self.format.amount(self.value(&self.rates.last_week)?);
+        let amount = self.format.amount(self.sums.last_week.rate()?);
         let compared = self.compared().map(|compared| format!(" ({compared})")).unwrap_or_default();
         Some(RateNote { amount, words: format!("{}{compared}", self.format.relation()) })
     }
 
-    /// Loads the chart of the daily rate, over the days of `trend`.
-    pub(in crate::dashboard::page) async fn chart(
-        &self,
-        context: &Context<'_>,
-        trend: &[TrendDay],
-    ) -> sqlx::Result<Chart> {
+    /// Builds the chart of the daily rate.
+    pub(in crate::dashboard::page) fn chart(&self, context: &Context<'_>, trend: &[TrendDay]) -> Chart {
         let (unit, factor) = self.format.chart_unit();
-        let days = self.rates.daily_sums(context.query).await?;
-        let points = days.iter().map(|sums| Some(Point::Amount(factor * self.value(sums.as_ref()?)?)));
+        let points = trend.iter().map(|day| Some(Point::Amount(factor * day.rate?)));
 
         let series = Series { name: self.heading(), colour: Colour::Numbered(0), points: points.collect() };
-        Ok(Chart { unit, axis_title: Some(self.heading()), ..context.chart(ChartKind::Area, trend, vec![series]) })
+        Chart { unit, axis_title: Some(self.heading()), ..context.chart(ChartKind::Area, trend, vec![series]) }
     }
 
     fn name(&self) -> &'static str {
-        if self.rates.denominator.derived_from.is_some() { SHARE_OF_EVENTS } else { "Rate" }
-    }
-
-    fn value(&self, sums: &Sums) -> Option<f64> {
-        sums.rate(&[self.counter])
+        if self.denominator.derived_from.is_some() { SHARE_OF_EVENTS } else { "Rate" }
     }
 
     /// Formats the change since the earlier week, or the rate of all installations.
     fn compared(&self) -> Option<String> {
-        let now = self.value(&self.rates.last_week)?;
-        let baseline = self.value(self.rates.baseline.as_ref()?)?;
+        let now = self.sums.last_week.rate()?;
+        let baseline = self.sums.baseline.as_ref()?.rate()?;
 
-        match self.rates.baseline_day {
+        match self.sums.baseline_day {
             Some(_) => change_of_rate(baseline, now),
             None => Some(format!("{} overall", self.format.amount(baseline))),
         }

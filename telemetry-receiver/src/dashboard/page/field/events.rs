@@ -10,31 +10,25 @@ use crate::dashboard::page::counters::{DAILY_TOTAL, amount_cell, in_the_last};
 use crate::dashboard::page::{
     Card, Cell, Chart, ChartKind, Colour, Column, Name, Point, Row, Series, Table, TableKind, largest,
 };
-use crate::dashboard::query::counters::sums::Sums;
+use crate::dashboard::query::counters::labels::LabelSums;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::dashboard::query::trend::TrendDay;
 
 const REMAINING: &str = "Remaining labels";
 
 /// Chooses the rows that get their own band: those with the most events on these days.
-pub(super) fn bands(context: &Context<'_>, field: &Field, rows: &[RowFilter], days: &[Option<Sums>]) -> Vec<RowFilter> {
+pub(super) fn bands(context: &Context<'_>, field: &Field, rows: &[RowFilter], trend: &[TrendDay]) -> Vec<RowFilter> {
     let size = |row: &RowFilter| {
         let Some(events) = LabelEvents::new(context, field, row) else { return 0 };
-        days.iter().flatten().map(|sums| sums.total(&events.counters)).sum::<f64>() as u64
+        trend.iter().filter_map(|day| day.labels.as_ref()).map(|sums| sums.total(&events.counters)).sum::<f64>() as u64
     };
     largest(rows, size).into_iter().filter(|row| size(row) > 0).cloned().collect()
 }
 
 /// Builds the chart of the daily events, with the labels that have no band of their own in a grey one.
-pub(super) fn chart(
-    context: &Context<'_>,
-    field: &Field,
-    bands: &[RowFilter],
-    days: &[Option<Sums>],
-    trend: &[TrendDay],
-) -> Chart {
-    let band = |name, colour, amount: &dyn Fn(&Sums) -> f64| {
-        let points = days.iter().map(|sums| sums.as_ref().map(amount).map(Point::Amount));
+pub(super) fn chart(context: &Context<'_>, field: &Field, bands: &[RowFilter], trend: &[TrendDay]) -> Chart {
+    let band = |name, colour, amount: &dyn Fn(&LabelSums) -> f64| {
+        let points = trend.iter().map(|day| day.labels.as_ref().map(amount).map(Point::Amount));
         Series { name, colour, points: points.collect() }
     };
 
@@ -46,8 +40,8 @@ pub(super) fn chart(
         remaining.retain(|counter| events.counters.iter().all(|own| own.path != counter.path));
     }
 
-    let rest = |sums: &Sums| sums.total(&remaining) + sums.unlisted();
-    if days.iter().flatten().any(|sums| rest(sums) > 0.0) {
+    let rest = |sums: &LabelSums| sums.total(&remaining) + sums.unlisted();
+    if trend.iter().filter_map(|day| day.labels.as_ref()).any(|sums| rest(sums) > 0.0) {
         series.push(band(REMAINING.to_owned(), Colour::Grey, &rest));
     }
 
@@ -57,12 +51,12 @@ pub(super) fn chart(
 
 /// Builds the card with each label's share of the events, or returns `None` if the page shows no events.
 pub(super) fn card(context: &Context<'_>, field: &Field, values: &[ValueRow]) -> Option<Card> {
-    let rates = context.counters.labels(field)?;
-    let has_baseline = rates.baseline.is_some();
+    let weeks = context.counters.labels(field)?;
+    let has_baseline = weeks.baseline.is_some();
 
-    let mut note = format!("Each label's share of the events {}", in_the_last(rates.last_week.days));
+    let mut note = format!("Each label's share of the events {}", in_the_last(weeks.last_week.days));
     let mut columns = vec![Column::Bar];
-    match (context.group_names(), rates.baseline_day) {
+    match (context.group_names(), weeks.baseline_day) {
         ((Some(_), selected), Some(day)) if has_baseline => {
             note += &format!(", and in the week until {}", long_day(day));
             columns.extend([Column::Baseline(short_day(day)), Column::Selected(selected), Column::named("Change")]);
@@ -96,9 +90,9 @@ pub(super) fn card(context: &Context<'_>, field: &Field, values: &[ValueRow]) ->
     };
     let mut rows: Vec<_> = values.iter().filter_map(row).collect();
 
-    if let Some(total) = rates.last_week.per_day(rates.last_week.unlisted()).filter(|total| *total > 0.0) {
-        let share = |sums: &Sums| sums.per_denominator(sums.unlisted());
-        let cells = cells(rates.baseline.as_ref().and_then(share), share(&rates.last_week), amount_cell(field, total));
+    if let Some(total) = weeks.last_week.per_day(weeks.last_week.unlisted()).filter(|total| *total > 0.0) {
+        let share = |sums: &LabelSums| sums.share(sums.unlisted());
+        let cells = cells(weeks.baseline.as_ref().and_then(share), share(&weeks.last_week), amount_cell(field, total));
         rows.push(Row::new(Name::new(REMAINING), cells));
     }
 

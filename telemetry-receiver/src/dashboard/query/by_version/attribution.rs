@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::sync::Arc;
 
 use croaring::Bitmap;
 
@@ -17,14 +18,13 @@ use crate::values::version::compare_ignoring_commit;
 /// The installations that reported on one day.
 pub(super) struct AttributedDay {
     pub(super) day: KnownDay,
-    pub(super) senders: Bitmap,
-    pub(super) gaps: Gaps,
+    pub(super) senders: Arc<Bitmap>,
+    pub(super) intervals: Intervals,
     /// The reports that belong to each version, the oldest version first.
     pub(super) versions: Vec<VersionReports>,
 }
 
 /// The reports of a day that belong to one row of the table.
-#[derive(Clone)]
 pub(super) struct VersionReports {
     /// The version string that identifies and orders the row.
     pub(super) sort_key: String,
@@ -34,7 +34,7 @@ pub(super) struct VersionReports {
 }
 
 /// A day's senders, keyed by the number of days (at most seven) since their previous report.
-pub(super) type Gaps = BTreeMap<u64, Bitmap>;
+pub(super) type Intervals = BTreeMap<u64, Bitmap>;
 
 /// Loads one day at a time, oldest first.
 pub(super) struct Reader<'a> {
@@ -51,13 +51,13 @@ impl<'a> Reader<'a> {
 
     pub(super) async fn read(&mut self, day: KnownDay) -> sqlx::Result<AttributedDay> {
         let senders = self.senders(day).await?.clone();
-        let gaps = self.gaps(day.day(), &senders).await?;
+        let intervals = self.intervals(day.day(), &senders).await?;
 
         let versions = match self.attribution {
-            Attribution::Unchanged => self.versions(day, &union(gaps.values())).await?,
+            Attribution::Unchanged => self.versions(day, &union(intervals.values())).await?,
             Attribution::Named => self.versions(day, &senders).await?,
         };
-        Ok(AttributedDay { day, senders, gaps, versions })
+        Ok(AttributedDay { day, senders: senders.into(), intervals, versions })
     }
 
     /// Loads the installations that reported on a day.
@@ -71,10 +71,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Searches the preceding week for each sender's previous report.
-    async fn gaps(&mut self, day: Day, senders: &Bitmap) -> sqlx::Result<Gaps> {
+    async fn intervals(&mut self, day: Day, senders: &Bitmap) -> sqlx::Result<Intervals> {
         self.recent_senders.retain(|earlier, _| *earlier >= day - ACTIVE_DAYS);
 
-        let mut gaps = Gaps::new();
+        let mut intervals = Intervals::new();
         let mut remaining = persistent(senders);
         for earlier in self.query.days.among(day - ACTIVE_DAYS..=day - 1).into_iter().rev() {
             if remaining.is_empty() {
@@ -82,9 +82,9 @@ impl<'a> Reader<'a> {
             }
             let found = &remaining & self.senders(earlier).await?;
             remaining -= &found;
-            gaps.insert((day - earlier.day()).unsigned_abs(), found);
+            intervals.insert((day - earlier.day()).unsigned_abs(), found);
         }
-        Ok(gaps)
+        Ok(intervals)
     }
 
     /// Groups the `candidates` by the version that their report is attributed to, oldest version first.

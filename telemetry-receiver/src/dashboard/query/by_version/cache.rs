@@ -13,6 +13,7 @@ use super::ByVersion;
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
+use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::url_parameters::Period;
 use crate::values::day::Day;
 
@@ -58,24 +59,16 @@ enum Entry {
 }
 
 impl ByVersionCache {
-    /// Returns a field's table, and computes it unless it is cached. Returns `None` without a known day, or if the
-    /// filter would distort the table.
-    pub(in crate::dashboard) async fn table(
-        &self,
-        query: &Query<'_>,
-        field: &Field,
-    ) -> sqlx::Result<Option<Arc<ByVersion>>> {
-        Ok(self.tables(query, &[field]).await?.pop())
-    }
-
-    /// Like [`Self::table`], for label counters of one field. Computing them together reads each day's versions once.
+    /// Returns the tables of these counters of a measure, and computes them unless they are cached. Computing them
+    /// together reads each day's versions once. Returns none without a known day, or if the filter would distort them.
     pub(in crate::dashboard) async fn tables(
         &self,
         query: &Query<'_>,
+        measure: &Measure,
         fields: &[&Field],
     ) -> sqlx::Result<Vec<Arc<ByVersion>>> {
         if query.url.is_filtered() {
-            return compute(query, fields).await;
+            return compute(query, measure, fields).await;
         }
 
         let source = Source::read(query).await?;
@@ -87,7 +80,7 @@ impl ByVersionCache {
             return Ok(tables.into_iter().flatten().collect());
         }
 
-        let result = compute(query, fields).await;
+        let result = compute(query, measure, fields).await;
         for (index, field) in fields.iter().enumerate() {
             let entry = match &result {
                 Ok(tables) => Entry::Computed(tables.get(index).cloned()),
@@ -96,6 +89,26 @@ impl ByVersionCache {
             self.insert(&source, query, field, entry);
         }
         result
+    }
+
+    /// Computes and caches the tables of one field, or of its label counters.
+    pub(in crate::dashboard) async fn compute_in_background(
+        &self,
+        query: &Query<'_>,
+        fields: &[&Field],
+    ) -> sqlx::Result<()> {
+        let Some(first) = fields.first() else { return Ok(()) };
+
+        match Measure::read(query, first).await {
+            Ok(measure) => self.tables(query, &measure, fields).await.map(drop),
+            Err(cause) => {
+                let source = Source::read(query).await?;
+                for field in fields {
+                    self.insert(&source, query, field, Entry::Failed(Instant::now()));
+                }
+                Err(cause)
+            }
+        }
     }
 
     /// Returns the cached tables of these fields, without computing any. The query must be unfiltered.
@@ -158,6 +171,6 @@ impl PartialEq for Source {
     }
 }
 
-async fn compute(query: &Query<'_>, fields: &[&Field]) -> sqlx::Result<Vec<Arc<ByVersion>>> {
-    Ok(ByVersion::read(query, fields).await?.into_iter().map(Arc::new).collect())
+async fn compute(query: &Query<'_>, measure: &Measure, fields: &[&Field]) -> sqlx::Result<Vec<Arc<ByVersion>>> {
+    Ok(ByVersion::read(query, measure, fields).await?.into_iter().map(Arc::new).collect())
 }

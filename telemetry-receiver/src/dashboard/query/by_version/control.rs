@@ -1,74 +1,76 @@
 //! The control group: the installations that had the same version on both days of a pair.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use croaring::Bitmap;
-
-use super::attribution::VersionReports;
 use super::highlight::Moves;
-use super::outliers::outliers;
-use super::pairs::Pairs;
-use super::reports::Reports;
+use super::outliers::Highest;
+use super::pairing::PairedDays;
+use super::pairs::PairSums;
 
-/// The group covers most of the fleet, so it is summed once, and each version then subtracts its own installations.
-pub(super) struct ControlGroup<'r> {
-    earlier: &'r Reports<'r>,
-    later: &'r Reports<'r>,
-    installations: Bitmap,
-    pairs: Pairs,
-    /// The installations whose gauge moved to a higher bucket, and to a lower one. Both are empty for a counter.
-    rose: Bitmap,
-    fell: Bitmap,
+/// The group covers most of the fleet, so it is summed once for each version. A row then adds up the other versions.
+pub(super) struct ControlGroup {
+    /// The sums of the versions that anybody stayed on.
+    parts: Vec<Part>,
 }
 
-impl<'r> ControlGroup<'r> {
-    /// Finds the `selected` installations that stayed on the same version, if it is listed in `with_field`.
-    pub(super) fn new(
-        earlier: &'r Reports<'r>,
-        later: &'r Reports<'r>,
-        selected: &Bitmap,
-        with_field: &BTreeSet<String>,
-    ) -> Self {
-        let earlier_versions: BTreeMap<_, _> =
-            earlier.versions.iter().map(|version| (&version.sort_key, version)).collect();
+/// The installations that stayed on one version.
+#[derive(Default)]
+struct Part {
+    /// The version's index on the later day.
+    version: usize,
+    pairs: u64,
+    sums: PairSums,
+    moves: Moves,
+}
 
-        let mut installations = Bitmap::new();
-        for version in later.versions.iter().filter(|version| with_field.contains(&version.sort_key)) {
-            if let Some(same) = earlier_versions.get(&version.sort_key) {
-                installations |= &version.installations & &same.installations;
-            }
-        }
-        installations &= selected;
-        installations -= &earlier.isolated_outliers | &later.isolated_outliers;
+impl ControlGroup {
+    pub(super) fn new(days: PairedDays<'_>) -> Self {
+        let stayed = &days.pairing.stayed;
 
         // These installations didn't upgrade, so their outliers can't be due to a regression and are all excluded.
-        let [before, after] = [earlier, later].map(|reports| outliers(&[reports.subset(&installations)]));
-        installations -= before | after;
+        let mut before = Highest::default();
+        let mut after = Highest::default();
+        for pair in stayed.iter().flatten().filter_map(|row| days.pair(*row)) {
+            before.add(pair.before);
+            after.add(pair.after);
+        }
+        let [before, after] = [before, after].map(Highest::outliers);
 
-        let pairs = Pairs::new(earlier, later, &installations);
-        let [rose, fell] = if later.values.field.is_counter() {
-            Default::default()
-        } else {
-            [later.higher_than(earlier), earlier.higher_than(later)].map(|moved| moved & &installations)
-        };
-        Self { earlier, later, installations, pairs, rose, fell }
+        let mut parts = Vec::new();
+        for (version, rows) in stayed.iter().enumerate().filter(|(_, rows)| !rows.is_empty()) {
+            let mut part = Part { version, ..Part::default() };
+            for pair in rows.iter().filter_map(|row| days.pair(*row)) {
+                if !before.contains(&pair.before) && !after.contains(&pair.after) {
+                    part.pairs += 1;
+                    part.sums.add(&pair);
+                    part.moves.count(&pair);
+                }
+            }
+            parts.push(part);
+        }
+        Self { parts }
     }
 
-    /// Counts the installations whose gauge moved to another bucket, except the `excluded` ones.
-    pub(super) fn moves(&self, excluded: &Bitmap) -> Moves {
-        let [up, down] = [&self.rose, &self.fell].map(|moved| moved.andnot_cardinality(excluded));
-        Moves { up, down }
+    /// Returns how many of the group's installations moved to another bucket.
+    pub(super) fn moves(&self) -> Moves {
+        let mut moves = Moves::default();
+        for part in &self.parts {
+            moves.add(part.moves);
+        }
+        moves
     }
 
-    /// Returns the pairs of all other versions, scaled to the same total weight as this version's `upgrades`.
-    pub(super) fn pairs_for(&self, version: &VersionReports, upgrades: u64) -> Pairs {
-        let own = &self.installations & &version.installations;
-        let others = self.installations.cardinality() - own.cardinality();
-        if others == 0 {
-            return Pairs::default();
+    /// Adds all other versions to the control group of a `version`, with the same total weight as its `upgrades`.
+    pub(super) fn add_others(&self, version: usize, upgrades: u64, sums: &mut PairSums, moves: &mut Moves) {
+        let others = || self.parts.iter().filter(|part| part.version != version);
+
+        let mut of_day = PairSums::default();
+        for part in others() {
+            of_day.add_weighted(&part.sums, 1.0);
+            moves.add(part.moves);
         }
 
-        let own_pairs = Pairs::new(self.earlier, self.later, &own);
-        self.pairs.without(&own_pairs).weighted(upgrades as f64 / others as f64)
+        let pairs: u64 = others().map(|part| part.pairs).sum();
+        if pairs > 0 {
+            sums.add_weighted(&of_day, upgrades as f64 / pairs as f64);
+        }
     }
 }

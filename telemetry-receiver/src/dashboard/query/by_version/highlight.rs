@@ -4,11 +4,8 @@
 //! out a few bursts that happen to follow the upgrade. Either the sum of all differences or the number
 //! of large rises must be too high to be chance. The second test exists because bursts also hide a real increase from the first.
 
-use croaring::Bitmap;
-use hashbrown::HashMap;
-
 use super::Averages;
-use super::reports::Reports;
+use super::pairs::Pair;
 
 /// A highlight requires an after/before ratio of at least this many times the control group's.
 pub(crate) const HIGHLIGHT_FACTOR: f64 = 1.5;
@@ -36,8 +33,8 @@ pub(super) struct Differences {
 /// How often the control group's gauge moved to a higher or a lower bucket.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Moves {
-    pub(super) up: u64,
-    pub(super) down: u64,
+    up: u64,
+    down: u64,
 }
 
 pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, differences: &Differences) -> bool {
@@ -54,31 +51,26 @@ pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, diffe
 }
 
 impl Differences {
-    /// Adds the pairs of reports that these installations sent on two days.
-    pub(super) fn add(&mut self, earlier: &Reports<'_>, later: &Reports<'_>, installations: &Bitmap) {
+    pub(super) fn add(&mut self, pair: &Pair) {
         // Without a denominator in both reports, a pair has no two rates to compare. Its events still count in the sums.
-        let mut installations = installations.clone();
-        for denominator in [earlier, later].into_iter().filter_map(|reports| reports.denominator.as_ref()) {
-            installations &= &denominator.with_any;
+        let divisors = [pair.before, pair.after].map(|report| report.denominator.unwrap_or(report.days));
+        if divisors.iter().any(|divisor| *divisor <= 0.0) {
+            return;
         }
 
-        let mut pairs = HashMap::<u32, Averages>::new();
-        for (installation, value) in earlier.quotients(&installations) {
-            pairs.entry(installation).or_default().before = value;
-        }
-        for (installation, value) in later.quotients(&installations) {
-            pairs.entry(installation).or_default().after = value;
+        let before = pair.before.value / divisors[0];
+        let after = pair.after.value / divisors[1];
+        if before == 0.0 && after == 0.0 {
+            return;
         }
 
-        for Averages { before, after } in pairs.into_values() {
-            let difference = after - before;
-            self.sum += difference;
-            self.sum_of_squares += difference * difference;
+        let difference = after - before;
+        self.sum += difference;
+        self.sum_of_squares += difference * difference;
 
-            self.pairs += 1;
-            if difference > 0.0 && after >= HIGHLIGHT_FACTOR * before {
-                self.large_rises += 1;
-            }
+        self.pairs += 1;
+        if difference > 0.0 && after >= HIGHLIGHT_FACTOR * before {
+            self.large_rises += 1;
         }
     }
 
@@ -96,6 +88,11 @@ impl Differences {
 }
 
 impl Moves {
+    pub(super) fn count(&mut self, Pair { before, after }: &Pair) {
+        self.up += u64::from(after.bucket > before.bucket);
+        self.down += u64::from(after.bucket < before.bucket);
+    }
+
     pub(super) fn add(&mut self, other: Self) {
         self.up += other.up;
         self.down += other.down;

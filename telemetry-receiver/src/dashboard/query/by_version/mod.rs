@@ -47,27 +47,33 @@
 
 mod attribution;
 mod cache;
+mod census;
 mod control;
 mod highlight;
 mod outliers;
+mod pairing;
 mod pairs;
 mod reports;
+mod sample;
 mod tally;
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use self::attribution::{AttributedDay, Reader};
+use croaring::Bitmap;
+
+use self::attribution::Reader;
 pub(crate) use self::cache::{ByVersionCache, Source, Tables};
+use self::census::Census;
 pub(crate) use self::highlight::HIGHLIGHT_FACTOR;
-use self::reports::{FieldValues, Reports};
-use self::tally::Tally;
+use self::pairing::{PairedDays, Pairing, select};
+use self::reports::ReportDay;
+use self::sample::Sample;
+use self::tally::{TalliedDay, Tally};
+use super::counters::measure::Measure;
 use super::totals::versions::version_path;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Share;
 use crate::dashboard::query::Query;
-use crate::dashboard::query::known_days::{KnownDay, week_until};
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::filter::{Condition, GONE, LARGEST, counted_field};
 use crate::values::day::{Day, WEEK};
@@ -78,9 +84,6 @@ pub(crate) const MIN_INSTALLATIONS: u64 = 10;
 
 /// The minimum number of paired reports with a value above 0 for [`Averages`].
 pub(crate) const MIN_COMPARED_REPORTS: u64 = 50;
-
-/// The approximate budget of installations × days to read. Larger fleets are sampled on fewer days.
-const MAX_INSTALLATION_DAYS: u64 = 10_000_000;
 
 pub(crate) struct ByVersion {
     /// The first day of the period that was read.
@@ -138,41 +141,34 @@ impl ByVersion {
         !query.url.is_filtered() && query.timeline.last - query.timeline.first >= WEEK
     }
 
-    /// Computes the tables of these fields, which must be a single one, or label counters of one field. Returns none
-    /// without a known day, or if the filter would distort the result.
-    async fn read(query: &Query<'_>, fields: &[&Field]) -> sqlx::Result<Vec<Self>> {
-        let Some(first) = fields.first() else { return Ok(Vec::new()) };
-        if is_distorted_by_filter(query, first) {
-            return Ok(Vec::new());
+    /// Computes the tables of these `counters` of a measure. Returns none without a known day, or if the filter would
+    /// distort the result.
+    async fn read(query: &Query<'_>, measure: &Measure, counters: &[&Field]) -> sqlx::Result<Vec<Self>> {
+        let mut tables = Vec::new();
+        if is_distorted_by_filter(query, measure) {
+            return Ok(tables);
         }
-        let Some(sample) = Sample::choose(query, first).await? else { return Ok(Vec::new()) };
+        let Some(sample) = Sample::choose(query, measure) else { return Ok(tables) };
 
         let mut attribution = Attribution::Unchanged;
-        let mut tallies = add_up(query, fields, &sample, attribution).await?;
-        if !tallies.iter().all(Tally::are_most_reports_attributed) {
-            attribution = Attribution::Named;
-            tallies = add_up(query, fields, &sample, attribution).await?;
-        }
-
-        let table = |(field, tally): (&&Field, Tally)| {
-            let mut versions = tally.versions(version_path(query));
-            versions.sort_by(|one, other| compare_versions(&other.name, &one.name));
-            for version in &mut versions {
-                version.is_highlighted &= field.can_be_highlighted();
+        for counters in counters.chunks(sample.counters_at_once) {
+            let (mut census, mut tallies) = add_up(query, measure, counters, &sample, attribution).await?;
+            if attribution == Attribution::Unchanged && !census.are_most_reports_attributed() {
+                attribution = Attribution::Named;
+                (census, tallies) = add_up(query, measure, counters, &sample, attribution).await?;
             }
 
-            let Sample { since, weekdays, .. } = sample;
-            let is_per_day = tally.are_days_known();
-            Self { since, weekdays, attribution, is_per_day, versions, overflow_days: tally.overflow_days }
-        };
-        Ok(fields.iter().zip(tallies).map(table).collect())
-    }
+            for tally in tallies {
+                let mut versions = tally.versions(&census, version_path(query));
+                versions.sort_by(|one, other| compare_versions(&other.name, &one.name));
 
-    /// Returns the first day that can be compared, if a counter or its denominator was a gauge during the period. Its
-    /// days as a gauge are too low, which would be blamed on the next release.
-    pub(crate) async fn late_start(query: &Query<'_>, field: &Field) -> sqlx::Result<Option<Day>> {
-        let first = first_comparable_day(query, field).await?;
-        Ok((first > query.url.period.first_day(query.timeline.last).max(Day::EPOCH)).then_some(first))
+                let Sample { since, weekdays, .. } = sample;
+                let is_per_day = census.are_days_known();
+                let overflow_days = census.overflow_days.clone();
+                tables.push(Self { since, weekdays, attribution, is_per_day, versions, overflow_days });
+            }
+        }
+        Ok(tables)
     }
 }
 
@@ -183,40 +179,8 @@ impl Averages {
     }
 }
 
-/// The days sampled for a table.
-struct Sample {
-    /// The days, oldest first. They start up to two weeks before `since`, so that the first reports can be paired.
-    days: Vec<KnownDay>,
-    /// The first sampled day in the period on which the filter can be evaluated.
-    since: Day,
-    weekdays: usize,
-}
-
-impl Sample {
-    /// Returns `None` if no day of the period is known.
-    async fn choose(query: &Query<'_>, field: &Field) -> sqlx::Result<Option<Self>> {
-        let last = query.timeline.last;
-        let mut known = query.days_of(&field.path).await?;
-        if let Some(denominator) = query.catalogue.denominator(field) {
-            known.intersect(&query.days_of(&denominator.path).await?);
-        }
-        let earliest = first_comparable_day(query, field).await?;
-
-        let mut period = known.among(earliest.max(query.url.period.first_day(last))..=last);
-        period.retain(|day| query.filter_days.get(day.day()).is_some());
-
-        let weekdays = affordable_weekdays(period.len() as u64, query.timeline.installations(last));
-        let chosen = busiest_days(query, weekdays);
-        let is_chosen = |day: &KnownDay| chosen.iter().any(|chosen| (*chosen - day.day()) % WEEK == 0);
-
-        let Some(since) = period.into_iter().find(is_chosen).map(KnownDay::day) else { return Ok(None) };
-        let days = known.among(earliest.max(since - 2 * WEEK)..=last).into_iter().filter(is_chosen).collect();
-        Ok(Some(Self { days, since, weekdays }))
-    }
-}
-
 /// Filtering on the values would bias the sample, say towards days with crashes, and `_gone` covers only one day.
-fn is_distorted_by_filter(query: &Query<'_>, field: &Field) -> bool {
+fn is_distorted_by_filter(query: &Query<'_>, measure: &Measure) -> bool {
     let selection = &query.url.selection;
     let is_filtered_by = |counted: &Field| {
         let paths = selection.conditions().iter().flat_map(Condition::fields);
@@ -225,103 +189,56 @@ fn is_distorted_by_filter(query: &Query<'_>, field: &Field) -> bool {
             || (counted.is_size && selection.has(LARGEST))
     };
 
-    let is_by_value = is_filtered_by(field) || query.catalogue.denominator(field).is_some_and(is_filtered_by);
+    let is_by_value =
+        is_filtered_by(&measure.counter) || measure.denominator(&measure.counter).is_some_and(is_filtered_by);
     is_by_value || selection.has_week() || selection.has(GONE)
 }
 
-/// Returns the first day on which a counter and its denominator have all their values.
-async fn first_comparable_day(query: &Query<'_>, field: &Field) -> sqlx::Result<Day> {
-    let mut first = Day::EPOCH;
-    if field.is_counter() {
-        for counter in [field].into_iter().chain(query.catalogue.denominator(field)) {
-            first = first.max(query.first_day_as_counter(counter).await?);
-        }
-    }
-    Ok(first)
-}
-
-/// Tallies the sampled days for each field. A day can take many megabytes, so it is dropped once no later day can be
+/// Tallies the sampled days for each counter. A day can take many megabytes, so it is dropped once no later day can be
 /// paired with it.
-async fn add_up(
+async fn add_up<'c>(
     query: &Query<'_>,
-    fields: &[&Field],
+    measure: &Measure,
+    counters: &[&'c Field],
     sample: &Sample,
     attribution: Attribution,
-) -> sqlx::Result<Vec<Tally>> {
+) -> sqlx::Result<(Census, Vec<Tally<'c>>)> {
     let mut reader = Reader::new(query, attribution);
-    let mut tallies: Vec<_> = fields.iter().map(|_| Tally::default()).collect();
-    let mut recent = BTreeMap::<Day, Vec<Reports<'_>>>::new();
+    let mut census = Census::default();
+    let mut tallies: Vec<_> = counters.iter().copied().map(Tally::new).collect();
+    let mut recent = BTreeMap::<Day, ReportDay>::new();
 
     for &known in &sample.days {
         let day = known.day();
-        let by_field = read_reports(query, fields, &reader.read(known).await?).await?;
-        let segment = if day >= sample.since { query.segment(day, &[]).await? } else { None };
+        let reports = ReportDay::read(query, measure, counters, reader.read(known).await?).await?;
+        census.record_versions_with_field(measure, &reports.rows);
 
-        for (index, (tally, reports)) in tallies.iter_mut().zip(&by_field).enumerate() {
-            tally.record_versions_with_field(reports);
-            if let Some(selected) = segment.as_ref().and_then(|segment| segment.members()) {
-                let earlier = [day - WEEK, day - 2 * WEEK].into_iter().filter_map(|day| recent.get(&day));
-                tally.add_day(reports, earlier.map(|by_field| &by_field[index]), selected);
-            }
+        let segment = if day >= sample.since { query.segment(day, &[]).await? } else { None };
+        if let Some(selected) = segment.as_ref().and_then(|segment| segment.members()) {
+            let earlier: Vec<_> = [day - WEEK, day - 2 * WEEK].iter().filter_map(|day| recent.get(day)).collect();
+            census.add_day(&reports.rows, selected);
+            add_day(&mut tallies, &census, &reports, &earlier, &selected.installations);
         }
 
         if attribution == Attribution::Unchanged {
-            recent.insert(day, by_field);
+            recent.insert(day, reports);
             recent.retain(|earlier, _| *earlier > day - 2 * WEEK);
         }
     }
-    Ok(tallies)
+    Ok((census, tallies))
 }
 
-/// Loads a day's reports for each field. Each counter is loaded once, even if it is the denominator of all others.
-async fn read_reports<'a>(
-    query: &Query<'a>,
-    fields: &[&'a Field],
-    day: &AttributedDay,
-) -> sqlx::Result<Vec<Reports<'a>>> {
-    let catalogue: &'a _ = query.catalogue;
-    let denominators: Vec<_> = fields.iter().map(|field| catalogue.denominator(field)).collect();
+/// Adds the `selected` installations' reports to each counter's tally. `earlier` lists the days to pair them with, in
+/// order of preference.
+fn add_day(tallies: &mut [Tally<'_>], census: &Census, day: &ReportDay, earlier: &[&ReportDay], selected: &Bitmap) {
+    let selected = select(&day.rows, selected);
+    let pair_with = |earlier: &&ReportDay| Pairing::new(&earlier.rows, &day.rows, &selected, &census.with_field);
+    let pairings: Vec<_> = earlier.iter().map(pair_with).collect();
 
-    let mut values = BTreeMap::new();
-    for field in fields.iter().chain(denominators.iter().flatten()) {
-        if !values.contains_key(&field.path) {
-            values.insert(&field.path, Arc::new(FieldValues::read(query, field, day).await?));
-        }
-    }
-
-    let values_of = |field: &Field| Arc::clone(&values[&field.path]);
-    let reports = |(field, denominator): (&&Field, &Option<&Field>)| {
-        Reports::new(day, values_of(field), denominator.map(values_of))
-    };
-    Ok(fields.iter().zip(&denominators).map(reports).collect())
-}
-
-/// Returns how many days of each week can be read in a period with this many days.
-fn affordable_weekdays(days: u64, installations: u64) -> usize {
-    let week = WEEK.unsigned_abs();
-    (week * MAX_INSTALLATION_DAYS / (days * installations).max(1)).clamp(1, week) as usize
-}
-
-/// Returns the days of the last week with the most reports. A product can be idle at weekends, or report only on Mondays.
-fn busiest_days(query: &Query<'_>, count: usize) -> Vec<Day> {
-    let reported = |day| query.timeline.totals_of(day).iter().filter_map(|count| count.installations).sum::<i64>();
-
-    let week = week_until(query.timeline.last);
-    let mut days: Vec<_> = week.start().through(*week.end()).collect();
-    days.sort_by_key(|day| Reverse((reported(*day), *day)));
-    days.truncate(count);
-    days
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn large_fleets_are_sampled_on_fewer_weekdays() {
-        assert_eq!(affordable_weekdays(85, 100_000), 7);
-        assert_eq!(affordable_weekdays(85, 300_000), 2);
-        assert_eq!(affordable_weekdays(85, 1_000_000), 1);
-        assert_eq!(affordable_weekdays(85, 50_000_000), 1);
+    for (index, (tally, reports)) in tallies.iter_mut().zip(&day.by_counter).enumerate() {
+        let earlier_reports = earlier.iter().map(|earlier| &earlier.by_counter[index]);
+        let paired = pairings.iter().zip(earlier_reports);
+        let paired: Vec<_> = paired.map(|(pairing, earlier)| PairedDays { pairing, earlier, later: reports }).collect();
+        tally.add_day(&TalliedDay { reports, selected: &selected, earlier: &paired });
     }
 }

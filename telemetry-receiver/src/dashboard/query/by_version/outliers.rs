@@ -5,77 +5,107 @@
 //! 1. In the whole fleet, before any filter, one or two outliers are dropped. A small version or segment has too few
 //!    installations to show that a machine in a crash loop is an outlier.
 //! 2. A version's average drops the outliers of that version, because a few large customers would make it look bad.
-//! 3. Report pairs exclude the outliers of both days, except post-upgrade outliers that [are victims](are_victims).
+//! 3. Report pairs exclude the outliers of both days, except post-upgrade outliers that [are victims](Outliers::are_victims).
 
-use std::collections::BTreeMap;
-
-use croaring::Bitmap;
-
-use crate::catalogue::field::Field;
-use crate::dashboard::query::totals::{Outliers, Summands};
-use crate::store::sets::Sets;
+use super::reports::Report;
+use crate::dashboard::query::totals::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, MIN_GAP_BUCKETS};
 
 /// Fewer outliers than this are treated as coincidence rather than a regression.
-const MIN_VICTIMS: u64 = 3;
+const MIN_VICTIMS: usize = 3;
 
 /// To blame a version, outlier values must be this many times as frequent in it as in each baseline.
 const VICTIM_FREQUENCY: u64 = 3;
 
-/// The reports of some installations on one day.
-#[derive(Clone, Copy)]
-pub(super) struct Subset<'r> {
-    pub(super) field: &'r Field,
-    /// The day's values, which also cover other installations.
-    pub(super) numbers: &'r Sets,
-    pub(super) installations: &'r Bitmap,
+/// The outliers among some reports of one day.
+#[derive(Default)]
+pub(super) struct Outliers {
+    /// The outliers' reports, highest first.
+    reports: Vec<Report>,
+    /// The number of reports among which they were found.
+    among: u64,
 }
 
-pub(super) fn outliers(subsets: &[Subset<'_>]) -> Bitmap {
-    let mut outliers = Bitmap::new();
-    let Some(field) = subsets.first().map(|subset| subset.field) else { return outliers };
-
-    let summands = subsets.iter().map(|subset| Summands { sets: subset.numbers, installations: subset.installations });
-    let reporting = subsets.iter().map(|subset| subset.installations.cardinality()).sum();
-    for part in Outliers::find(field, &summands.collect::<Vec<_>>(), reporting) {
-        for subset in subsets {
-            outliers |= part.on_day(field, subset.numbers) & subset.installations;
-        }
-    }
-    outliers
+/// Keeps the highest of the reports that it is shown, which are enough to find the outliers.
+#[derive(Default)]
+pub(super) struct Highest {
+    /// The highest reports above 0, in descending order. There is one more than there can be outliers.
+    reports: Vec<Report>,
+    /// The bucket that a report must exceed to be among them.
+    threshold: i64,
+    count: u64,
 }
 
 /// Returns the whole fleet's outliers, unless there are enough of them to suggest a regression.
-pub(super) fn isolated_outliers(fleet: Subset<'_>) -> Bitmap {
-    let outliers = outliers(&[fleet]);
-    if outliers.cardinality() < MIN_VICTIMS { outliers } else { Bitmap::new() }
+pub(super) fn isolated_outliers(fleet: impl Iterator<Item = Report>) -> Outliers {
+    let outliers = Outliers::find(fleet);
+    if outliers.reports.len() < MIN_VICTIMS { outliers } else { Outliers::default() }
 }
 
-/// Returns whether a version caused the `outliers` among its reports, because such values are rare in all `baselines`.
-///
-/// Comparing with the whole fleet a week earlier rules out routine bursts. Comparing with the other versions on the
-/// same day rules out an outage that hits only a few installations.
-pub(super) fn are_victims(outliers: &Bitmap, version: Subset<'_>, baselines: &[Subset<'_>]) -> bool {
-    if outliers.cardinality() < MIN_VICTIMS {
-        return false;
+impl Outliers {
+    pub(super) fn find(reports: impl Iterator<Item = Report>) -> Self {
+        let mut highest = Highest::default();
+        for report in reports {
+            highest.add(report);
+        }
+        highest.outliers()
     }
 
-    let with_outliers = version.buckets().into_iter().filter(|(_, bucket)| bucket.intersect(outliers));
-    let Some(lowest) = with_outliers.map(|(index, _)| index).min() else { return false };
+    pub(super) fn contains(&self, report: &Report) -> bool {
+        self.reports.iter().any(|outlier| outlier.installation == report.installation)
+    }
 
-    baselines.iter().all(|baseline| {
-        let as_high = baseline.buckets().into_iter().filter(|(index, _)| *index >= lowest);
-        let as_high: u64 = as_high.map(|(_, bucket)| bucket.and_cardinality(baseline.installations)).sum();
+    /// Returns whether a version caused its outliers, because such values are rare in both baselines.
+    ///
+    /// Comparing with the whole fleet a week earlier rules out routine bursts. Comparing with the other versions on the
+    /// same day rules out an outage that hits only a few installations.
+    pub(super) fn are_victims(
+        &self,
+        week_ago: impl Iterator<Item = Report>,
+        other_versions: impl Iterator<Item = Report>,
+    ) -> bool {
+        self.reports.len() >= MIN_VICTIMS && self.are_rare_in(week_ago) && self.are_rare_in(other_versions)
+    }
+
+    fn are_rare_in(&self, baseline: impl Iterator<Item = Report>) -> bool {
+        let Some(lowest) = self.reports.last() else { return false };
+
+        let mut size = 0;
+        let mut as_high = 0;
+        for report in baseline {
+            size += 1;
+            as_high += u64::from(report.bucket >= lowest.bucket);
+        }
 
         // The two shares are cross-multiplied, because a baseline can be empty.
-        outliers.cardinality() * baseline.installations.cardinality()
-            >= VICTIM_FREQUENCY * as_high * version.installations.cardinality()
-    })
+        self.reports.len() as u64 * size >= VICTIM_FREQUENCY * as_high * self.among
+    }
 }
 
-impl<'r> Subset<'r> {
-    /// Returns the installations in each of the field's buckets, by index. They aren't limited to the subset.
-    pub(super) fn buckets(self) -> BTreeMap<i64, &'r Bitmap> {
-        let values = self.numbers.values(&self.field.path);
-        values.filter_map(|(index, installations)| Some((index.parse().ok()?, installations))).collect()
+impl Highest {
+    pub(super) fn add(&mut self, report: Report) {
+        self.count += 1;
+        if report.bucket > self.threshold {
+            self.insert(report);
+        }
+    }
+
+    /// Returns the reports above the lowest gap that leaves few enough of them. The distance from 0 is no gap.
+    pub(super) fn outliers(mut self) -> Outliers {
+        let limit = MAX_OUTLIERS.min(self.count / INSTALLATIONS_PER_OUTLIER) as usize;
+        let mut neighbours = self.reports.array_windows().take(limit);
+        let gap = neighbours.rposition(|[higher, lower]| higher.bucket - lower.bucket > MIN_GAP_BUCKETS);
+
+        self.reports.truncate(gap.map_or(0, |index| index + 1));
+        Outliers { reports: self.reports, among: self.count }
+    }
+
+    fn insert(&mut self, report: Report) {
+        let place = self.reports.partition_point(|higher| higher.bucket >= report.bucket);
+        self.reports.insert(place, report);
+
+        self.reports.truncate(MAX_OUTLIERS as usize + 1);
+        if let Some(lowest) = self.reports.get(MAX_OUTLIERS as usize) {
+            self.threshold = lowest.bucket;
+        }
     }
 }

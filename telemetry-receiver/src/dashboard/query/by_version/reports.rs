@@ -1,180 +1,197 @@
-//! Loads a field's values in one day's reports.
+//! Reads one day's reports into plain rows, so that the comparison can loop over them.
 
 use std::sync::Arc;
 
 use croaring::Bitmap;
-use hashbrown::HashMap;
 
-use super::attribution::{AttributedDay, Gaps, VersionReports};
-use super::outliers::{Subset, isolated_outliers};
+use super::attribution::{AttributedDay, VersionReports};
+use super::outliers::{Outliers, isolated_outliers};
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
-use crate::dashboard::query::counters::day::CounterDay;
-use crate::filter::{Condition, Values};
+use crate::dashboard::query::counters::day::{CounterDay, paths};
+use crate::dashboard::query::counters::measure::Measure;
+use crate::store::sets::columns::{Column, mark};
 use crate::store::sets::numbers::Numbers;
-use crate::store::sets::{Sets, digits_of, union};
+use crate::store::sets::{Sets, union};
 use crate::values::day::Day;
-use crate::values::ranges::Range;
 
-/// One day's unfiltered reports. The nodes of an installation are combined into one report.
-pub(super) struct Reports<'a> {
+/// The low bits of a row's mark hold its days, and the others its version.
+const DAY_BITS: u32 = 3;
+
+/// What one installation reported on one day. Its nodes are combined into one report.
+#[derive(Clone, Copy)]
+pub(super) struct Report {
+    pub(super) installation: u32,
+    pub(super) value: f64,
+    /// The index of the value's bucket.
+    pub(super) bucket: i64,
+    /// The number of days that the report stands for.
+    pub(super) days: f64,
+    /// The value of a rate's denominator.
+    pub(super) denominator: Option<f64>,
+}
+
+/// One day's unfiltered reports of a measure.
+pub(super) struct ReportDay {
+    pub(super) rows: Arc<Rows>,
+    /// The values of each compared counter.
+    pub(super) by_counter: Vec<Reports>,
+}
+
+/// The reports of a day that belong to a version, without their values.
+pub(super) struct Rows {
     pub(super) day: Day,
-    pub(super) values: Arc<FieldValues<'a>>,
-    /// The values of a rate's denominator. The labels of a field share them.
-    pub(super) denominator: Option<Arc<FieldValues<'a>>>,
     /// The installations that reported. For a gauge or an increase, only those whose report has the field.
     pub(super) senders: Bitmap,
-    /// The senders whose value or denominator is an integer overflow. Their reports aren't attributed to any version.
+    /// The senders whose report covers a known number of days.
+    pub(super) with_predecessor: Bitmap,
+    /// The senders whose value or denominator is an integer overflow. Their reports have no rows.
     pub(super) overflows: Bitmap,
-    /// The reports that belong to each version, the oldest version first.
+    /// The installations that have the field, including those that didn't report on the day.
+    pub(super) with_field: Bitmap,
+    /// The reports of each version, the oldest version first.
     pub(super) versions: Vec<VersionReports>,
-    /// The reports that belong to any version.
+    /// The reports of all versions.
     pub(super) attributed: Bitmap,
+    /// The installation of each row, in ascending order.
+    pub(super) installations: Vec<u32>,
+    /// Each row's index in `versions`, and the days since its previous report, which are 0 if unknown.
+    marks: Vec<u32>,
+}
+
+/// One counter's values in a day's [`Rows`].
+pub(super) struct Reports {
+    pub(super) rows: Arc<Rows>,
+    values: Arc<Column>,
+    /// The values of a rate's denominator. The labels of a field share them.
+    denominator: Option<Arc<Column>>,
     /// The one or two outliers of the whole fleet, which no average or pair includes.
-    pub(super) isolated_outliers: Bitmap,
-    gaps: Gaps,
+    pub(super) isolated_outliers: Outliers,
 }
 
-/// One field's values on one day.
-pub(super) struct FieldValues<'a> {
-    pub(super) field: &'a Field,
-    /// The sets for each bucket and each binary digit of the position within it.
-    sets: Sets,
-    /// The installations whose value is above 0.
-    pub(super) with_any: Bitmap,
-    overflows: Bitmap,
-}
+impl ReportDay {
+    /// Loads the values of these `counters` of a measure.
+    pub(super) async fn read(
+        query: &Query<'_>,
+        measure: &Measure,
+        counters: &[&Field],
+        attributed: AttributedDay,
+    ) -> sqlx::Result<Self> {
+        let day = attributed.day;
+        let mut total = CounterDay::open(query, measure, &measure.counter, day, &attributed.senders).await?;
+        let mut per = None;
+        if let Some(denominator) = &measure.per {
+            per = Some(CounterDay::open_alone(query, &denominator.counter, day, &attributed.senders).await?);
+        }
 
-impl<'a> FieldValues<'a> {
-    pub(super) async fn read(query: &Query<'_>, field: &'a Field, attributed: &AttributedDay) -> sqlx::Result<Self> {
-        let AttributedDay { day, senders, .. } = attributed;
+        let mut overflows = total.overflows() & &*attributed.senders;
+        if let Some(per) = &per {
+            overflows |= per.overflows() & &*attributed.senders;
+        }
+        let left_out = total.left_out(measure, &attributed.senders).await?;
+        let with_field = total.ranges().await?.installations(&measure.counter.path).into_owned();
+        let rows = Arc::new(Rows::new(attributed, &measure.counter, with_field, overflows, &left_out));
 
-        // A gauge can't overflow like a counter: 2³¹ and 2³² are ordinary sizes and limits.
-        let (sets, overflows) = if field.is_counter() {
-            let counter_day = CounterDay::open(query, field, *day, senders, Sets::default()).await?;
-            let overflows = counter_day.overflows() & senders;
-            (counter_day.into_numbers().await?, overflows)
-        } else {
-            (query.stored_sets(*day, &[&field.path, &digits_of(&field.path)]).await?, Bitmap::new())
+        let column = |sets: &Sets, field: &Field| {
+            Arc::new(
+                Numbers::of_field(sets, field).map(|numbers| numbers.column(&rows.installations)).unwrap_or_default(),
+            )
         };
-        Ok(Self { field, with_any: with_any(field, &sets), sets, overflows })
-    }
+        let total = column(total.numbers().await?, &measure.counter);
+        let per = match per.as_mut().zip(measure.per.as_ref()) {
+            Some((values, per)) => Some(column(values.numbers().await?, &per.counter)),
+            None => None,
+        };
 
-    /// Returns whether any of these installations sent the field.
-    pub(super) fn is_sent_by(&self, installations: &Bitmap) -> bool {
-        self.sets.values(&self.field.path).any(|(_, with_value)| with_value.intersect(installations))
-    }
+        let mut by_counter = Vec::new();
+        for counters in counters.chunks(query.numbers_per_query()) {
+            let labels: Vec<_> = counters.iter().copied().filter(|counter| counter.counted_label().is_some()).collect();
+            let sets =
+                if labels.is_empty() { Sets::default() } else { query.stored_numbers(day, &paths(&labels)).await? };
 
-    pub(super) fn sum(&self, installations: &Bitmap) -> f64 {
-        Numbers::of_field(&self.sets, self.field).map_or(0.0, |numbers| numbers.sum(installations))
-    }
-
-    /// Groups installations by their value, unless that is 0.
-    fn nonzero(&self, installations: &Bitmap) -> Vec<(f64, Bitmap)> {
-        let Some(numbers) = Numbers::of_field(&self.sets, self.field) else { return Vec::new() };
-        numbers.nonzero(installations).collect()
+            for counter in counters {
+                let (values, denominator) = match counter.counted_label() {
+                    Some(_) => (column(&sets, counter), Some(per.as_ref().unwrap_or(&total))),
+                    None => (Arc::clone(&total), per.as_ref()),
+                };
+                by_counter.push(Reports::new(Arc::clone(&rows), values, denominator.cloned()));
+            }
+        }
+        Ok(Self { rows, by_counter })
     }
 }
 
-impl<'a> Reports<'a> {
-    pub(super) fn new(
-        attributed: &AttributedDay,
-        values: Arc<FieldValues<'a>>,
-        denominator: Option<Arc<FieldValues<'a>>>,
-    ) -> Self {
-        let field = values.field;
+impl Rows {
+    /// Returns the index of a row's version.
+    pub(super) fn version(&self, row: usize) -> usize {
+        (self.marks[row] >> DAY_BITS) as usize
+    }
+
+    fn new(day: AttributedDay, field: &Field, with_field: Bitmap, overflows: Bitmap, left_out: &Bitmap) -> Self {
+        let AttributedDay { day, senders: reported, mut intervals, mut versions } = day;
 
         // Products omit counters that are 0, but a missing gauge or increase is unknown.
-        let mut senders = attributed.senders.clone();
+        let mut senders = &*reported - left_out;
         if !field.is_counter() || field.is_increase() {
-            senders &= &*values.sets.installations(&field.path);
+            senders &= &with_field;
         }
-        let gaps = if field.is_counter() { attributed.gaps.clone() } else { Gaps::from([(1, senders.clone())]) };
-
-        let mut overflows = values.overflows.clone();
-        if let Some(denominator) = &denominator {
-            overflows |= &denominator.overflows;
+        if !field.is_counter() {
+            intervals = [(1, senders.clone())].into();
         }
 
-        let unknown = (&attributed.senders - &senders) | &overflows;
-        let mut versions = attributed.versions.clone();
+        let unknown = (&*reported - &senders) | &overflows;
         for version in &mut versions {
             version.installations -= &unknown;
         }
         versions.retain(|version| !version.installations.is_empty());
 
-        let mut reports = Self {
-            day: attributed.day.day(),
-            values,
-            denominator,
+        let attributed = union(versions.iter().map(|version| &version.installations)).into_owned();
+        let installations = attributed.to_vec();
+        let version_marks = (0..).zip(&versions).map(|(index, version)| (index << DAY_BITS, &version.installations));
+        let day_marks = intervals.iter().map(|(days, senders)| (*days as u32, senders));
+        let marks = mark(&installations, version_marks.chain(day_marks));
+
+        let with_predecessor = union(intervals.values()).into_owned();
+        Self {
+            day: day.day(),
             senders,
+            with_predecessor,
             overflows,
-            attributed: union(versions.iter().map(|version| &version.installations)).into_owned(),
+            with_field,
             versions,
-            isolated_outliers: Bitmap::new(),
-            gaps,
-        };
-        reports.isolated_outliers = isolated_outliers(reports.subset(&reports.attributed));
-        reports
-    }
-
-    pub(super) fn subset<'r>(&'r self, installations: &'r Bitmap) -> Subset<'r> {
-        Subset { field: self.values.field, numbers: &self.values.sets, installations }
-    }
-
-    /// Returns the installations whose value is in a higher bucket than in the `other` reports.
-    pub(super) fn higher_than(&self, other: &Self) -> Bitmap {
-        let mut other_buckets = other.subset(&other.senders).buckets().into_iter().peekable();
-        let mut lower = Bitmap::new();
-        let mut higher = Bitmap::new();
-
-        for (index, bucket) in self.subset(&self.senders).buckets() {
-            while let Some((_, other_bucket)) = other_buckets.next_if(|(other_index, _)| *other_index < index) {
-                lower |= other_bucket;
-            }
-            higher |= bucket & &lower;
+            attributed,
+            installations,
+            marks,
         }
-        higher
-    }
-
-    /// Returns each installation's non-zero value per day covered, or its rate. Reports without a predecessor are
-    /// skipped, and so are those whose denominator is 0.
-    pub(super) fn quotients(&self, installations: &Bitmap) -> Vec<(u32, f64)> {
-        let mut quotients = Vec::new();
-
-        let Some(denominator) = &self.denominator else {
-            for (gap, senders) in &self.gaps {
-                for (value, senders) in self.values.nonzero(&(senders & installations)) {
-                    quotients.extend(senders.iter().map(|installation| (installation, value / *gap as f64)));
-                }
-            }
-            return quotients;
-        };
-
-        let mut divisors = HashMap::new();
-        for (divisor, senders) in denominator.nonzero(&(installations & &self.values.with_any)) {
-            divisors.extend(senders.iter().map(|installation| (installation, divisor)));
-        }
-        for (value, senders) in self.values.nonzero(installations) {
-            let quotient = |installation| Some((installation, value / divisors.get(&installation)?));
-            quotients.extend(senders.iter().filter_map(quotient));
-        }
-        quotients
-    }
-
-    /// Counts those of these installations whose previous report is at most a week old.
-    pub(super) fn with_predecessor(&self, installations: &Bitmap) -> u64 {
-        self.gaps.values().map(|senders| senders.and_cardinality(installations)).sum()
-    }
-
-    /// Returns how many days these installations' reports cover. A report without a predecessor covers one day.
-    pub(super) fn days(&self, installations: &Bitmap) -> u64 {
-        let silent_days = self.gaps.range(2..).map(|(gap, senders)| (gap - 1) * senders.and_cardinality(installations));
-        installations.cardinality() + silent_days.sum::<u64>()
     }
 }
 
-fn with_any(field: &Field, numbers: &Sets) -> Bitmap {
-    let Some(above_zero) = field.kind.scale().map(Range::above_zero) else { return Bitmap::new() };
-    numbers.matching(&[Condition::new(&field.path, Values::Range(above_zero))]).into_owned()
+impl Reports {
+    /// Returns a row's report. A missing counter is 0, and a report without a predecessor stands for one day.
+    pub(super) fn get(&self, row: usize) -> Report {
+        let value = self.values.get(row).unwrap_or_default();
+        Report {
+            installation: self.rows.installations[row],
+            value: value.number,
+            bucket: value.bucket,
+            days: f64::from((self.rows.marks[row] % (1 << DAY_BITS)).max(1)),
+            denominator: self.denominator.as_ref().map(|values| values.get(row).unwrap_or_default().number),
+        }
+    }
+
+    /// Like [`Self::get`], but returns `None` for an [isolated outlier](isolated_outliers).
+    pub(super) fn ordinary(&self, row: usize) -> Option<Report> {
+        Some(self.get(row)).filter(|report| !self.isolated_outliers.contains(report))
+    }
+
+    /// Iterates over the reports of the whole fleet.
+    pub(super) fn all(&self) -> impl Iterator<Item = Report> {
+        (0..self.rows.installations.len()).map(|row| self.get(row))
+    }
+
+    fn new(rows: Arc<Rows>, values: Arc<Column>, denominator: Option<Arc<Column>>) -> Self {
+        let mut reports = Self { rows, values, denominator, isolated_outliers: Outliers::default() };
+        reports.isolated_outliers = isolated_outliers(reports.all());
+        reports
+    }
 }

@@ -1,12 +1,18 @@
 //! Lazily loads one counter's values on one day.
 //!
-//! With a million installations, a counter's buckets and digits take up to 2.4 MB a day, and a page sums two weeks of
+//! With a million installations, a counter's buckets and digits take up to 10 MB a day, and a page sums two weeks of
 //! each counter. The [stored sum](crate::store::tables::days::counter_sums) is therefore used wherever possible.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use croaring::Bitmap;
 
+use super::labels::LabelSums;
+use super::measure::Measure;
+use super::rates::RateSums;
+use super::rollouts;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
@@ -21,7 +27,7 @@ pub(in crate::dashboard::query) struct CounterDay<'a> {
     counter: &'a Field,
     day: KnownDay,
     /// All installations that reported on the day.
-    reported: &'a Bitmap,
+    reported: Arc<Bitmap>,
     /// The installations whose values are integer overflows, which every sum excludes.
     overflows: Bitmap,
     stored_sum: Option<StoredSum>,
@@ -30,42 +36,41 @@ pub(in crate::dashboard::query) struct CounterDay<'a> {
 }
 
 impl<'a> CounterDay<'a> {
-    /// Creates the reader for one counter and day. `sets` contains whatever the caller has already loaded.
+    /// Creates the reader for one of a measure's counters.
+    ///
+    /// The labels of a field and their sum must cover the same reports, so an overflow in one applies to all.
     pub(in crate::dashboard::query) async fn open(
         query: &'a Query<'a>,
+        measure: &Measure,
         counter: &'a Field,
         day: KnownDay,
-        reported: &'a Bitmap,
-        sets: Sets,
+        reported: &Arc<Bitmap>,
     ) -> sqlx::Result<Self> {
-        let mut opened = Self::open_alone(query, counter, day, reported, sets).await?;
-
-        // The labels of a field and their sum must cover the same reports, so an overflow in one applies to all.
-        if let Some(field) = counter.derived_from.as_deref().and_then(|path| query.catalogue.field(path)) {
-            let labels = query.catalogue.label_counters_of(field);
-            for related in labels.into_iter().chain(query.catalogue.label_sum(&field.path)) {
-                opened.overflows |= Self::open_alone(query, related, day, reported, Sets::default()).await?.overflows;
-            }
+        let mut opened = Self::open_alone(query, counter, day, reported).await?;
+        if counter.derived_from.is_some() && can_overflow(counter) {
+            opened.overflows |= opened.overflows_of_labels(measure).await?;
         }
         Ok(opened)
     }
 
-    async fn open_alone(
+    /// Creates the reader for a counter that has no labels.
+    pub(in crate::dashboard::query) async fn open_alone(
         query: &'a Query<'a>,
         counter: &'a Field,
         day: KnownDay,
-        reported: &'a Bitmap,
-        sets: Sets,
+        reported: &Arc<Bitmap>,
     ) -> sqlx::Result<Self> {
-        let mut opened = Self { query, counter, day, reported, overflows: Bitmap::new(), stored_sum: None, sets };
-        let Some(scale) = counter.kind.scale() else { return Ok(opened) };
+        let reported = Arc::clone(reported);
+        let mut opened =
+            Self { query, counter, day, reported, overflows: Bitmap::new(), stored_sum: None, sets: Sets::default() };
+        let Some(scale) = counter.kind.scale().filter(|_| counter.is_counter()) else { return Ok(opened) };
 
-        opened.stored_sum = query.stored_sum(day, &counter.path).await?;
-        if can_overflow(counter) {
-            opened.overflows = match &opened.stored_sum {
-                Some(stored) => stored.overflows.clone(),
-                None => overflows(&Numbers::new(opened.numbers().await?, &counter.path, scale), reported),
-            };
+        opened.stored_sum = query.stored_sums(day, &[&counter.path]).await?.into_values().next();
+        if let Some(stored) = opened.stored_sum.as_ref().filter(|_| can_overflow(counter)) {
+            opened.overflows = stored.overflows.clone();
+        } else if can_overflow(counter) {
+            opened.numbers().await?;
+            opened.overflows = overflows(&Numbers::new(&opened.sets, &counter.path, scale), &opened.reported);
         }
         Ok(opened)
     }
@@ -76,10 +81,10 @@ impl<'a> CounterDay<'a> {
         Ok(&self.sets)
     }
 
-    /// Loads the counter's values in full, for a caller that needs the sums of many segments.
-    pub(in crate::dashboard::query) async fn into_numbers(mut self) -> sqlx::Result<Sets> {
-        self.numbers().await?;
-        Ok(self.sets)
+    /// Loads the counter's bucket sets, and the sets that encode each value's position within its bucket.
+    pub(in crate::dashboard::query) async fn numbers(&mut self) -> sqlx::Result<&Sets> {
+        self.read(&digits_of(&self.counter.path)).await?;
+        self.ranges().await
     }
 
     pub(in crate::dashboard::query) fn overflows(&self) -> &Bitmap {
@@ -90,7 +95,7 @@ impl<'a> CounterDay<'a> {
         senders.intersect(&self.overflows)
     }
 
-    pub(in crate::dashboard::query) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
+    pub(super) fn without_overflows<'s>(&self, senders: &'s Bitmap) -> Cow<'s, Bitmap> {
         if self.has_overflow(senders) { Cow::Owned(senders - &self.overflows) } else { Cow::Borrowed(senders) }
     }
 
@@ -101,7 +106,7 @@ impl<'a> CounterDay<'a> {
         let senders = self.without_overflows(senders);
 
         if let Some(sum) =
-            self.stored_sum.as_ref().and_then(|stored| stored.sum_for(path, scale, &senders, self.reported))
+            self.stored_sum.as_ref().and_then(|stored| stored.sum_for(path, scale, &senders, &self.reported))
         {
             return Ok(sum);
         }
@@ -109,10 +114,87 @@ impl<'a> CounterDay<'a> {
         Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
     }
 
-    /// Loads the counter's bucket sets, and the sets that encode each value's position within its bucket.
-    async fn numbers(&mut self) -> sqlx::Result<&Sets> {
-        self.read(&digits_of(&self.counter.path)).await?;
-        self.ranges().await
+    /// Sums the counter and its denominator over the same `senders`. Returns `None` if the day has no rate.
+    pub(in crate::dashboard::query) async fn rate_sums(
+        &mut self,
+        measure: &Measure,
+        senders: &Bitmap,
+    ) -> sqlx::Result<Option<RateSums>> {
+        let Some(denominator) = measure.denominator(self.counter) else { return Ok(None) };
+        if measure.rate_days().known.get(self.day.day()).is_none() {
+            return Ok(None);
+        }
+        let mut denominator = CounterDay::open_alone(self.query, denominator, self.day, &self.reported).await?;
+
+        let left_out = self.left_out(measure, senders).await?;
+        let lacks_versions = !left_out.is_empty();
+
+        // An overflow in one counter removes its installation from both sums, so that they cover the same reports.
+        let installations = senders - (left_out | &self.overflows | &denominator.overflows);
+        let events = self.sum(&installations).await?;
+        let denominator = denominator.sum(&installations).await?;
+        Ok(Some(RateSums { events, denominator, days: 1, installations, lacks_versions }))
+    }
+
+    /// Returns those of the day's `senders` that a rate leaves out.
+    pub(in crate::dashboard::query) async fn left_out(
+        &self,
+        measure: &Measure,
+        senders: &Bitmap,
+    ) -> sqlx::Result<Bitmap> {
+        let Some(per) = &measure.per else { return Ok(Bitmap::new()) };
+        rollouts::running(self.query, self.day, senders, &per.left_out).await
+    }
+
+    /// Sums each label over `senders`. Returns `None` unless this counter is the sum of a field's labels.
+    pub(in crate::dashboard::query) async fn label_sums(
+        &mut self,
+        measure: &Measure,
+        senders: &Bitmap,
+    ) -> sqlx::Result<Option<LabelSums>> {
+        if !measure.is_sum_of_labels(self.counter) {
+            return Ok(None);
+        }
+        let senders = self.without_overflows(senders);
+        let can_use_stored = self.stored_sum.as_ref().is_some_and(|stored| stored.is_part_of(&senders, &self.reported));
+
+        let mut by_path = BTreeMap::new();
+        for labels in measure.labels.chunks(self.query.numbers_per_query()) {
+            let mut labels: Vec<_> = labels.iter().collect();
+            if can_use_stored {
+                let stored = self.query.stored_sums(self.day, &paths(&labels)).await?;
+                by_path.extend(labels.iter().filter_map(|label| {
+                    let sum =
+                        stored.get(&label.path)?.sum_for(&label.path, label.kind.scale()?, &senders, &self.reported);
+                    Some((label.path.clone(), sum?))
+                }));
+                labels.retain(|label| !by_path.contains_key(&label.path));
+            }
+
+            if !labels.is_empty() {
+                let sets = self.query.stored_numbers(self.day, &paths(&labels)).await?;
+                let sum = |label: &&Field| Some((label.path.clone(), Numbers::of_field(&sets, label)?.sum(&senders)));
+                by_path.extend(labels.iter().filter_map(sum));
+            }
+        }
+        Ok(Some(LabelSums { by_path, all: self.sum(&senders).await?, days: 1 }))
+    }
+
+    /// Loads the installations that have an overflow in any of a measure's labels, or in their sum.
+    async fn overflows_of_labels(&self, measure: &Measure) -> sqlx::Result<Bitmap> {
+        let counters: Vec<_> = measure.labels.iter().chain([&measure.counter]).collect();
+        if let Some(stored) = self.query.stored_overflows(self.day, &paths(&counters)).await? {
+            return Ok(stored);
+        }
+
+        let mut found = Bitmap::new();
+        for counters in counters.chunks(self.query.numbers_per_query()) {
+            let sets = self.query.stored_numbers(self.day, &paths(counters)).await?;
+            for numbers in counters.iter().filter_map(|counter| Numbers::of_field(&sets, counter)) {
+                found |= overflows(&numbers, &self.reported);
+            }
+        }
+        Ok(found)
     }
 
     /// Loads a field's sets, unless they are cached.
@@ -122,4 +204,8 @@ impl<'a> CounterDay<'a> {
         }
         Ok(())
     }
+}
+
+pub(in crate::dashboard::query) fn paths<'f>(fields: &[&'f Field]) -> Vec<&'f str> {
+    fields.iter().map(|field| field.path.as_str()).collect()
 }

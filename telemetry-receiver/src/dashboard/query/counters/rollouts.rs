@@ -26,13 +26,19 @@ pub(super) struct Rollouts {
 }
 
 impl Rollouts {
-    /// Reads all counters in one pass, and loads each only on the days with a version that hasn't sent it yet.
-    pub(super) async fn read(query: &Query<'_>, counters: &[&Field]) -> sqlx::Result<Self> {
+    /// Reads both counters of each rate among these fields in one pass. Each is loaded only on the days with a version
+    /// that hasn't sent it yet.
+    pub(super) async fn read(query: &Query<'_>, fields: &[&Field]) -> sqlx::Result<Self> {
         let mut rollouts = Self::default();
-        if counters.is_empty() {
+        for field in fields {
+            if let Some(denominator) = query.catalogue.denominator(field) {
+                let paths = [field, denominator].map(Field::reported_path);
+                rollouts.senders.extend(paths.map(|path| (path.to_owned(), BTreeSet::new())));
+            }
+        }
+        if rollouts.senders.is_empty() || !query.audience.sees_totals() {
             return Ok(rollouts);
         }
-        rollouts.senders.extend(counters.iter().map(|counter| (counter.path.clone(), BTreeSet::new())));
 
         for day in searched_days(query) {
             rollouts.add_day(query, day).await?;
@@ -42,7 +48,7 @@ impl Rollouts {
 
     /// Returns the versions that have never sent one of these counters.
     pub(super) fn versions_without(&self, counters: [&Field; 2]) -> BTreeSet<String> {
-        let senders = counters.into_iter().filter_map(|counter| self.senders.get(&counter.path));
+        let senders = counters.into_iter().filter_map(|counter| self.senders.get(counter.reported_path()));
         senders.flat_map(|senders| self.versions.difference(senders)).cloned().collect()
     }
 

@@ -4,6 +4,7 @@
 //! [stored sums](crate::store::tables::days::counter_sums), which avoid loading any sets but can't be filtered.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::Counters;
 use super::day::CounterDay;
@@ -13,7 +14,7 @@ use crate::dashboard::query::Query;
 use crate::dashboard::query::known_days::KnownDay;
 use crate::dashboard::query::totals::has_total;
 use crate::store::sets::integer_overflows::can_overflow;
-use crate::store::sets::{ACTIVE, ALL, Sets};
+use crate::store::sets::{ACTIVE, ALL};
 use crate::values::day::Day;
 
 /// The total for each day of the period, or `None` if it is unknown.
@@ -50,7 +51,10 @@ async fn daily_totals(
     start: Day,
 ) -> sqlx::Result<DailyTotals> {
     let last = query.timeline.last;
-    let known = query.days_of(&counter.path).await?;
+    let known = match counters.measure(counter) {
+        Some(measure) => measure.days.known.clone(),
+        None => query.days_of(&counter.path).await?,
+    };
     let amounts = query.snapshot.lock().await.stored_amounts(start..=last, &counter.path).await?;
 
     let mut totals = Vec::new();
@@ -81,8 +85,8 @@ async fn daily_totals(
 
 async fn total_from_sets(query: &Query<'_>, counter: &Field, day: KnownDay) -> sqlx::Result<f64> {
     let sets = query.stored_sets(day, &[ALL, ACTIVE]).await?;
-    let reported = sets.installations(ALL);
+    let reported = Arc::new(sets.installations(ALL).into_owned());
     let senders = &*reported & &*sets.installations(ACTIVE);
 
-    CounterDay::open(query, counter, day, &reported, Sets::default()).await?.sum(&senders).await
+    CounterDay::open_alone(query, counter, day, &reported).await?.sum(&senders).await
 }

@@ -10,10 +10,13 @@ use std::sync::{Arc, OnceLock};
 use croaring::Bitmap;
 
 use super::day::CounterDay;
+use super::labels::LabelSums;
+use super::measure::Measure;
+use super::rates::RateSums;
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::{MIN_SAMPLE_SIZE, Share};
 use crate::dashboard::query::Query;
-use crate::dashboard::query::known_days::{KnownDay, KnownDays, week_until};
+use crate::dashboard::query::known_days::{KnownDay, week_until};
 use crate::dashboard::query::segment::{Segment, weekly_values};
 use crate::dashboard::query::totals::coverage::CoverageChange;
 use crate::dashboard::query::totals::{
@@ -26,7 +29,7 @@ use crate::values::day::Day;
 pub(super) struct Senders {
     pub(super) day: KnownDay,
     /// All senders, including inactive ones.
-    pub(super) reported: Bitmap,
+    pub(super) reported: Arc<Bitmap>,
     /// The senders that the filter selects.
     pub(super) selected: Bitmap,
     /// The active installations with a persistent identifier on the week's last day.
@@ -37,18 +40,19 @@ pub(super) struct Senders {
 
 /// A counter's values over one week, limited to the days on which it was stored.
 pub(super) struct CounterWeek<'a> {
+    measure: &'a Measure,
     counter: &'a Field,
-    days: Vec<(&'a Senders, CounterDay<'a>)>,
+    days: Vec<(Arc<Senders>, CounterDay<'a>)>,
 }
 
 impl Senders {
     /// Returns the senders that an unfiltered page would include.
     pub(super) fn all(&self) -> &Bitmap {
-        self.all.get_or_init(|| &self.reported - persistent(&(&self.reported - &*self.all_tracked)))
+        self.all.get_or_init(|| &*self.reported - persistent(&(&*self.reported - &*self.all_tracked)))
     }
 
     /// Loads the known days of the week ending on `last`. `segment` is the selection on that day.
-    pub(super) async fn of_week(query: &Query<'_>, last: Day, segment: &Segment) -> sqlx::Result<Vec<Self>> {
+    pub(super) async fn of_week(query: &Query<'_>, last: Day, segment: &Segment) -> sqlx::Result<Vec<Arc<Self>>> {
         let Some(members) = segment.members() else { return Ok(Vec::new()) };
         let tracked = persistent(&members.installations);
         let all_tracked = Arc::new(members.sets.persistent(ACTIVE));
@@ -69,33 +73,38 @@ impl Senders {
                     None => {}
                 }
             }
-            week.push(Self { day, reported, selected, all_tracked: Arc::clone(&all_tracked), all: OnceLock::new() });
+
+            let all_tracked = Arc::clone(&all_tracked);
+            week.push(Arc::new(Self { day, reported: reported.into(), selected, all_tracked, all: OnceLock::new() }));
         }
         Ok(week)
     }
 
     /// Like [`Self::of_week`], but loads the selection.
-    pub(super) async fn of_earlier_week(query: &Query<'_>, last: Day) -> sqlx::Result<Vec<Self>> {
+    pub(super) async fn of_earlier_week(query: &Query<'_>, last: Day) -> sqlx::Result<Vec<Arc<Self>>> {
         let Some(segment) = query.segment(last, &[]).await? else { return Ok(Vec::new()) };
         Self::of_week(query, last, &segment).await
     }
 }
 
 impl<'a> CounterWeek<'a> {
-    /// `known` contains the days on which the counter was stored.
+    /// Opens the week of a measure's field, or of one of its counters.
     pub(super) async fn open(
         query: &'a Query<'a>,
+        measure: &'a Measure,
         counter: &'a Field,
-        known: &KnownDays,
-        week: &'a [Senders],
+        week: &[Arc<Senders>],
     ) -> sqlx::Result<Self> {
         let mut days = Vec::new();
         for senders in week {
-            if let Some(day) = known.get(senders.day.day()) {
-                days.push((senders, CounterDay::open(query, counter, day, &senders.reported, Sets::default()).await?));
+            if let Some(day) = measure.days.known.get(senders.day.day()) {
+                days.push((
+                    Arc::clone(senders),
+                    CounterDay::open(query, measure, counter, day, &senders.reported).await?,
+                ));
             }
         }
-        Ok(Self { counter, days })
+        Ok(Self { measure, counter, days })
     }
 
     /// Returns how many days an average covers. A new counter has fewer than seven.
@@ -129,6 +138,33 @@ impl<'a> CounterWeek<'a> {
             outliers.push(OutlierGroup::new(self.counter, &distribution, members, amount));
         }
         Ok(Some(Total { amount, outliers, overflow_days: self.overflow_days(), ..Total::default() }))
+    }
+
+    /// Sums both sides of a rate over the senders that `segment` picks on each day.
+    pub(super) async fn rate_sums(&mut self, segment: impl Fn(&Senders) -> &Bitmap) -> sqlx::Result<RateSums> {
+        let mut week = RateSums::default();
+        for (senders, day) in &mut self.days {
+            week.add(day.rate_sums(self.measure, segment(senders)).await?.unwrap_or_default());
+        }
+        Ok(week)
+    }
+
+    /// Sums each label over the senders that `segment` picks on each day.
+    pub(super) async fn label_sums(&mut self, segment: impl Fn(&Senders) -> &Bitmap) -> sqlx::Result<LabelSums> {
+        let mut week = LabelSums::default();
+        for (senders, day) in &mut self.days {
+            week.add(day.label_sums(self.measure, segment(senders)).await?.unwrap_or_default());
+        }
+        Ok(week)
+    }
+
+    /// Returns whether a segment has enough senders to be a baseline.
+    pub(super) fn has_enough(&self, segment: impl Fn(&Senders) -> &Bitmap) -> bool {
+        let mut installations = Bitmap::new();
+        self.days.iter().any(|(senders, _)| {
+            installations |= segment(senders);
+            installations.cardinality() >= MIN_SAMPLE_SIZE
+        })
     }
 
     /// Makes this week, which ends on `last`, the baseline of a later week's total.
@@ -175,11 +211,11 @@ impl<'a> CounterWeek<'a> {
 
     /// Returns each group of outliers among the selected installations, with its average daily sum.
     async fn outliers(&mut self, reporting: u64) -> sqlx::Result<Vec<(Outliers, f64)>> {
-        let summed: Vec<_> = self.days.iter().map(|(senders, day)| day.without_overflows(&senders.selected)).collect();
-        let mut summands = Vec::new();
-        for ((_, day), installations) in self.days.iter_mut().zip(&summed) {
-            summands.push(Summands { sets: day.ranges().await?, installations });
+        let mut summed = Vec::new();
+        for (senders, day) in &mut self.days {
+            summed.push((day.without_overflows(&senders.selected), day.ranges().await?));
         }
+        let summands: Vec<_> = summed.iter().map(|(installations, sets)| Summands { sets, installations }).collect();
 
         let mut outliers = Vec::new();
         for members in Outliers::find(self.counter, &summands, reporting) {

@@ -23,7 +23,7 @@ use croaring::Bitmap;
 
 use crate::store::database::driver::Transaction;
 use crate::store::sets::numbers::Numbers;
-use crate::store::sets::{DELTAS, Sets, digits_of};
+use crate::store::sets::{DELTAS, Sets, digits_of, union};
 use crate::values::day::Day;
 use crate::values::ranges::Scale;
 
@@ -44,30 +44,49 @@ pub(crate) struct StoredSum {
 }
 
 impl StoredSum {
+    /// Returns whether `senders`, a subset of `reported`, include every installation in the amount.
+    pub(crate) fn is_part_of(&self, senders: &Bitmap, reported: &Bitmap) -> bool {
+        // The sizes rule out most filters at no cost.
+        senders.cardinality() + self.others.cardinality() >= reported.cardinality()
+            && (reported - senders).is_subset(&self.others)
+    }
+
     /// Sums the values of `senders`, a subset of `reported`. Returns `None` if it omits an installation in `amount`.
     pub(crate) fn sum_for(&self, path: &str, scale: Scale, senders: &Bitmap, reported: &Bitmap) -> Option<f64> {
-        let has_whole_amount = (reported - senders).is_subset(&self.others);
-        has_whole_amount.then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
+        self.is_part_of(senders, reported).then(|| self.amount + Numbers::new(&self.sets, path, scale).sum(senders))
     }
 }
 
 impl Transaction {
-    /// Loads a counter's stored sum, if any, without checking whether it is stale.
-    pub(in crate::store::tables) async fn stored_sum(
+    /// Loads the stored sums of those counters that have one, by path, without checking whether they are stale.
+    pub(in crate::store::tables) async fn stored_sums(
         &mut self,
         day: Day,
-        path: &str,
-    ) -> sqlx::Result<Option<StoredSum>> {
-        let prefix = format!("{DELTAS}{SUMS}");
-        let fields = [&amount_field(path), &overflows_field(path), path, &digits_of(path)]
-            .map(|field| format!("{prefix}{field}"));
-        let stored = self.sets(day, &fields.each_ref().map(String::as_str)).await?;
-        let sets = stored.renamed(|field| field[prefix.len()..].to_owned());
+        paths: &[&str],
+    ) -> sqlx::Result<BTreeMap<String, StoredSum>> {
+        let fields = |path: &&str| [amount_field(path), overflows_field(path), (*path).to_owned(), digits_of(path)];
+        let mut stored = self.sets_of_sums(day, paths.iter().flat_map(fields)).await?;
 
-        let Some((amount, others)) = sets.values(&amount_field(path)).next() else { return Ok(None) };
-        let amount = read_amount(amount)?;
-        let overflows = sets.installations(&overflows_field(path)).into_owned();
-        Ok(Some(StoredSum { overflows, amount, others: others.clone(), sets }))
+        let mut sums = BTreeMap::new();
+        for path in paths {
+            let sets = stored.take(&fields(path));
+            let Some((amount, others)) = sets.values(&amount_field(path)).next() else { continue };
+
+            let amount = read_amount(amount)?;
+            let overflows = sets.installations(&overflows_field(path)).into_owned();
+            sums.insert((*path).to_owned(), StoredSum { overflows, amount, others: others.clone(), sets });
+        }
+        Ok(sums)
+    }
+
+    /// Loads the installations with an integer overflow in any of these counters, without checking whether they are stale.
+    pub(in crate::store::tables) async fn stored_overflows(
+        &mut self,
+        day: Day,
+        paths: &[&str],
+    ) -> sqlx::Result<Bitmap> {
+        let stored = self.sets_of_sums(day, paths.iter().copied().map(overflows_field)).await?;
+        Ok(union(stored.iter().map(|(.., overflows)| overflows)).into_owned())
     }
 
     /// Loads a counter's daily subtotals, without reading their sets or checking whether they are stale.
@@ -83,6 +102,15 @@ impl Transaction {
 
         let rows: Vec<(Day, String)> = self.fetch(query, parameters).await?;
         rows.into_iter().map(|(day, amount)| Ok((day, read_amount(&amount)?))).collect()
+    }
+
+    /// Loads these fields from among a day's stored sums.
+    async fn sets_of_sums(&mut self, day: Day, fields: impl Iterator<Item = String>) -> sqlx::Result<Sets> {
+        let prefix = format!("{DELTAS}{SUMS}");
+        let fields: Vec<_> = fields.map(|field| format!("{prefix}{field}")).collect();
+
+        let stored = self.sets(day, &fields.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+        Ok(stored.renamed(|field| field[prefix.len()..].to_owned()))
     }
 }
 

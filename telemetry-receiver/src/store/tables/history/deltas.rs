@@ -24,7 +24,9 @@
 //! marker*, an empty set. A day's deltas are valid while it and the day before are clean and have a marker. Replacing a
 //! day's sets deletes the marker. Its value includes a fingerprint of the field rules, by which deltas are computed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use croaring::Bitmap;
 
 use crate::catalogue::Catalogue;
 use crate::catalogue::field::label_path_of;
@@ -79,14 +81,28 @@ impl DeltaReader {
         Ok(stored.renamed(|field| field.trim_prefix(DELTAS).to_owned()))
     }
 
-    /// Loads the stored sum of a counter, or `None` if the day has no valid one.
-    pub(crate) async fn sum(
+    /// Loads the stored sums of those counters that have a valid one on the day, by path.
+    pub(crate) async fn sums(
         &self,
         snapshot: &mut Transaction,
         day: Day,
-        path: &str,
-    ) -> sqlx::Result<Option<StoredSum>> {
-        if self.has_sum(day, path) { snapshot.stored_sum(day, path).await } else { Ok(None) }
+        paths: &[&str],
+    ) -> sqlx::Result<BTreeMap<String, StoredSum>> {
+        let valid: Vec<_> = paths.iter().copied().filter(|path| self.has_sum(day, path)).collect();
+        if valid.is_empty() { Ok(BTreeMap::new()) } else { snapshot.stored_sums(day, &valid).await }
+    }
+
+    /// Loads the installations with an integer overflow in any of these counters, or `None` unless all sums are valid.
+    pub(crate) async fn overflows(
+        &self,
+        snapshot: &mut Transaction,
+        day: Day,
+        paths: &[&str],
+    ) -> sqlx::Result<Option<Bitmap>> {
+        if !paths.iter().all(|path| self.has_sum(day, path)) {
+            return Ok(None);
+        }
+        snapshot.stored_overflows(day, paths).await.map(Some)
     }
 
     /// Returns whether a counter's stored sum for a day is valid.
