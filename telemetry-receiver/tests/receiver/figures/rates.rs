@@ -44,6 +44,75 @@ fn higher_rate_is_highlighted_although_the_counter_is_unchanged() {
     assert_eq!(receiver.page("/").texts(".highlights a"), ["+200% Shop › Failures after upgrading to 2.0.0"]);
 }
 
+/// Builds 22 days of 120 shops, 100 of which upgraded to 2.0.0 eight days ago.
+fn upgrade_of_120(section: impl Fn(u128, &str) -> Value) -> TestReceiver {
+    let lines = shop_lines(1..=120, 1..=22, |number, days_ago| {
+        let version = if number <= 100 && days_ago <= 8 { "2.0.0" } else { "1.0.0" };
+        (version, section(number, version))
+    });
+    with_lines(&fields(), &[], lines)
+}
+
+fn newest_version(receiver: &TestReceiver) -> Value {
+    receiver.get("/api/v1/fields/shop.failures.json?table=by-version").json()[0].clone()
+}
+
+#[test]
+fn large_customers_are_part_of_a_versions_rate_and_of_its_change() {
+    let receiver = upgrade_of_120(|number, version| match (number, version) {
+        (..=6, "2.0.0") => shop(5_000, 100_000),
+        (..=6, _) => shop(1_000, 100_000),
+        _ => shop(1, 100),
+    });
+
+    // The exact change is +394%, but large values are stored rounded.
+    let row = receiver.page(PAGE).row("By version", "2.0.0 1.0% without outliers");
+    assert_eq!(row, "+398% | 0% | 5.0% | 100% | 100");
+    assert_contains(&receiver.page("/").texts(".highlights a")[0], "+398% Shop › Failures after upgrading to 2.0.0");
+}
+
+#[test]
+fn size_alone_makes_no_outlier_of_a_rate() {
+    let receiver = upgrade_of_120(|number, _| if number == 1 { shop(3_000, 100_000) } else { shop(1, 100) });
+
+    let newest = newest_version(&receiver);
+    assert_eq!(newest["rate_without_outliers"], newest["rate"]);
+    assert!(!receiver.page(PAGE).text().contains("% without outliers"));
+}
+
+#[test]
+fn crash_loop_is_an_outlier_and_both_rates_are_shown() {
+    let receiver = upgrade_of_120(
+        |number, version| if (number, version) == (1, "2.0.0") { shop(3_000, 100) } else { shop(2, 100) },
+    );
+
+    let page = receiver.page(PAGE);
+    assert_eq!(page.number("Rate"), "27%");
+    assert_contains(&page.figure("Rate"), "2.0% without outliers");
+    assert_eq!(page.row("By version", "2.0.0 2.0% without outliers"), "0% | 0% | 32% | 100% | 100");
+    assert_eq!(newest_version(&receiver)["rate_without_outliers"], 0.02);
+    assert_contains(&receiver.page("/").row("Counters", "Failures"), "2.0% without outliers");
+}
+
+#[test]
+fn growth_of_one_customer_changes_no_rate_after_upgrading() {
+    let receiver = upgrade_of_120(|number, version| match (number, version) {
+        (1, "2.0.0") => shop(10, 1_000_000),
+        (1, _) => shop(1, 100_000),
+        _ => shop(1, 100),
+    });
+
+    assert!(receiver.page(PAGE).row("By version", "2.0.0").starts_with("0% | 0% | "));
+}
+
+#[test]
+fn release_that_only_fails_is_highlighted() {
+    let receiver =
+        upgrade_of_120(|number, version| if number <= 30 && version == "2.0.0" { shop(100, 0) } else { shop(1, 100) });
+
+    assert_eq!(receiver.page(PAGE).texts("#by-version .high").len(), 1);
+}
+
 #[test]
 fn page_and_overview_show_the_rate_of_the_last_seven_days() {
     let receiver = tripled_rate(&[]);

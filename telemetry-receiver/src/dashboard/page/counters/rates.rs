@@ -15,6 +15,9 @@ pub(in crate::dashboard::page) const FROM_ZERO: &str = "from 0";
 
 pub(in crate::dashboard::page) const SHARE_OF_EVENTS: &str = "Share of events";
 
+/// The rate without outliers is shown too if it is this many times lower or higher.
+const NOTICEABLE_FACTOR: f64 = 1.5;
+
 /// A field's rate on one page.
 pub(in crate::dashboard::page) struct Rate<'a> {
     denominator: &'a Field,
@@ -70,6 +73,9 @@ impl<'a> Rate<'a> {
             (Some(overall), None) => format!("vs. {overall}"),
             (None, _) => String::new(),
         };
+        if let Some(line) = self.without_outliers(last_week.rate(), last_week.rate_without_outliers()) {
+            figure = figure.with_line(line);
+        }
         if last_week.lacks_versions {
             figure = figure.with_line("excludes versions that don't send both counters");
         }
@@ -78,9 +84,26 @@ impl<'a> Rate<'a> {
 
     /// Builds the overview's note, such as `0.60% of requests (+200%)`. Returns `None` if the denominator is 0.
     pub(in crate::dashboard::page) fn note(&self) -> Option<RateNote> {
-        let amount = self.format.amount(self.sums.last_week.rate()?);
+        let last_week = &self.sums.last_week;
+        let amount = self.format.amount(last_week.rate()?);
         let compared = self.compared().map(|compared| format!(" ({compared})")).unwrap_or_default();
-        Some(RateNote { amount, words: format!("{}{compared}", self.format.relation()) })
+
+        let mut words = format!("{}{compared}", self.format.relation());
+        if let Some(other) = self.without_outliers(last_week.rate(), last_week.rate_without_outliers()) {
+            words += &format!(", {other}");
+        }
+        Some(RateNote { amount, words })
+    }
+
+    /// Returns a remark such as `2.0% without outliers`, unless the two rates are about the same.
+    pub(in crate::dashboard::page) fn without_outliers(
+        &self,
+        all: Option<f64>,
+        ordinary: Option<f64>,
+    ) -> Option<String> {
+        let (all, ordinary) = all.zip(ordinary)?;
+        let is_noticeable = all != ordinary && all.max(ordinary) >= NOTICEABLE_FACTOR * all.min(ordinary);
+        is_noticeable.then(|| format!("{} without outliers", self.format.amount(ordinary)))
     }
 
     /// Builds the chart of the daily rate.

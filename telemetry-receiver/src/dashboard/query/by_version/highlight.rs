@@ -19,7 +19,8 @@ const MIN_SIGN_TEST: f64 = 5.0;
 /// A gauge *only grows* if the control group moved to a higher bucket this many times as often as to a lower one.
 const ONLY_GROWS_FACTOR: u64 = 10;
 
-/// Running sums over pairs of reports. Each difference is the later daily value or rate minus the earlier one.
+/// Running sums over pairs of reports. Each difference is the later value per day minus the earlier one. For a rate,
+/// those are the [scaled](Pair::scaled) events.
 #[derive(Default)]
 pub(super) struct Differences {
     sum: f64,
@@ -52,14 +53,8 @@ pub(super) fn is_highlighted(upgrade: Averages, control: Option<Averages>, diffe
 
 impl Differences {
     pub(super) fn add(&mut self, pair: &Pair) {
-        // Without a denominator in both reports, a pair has no two rates to compare. Its events still count in the sums.
-        let divisors = [pair.before, pair.after].map(|report| report.denominator.unwrap_or(report.days));
-        if divisors.iter().any(|divisor| *divisor <= 0.0) {
-            return;
-        }
-
-        let before = pair.before.value / divisors[0];
-        let after = pair.after.value / divisors[1];
+        let Pair { before, after } = pair.scaled();
+        let [before, after] = [before, after].map(|report| report.value / report.days);
         if before == 0.0 && after == 0.0 {
             return;
         }
@@ -77,13 +72,13 @@ impl Differences {
     /// Without a real change, each difference is as likely to be negative as positive. The root of the sum of squares is
     /// then the standard error of the sum.
     fn is_large(&self) -> bool {
-        self.sum >= MIN_STANDARD_ERRORS * self.sum_of_squares.sqrt()
+        self.sum > 0.0 && self.sum >= MIN_STANDARD_ERRORS * self.sum_of_squares.sqrt()
     }
 
     /// A sign test: each pair counts as +1 or −1, so the standard error is the root of their number.
     fn is_widespread(&self) -> bool {
         let others = self.pairs - self.large_rises;
-        self.large_rises as f64 - others as f64 >= MIN_SIGN_TEST * (self.pairs as f64).sqrt()
+        self.pairs > 0 && self.large_rises as f64 - others as f64 >= MIN_SIGN_TEST * (self.pairs as f64).sqrt()
     }
 }
 

@@ -38,7 +38,9 @@
 //!
 //! # Rates
 //!
-//! A rate is divided by its denominator's sum over the same reports, instead of by their days. Nothing else differs.
+//! A version's rate divides the plain sums of all of its reports, like the page's headline, so large customers weigh
+//! more. Its changes must not move when traffic shifts between customers, so each pair is first
+//! [scaled](pairs::Pair::scaled) to a common denominator.
 //!
 //! # Large fleets
 //!
@@ -121,8 +123,9 @@ pub(crate) struct Version {
     pub(crate) is_highlighted: bool,
     /// The average per installation and day, excluding outliers.
     pub(crate) average: f64,
-    /// The same reports' rate, or `None` if their denominator is 0. For a field that isn't a rate, it equals `average`.
+    /// The rate of all reports, or `None` if their denominator is 0. For a field that isn't a rate, it equals `average`.
     pub(crate) rate: Option<f64>,
+    pub(crate) rate_without_outliers: Option<f64>,
     /// The share of reporting days with a value above 0.
     pub(crate) days_with_any: Share,
     pub(crate) installations: u64,
@@ -205,7 +208,7 @@ async fn add_up<'c>(
 ) -> sqlx::Result<(Census, Vec<Tally<'c>>)> {
     let mut reader = Reader::new(query, attribution);
     let mut census = Census::default();
-    let mut tallies: Vec<_> = counters.iter().copied().map(Tally::new).collect();
+    let mut tallies: Vec<_> = counters.iter().map(|counter| Tally::new(measure, counter)).collect();
     let mut recent = BTreeMap::<Day, ReportDay>::new();
 
     for &known in &sample.days {

@@ -6,8 +6,11 @@
 //!    installations to show that a machine in a crash loop is an outlier.
 //! 2. A version's average drops the outliers of that version, because a few large customers would make it look bad.
 //! 3. Report pairs exclude the outliers of both days, except post-upgrade outliers that [are victims](Outliers::are_victims).
+//!
+//! An outlier of a rate must also [have a high rate](crate::dashboard::query::counters::rates::is_outlier).
 
 use super::reports::Report;
+use crate::dashboard::query::counters::rates::{Quotient, is_outlier};
 use crate::dashboard::query::totals::{INSTALLATIONS_PER_OUTLIER, MAX_OUTLIERS, MIN_GAP_BUCKETS};
 
 /// Fewer outliers than this are treated as coincidence rather than a regression.
@@ -33,6 +36,8 @@ pub(super) struct Highest {
     /// The bucket that a report must exceed to be among them.
     threshold: i64,
     count: u64,
+    /// The sums of all reports. Only a rate needs them.
+    sums: Quotient,
 }
 
 /// Returns the whole fleet's outliers, unless there are enough of them to suggest a regression.
@@ -84,6 +89,7 @@ impl Outliers {
 impl Highest {
     pub(super) fn add(&mut self, report: Report) {
         self.count += 1;
+        self.sums += report.quotient().unwrap_or_default();
         if report.bucket > self.threshold {
             self.insert(report);
         }
@@ -96,6 +102,12 @@ impl Highest {
         let gap = neighbours.rposition(|[higher, lower]| higher.bucket - lower.bucket > MIN_GAP_BUCKETS);
 
         self.reports.truncate(gap.map_or(0, |index| index + 1));
+
+        let mut others = self.sums;
+        for quotient in self.reports.iter().filter_map(Report::quotient) {
+            others -= quotient;
+        }
+        self.reports.retain(|report| report.quotient().is_none_or(|own| is_outlier(own, others)));
         Outliers { reports: self.reports, among: self.count }
     }
 

@@ -33,6 +33,24 @@ pub(super) struct PairSums {
 #[derive(Clone, Default)]
 struct Witnesses(Vec<u32>);
 
+impl Pair {
+    /// Scales both reports of a rate to a common denominator, as the Mantel-Haenszel estimator does. Then only a change
+    /// in the installation's own rate makes them differ, and not a change in its traffic. Other pairs stay as they are.
+    ///
+    /// 10 of 1,000 and 30 of 3,000 both become 7.5 of 750. If only one report has a denominator, the other one keeps its
+    /// events and this one loses them, so a release that only fails shows as a rise.
+    pub(super) fn scaled(self) -> Self {
+        let (Some(before), Some(after)) = (self.before.denominator, self.after.denominator) else { return self };
+
+        let inverse = if before + after > 0.0 { 1.0 / (before + after) } else { 0.0 };
+        let denominator = Some(before * after * inverse);
+        Self {
+            before: Report { value: self.before.value * after * inverse, days: 1.0, denominator, ..self.before },
+            after: Report { value: self.after.value * before * inverse, days: 1.0, denominator, ..self.after },
+        }
+    }
+}
+
 impl Sums {
     pub(super) fn add(&mut self, report: &Report) {
         self.value += report.value;
@@ -59,7 +77,8 @@ impl Sums {
 }
 
 impl PairSums {
-    pub(super) fn add(&mut self, Pair { before, after }: &Pair) {
+    pub(super) fn add(&mut self, pair: &Pair) {
+        let Pair { before, after } = &pair.scaled();
         self.before.add(before);
         self.after.add(after);
         if !self.with_any.are_enough() && (before.value > 0.0 || after.value > 0.0) {
@@ -83,7 +102,10 @@ impl PairSums {
         if !self.with_any.are_enough() || compared_reports < MIN_COMPARED_REPORTS {
             return None;
         }
-        Some(Averages { before: self.before.quotient()?, after: self.after.quotient()? })
+
+        // If no pair of a rate has a denominator in both reports, its scaled events still have a factor.
+        let [before, after] = [self.before, self.after].map(|sums| sums.quotient().unwrap_or(sums.value));
+        Some(Averages { before, after })
     }
 }
 

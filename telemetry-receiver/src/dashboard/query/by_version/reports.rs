@@ -10,6 +10,7 @@ use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
 use crate::dashboard::query::counters::day::{CounterDay, paths};
 use crate::dashboard::query::counters::measure::Measure;
+use crate::dashboard::query::counters::rates::Quotient;
 use crate::store::sets::columns::{Column, mark};
 use crate::store::sets::numbers::Numbers;
 use crate::store::sets::{Sets, union};
@@ -67,6 +68,13 @@ pub(super) struct Reports {
     denominator: Option<Arc<Column>>,
     /// The one or two outliers of the whole fleet, which no average or pair includes.
     pub(super) isolated_outliers: Outliers,
+}
+
+impl Report {
+    /// Returns `None` unless the field is a rate.
+    pub(super) fn quotient(&self) -> Option<Quotient> {
+        Some(Quotient { events: self.value, denominator: self.denominator? })
+    }
 }
 
 impl ReportDay {

@@ -13,12 +13,14 @@ use super::reports::{Report, Reports};
 use super::{MIN_INSTALLATIONS, Version};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::Share;
+use crate::dashboard::query::counters::measure::Measure;
 use crate::dashboard::query::segment::row_filter::RowFilter;
 use crate::values::day::WEEK;
 
 /// The running totals of one counter's table.
 pub(super) struct Tally<'a> {
     field: &'a Field,
+    is_rate: bool,
     /// The rows, keyed by their version's sort key.
     rows: BTreeMap<String, VersionTally>,
     /// A gauge's moves between upgrades, over the whole period. They stand in for a row's missing control group.
@@ -49,8 +51,8 @@ struct VersionTally {
 }
 
 impl<'a> Tally<'a> {
-    pub(super) fn new(field: &'a Field) -> Self {
-        Self { field, rows: BTreeMap::new(), moves: Moves::default() }
+    pub(super) fn new(measure: &Measure, field: &'a Field) -> Self {
+        Self { field, is_rate: measure.denominator(field).is_some(), rows: BTreeMap::new(), moves: Moves::default() }
     }
 
     pub(super) fn add_day(&mut self, day: &TalliedDay<'_>) {
@@ -115,7 +117,8 @@ impl<'a> Tally<'a> {
             control,
             is_highlighted: stands_out && !only_grows && self.field.can_be_highlighted(),
             average: row.ordinary.per_day()?,
-            rate: row.ordinary.quotient(),
+            rate: if self.is_rate { row.all.quotient() } else { row.ordinary.quotient() },
+            rate_without_outliers: row.ordinary.quotient(),
             days_with_any: Share { count: row.all.reports_with_any, of: senders.reports },
             installations,
         })

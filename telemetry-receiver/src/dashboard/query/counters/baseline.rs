@@ -134,7 +134,7 @@ async fn compare_rate(
     segment: impl Fn(&Senders) -> &Bitmap,
 ) -> sqlx::Result<()> {
     if let Some(rate) = &mut figures.rate {
-        let sums = week.rate_sums(segment).await?;
+        let sums = week.rate_sums(segment, &[]).await?;
         rate.baseline = (sums.installations.cardinality() >= MIN_SAMPLE_SIZE).then_some(sums);
     }
     Ok(())

@@ -11,7 +11,6 @@ use croaring::Bitmap;
 
 use super::labels::LabelSums;
 use super::measure::Measure;
-use super::rates::RateSums;
 use super::rollouts;
 use crate::catalogue::field::Field;
 use crate::dashboard::query::Query;
@@ -24,10 +23,10 @@ use crate::store::tables::days::counter_sums::StoredSum;
 /// Lazily loads and caches a counter's sets for one day.
 pub(in crate::dashboard::query) struct CounterDay<'a> {
     query: &'a Query<'a>,
-    counter: &'a Field,
-    day: KnownDay,
+    pub(super) counter: &'a Field,
+    pub(super) day: KnownDay,
     /// All installations that reported on the day.
-    reported: Arc<Bitmap>,
+    pub(super) reported: Arc<Bitmap>,
     /// The installations whose values are integer overflows, which every sum excludes.
     overflows: Bitmap,
     stored_sum: Option<StoredSum>,
@@ -112,28 +111,6 @@ impl<'a> CounterDay<'a> {
         }
 
         Ok(Numbers::new(self.numbers().await?, path, scale).sum(&senders))
-    }
-
-    /// Sums the counter and its denominator over the same `senders`. Returns `None` if the day has no rate.
-    pub(in crate::dashboard::query) async fn rate_sums(
-        &mut self,
-        measure: &Measure,
-        senders: &Bitmap,
-    ) -> sqlx::Result<Option<RateSums>> {
-        let Some(denominator) = measure.denominator(self.counter) else { return Ok(None) };
-        if measure.rate_days().known.get(self.day.day()).is_none() {
-            return Ok(None);
-        }
-        let mut denominator = CounterDay::open_alone(self.query, denominator, self.day, &self.reported).await?;
-
-        let left_out = self.left_out(measure, senders).await?;
-        let lacks_versions = !left_out.is_empty();
-
-        // An overflow in one counter removes its installation from both sums, so that they cover the same reports.
-        let installations = senders - (left_out | &self.overflows | &denominator.overflows);
-        let events = self.sum(&installations).await?;
-        let denominator = denominator.sum(&installations).await?;
-        Ok(Some(RateSums { events, denominator, days: 1, installations, lacks_versions }))
     }
 
     /// Returns those of the day's `senders` that a rate leaves out.

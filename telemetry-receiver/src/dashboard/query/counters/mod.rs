@@ -179,7 +179,8 @@ impl WeekFigures {
         let expired = ExpiredTotals::of_counter(query, counter).await?;
         let mut figures = Self { total, rate: None, labels: None, expired };
         if measure.denominator(counter).is_some() {
-            figures.rate = Some(Compared::new(week.rate_sums(|senders| &senders.selected).await?));
+            let sums = week.rate_sums(|senders| &senders.selected, &figures.total.outliers).await?;
+            figures.rate = Some(Compared::new(sums));
         }
         if measure.is_sum_of_labels(counter) {
             figures.labels = Some(Compared::new(week.label_sums(|senders| &senders.selected).await?));

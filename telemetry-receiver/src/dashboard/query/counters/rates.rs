@@ -9,13 +9,30 @@
 //!
 //! The rate is 5 / 1,000. An expired day has no rate, because its stored totals include every version.
 
+use std::ops::{AddAssign, SubAssign};
+
 use croaring::Bitmap;
 
+use super::day::CounterDay;
+use super::measure::Measure;
+use crate::dashboard::query::Query;
+
+/// An outlier of a rate has at least this many times the rate of the others.
+const OUTLIER_FACTOR: f64 = 4.0;
+
 /// The two sums of a rate.
+#[derive(Clone, Copy, Default)]
+pub(in crate::dashboard::query) struct Quotient {
+    pub(in crate::dashboard::query) events: f64,
+    pub(in crate::dashboard::query) denominator: f64,
+}
+
+/// A rate over some days.
 #[derive(Clone, Default)]
 pub(crate) struct RateSums {
-    pub(super) events: f64,
-    pub(super) denominator: f64,
+    all: Quotient,
+    /// The part of `all` that comes from outliers. They are searched only in the last week.
+    pub(super) outliers: Quotient,
     pub(crate) days: u64,
     /// The installations whose reports are included.
     pub(super) installations: Bitmap,
@@ -23,17 +40,105 @@ pub(crate) struct RateSums {
     pub(crate) lacks_versions: bool,
 }
 
+/// Both counters of a rate on one day.
+pub(in crate::dashboard::query) struct RateDay<'d, 'a> {
+    events: &'d mut CounterDay<'a>,
+    denominator: CounterDay<'a>,
+    /// The senders that are left out for their version.
+    left_out: Bitmap,
+    /// The senders that are left out for any reason.
+    excluded: Bitmap,
+}
+
+/// Returns whether an installation with far more events than the `others` is an outlier of their rate. A large customer
+/// isn't, but a crash loop is.
+pub(in crate::dashboard::query) fn is_outlier(own: Quotient, others: Quotient) -> bool {
+    // The two rates are cross-multiplied, because either denominator can be 0.
+    own.events * others.denominator >= OUTLIER_FACTOR * others.events * own.denominator
+}
+
 impl RateSums {
     /// Returns `None` unless the denominator is above 0.
     pub(crate) fn rate(&self) -> Option<f64> {
-        (self.denominator > 0.0).then(|| self.events / self.denominator)
+        self.all.rate()
+    }
+
+    pub(crate) fn rate_without_outliers(&self) -> Option<f64> {
+        let mut ordinary = self.all;
+        ordinary -= self.outliers;
+        ordinary.rate()
     }
 
     pub(super) fn add(&mut self, other: Self) {
-        self.events += other.events;
-        self.denominator += other.denominator;
+        self.all += other.all;
         self.days += other.days;
         self.installations |= other.installations;
         self.lacks_versions |= other.lacks_versions;
+    }
+
+    /// Finds the outliers among the installations with the most events, whose sums these are.
+    pub(super) fn find_outliers(&mut self, highest: &[Self]) {
+        let mut others = self.all;
+        for installation in highest {
+            others -= installation.all;
+        }
+        for installation in highest.iter().filter(|installation| is_outlier(installation.all, others)) {
+            self.outliers += installation.all;
+        }
+    }
+}
+
+impl<'d, 'a> RateDay<'d, 'a> {
+    /// Opens the denominator of one of a measure's counters. Returns `None` if the counter has no rate on that day.
+    pub(in crate::dashboard::query) async fn open(
+        query: &'a Query<'a>,
+        measure: &'a Measure,
+        events: &'d mut CounterDay<'a>,
+    ) -> sqlx::Result<Option<Self>> {
+        let Some(denominator) = measure.denominator(events.counter) else { return Ok(None) };
+        if measure.rate_days().known.get(events.day.day()).is_none() {
+            return Ok(None);
+        }
+        let denominator = CounterDay::open_alone(query, denominator, events.day, &events.reported).await?;
+
+        // An overflow in one counter removes its installation from both sums, so that they cover the same reports.
+        let left_out = events.left_out(measure, &events.reported).await?;
+        let excluded = &left_out | events.overflows() | denominator.overflows();
+        Ok(Some(Self { events, denominator, left_out, excluded }))
+    }
+
+    /// Sums both counters over those of the `senders` that the rate includes.
+    pub(in crate::dashboard::query) async fn sums(&mut self, senders: &Bitmap) -> sqlx::Result<RateSums> {
+        let installations = senders - &self.excluded;
+        let events = self.events.sum(&installations).await?;
+        let denominator = self.denominator.sum(&installations).await?;
+
+        Ok(RateSums {
+            all: Quotient { events, denominator },
+            outliers: Quotient::default(),
+            days: 1,
+            installations,
+            lacks_versions: senders.intersect(&self.left_out),
+        })
+    }
+}
+
+impl Quotient {
+    fn rate(self) -> Option<f64> {
+        (self.denominator > 0.0).then(|| self.events / self.denominator)
+    }
+}
+
+impl AddAssign for Quotient {
+    fn add_assign(&mut self, other: Self) {
+        self.events += other.events;
+        self.denominator += other.denominator;
+    }
+}
+
+impl SubAssign for Quotient {
+    fn sub_assign(&mut self, other: Self) {
+        self.events -= other.events;
+        self.denominator -= other.denominator;
     }
 }

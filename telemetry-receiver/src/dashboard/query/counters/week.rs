@@ -4,7 +4,7 @@
 //! be wrong: `crashes=1..` would select whoever crashed that day, and so always include all crashes. Only installations
 //! without a persistent identifier are selected day by day.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use croaring::Bitmap;
@@ -12,7 +12,7 @@ use croaring::Bitmap;
 use super::day::CounterDay;
 use super::labels::LabelSums;
 use super::measure::Measure;
-use super::rates::RateSums;
+use super::rates::{RateDay, RateSums};
 use crate::catalogue::field::Field;
 use crate::dashboard::audience::{MIN_SAMPLE_SIZE, Share};
 use crate::dashboard::query::Query;
@@ -40,6 +40,7 @@ pub(super) struct Senders {
 
 /// A counter's values over one week, limited to the days on which it was stored.
 pub(super) struct CounterWeek<'a> {
+    query: &'a Query<'a>,
     measure: &'a Measure,
     counter: &'a Field,
     days: Vec<(Arc<Senders>, CounterDay<'a>)>,
@@ -104,7 +105,7 @@ impl<'a> CounterWeek<'a> {
                 ));
             }
         }
-        Ok(Self { measure, counter, days })
+        Ok(Self { query, measure, counter, days })
     }
 
     /// Returns how many days an average covers. A new counter has fewer than seven.
@@ -140,12 +141,32 @@ impl<'a> CounterWeek<'a> {
         Ok(Some(Total { amount, outliers, overflow_days: self.overflow_days(), ..Total::default() }))
     }
 
-    /// Sums both sides of a rate over the senders that `segment` picks on each day.
-    pub(super) async fn rate_sums(&mut self, segment: impl Fn(&Senders) -> &Bitmap) -> sqlx::Result<RateSums> {
+    /// Sums both sides of a rate over the senders that `segment` picks on each day. Its outliers are searched among
+    /// the `candidates`, which have the most events.
+    pub(super) async fn rate_sums(
+        &mut self,
+        segment: impl Fn(&Senders) -> &Bitmap,
+        candidates: &[OutlierGroup],
+    ) -> sqlx::Result<RateSums> {
         let mut week = RateSums::default();
+        let mut by_candidate = BTreeMap::<_, RateSums>::new();
+
         for (senders, day) in &mut self.days {
-            week.add(day.rate_sums(self.measure, segment(senders)).await?.unwrap_or_default());
+            let mut highest = Bitmap::new();
+            for group in candidates {
+                highest |= group.members.on_day(self.counter, day.ranges().await?) & segment(senders);
+            }
+
+            let Some(mut rate) = RateDay::open(self.query, self.measure, day).await? else { continue };
+            week.add(rate.sums(segment(senders)).await?);
+            for installation in highest.to_vec() {
+                // Without a persistent identifier, the same number stands for another installation on each day.
+                let key = (installation, (installation >= ONE_DAY).then_some(senders.day.day()));
+                by_candidate.entry(key).or_default().add(rate.sums(&[installation].into()).await?);
+            }
         }
+
+        week.find_outliers(&Vec::from_iter(by_candidate.into_values()));
         Ok(week)
     }
 
